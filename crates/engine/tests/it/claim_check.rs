@@ -3,7 +3,7 @@
 //! Before sending, a node *revalidates* a claim with the store if it is older than the 30-second
 //! lease. A `control_` test removes the behavior under test, to show that the result depends on it.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `waited run N` means that it waited for that execution
 //! and shared its response.
 
@@ -47,7 +47,7 @@ async fn run_with_pause(fixture: &Fixture, upstream: &Arc<Upstream>, pause: Dura
 async fn fresh_claim_needs_no_store_read() {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
-    assert_eq!(run_with_pause(&fixture, &upstream, WITHIN_LEASE).await, "first 1");
+    assert_eq!(run_with_pause(&fixture, &upstream, WITHIN_LEASE).await, "executed run 1");
     assert_eq!(fixture.store.calls(Op::Get), 0);
 }
 
@@ -79,7 +79,7 @@ async fn revalidated_claim_executes() {
     gate.reached().await;
     fixture.clock.advance(PAST_LEASE);
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(fixture.store.calls(Op::Get), 1);
 }
 
@@ -120,7 +120,7 @@ async fn replaced_claim_sends_nothing() {
     gate.reached().await;
     fixture.clock.advance(PAST_LEASE);
     fixture.store.resolve(samples::identity("acc-1", "k").id(), Resolution::Failed).await.expect("the store responds");
-    assert_eq!(send(&other, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&other, upstream.call("k")).await, "executed run 1");
     gate.open();
     run_until_idle().await;
     assert_eq!(join(first).await, "waited run 1");
@@ -146,6 +146,6 @@ async fn revalidated_claim_cannot_be_taken_over() {
     let retry_policy = Policy { on_unknown: OnUnknown::Retry, ..Policy::default() };
     assert_eq!(send(&other, upstream.call_with_policy("k", retry_policy)).await, "in progress");
     sent.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(upstream.runs(), 1);
 }

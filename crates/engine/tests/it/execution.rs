@@ -2,7 +2,7 @@
 //!
 //! By default, a caller waits for one minute and an execution times out after ten.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
 //! `waited run N` is one that the call waited for.
 
@@ -32,7 +32,7 @@ async fn ambiguous_result_is_unknown_and_not_retried() {
 async fn ambiguous_response_is_delivered_once() {
     let (_, upstream, engine) = setup().await;
     upstream.push(Behavior::Respond(ResponseClass::Unknown));
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!(upstream.runs(), 1);
 }

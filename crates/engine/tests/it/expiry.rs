@@ -4,7 +4,7 @@
 //! 30 days. `fixture.clock` decides when leases and records expire, whereas `advance_time` fires
 //! Tokio's timers. `clock.jump` moves only the store's time, like a faulty time server.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
 
 use std::time::Duration;
@@ -29,7 +29,7 @@ async fn expired_record_is_absent_before_sweep() {
     fixture.clock.advance(TTL.saturating_sub(Duration::from_micros(1)));
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
     fixture.clock.advance(Duration::from_micros(1));
-    assert_eq!(send(&engine, upstream.mismatched_call("k")).await, "first 2");
+    assert_eq!(send(&engine, upstream.mismatched_call("k")).await, "executed run 2");
     assert_eq!(upstream.attempts(), [1, 1], "an expired key starts at attempt 1");
 }
 
@@ -41,7 +41,7 @@ async fn unknown_record_uses_unknown_ttl() {
     fixture.clock.advance(TTL * 2);
     assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     fixture.clock.advance(Duration::from_hours(30 * 24));
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 2");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -68,7 +68,7 @@ async fn delayed_store_response_does_not_disable_expiry() {
     gate.open();
     assert_eq!(join(late).await, "replay run 1");
     fixture.clock.advance(TTL);
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 2");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]

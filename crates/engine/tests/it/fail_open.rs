@@ -2,7 +2,7 @@
 //!
 //! By default, a store call times out after five seconds and an execution after ten minutes.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `fail open N` is an execution without a claim.
 
 use std::time::Duration;
@@ -26,7 +26,7 @@ async fn failed_claim_fails_open_without_record() {
         fixture.store.heal(Op::Claim);
         run_until_idle().await;
         assert_eq!(fixture.state("k").await, EffectiveState::Absent);
-        assert_eq!(send(&engine, upstream.fail_open_call("k")).await, "first 2", "protected again");
+        assert_eq!(send(&engine, upstream.fail_open_call("k")).await, "executed run 2", "protected again");
     }
 }
 
@@ -111,9 +111,9 @@ async fn record_seen_while_awaiting_permit_never_fails_open() {
     run_until_idle().await;
     node_store.fail_always(Op::Claim, Fault::NotApplied);
     busy.open();
-    assert_eq!(join_all(vec![other, duplicate]).await, ["first 2", "store unavailable"]);
+    assert_eq!(join_all(vec![other, duplicate]).await, ["executed run 2", "store unavailable"]);
     running.open();
-    assert_eq!(join(original).await, "first 1");
+    assert_eq!(join(original).await, "executed run 1");
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,6 +1,6 @@
 //! Waiters and retries of `failed` records.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
 //! `waited run N` is one that the call waited for.
 
@@ -14,12 +14,12 @@ use crate::upstream::{Behavior, Upstream};
 #[tokio::test(start_paused = true)]
 async fn failed_record_is_retried_as_next_attempt() {
     let (fixture, upstream, engine) = setup().await;
-    for (behavior, expected) in [(Behavior::FAIL, "first 1"), (Behavior::Refuse, "not executed")] {
+    for (behavior, expected) in [(Behavior::FAIL, "executed run 1"), (Behavior::Refuse, "not executed")] {
         upstream.push(behavior);
         assert_eq!(send(&engine, upstream.call("k")).await, expected);
         assert_eq!(fixture.state("k").await, EffectiveState::Failed);
     }
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 3");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 3");
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 3");
     assert_eq!(upstream.attempts(), [1, 2, 3]);
 }
@@ -31,9 +31,9 @@ async fn waiters_share_failed_response_and_later_call_executes() {
     let waiters: Vec<_> = (0..20).map(|_| spawn(&engine, upstream.call("k"))).collect();
     run_until_idle().await;
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(count(&join_all(waiters).await, "waited run 1"), 20);
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 2");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -45,7 +45,7 @@ async fn waiter_takes_over_when_nothing_was_sent() {
     gate.open();
     assert_eq!(join(first).await, "not executed");
     let outcomes = join_all(waiters).await;
-    assert_eq!((count(&outcomes, "first 2"), count(&outcomes, "waited run 2")), (1, 19));
+    assert_eq!((count(&outcomes, "executed run 2"), count(&outcomes, "waited run 2")), (1, 19));
     assert_eq!(upstream.attempts(), [1, 2]);
 }
 
@@ -66,7 +66,7 @@ async fn successor_gets_original_response_under_contention() {
         waiters.push(first);
         let outcomes = join_all(waiters).await;
         // A call that arrives after the handover may start the second run itself.
-        assert_eq!((upstream.runs(), count(&outcomes, "first 2")), (2, 1), "{outcomes:?}");
+        assert_eq!((upstream.runs(), count(&outcomes, "executed run 2")), (2, 1), "{outcomes:?}");
     }
 }
 
@@ -81,7 +81,7 @@ async fn cancelled_waiter_does_not_take_over() {
     cancelled.abort();
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_all(vec![first, remaining]).await, ["not executed", "first 2"]);
+    assert_eq!(join_all(vec![first, remaining]).await, ["not executed", "executed run 2"]);
 }
 
 #[tokio::test(start_paused = true)]

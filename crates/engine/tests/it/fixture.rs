@@ -136,13 +136,13 @@ pub(crate) async fn join_all(calls: Vec<RunningCall>) -> Vec<String> {
 /// Summarizes an outcome for assertions. The upstream numbers its executions from 1, and execution N
 /// responds with the body `run N`.
 ///
-/// - `first N`: this call ran execution N and got the original response.
+/// - `executed run N`: this call ran execution N and got the original response.
 /// - `replay BODY`: the call got a recorded response.
 /// - `waited BODY`: the call waited for another execution and got its response.
-/// - `unknown for now`: the outcome is unknown, but a retry can resolve it.
+/// - `unknown, recoverable`: the outcome is unknown, but a retry can resolve it.
 pub(crate) fn describe(outcome: &CallOutcome<u32>) -> String {
     match outcome {
-        CallOutcome::Executed { original, .. } => format!("first {original}"),
+        CallOutcome::Executed { original, .. } => format!("executed run {original}"),
         CallOutcome::Started { original } => format!("started {original}"),
         CallOutcome::FailOpen(FailOpenResult::Responded(number)) => format!("fail open {number}"),
         CallOutcome::FailOpen(FailOpenResult::NotExecuted(_)) => "fail open, not executed".to_owned(),
@@ -163,10 +163,10 @@ fn describe_shared(outcome: &SharedOutcome) -> String {
         }
         SharedOutcome::InProgress => "in progress".to_owned(),
         SharedOutcome::Accepted { newly_queued: true } => "accepted".to_owned(),
-        SharedOutcome::Accepted { newly_queued: false } => "accepted before".to_owned(),
+        SharedOutcome::Accepted { newly_queued: false } => "already accepted".to_owned(),
         SharedOutcome::Mismatch => "mismatch".to_owned(),
         SharedOutcome::Unknown { recoverable: false } => "unknown".to_owned(),
-        SharedOutcome::Unknown { recoverable: true } => "unknown for now".to_owned(),
+        SharedOutcome::Unknown { recoverable: true } => "unknown, recoverable".to_owned(),
         SharedOutcome::NotExecuted => "not executed".to_owned(),
         SharedOutcome::QuotaExceeded => "quota exceeded".to_owned(),
         SharedOutcome::NotCommitted => "not committed".to_owned(),

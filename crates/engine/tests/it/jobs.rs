@@ -2,7 +2,7 @@
 //!
 //! A job is an operation that the application runs directly, without HTTP.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
 
 use std::io;
@@ -157,7 +157,7 @@ async fn jobs_share_the_engines_lease_permits_and_shutdown() {
 #[tokio::test(start_paused = true)]
 async fn job_and_call_with_same_key_are_separate_operations() {
     let engine = Fixture::new().node().await;
-    assert_eq!(send(&engine, Upstream::new().call("m")).await, "first 1");
+    assert_eq!(send(&engine, Upstream::new().call("m")).await, "executed run 1");
     assert_eq!(run(&engine.jobs(), invoice("m"), &Arc::default()).await, "run 1");
 }
 
@@ -187,7 +187,7 @@ async fn job_does_not_execute_while_a_call_holds_its_record() {
             gate.open();
         });
         assert_eq!(outcome, expected);
-        assert_eq!(join(call).await, "first 1");
+        assert_eq!(join(call).await, "executed run 1");
         assert_eq!(runs.load(Ordering::SeqCst), 0);
     }
 }

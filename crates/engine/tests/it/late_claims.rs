@@ -3,7 +3,7 @@
 //! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's
 //! timers.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution.
 
 use std::time::Duration;
@@ -31,7 +31,7 @@ async fn claim_overtaken_by_its_cleanup_is_ended() {
     fixture.store.fail_always(Op::Claim, Fault::RequestLost);
     assert_eq!(send(&engine, upstream.call("k")).await, "store unavailable");
     assert_eq!(deliver_late(&fixture, &fixture.store.last_claim().unwrap()).await, EffectiveState::Failed);
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
 }
 
 #[tokio::test(start_paused = true)]
@@ -46,7 +46,7 @@ async fn late_takeover_returns_to_unknown() {
     fixture.store.fail_always(Op::Claim, Fault::RequestLost);
     assert_eq!(send(&engine, call()).await, "store unavailable");
     assert_eq!(deliver_late(&fixture, &fixture.store.last_claim().unwrap()).await, EffectiveState::Unknown);
-    assert_eq!(send(&engine, call()).await, "first 2");
+    assert_eq!(send(&engine, call()).await, "executed run 2");
     assert_eq!(upstream.attempts(), [1, 2]);
 }
 

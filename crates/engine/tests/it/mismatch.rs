@@ -3,7 +3,7 @@
 //! A *recipe* is the version and settings with which a fingerprint was computed. Each record keeps
 //! its own, which can differ from the route's current one.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
 //! `waited run N` is one that the call waited for.
 
@@ -25,7 +25,7 @@ async fn mismatch_is_rejected_immediately_during_execution() {
     assert!(other.is_finished());
     assert_eq!(join(other).await, "mismatch");
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
 }
 
 #[tokio::test(start_paused = true)]
@@ -44,7 +44,7 @@ async fn mismatch_is_rejected_once_claim_is_granted() {
     assert!(other.is_finished());
     assert_eq!(join(other).await, "mismatch");
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
 }
 
 #[tokio::test(start_paused = true)]
@@ -52,7 +52,7 @@ async fn different_request_executes_after_failed_claim() {
     let (fixture, upstream, engine) = setup().await;
     fixture.store.fail_next(Op::Claim, Fault::NotApplied);
     let calls = vec![spawn(&engine, upstream.call("k")), spawn(&engine, upstream.mismatched_call("k"))];
-    assert_eq!(join_all(calls).await, ["store unavailable", "first 1"]);
+    assert_eq!(join_all(calls).await, ["store unavailable", "executed run 1"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -112,7 +112,7 @@ async fn concurrent_retries_are_compared_under_record_recipe() {
     let other = spawn(&engine, upstream.mismatched_call("k"));
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_all(vec![leader, early, late]).await, ["first 2", "replay run 2", "waited run 2"]);
+    assert_eq!(join_all(vec![leader, early, late]).await, ["executed run 2", "replay run 2", "waited run 2"]);
     assert_eq!(join(other).await, "mismatch");
     assert_eq!(upstream.runs(), 2);
 }
@@ -120,7 +120,7 @@ async fn concurrent_retries_are_compared_under_record_recipe() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn mismatched_leader_does_not_reject_matching_calls() {
     let (_, upstream, engine) = setup().await;
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     for _ in 0..2_000 {
         let call = |mut call: Call<u32>| {
             call.policy = Arc::new(long_wait_policy());

@@ -4,7 +4,7 @@
 //! decides when leases and records expire, whereas `advance_time` fires Tokio's timers. A `control_`
 //! test removes the behavior under test, to show that the result depends on it.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `waited run N` means that it waited for that execution
 //! and shared its response.
 
@@ -45,7 +45,7 @@ async fn remote_duplicate_waits_for_replay() {
     assert!(waiters.iter().all(|waiter| !waiter.is_finished()));
     gate.open();
     assert_eq!(count(&join_all(waiters).await, "waited run 1"), 10);
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
 }
 
 #[tokio::test(start_paused = true)]
@@ -78,7 +78,7 @@ async fn remote_waiters_share_failed_response() {
     run_until_idle().await;
     gate.open();
     assert_eq!(count(&join_all(waiters).await, "waited run 1"), 5);
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(upstream.runs(), 1);
 }
 
@@ -89,7 +89,7 @@ async fn remote_waiter_takes_over_when_nothing_was_sent() {
     run_until_idle().await;
     gate.open();
     let outcomes = join_all(waiters).await;
-    assert_eq!((count(&outcomes, "first 2"), count(&outcomes, "waited run 2")), (1, 4));
+    assert_eq!((count(&outcomes, "executed run 2"), count(&outcomes, "waited run 2")), (1, 4));
     assert_eq!(join(first).await, "not executed");
     assert_eq!(upstream.attempts(), [1, 2]);
 }
@@ -104,7 +104,7 @@ async fn remote_waiter_replaces_cancelled_leader() {
     leader.abort();
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_all(vec![first, waiter]).await, ["not executed", "first 2"]);
+    assert_eq!(join_all(vec![first, waiter]).await, ["not executed", "executed run 2"]);
 }
 
 /// Expires the owner's lease while a duplicate waits on another node. Returns the duplicate's outcome

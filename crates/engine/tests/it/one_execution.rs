@@ -2,7 +2,7 @@
 //!
 //! A `control_` test removes the behavior under test, to show that the result depends on it.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
 //! `waited run N` is one that the call waited for.
 
@@ -28,7 +28,7 @@ async fn five_hundred_duplicates_execute_once() {
     gate.open();
     let outcomes = join_all(calls).await;
     assert_eq!(upstream.runs(), 1);
-    assert_eq!(count(&outcomes, "first 1"), 1);
+    assert_eq!(count(&outcomes, "executed run 1"), 1);
     assert_eq!(count(&outcomes, "waited run 1"), 499);
 }
 
@@ -64,7 +64,7 @@ async fn race_duplicates(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Store>) 
 async fn duplicates_racing_on_two_nodes_execute_once() {
     for Round { executions, outcomes } in race_duplicates(|store| store).await {
         assert_eq!(executions, 1);
-        assert_eq!(count(&outcomes, "first 1"), 1, "{outcomes:?}");
+        assert_eq!(count(&outcomes, "executed run 1"), 1, "{outcomes:?}");
         let replays = count(&outcomes, "waited run 1") + count(&outcomes, "replay run 1");
         assert_eq!(replays, CALLS_PER_ROUND - 1, "{outcomes:?}");
     }
@@ -83,7 +83,7 @@ async fn keys_and_scopes_are_independent() {
     let mut same_key = upstream.call("slow");
     same_key.identity = oncekey_store_test::samples::identity("acc-2", "slow");
     let others = vec![spawn(&engine, upstream.call("fast")), spawn(&engine, same_key)];
-    assert_eq!(join_all(others).await, ["first 2", "first 3"]);
+    assert_eq!(join_all(others).await, ["executed run 2", "executed run 3"]);
     gate.open();
-    assert_eq!(join(slow).await, "first 1");
+    assert_eq!(join(slow).await, "executed run 1");
 }

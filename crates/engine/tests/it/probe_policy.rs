@@ -5,9 +5,9 @@
 //! the response that a probe reports. `clock.jump` moves only the store's time, like a faulty time
 //! server.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
-//! `unknown for now` is an unknown outcome that a retry can resolve.
+//! `unknown, recoverable` is an unknown outcome that a retry can resolve.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -89,7 +89,7 @@ impl Harness {
         let (fixture, upstream, engine) = setup().await;
         upstream.push(Behavior::Disconnect);
         let harness = Self { fixture, upstream, engine };
-        assert_eq!(harness.retry(&MockProbe::new([])).await, "unknown for now");
+        assert_eq!(harness.retry(&MockProbe::new([])).await, "unknown, recoverable");
         harness
     }
 
@@ -124,10 +124,10 @@ async fn absent_operation_executes_only_after_settle_time() {
     let harness = Harness::new().await;
     let mock = MockProbe::new([]);
     harness.fixture.clock.advance(SETTLE_TIME.saturating_sub(Duration::from_micros(1)));
-    assert_eq!(harness.retry(&mock).await, "unknown for now");
+    assert_eq!(harness.retry(&mock).await, "unknown, recoverable");
     assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
     harness.fixture.clock.advance(Duration::from_micros(1));
-    assert_eq!(harness.retry(&mock).await, "first 2");
+    assert_eq!(harness.retry(&mock).await, "executed run 2");
     assert_eq!(harness.upstream.attempts(), [1, 2]);
     assert_eq!(harness.retry(&mock).await, "replay run 2");
     assert_eq!(mock.calls(), 2);
@@ -139,10 +139,10 @@ async fn probe_does_not_reset_settle_time() {
     let mock = MockProbe::new([]);
     for _ in 0..9 {
         harness.fixture.clock.advance(SETTLE_TIME / 10);
-        assert_eq!(harness.retry(&mock).await, "unknown for now");
+        assert_eq!(harness.retry(&mock).await, "unknown, recoverable");
     }
     harness.fixture.clock.advance(SETTLE_TIME / 10);
-    assert_eq!(harness.retry(&mock).await, "first 2");
+    assert_eq!(harness.retry(&mock).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -157,7 +157,7 @@ async fn settle_time_is_checked_before_probe() {
     // must not allow another execution.
     harness.fixture.clock.advance(Duration::from_secs(2));
     gate.open();
-    assert_eq!(join(retry).await, "unknown for now");
+    assert_eq!(join(retry).await, "unknown, recoverable");
     assert_eq!(harness.upstream.runs(), 1);
 }
 
@@ -166,7 +166,7 @@ async fn inconclusive_probe_is_repeated() {
     let harness = Harness::new().await;
     let mock = MockProbe::new([inconclusive(), inconclusive(), found()]);
     harness.fixture.clock.advance(SETTLE_TIME);
-    for expected in ["unknown for now", "unknown for now", "replay found"] {
+    for expected in ["unknown, recoverable", "unknown, recoverable", "replay found"] {
         assert_eq!(harness.retry(&mock).await, expected);
     }
     assert_eq!((mock.calls(), harness.upstream.runs()), (3, 1));
@@ -203,7 +203,7 @@ async fn finished_record_does_not_probe() {
         let harness = Harness { fixture, upstream, engine };
         let mock = MockProbe::new([]);
         harness.upstream.push(Behavior::Respond(class));
-        assert_eq!(harness.retry(&mock).await, "first 1");
+        assert_eq!(harness.retry(&mock).await, "executed run 1");
         harness.retry(&mock).await;
         assert_eq!(mock.calls(), 0);
     }
@@ -216,7 +216,7 @@ async fn exhausted_attempts_probe_but_do_not_execute() {
     let exhausted = || Policy { max_attempts: 1, ..Policy::default() };
     harness.fixture.clock.advance(SETTLE_TIME);
     let retry = || harness.engine.run(harness.call_with_policy(&mock, exhausted()));
-    assert_eq!(describe(&retry().await), "unknown for now");
+    assert_eq!(describe(&retry().await), "unknown, recoverable");
     assert_eq!(describe(&retry().await), "replay found");
     assert_eq!(harness.upstream.runs(), 1);
 }
@@ -240,10 +240,10 @@ async fn inconclusive_probe_does_not_fence_owner() {
     let (harness, gate, first) = stalled_owner().await;
     let mock = MockProbe::new([ProbeResult::Absent, inconclusive()]);
     for _ in 0..2 {
-        assert_eq!(harness.retry(&mock).await, "unknown for now");
+        assert_eq!(harness.retry(&mock).await, "unknown, recoverable");
     }
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(harness.retry(&mock).await, "replay run 1");
 }
 
@@ -259,7 +259,7 @@ async fn owner_outcome_during_probe_wins() {
         gate.open();
         run_until_idle().await;
         probe_gate.open();
-        assert_eq!(join_all(vec![first, retry]).await, ["first 1", "replay run 1"]);
+        assert_eq!(join_all(vec![first, retry]).await, ["executed run 1", "replay run 1"]);
         assert_eq!(harness.retry(&mock).await, "replay run 1");
         assert_eq!(harness.upstream.runs(), 1);
     }
@@ -287,7 +287,7 @@ async fn absent_probes_on_two_nodes_execute_once() {
     gates.iter().for_each(Gate::open);
     let mut outcomes = join_all(calls).await;
     outcomes.sort_unstable();
-    assert_eq!(outcomes[0], "first 2");
+    assert_eq!(outcomes[0], "executed run 2");
     assert!(outcomes[1].ends_with("run 2"), "{outcomes:?}");
     assert_eq!((mock.calls(), harness.upstream.attempts()), (2, vec![1, 2]));
 }
@@ -339,7 +339,7 @@ async fn record_expired_by_clock_jump_is_probed_once() {
     let harness = Harness::new().await;
     harness.fixture.clock.jump(Duration::from_hours(31 * 24));
     let mock = MockProbe::new([found(), found()]);
-    assert_eq!(harness.retry(&mock).await, "unknown for now");
+    assert_eq!(harness.retry(&mock).await, "unknown, recoverable");
     assert_eq!((mock.calls(), harness.upstream.runs()), (1, 1));
 }
 
@@ -348,7 +348,7 @@ async fn probe_panic_affects_only_its_caller() {
     let harness = Harness::new().await;
     let panics = Probe::new(|_| Box::pin(async { panic!("test panic") }));
     let call = Call { probe: Some(panics), ..harness.call(&MockProbe::new([])) };
-    assert_eq!(send(&harness.engine, call).await, "unknown for now");
+    assert_eq!(send(&harness.engine, call).await, "unknown, recoverable");
     assert_eq!(harness.retry(&MockProbe::new([found()])).await, "replay found");
 }
 
@@ -369,5 +369,5 @@ async fn shutdown_cancels_probe() {
     let retry = spawn(&harness.engine, harness.call(&mock));
     gate.reached().await;
     harness.engine.shutdown(Duration::ZERO).await;
-    assert_eq!(join(retry).await, "unknown for now");
+    assert_eq!(join(retry).await, "unknown, recoverable");
 }

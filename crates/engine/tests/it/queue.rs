@@ -75,8 +75,8 @@ async fn queued_operation_executes_once_and_replays() {
     let (fixture, upstream, engine) = setup().await;
     assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted");
     assert_eq!((upstream.runs(), fixture.state("k").await), (0, EffectiveState::Queued));
-    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted before");
-    assert_eq!(send(&engine, upstream.call("k")).await, "accepted before", "an immediate call is also accepted");
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "already accepted");
+    assert_eq!(send(&engine, upstream.call("k")).await, "already accepted", "an immediate call is also accepted");
     spawn_workers(&engine, &upstream, Policy::default());
     fixture.advance_until("k", EffectiveState::Completed).await;
     assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "replay run 1");
@@ -119,9 +119,9 @@ async fn only_immediate_duplicates_wait_for_worker() {
     engine.run(enqueue_call(&upstream, "k")).await;
     spawn_workers(&engine, &upstream, Policy::default());
     gate.reached().await;
-    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted before");
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "already accepted");
     let remote = fixture.node().await;
-    assert_eq!(send(&remote, enqueue_call(&upstream, "k")).await, "accepted before");
+    assert_eq!(send(&remote, enqueue_call(&upstream, "k")).await, "already accepted");
     let waiter = spawn(&engine, upstream.call_with_policy("k", long_wait_policy()));
     run_until_idle().await;
     gate.open();
@@ -275,7 +275,7 @@ async fn queued_operation_retains_recipe() {
         move |call: Call<u32>| Call { fingerprint: Fingerprint::from_parts([9; 32], recipe.clone()), ..call };
     spawn_workers_with(&engine, &upstream, reloaded.clone());
     gate.reached().await;
-    assert_eq!(send(&engine, reloaded(enqueue_call(&upstream, "k"))).await, "accepted before");
+    assert_eq!(send(&engine, reloaded(enqueue_call(&upstream, "k"))).await, "already accepted");
     gate.open();
     fixture.advance_until("k", EffectiveState::Completed).await;
     assert_eq!(send(&engine, reloaded(enqueue_call(&upstream, "k"))).await, "replay run 1");
@@ -318,7 +318,7 @@ async fn call_is_not_accepted_while_its_enqueue_may_still_arrive() {
         assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "store unavailable", "{state:?}");
         assert_eq!(fixture.state("k").await, state);
 
-        assert!(send(&engine, enqueue_call(&upstream, "k")).await.starts_with("accepted"));
+        assert!(send(&engine, enqueue_call(&upstream, "k")).await.ends_with("accepted"));
         spawn_workers(&engine, &upstream, Policy::default());
         fixture.advance_until("k", EffectiveState::Completed).await;
         assert_eq!(upstream.runs(), if state == EffectiveState::Failed { 2 } else { 1 });
@@ -336,7 +336,7 @@ async fn timed_out_enqueue_still_executes_if_applied() {
     let gate = node_store.hold_after(Op::Enqueue);
     assert_eq!(send(&slow, enqueue_call(&upstream, "k")).await, "store unavailable");
     let engine = fixture.node().await;
-    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted before");
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "already accepted");
     gate.open();
     run_until_idle().await;
     spawn_workers(&engine, &upstream, Policy::default());
@@ -470,7 +470,7 @@ async fn backlog_is_bounded_and_leaves_room_for_other_scopes() {
     let other = fixture.node_with(settings).await;
     assert_eq!(send(&other, enqueue_in_scope(&upstream, "acc-2", "k0")).await, "accepted");
     assert_eq!(send(&other, enqueue_in_scope(&upstream, "acc-3", "k0")).await, "overloaded");
-    assert_eq!(send(&other, enqueue_call(&upstream, "k0")).await, "accepted before");
+    assert_eq!(send(&other, enqueue_call(&upstream, "k0")).await, "already accepted");
     assert_eq!(fixture.state("k8").await, EffectiveState::Absent);
     spawn_workers(&engine, &upstream, Policy::default());
     fixture.advance_until("k0", EffectiveState::Completed).await;

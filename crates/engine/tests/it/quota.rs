@@ -1,6 +1,6 @@
 //! The `max_records_per_scope` quota.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
 //! `waited run N` is one that the call waited for.
 
@@ -20,14 +20,18 @@ fn quota(limit: u64) -> Settings {
 #[tokio::test(start_paused = true)]
 async fn quota_is_enforced_per_scope() {
     let (fixture, upstream, engine) = setup_with(quota(3)).await;
-    for (key, expected) in
-        [("a", "first 1"), ("b", "first 2"), ("c", "first 3"), ("d", "quota exceeded"), ("e", "quota exceeded")]
-    {
+    for (key, expected) in [
+        ("a", "executed run 1"),
+        ("b", "executed run 2"),
+        ("c", "executed run 3"),
+        ("d", "quota exceeded"),
+        ("e", "quota exceeded"),
+    ] {
         assert_eq!(send(&engine, upstream.call(key)).await, expected);
     }
     let mut other = upstream.call("a");
     other.identity = samples::identity("acc-2", "a");
-    assert_eq!(send(&engine, other).await, "first 4");
+    assert_eq!(send(&engine, other).await, "executed run 4");
     assert_eq!(upstream.runs(), 4);
     assert_eq!(fixture.store.calls(Op::Claim), 4, "rejected calls must not claim");
 }
@@ -35,9 +39,9 @@ async fn quota_is_enforced_per_scope() {
 #[tokio::test(start_paused = true)]
 async fn existing_records_bypass_quota() {
     let (_, upstream, engine) = setup_with(quota(3)).await;
-    assert_eq!(send(&engine, upstream.call("done")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("done")).await, "executed run 1");
     upstream.push(Behavior::FAIL);
-    assert_eq!(send(&engine, upstream.call("failed")).await, "first 2");
+    assert_eq!(send(&engine, upstream.call("failed")).await, "executed run 2");
     let gate = upstream.push_gated(Behavior::COMPLETE);
     let running = spawn(&engine, upstream.call("running"));
     run_until_idle().await;
@@ -47,8 +51,8 @@ async fn existing_records_bypass_quota() {
     let waiting = spawn(&engine, upstream.call("running"));
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_all(vec![running, waiting]).await, ["first 3", "waited run 3"]);
-    assert_eq!(send(&engine, upstream.call("failed")).await, "first 4");
+    assert_eq!(join_all(vec![running, waiting]).await, ["executed run 3", "waited run 3"]);
+    assert_eq!(send(&engine, upstream.call("failed")).await, "executed run 4");
     assert_eq!(upstream.attempts(), [1, 1, 1, 2]);
     assert_eq!(send(&engine, upstream.call("new")).await, "quota exceeded");
 }
@@ -57,7 +61,7 @@ async fn existing_records_bypass_quota() {
 async fn expired_record_counts_until_swept() {
     let (fixture, upstream, engine) =
         setup_with(Settings { sweep_every: Duration::from_hours(24 * 9), ..quota(1) }).await;
-    assert_eq!(send(&engine, upstream.call("a")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("a")).await, "executed run 1");
     // Records expire after 48 hours by default.
     fixture.clock.advance(Duration::from_hours(49));
     assert_eq!(send(&engine, upstream.call("a")).await, "quota exceeded", "a new record, and not swept yet");
@@ -65,7 +69,7 @@ async fn expired_record_counts_until_swept() {
     fixture.store.sweep(fixture.clock.now(), 100).await.expect("the store responds");
     // The node caches the scope's record count for one second.
     fixture.clock.advance(Duration::from_secs(1));
-    assert_eq!(send(&engine, upstream.call("b")).await, "first 2");
+    assert_eq!(send(&engine, upstream.call("b")).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -73,12 +77,12 @@ async fn scope_count_is_cached_for_one_second() {
     let (fixture, upstream, local) = setup_with(quota(5)).await;
     let remote = fixture.node_with(quota(5)).await;
     let initial_calls = fixture.store.calls(Op::CountScope);
-    assert_eq!(send(&local, upstream.call("a")).await, "first 1");
+    assert_eq!(send(&local, upstream.call("a")).await, "executed run 1");
     for key in ["b", "c", "d", "e"] {
         remote.run(upstream.call(key)).await;
     }
     assert_eq!(fixture.store.calls(Op::CountScope) - initial_calls, 2, "once on each node");
-    assert_eq!(send(&local, upstream.call("f")).await, "first 6", "the cached count is stale");
+    assert_eq!(send(&local, upstream.call("f")).await, "executed run 6", "the cached count is stale");
     fixture.clock.advance(Duration::from_secs(1));
     assert_eq!(send(&local, upstream.call("g")).await, "quota exceeded");
     assert_eq!(fixture.store.calls(Op::CountScope) - initial_calls, 3);
@@ -93,7 +97,7 @@ async fn count_failure_is_store_unavailable() {
     assert_eq!(send(&engine, upstream.call("a")).await, "store unavailable", "counting must time out");
     gate.open();
     assert_eq!((upstream.runs(), fixture.store.calls(Op::Claim)), (0, 0));
-    assert_eq!(send(&engine, upstream.call("a")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("a")).await, "executed run 1");
 }
 
 #[tokio::test(start_paused = true)]

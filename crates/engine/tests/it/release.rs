@@ -1,8 +1,8 @@
 //! Responses that free the key, and earlier attempts that prevent that.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `waited run N` means that it waited for that execution
-//! and shared its response. `unknown for now` is an unknown outcome that a retry can resolve.
+//! and shared its response. `unknown, recoverable` is an unknown outcome that a retry can resolve.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ async fn released_key_leaves_no_record_or_quota_use() {
         engine.run(upstream.call(key)).await;
         assert_eq!(fixture.state(key).await, EffectiveState::Absent);
     }
-    assert_eq!(send(&engine, upstream.mismatched_call("a")).await, "first 3");
+    assert_eq!(send(&engine, upstream.mismatched_call("a")).await, "executed run 3");
     assert_eq!(send(&engine, upstream.call("b")).await, "quota exceeded");
 }
 
@@ -45,7 +45,10 @@ async fn waiter_executes_own_request_after_release() {
         gate.open();
         // The first two calls are each execution 1 of their own upstream. The third call shares the
         // response of the second.
-        assert_eq!([join(first).await, join(second).await, join(third).await], ["first 1", "first 1", "waited run 1"]);
+        assert_eq!(
+            [join(first).await, join(second).await, join(third).await],
+            ["executed run 1", "executed run 1", "waited run 1"]
+        );
         assert_eq!((rejecting.runs(), accepting.runs()), (1, 1));
     }
 }
@@ -56,10 +59,10 @@ async fn rejected_or_unsent_retry_leaves_outcome_unknown() {
     // The first attempt always loses its connection. Each row describes the retry, its expected result,
     // and the record's attempt count afterward.
     for (behavior, is_transactional, reply, attempts) in [
-        (Behavior::RELEASE, false, "first 2", 2),
-        (Behavior::FAIL, false, "first 2", 2),
-        (Behavior::Refuse, false, "unknown for now", 1),
-        (declined, true, "first 2", 1),
+        (Behavior::RELEASE, false, "executed run 2", 2),
+        (Behavior::FAIL, false, "executed run 2", 2),
+        (Behavior::Refuse, false, "unknown, recoverable", 1),
+        (declined, true, "executed run 2", 1),
     ] {
         let (fixture, upstream, engine) = setup().await;
         let call = || upstream.call_with_policy("k", Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
@@ -73,7 +76,7 @@ async fn rejected_or_unsent_retry_leaves_outcome_unknown() {
             (record.state, record.cause, record.attempts),
             (State::Unknown, Some(Cause::ConnectionLost), attempts)
         );
-        assert_eq!(send(&engine, call()).await, "first 3");
+        assert_eq!(send(&engine, call()).await, "executed run 3");
         assert_eq!(fixture.state("k").await, EffectiveState::Completed);
     }
 }

@@ -4,7 +4,7 @@
 //! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's
 //! timers.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
 
 use std::time::Duration;
@@ -49,7 +49,7 @@ async fn purge_reaches_other_nodes_within_cache_for() {
     assert_eq!(fixture.store.purge(id).await.expect("the store responds"), PurgeResult::Done);
     local.invalidate(id);
     assert_eq!(send(&remote, upstream.call("k")).await, "replay run 1");
-    assert_eq!(send(&local, upstream.call("k")).await, "first 2");
+    assert_eq!(send(&local, upstream.call("k")).await, "executed run 2");
     fixture.clock.advance(Duration::from_secs(1));
     assert_eq!(send(&remote, upstream.call("k")).await, "replay run 2");
 }
@@ -63,7 +63,7 @@ async fn cached_record_is_not_replayed_after_expiry() {
     fixture.clock.advance(Duration::from_hours(48) - Duration::from_secs(2));
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
     fixture.clock.advance(Duration::from_secs(2));
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 2");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]

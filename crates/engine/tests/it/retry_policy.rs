@@ -6,9 +6,9 @@
 //! the store's time, like a faulty time server. A `control_` test removes the behavior under test, to
 //! show that the result depends on it.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
-//! `waited run N` is one that the call waited for. `unknown for now` is an unknown outcome that a
+//! `waited run N` is one that the call waited for. `unknown, recoverable` is an unknown outcome that a
 //! retry can resolve.
 
 use std::sync::Arc;
@@ -38,11 +38,11 @@ async fn retry_executes_after_unknown_outcome() {
     let (fixture, upstream, engine) = setup().await;
     for behavior in [Behavior::Disconnect, Behavior::Panic, Behavior::Disconnect] {
         upstream.push(behavior);
-        assert_eq!(send(&engine, call(&upstream)).await, "unknown for now");
+        assert_eq!(send(&engine, call(&upstream)).await, "unknown, recoverable");
         run_until_idle().await; // A panic is marked unknown in the background.
         assert_eq!(fixture.state("k").await, EffectiveState::Unknown);
     }
-    assert_eq!(send(&engine, call(&upstream)).await, "first 4");
+    assert_eq!(send(&engine, call(&upstream)).await, "executed run 4");
     assert_eq!(send(&engine, call(&upstream)).await, "replay run 4");
     assert_eq!(upstream.attempts(), [1, 2, 3, 4]);
 }
@@ -60,8 +60,8 @@ async fn control_hold_policy_never_reexecutes() {
 async fn retry_executes_after_ambiguous_response() {
     let (_, upstream, engine) = setup().await;
     upstream.push(Behavior::Respond(ResponseClass::Unknown));
-    assert_eq!(send(&engine, call(&upstream)).await, "first 1");
-    assert_eq!(send(&engine, call(&upstream)).await, "first 2");
+    assert_eq!(send(&engine, call(&upstream)).await, "executed run 1");
+    assert_eq!(send(&engine, call(&upstream)).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -74,9 +74,9 @@ async fn waiters_do_not_take_over_unknown_record() {
     calls.extend([&engine, &engine, &other, &other].map(|node| spawn(node, call(&upstream))));
     run_until_idle().await;
     gate.open();
-    assert_eq!(count(&join_all(calls).await, "unknown for now"), 5);
+    assert_eq!(count(&join_all(calls).await, "unknown, recoverable"), 5);
     assert_eq!(upstream.runs(), 1);
-    assert_eq!(send(&other, call(&upstream)).await, "first 2");
+    assert_eq!(send(&other, call(&upstream)).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -97,7 +97,7 @@ async fn concurrent_retries_take_over_once() {
     engine.run(call(&upstream)).await;
     let nodes = [&engine, &other].into_iter().cycle().take(20);
     let outcomes = join_all(nodes.map(|node| spawn(node, call(&upstream))).collect()).await;
-    assert_eq!(count(&outcomes, "first 2"), 1, "{outcomes:?}");
+    assert_eq!(count(&outcomes, "executed run 2"), 1, "{outcomes:?}");
     assert_eq!(count(&outcomes, "waited run 2") + count(&outcomes, "replay run 2"), 19, "{outcomes:?}");
     assert_eq!(upstream.attempts(), [1, 2]);
 }
@@ -111,7 +111,7 @@ async fn exhausted_attempts_hold_record() {
         upstream.push(Behavior::Disconnect);
         outcomes.push(send(&engine, call()).await);
     }
-    assert_eq!(outcomes, ["unknown for now", "unknown for now", "unknown", "unknown", "unknown"]);
+    assert_eq!(outcomes, ["unknown, recoverable", "unknown, recoverable", "unknown", "unknown", "unknown"]);
     assert_eq!(upstream.attempts(), [1, 2, 3]);
 }
 
@@ -139,7 +139,7 @@ async fn stalled_owner() -> StalledOwner {
 #[tokio::test(start_paused = true)]
 async fn takeover_fences_late_outcome() {
     let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
-    assert_eq!(send(&rival, call(&upstream)).await, "first 2");
+    assert_eq!(send(&rival, call(&upstream)).await, "executed run 2");
     gate.open();
     // The fenced owner's caller gets the recorded response too.
     assert_eq!(join(first).await, "waited run 2");
@@ -155,7 +155,7 @@ async fn fenced_owner_reports_in_progress_during_takeover() {
     gate.open();
     assert_eq!(join(first).await, "in progress");
     takeover_gate.open();
-    assert_eq!(join(takeover).await, "first 2");
+    assert_eq!(join(takeover).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -164,10 +164,10 @@ async fn fenced_owner_reports_failed_or_unknown_takeover() {
     for (is_resolved, behavior, expected) in [
         (true, Behavior::FAIL, "waited run 2"),
         (true, Behavior::Refuse, "in progress"),
-        (false, Behavior::FAIL, "unknown for now"),
-        (false, Behavior::Refuse, "unknown for now"),
-        (false, Behavior::Disconnect, "unknown for now"),
-        (false, Behavior::Respond(ResponseClass::Unknown), "unknown for now"),
+        (false, Behavior::FAIL, "unknown, recoverable"),
+        (false, Behavior::Refuse, "unknown, recoverable"),
+        (false, Behavior::Disconnect, "unknown, recoverable"),
+        (false, Behavior::Respond(ResponseClass::Unknown), "unknown, recoverable"),
     ] {
         let StalledOwner { fixture, upstream, gate, first, rival, .. } = stalled_owner().await;
         if is_resolved {
@@ -185,9 +185,9 @@ async fn fenced_owner_never_gets_response_of_different_request() {
     let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
     let id = fixture.snapshot("k").await.expect("record should exist").record.identity.id();
     assert_eq!(fixture.store.purge(id).await.expect("the store responds"), PurgeResult::Done);
-    assert_eq!(send(&rival, upstream.mismatched_call("k")).await, "first 2");
+    assert_eq!(send(&rival, upstream.mismatched_call("k")).await, "executed run 2");
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
 }
 
 #[tokio::test(start_paused = true)]
@@ -196,7 +196,7 @@ async fn late_outcome_is_recorded_before_takeover() {
     fixture.store.sweep(fixture.clock.now(), 10).await.expect("the store responds");
     assert_eq!(fixture.snapshot("k").await.map(|snapshot| snapshot.record.state), Some(State::Unknown));
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(send(&rival, call(&upstream)).await, "replay run 1");
 }
 
@@ -209,7 +209,7 @@ async fn outcome_between_read_and_takeover_wins() {
     let retry = spawn(&rival, call(&upstream));
     takeover_claim.reached().await;
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     takeover_claim.open();
     assert_eq!(join(retry).await, "replay run 1");
     assert_eq!(upstream.runs(), 1);
@@ -241,10 +241,10 @@ async fn clock_jump_does_not_allow_takeover() {
     let rival = fixture.node().await;
     let (first, gate) = start_gated(&owner, &upstream, call(&upstream), Behavior::COMPLETE).await;
     fixture.clock.jump(Duration::from_hours(1));
-    assert_eq!(send(&rival, call(&upstream)).await, "unknown for now");
+    assert_eq!(send(&rival, call(&upstream)).await, "unknown, recoverable");
     assert_eq!(upstream.runs(), 1);
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
 }
 
 /// Runs a call whose owner is paused past its lease, after claiming and before sending. Calls
@@ -265,7 +265,7 @@ async fn run_with_pause(during_pause: impl AsyncFnOnce(&Fixture, &Arc<Upstream>)
 async fn replaced_owner_sends_nothing() {
     let (_, upstream, outcome) = run_with_pause(async |fixture, upstream| {
         let rival = fixture.node().await;
-        assert_eq!(send(&rival, call(upstream)).await, "first 1");
+        assert_eq!(send(&rival, call(upstream)).await, "executed run 1");
     })
     .await;
     assert_eq!((outcome.as_str(), upstream.runs()), ("waited run 1", 1));
@@ -276,7 +276,7 @@ async fn control_unchecked_owner_executes_after_takeover() {
     let (_, upstream, _) = run_with_pause(async |fixture, upstream| {
         upstream.send_unchecked();
         let rival = fixture.node().await;
-        assert_eq!(send(&rival, call(upstream)).await, "first 1");
+        assert_eq!(send(&rival, call(upstream)).await, "executed run 1");
     })
     .await;
     assert_eq!(upstream.runs(), 2);
@@ -287,7 +287,7 @@ async fn resumed_owner_renews_lease_before_sending() {
     let mut heartbeats = 0;
     let (fixture, upstream, outcome) =
         run_with_pause(async |fixture, _| heartbeats = fixture.store.calls(Op::Heartbeat)).await;
-    assert_eq!((outcome.as_str(), upstream.runs()), ("first 1", 1));
+    assert_eq!((outcome.as_str(), upstream.runs()), ("executed run 1", 1));
     // No periodic heartbeat was due, so this one came from the claim check.
     assert_eq!(fixture.store.calls(Op::Heartbeat), heartbeats + 1);
 }

@@ -1,6 +1,6 @@
 //! Graceful shutdown.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution.
 
 use std::time::Duration;
@@ -23,7 +23,7 @@ async fn shutdown_drains_running_executions() {
         gate.open();
     });
     assert_eq!(aborted, 0);
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(fixture.state("k").await, EffectiveState::Completed);
 }
 
@@ -36,7 +36,7 @@ async fn drain_timeout_marks_executions_unknown() {
     let hanging = spawn(&engine, upstream.call("k"));
     run_until_idle().await;
     let streaming = spawn(&engine, upstream.call("streamed"));
-    assert_eq!(join(streaming).await, "first 2");
+    assert_eq!(join(streaming).await, "executed run 2");
     assert_eq!(engine.shutdown(Duration::from_secs(1)).await, 1, "the stream is recorded already");
     assert_eq!(join(hanging).await, "unknown");
     assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.state, State::Unknown);

@@ -2,7 +2,7 @@
 //!
 //! A store call times out after five seconds by default.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
 
 use std::sync::Arc;
@@ -23,7 +23,7 @@ async fn failed_claim_executes_nothing() {
     fixture.store.fail_next(Op::Claim, Fault::NotApplied);
     assert_eq!(send(&engine, upstream.call("k")).await, "store unavailable");
     assert_eq!(upstream.runs(), 0);
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     assert_eq!(upstream.attempts(), [1]);
 }
 
@@ -79,7 +79,7 @@ async fn hung_claim_times_out_and_is_released() {
         run_until_idle().await;
         assert_eq!(fixture.state("k").await, EffectiveState::Failed, "released by its token");
         assert_eq!(upstream.runs(), 0, "an abandoned claim must not execute");
-        assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+        assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
         assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
     }
 }
@@ -89,7 +89,7 @@ async fn releasing_abandoned_claim_does_not_affect_retry() {
     let (fixture, upstream, engine) = setup().await;
     let gate = fixture.store.hold_before(Op::Claim);
     assert_eq!(send(&engine, upstream.call("k")).await, "store unavailable");
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     gate.open();
     run_until_idle().await;
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
@@ -101,7 +101,7 @@ async fn lost_claim_acknowledgement_executes_once() {
     for fault in [Fault::ReplyLost, Fault::RequestLost] {
         let (fixture, upstream, engine) = setup().await;
         fixture.store.fail_next(Op::Claim, fault);
-        assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+        assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
         assert_eq!(upstream.attempts(), [1], "the leader must recognize its own claim");
     }
 }
@@ -114,7 +114,7 @@ async fn ambiguous_claim_is_released_after_store_failure() {
     assert_eq!(send(&engine, upstream.call("k")).await, "store unavailable");
     run_until_idle().await;
     assert_eq!((upstream.runs(), fixture.state("k").await), (0, EffectiveState::Failed));
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
 }
 
 #[tokio::test(start_paused = true)]

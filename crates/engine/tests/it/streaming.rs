@@ -1,6 +1,6 @@
 //! Streamed responses.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution.
 
 use oncekey_core::EffectiveState;
@@ -20,7 +20,7 @@ async fn stream_is_recorded_before_response_starts() {
     run_until_idle().await;
     assert!(!first.is_finished());
     recording.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(fixture.state("k").await, EffectiveState::Completed);
     assert_eq!(upstream.finished(), 0, "the stream is still open");
     assert_eq!(send(&engine, upstream.call("k")).await, "replay not stored");

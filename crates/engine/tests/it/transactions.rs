@@ -4,7 +4,7 @@
 //! execution times out after ten, and a key has at most 64 waiters. `fixture.clock` decides when
 //! leases and records expire, whereas `advance_time` fires Tokio's timers.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
 //! `waited run N` is one that the call waited for.
 
@@ -72,7 +72,7 @@ async fn rows_and_record_commit_atomically() {
     let (first, gate) = harness.start_gated(Behavior::COMPLETE).await;
     harness.assert_nothing_committed().await;
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(harness.fixture.state("k").await, EffectiveState::Completed);
     assert_eq!(harness.rows(), ["row 1"]);
     assert_eq!(harness.run().await, "replay run 1");
@@ -84,7 +84,7 @@ async fn rows_and_record_commit_atomically() {
 async fn recorded_error_rolls_back_rows() {
     let harness = Harness::new().await;
     harness.upstream.push(Behavior::Respond(ResponseClass::Declined));
-    assert_eq!(harness.run().await, "first 1");
+    assert_eq!(harness.run().await, "executed run 1");
     assert_eq!(harness.run().await, "replay run 1");
     assert_eq!((harness.rows().len(), harness.upstream.runs()), (0, 1));
 }
@@ -94,9 +94,9 @@ async fn retryable_response_rolls_back_everything() {
     for class in [ResponseClass::Failed, ResponseClass::Unknown] {
         let harness = Harness::new().await;
         harness.upstream.push(Behavior::Respond(class));
-        assert_eq!(harness.run().await, "first 1");
+        assert_eq!(harness.run().await, "executed run 1");
         harness.assert_nothing_committed().await;
-        assert_eq!(harness.run().await, "first 2");
+        assert_eq!(harness.run().await, "executed run 2");
         assert_eq!(harness.rows(), ["row 2"]);
         assert_eq!(harness.upstream.attempts(), [1, 1]);
     }
@@ -109,7 +109,7 @@ async fn waiters_share_rolled_back_response() {
     let others = (0..3).map(|_| spawn(&harness.engine, harness.call())).collect();
     run_until_idle().await;
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(join_all(others).await, ["waited run 1"; 3]);
     assert_eq!(harness.upstream.runs(), 1);
 }
@@ -127,7 +127,7 @@ async fn handler_failure_rolls_back_and_counts_as_not_executed() {
         // The first caller has reached `answer_timeout`.
         assert_eq!(join_all(vec![first, other]).await, ["in progress", "not executed"]);
         harness.assert_nothing_committed().await;
-        assert_eq!(harness.run().await, "first 2", "a retry runs");
+        assert_eq!(harness.run().await, "executed run 2", "a retry runs");
     }
 }
 
@@ -138,7 +138,7 @@ async fn waiter_takes_over_when_nothing_was_executed() {
     let other = spawn(&harness.engine, harness.call());
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_all(vec![first, other]).await, ["not executed", "first 2"]);
+    assert_eq!(join_all(vec![first, other]).await, ["not executed", "executed run 2"]);
     assert_eq!(harness.rows(), ["row 2"]);
 }
 
@@ -169,7 +169,7 @@ async fn five_hundred_duplicates_hold_one_transaction() {
     assert_eq!((harness.transactions.open_count(), harness.transactions.total_opened()), (1, 1));
     gate.open();
     let outcomes = join_all(calls).await;
-    assert_eq!((count(&outcomes, "first 1"), count(&outcomes, "waited run 1")), (1, 64));
+    assert_eq!((count(&outcomes, "executed run 1"), count(&outcomes, "waited run 1")), (1, 64));
     assert_eq!(count(&outcomes, "in progress"), 435, "over max_waiters");
     assert_eq!((harness.transactions.total_opened(), harness.rows().len(), harness.upstream.runs()), (1, 1, 1));
 }
@@ -180,7 +180,7 @@ async fn open_transaction_outlives_lease() {
     let (first, gate) = harness.start_gated(Behavior::COMPLETE).await;
     harness.fixture.clock.advance(Duration::from_mins(20));
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Completed, 1));
 }
 
@@ -205,7 +205,7 @@ async fn stream_starts_after_commit_and_is_recorded_without_body() {
     run_until_idle().await;
     assert!(!first.is_finished(), "the response must wait for the commit");
     commit.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!((harness.rows().len(), harness.upstream.finished()), (1, 0), "committed while the stream is open");
     rest.open();
     run_until_idle().await;

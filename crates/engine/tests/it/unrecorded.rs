@@ -5,7 +5,7 @@
 //! records expire, whereas `advance_time` fires Tokio's timers. A `control_` test removes the
 //! behavior under test, to show that the result depends on it.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
 
 use std::sync::Arc;
@@ -32,7 +32,7 @@ async fn outcome_is_recorded_before_response() {
     run_until_idle().await;
     assert!(!first.is_finished());
     recording.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(fixture.state("k").await, EffectiveState::Completed);
 }
 
@@ -42,7 +42,7 @@ async fn control_store_dropping_outcomes_leaves_record_incomplete() {
     let upstream = Upstream::new();
     let engine =
         fixture.node_on(Arc::new(BrokenStore::new(fixture.store.clone(), StoreBug::DropsOutcomes)), settings()).await;
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     assert_ne!(fixture.state("k").await, EffectiveState::Completed);
 }
 
@@ -52,7 +52,7 @@ async fn failed_write_responds_after_timeout_and_retries() {
         let (fixture, upstream, engine) = setup().await;
         fixture.store.fail_always(Op::RecordOutcome, fault);
         let started = Instant::now();
-        assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+        assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
         assert_eq!(started.elapsed().as_secs(), 5);
         assert_eq!(send(&engine, upstream.call("k")).await, "in progress", "a retry doesn't run it again");
         fixture.store.heal(Op::RecordOutcome);
@@ -66,7 +66,7 @@ async fn failed_write_responds_after_timeout_and_retries() {
 async fn hung_write_responds_and_retries() {
     let (fixture, upstream, engine) = setup().await;
     fixture.store.hold_before(Op::RecordOutcome);
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     run_until_idle().await;
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
 }
@@ -78,7 +78,7 @@ async fn outcome_over_byte_limit_is_recorded_without_body() {
     fixture.store.fail_always(Op::RecordOutcome, Fault::NotApplied);
     // Both writes fail, and `unrecorded_bytes` has room for only one of the two bodies.
     let calls = vec![spawn(&engine, upstream.call("a")), spawn(&engine, upstream.call("b"))];
-    assert_eq!(join_all(calls).await, ["first 1", "first 2"]);
+    assert_eq!(join_all(calls).await, ["executed run 1", "executed run 2"]);
     fixture.store.heal(Op::RecordOutcome);
     advance_time(Duration::from_secs(2)).await;
     let mut outcomes = [send(&engine, upstream.call("a")).await, send(&engine, upstream.call("b")).await];
@@ -93,7 +93,7 @@ async fn retry_without_body_preserves_already_written_body() {
     // The first write stores the body but is never acknowledged. The zero byte limit makes the engine
     // retry without the body, which must not erase the stored one.
     fixture.store.hold_after(Op::RecordOutcome);
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     run_until_idle().await;
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
 }
@@ -102,7 +102,7 @@ async fn retry_without_body_preserves_already_written_body() {
 async fn abandoned_outcome_becomes_unknown() {
     let (fixture, upstream, engine) = setup_with(Settings { record_retry: Duration::from_mins(1), ..settings() }).await;
     fixture.store.fail_always(Op::RecordOutcome, Fault::NotApplied);
-    assert_eq!(send(&engine, upstream.call("k")).await, "first 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     advance_time(Duration::from_secs(70)).await;
     let tries = fixture.store.calls(Op::RecordOutcome);
     advance_time(Duration::from_secs(70)).await;
@@ -150,7 +150,7 @@ async fn late_outcome_is_recorded_without_takeover() {
     fixture.store.sweep(fixture.clock.now(), 10).await.expect("the store responds");
     assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.state, State::Unknown);
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
 }
 
@@ -162,6 +162,6 @@ async fn first_write_finishes_when_retries_are_disabled() {
     recording.reached().await;
     advance_time(Duration::from_millis(100)).await;
     recording.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(fixture.state("k").await, EffectiveState::Completed);
 }

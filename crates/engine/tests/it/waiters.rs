@@ -4,7 +4,7 @@
 //! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's
 //! timers.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
 //! `waited run N` is one that the call waited for.
 
@@ -27,7 +27,7 @@ async fn duplicate_times_out_after_wait() {
     assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
     assert_eq!(started.elapsed().as_secs(), 1);
     gate.open();
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
 }
 
@@ -56,7 +56,7 @@ async fn per_key_waiter_limit_is_enforced() {
     gate.open();
     let outcomes = join_all(waiters).await;
     assert_eq!((count(&outcomes, "waited run 1"), count(&outcomes, "in progress")), (3, 2));
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
 }
 
 #[tokio::test(start_paused = true)]
@@ -75,7 +75,7 @@ async fn global_waiter_limit_excludes_cancelled_waiters() {
     run_until_idle().await;
     assert!(!late.is_finished(), "the cancelled waiter frees its slot");
     gates.iter().for_each(Gate::open);
-    assert_eq!(join_all(firsts).await, ["first 1", "first 2"]);
+    assert_eq!(join_all(firsts).await, ["executed run 1", "executed run 2"]);
     assert_eq!(join_all(vec![staying, late]).await, ["waited run 2", "waited run 1"]);
 }
 
@@ -107,7 +107,7 @@ async fn leader_drops_its_request_before_recording() {
     assert_eq!(Arc::strong_count(&body), 11, "recording needs no body");
     recording.open();
     assert_eq!(count(&join_all(waiters).await, "waited run 1"), 10);
-    assert_eq!(join(first).await, "first 1");
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(Arc::strong_count(&body), 1);
 }
 
@@ -120,8 +120,8 @@ async fn call_without_permit_is_overloaded() {
     assert_eq!(send(&engine, upstream.call_with_policy("b", policy)).await, "overloaded");
     assert!(fixture.snapshot("b").await.is_none());
     gate.open();
-    assert_eq!(join(running).await, "first 1");
-    assert_eq!(send(&engine, upstream.call("b")).await, "first 2");
+    assert_eq!(join(running).await, "executed run 1");
+    assert_eq!(send(&engine, upstream.call("b")).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -147,11 +147,11 @@ async fn limits_can_change_during_execution() {
     engine.reconfigure(&Settings { max_inflight: 1, ..narrow });
     let c = spawn(&engine, upstream.call("c"));
     gates[0].open();
-    assert_eq!(join_all(vec![a, waiter]).await, ["first 1", "waited run 1"]);
+    assert_eq!(join_all(vec![a, waiter]).await, ["executed run 1", "waited run 1"]);
     run_until_idle().await;
     assert!(fixture.snapshot("c").await.is_none(), "b holds the only permit");
     gates[1].open();
-    assert_eq!(join_all(vec![b, c]).await, ["first 2", "first 3"]);
+    assert_eq!(join_all(vec![b, c]).await, ["executed run 2", "executed run 3"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -179,8 +179,8 @@ async fn one_permit_serves_many_keys_and_handover() {
     run_until_idle().await;
     gate.open();
     assert_eq!(join(first).await, "not executed");
-    assert_eq!(join_all(others).await, ["first 2", "first 3", "first 4"]);
-    assert_eq!(join(waiter).await, "first 5");
+    assert_eq!(join_all(others).await, ["executed run 2", "executed run 3", "executed run 4"]);
+    assert_eq!(join(waiter).await, "executed run 5");
 }
 
 #[tokio::test(start_paused = true)]
@@ -194,7 +194,7 @@ async fn existing_record_is_served_without_execution_permit() {
     assert_eq!(join(replay).await, "replay run 1");
     assert_eq!(join(mismatch).await, "mismatch");
     gate.open();
-    assert_eq!(join(running).await, "first 2");
+    assert_eq!(join(running).await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -217,7 +217,7 @@ async fn one_scope_cannot_take_all_permits() {
     let _gates: Vec<_> = (0..127).map(|_| upstream.push_gated(Behavior::COMPLETE)).collect();
     let _calls: Vec<_> = (0..130).map(|number| spawn(&engine, upstream.call(&format!("k-{number}")))).collect();
     advance_time(Duration::from_secs(1)).await;
-    assert_eq!(send(&engine, in_other_scope(upstream.call("k"))).await, "first 128");
+    assert_eq!(send(&engine, in_other_scope(upstream.call("k"))).await, "executed run 128");
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,8 +1,9 @@
 //! Claims are exclusive, idempotent and isolated by identity.
 //!
-//! `f` is an empty store with a manual clock (see `fixture.rs`). `f.store` and `f.other` are two
-//! handles to it, which stand for two nodes. `f.claimed(scope, key)` makes a claim whose owner has a
-//! lease. `granted` asserts that a claim was granted and returns its attempt number.
+//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
+//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
+//! makes a claim whose owner has a lease. `granted` asserts that a claim was granted and returns its
+//! attempt number.
 
 use std::sync::Arc;
 
@@ -16,12 +17,12 @@ use tokio::task::JoinSet;
 use crate::{Fixture, START, existing_record, fenced, granted, samples};
 
 /// The first claim is attempt 1 and creates a matching record.
-pub async fn first_claim_is_granted(f: Fixture) {
-    let claim = samples::claim(&samples::identity("acc-1", "k"), f.owner().await);
-    let Ok(ClaimResult::Granted { attempt: 1, now: START }) = f.store.claim(claim.clone()).await else {
+pub async fn first_claim_is_granted(fixture: Fixture) {
+    let claim = samples::claim(&samples::identity("acc-1", "k"), fixture.owner().await);
+    let Ok(ClaimResult::Granted { attempt: 1, now: START }) = fixture.store.claim(claim.clone()).await else {
         panic!("expected a granted claim at the clock's time")
     };
-    let found = f.snapshot(&claim.identity).await;
+    let found = fixture.snapshot(&claim.identity).await;
     let expected = Record {
         identity: claim.identity,
         state: State::Processing,
@@ -48,11 +49,11 @@ pub async fn first_claim_is_granted(f: Fixture) {
 }
 
 /// A second claim returns the first claim's record on either handle.
-pub async fn second_claim_finds_record(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
-    let stored = f.snapshot(&first.identity).await;
-    for store in [&f.store, &f.other] {
-        let second = samples::claim(&first.identity, f.owner().await);
+pub async fn second_claim_finds_record(fixture: Fixture) {
+    let first = fixture.claimed("acc-1", "k").await;
+    let stored = fixture.snapshot(&first.identity).await;
+    for store in [&fixture.store, &fixture.other] {
+        let second = samples::claim(&first.identity, fixture.owner().await);
         let found = existing_record(store.claim(second).await);
         assert_eq!(found.record, stored.record);
         assert!(found.owner_alive && found.response.is_none());
@@ -60,34 +61,38 @@ pub async fn second_claim_finds_record(f: Fixture) {
 }
 
 /// A retry after a lost reply is granted as the same attempt.
-pub async fn claim_is_idempotent(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    let stored = f.snapshot(&claim.identity).await.record;
-    for store in [&f.store, &f.other] {
+pub async fn claim_is_idempotent(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    let stored = fixture.snapshot(&claim.identity).await.record;
+    for store in [&fixture.store, &fixture.other] {
         assert_eq!(granted(&store.claim(claim.clone()).await), 1);
     }
-    assert_eq!(f.snapshot(&claim.identity).await.record, stored);
+    assert_eq!(fixture.snapshot(&claim.identity).await.record, stored);
 }
 
 /// A delayed retry of a finished claim returns the record.
-pub async fn finished_claim_is_not_granted_again(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    f.store.record_outcome(claim.identity.id(), claim.token, samples::completed("done")).await.expect("record outcome");
-    let found = existing_record(f.store.claim(claim).await);
+pub async fn finished_claim_is_not_granted_again(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    fixture
+        .store
+        .record_outcome(claim.identity.id(), claim.token, samples::completed("done"))
+        .await
+        .expect("record outcome");
+    let found = existing_record(fixture.store.claim(claim).await);
     assert_eq!(found.record.state, State::Completed);
     assert!(found.response.is_some());
 }
 
 /// Many claims race across both handles, and all losers get the winner's record.
-pub async fn only_one_concurrent_claim_is_granted(f: Fixture) {
+pub async fn only_one_concurrent_claim_is_granted(fixture: Fixture) {
     const CLAIMANTS: usize = 64;
     for round in 0..8 {
         let identity = samples::identity("acc-1", &format!("race-{round}"));
-        let owner = f.owner().await;
+        let owner = fixture.owner().await;
         let barrier = Arc::new(Barrier::new(CLAIMANTS));
         let mut tasks = JoinSet::new();
         for number in 0..CLAIMANTS {
-            let store = if number % 2 == 0 { f.store.clone() } else { f.other.clone() };
+            let store = if number % 2 == 0 { fixture.store.clone() } else { fixture.other.clone() };
             let barrier = barrier.clone();
             let claim = samples::claim(&identity, owner);
             tasks.spawn(async move {
@@ -111,19 +116,19 @@ pub async fn only_one_concurrent_claim_is_granted(f: Fixture) {
 }
 
 /// A thousand concurrent claims on different keys each create a record.
-pub async fn claims_on_distinct_keys_are_all_granted(f: Fixture) {
-    let owner = f.owner().await;
+pub async fn claims_on_distinct_keys_are_all_granted(fixture: Fixture) {
+    let owner = fixture.owner().await;
     let claims: Vec<Claim> =
         (0..1000).map(|n| samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owner)).collect();
-    let results = join_all(claims.iter().map(|claim| f.store.claim(claim.clone()))).await;
+    let results = join_all(claims.iter().map(|claim| fixture.store.claim(claim.clone()))).await;
     assert!(results.iter().all(|result| granted(result) == 1));
     for claim in &claims {
-        assert_eq!(f.snapshot(&claim.identity).await.record.token, claim.token);
+        assert_eq!(fixture.snapshot(&claim.identity).await.record.token, claim.token);
     }
 }
 
 /// Namespace, scope source, scope and key are separate, case-sensitive parts of the identity.
-pub async fn identities_do_not_collide(f: Fixture) {
+pub async fn identities_do_not_collide(fixture: Fixture) {
     let new_identity = |namespace: &str, source: &str, scope: &str, key: &str| {
         let namespace = Namespace::from_stored(namespace).expect("namespace should be valid");
         Identity::new(
@@ -142,18 +147,18 @@ pub async fn identities_do_not_collide(f: Fixture) {
         new_identity("default", "header:X-Account-Id", "A", "c"),
         new_identity("default", "header:X-Account-Id", "a", "C"),
     ];
-    let owner = f.owner().await;
+    let owner = fixture.owner().await;
     for identity in &identities {
-        assert_eq!(granted(&f.store.claim(samples::claim(identity, owner)).await), 1);
+        assert_eq!(granted(&fixture.store.claim(samples::claim(identity, owner)).await), 1);
     }
     for identity in &identities {
-        assert_eq!(f.snapshot(identity).await.record.identity, *identity);
+        assert_eq!(fixture.snapshot(identity).await.record.identity, *identity);
     }
 }
 
 /// Quotes, wildcards and Unicode would break a store that interpolates them into queries.
-pub async fn special_characters_round_trip(f: Fixture) {
-    let owner = f.owner().await;
+pub async fn special_characters_round_trip(fixture: Fixture) {
+    let owner = fixture.owner().await;
     let long_key = "k".repeat(255);
     let long_scope = "\u{1f980}".repeat(255);
     let cases = [
@@ -167,17 +172,17 @@ pub async fn special_characters_round_trip(f: Fixture) {
     for (scope, key) in cases {
         let mut claim = samples::claim(&samples::identity(scope, key), owner);
         claim.origin.path = format!("/orders/{scope}'\"").into();
-        assert_eq!(granted(&f.store.claim(claim.clone()).await), 1);
-        let record = f.snapshot(&claim.identity).await.record;
+        assert_eq!(granted(&fixture.store.claim(claim.clone()).await), 1);
+        let record = fixture.snapshot(&claim.identity).await.record;
         assert_eq!((record.identity, record.origin), (claim.identity, claim.origin));
     }
 }
 
 /// Reads and writes find no record for an unclaimed identity.
-pub async fn unclaimed_record_is_absent(f: Fixture) {
-    f.claimed("acc-1", "k").await;
-    assert!(f.get(&samples::identity("acc-1", "other")).await.is_none());
+pub async fn unclaimed_record_is_absent(fixture: Fixture) {
+    fixture.claimed("acc-1", "k").await;
+    assert!(fixture.get(&samples::identity("acc-1", "other")).await.is_none());
     let absent = samples::identity("acc-2", "k").id();
-    assert!(f.store.get_metadata(&[absent]).await.expect("get metadata").is_empty());
-    assert!(fenced(f.store.record_outcome(absent, samples::token(), samples::failed()).await).is_none());
+    assert!(fixture.store.get_metadata(&[absent]).await.expect("get metadata").is_empty());
+    assert!(fenced(fixture.store.record_outcome(absent, samples::token(), samples::failed()).await).is_none());
 }

@@ -1,9 +1,9 @@
 //! Counters, statistics, gauges and the guarantee level.
 //!
-//! `f` is an empty store with a manual clock (see `fixture.rs`). `f.store` and `f.other` are two
-//! handles to it, which stand for two nodes. `f.claimed(scope, key)` makes a claim whose owner has a
-//! lease, and `f.finished` also records an outcome. `LIFETIMES.run` is the time until a claim's
-//! deadline.
+//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
+//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
+//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome.
+//! `LIFETIMES.run` is the time until a claim's deadline.
 
 use std::time::Duration;
 
@@ -15,150 +15,150 @@ use crate::{Fixture, granted, samples};
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Replay counts add up across calls and handles. Missing records are skipped.
-pub async fn replays_accumulate(f: Fixture) {
-    let (one, two) = (f.claimed("acc-1", "one").await, f.claimed("acc-1", "two").await);
+pub async fn replays_accumulate(fixture: Fixture) {
+    let (one, two) = (fixture.claimed("acc-1", "one").await, fixture.claimed("acc-1", "two").await);
     let absent = samples::identity("acc-1", "absent").id();
-    f.finish(&one, samples::completed("x")).await;
-    let before = f.snapshot(&one.identity).await;
-    f.store.add_replays(&[(one.identity.id(), 2), (absent, 9), (two.identity.id(), 1)]).await.expect("count");
-    f.other.add_replays(&[(one.identity.id(), 3)]).await.expect("count");
-    f.store.add_replays(&[]).await.expect("count");
-    let after = f.snapshot(&one.identity).await;
-    assert_eq!((after.record.replays, f.snapshot(&two.identity).await.record.replays), (5, 1));
+    fixture.finish(&one, samples::completed("x")).await;
+    let before = fixture.snapshot(&one.identity).await;
+    fixture.store.add_replays(&[(one.identity.id(), 2), (absent, 9), (two.identity.id(), 1)]).await.expect("count");
+    fixture.other.add_replays(&[(one.identity.id(), 3)]).await.expect("count");
+    fixture.store.add_replays(&[]).await.expect("count");
+    let after = fixture.snapshot(&one.identity).await;
+    assert_eq!((after.record.replays, fixture.snapshot(&two.identity).await.record.replays), (5, 1));
     assert_eq!(after.response, before.response);
     assert_eq!(after.record.times, before.record.times);
-    assert!(f.store.get(absent).await.expect("read").is_none());
+    assert!(fixture.store.get(absent).await.expect("read").is_none());
 }
 
 /// Only records with the same namespace, scope source and scope are counted, whichever node wrote
 /// them. The count stops at the limit.
-pub async fn scope_count_matches_exact_scope(f: Fixture) {
+pub async fn scope_count_matches_exact_scope(fixture: Fixture) {
     let count = async |scope: &str, limit| {
         let identity = samples::identity(scope, "k");
-        f.store.count_scope(identity.scope(), limit).await.expect("count")
+        fixture.store.count_scope(identity.scope(), limit).await.expect("count")
     };
     assert_eq!(count("acc-1", 100).await, 0);
     for key in ["a", "b", "c"] {
-        f.claimed("acc-1", key).await;
+        fixture.claimed("acc-1", key).await;
     }
-    f.claimed("acc-2", "a").await;
-    let other_namespace = samples::identity("acc-1", "d").with_namespace(f.store.namespace().shadow());
+    fixture.claimed("acc-2", "a").await;
+    let other_namespace = samples::identity("acc-1", "d").with_namespace(fixture.store.namespace().shadow());
     let other_source = samples::with_scope(&samples::identity("acc-1", "e"), "jwt:sub", "acc-1");
     for identity in [&other_namespace, &other_source] {
-        granted(&f.store.claim(samples::claim(identity, f.owner().await)).await);
+        granted(&fixture.store.claim(samples::claim(identity, fixture.owner().await)).await);
     }
-    let remote_claim = samples::claim(&samples::identity("acc-1", "f"), f.owner().await);
-    granted(&f.other.claim(remote_claim).await);
+    let remote_claim = samples::claim(&samples::identity("acc-1", "f"), fixture.owner().await);
+    granted(&fixture.other.claim(remote_claim).await);
     assert_eq!(count("acc-1", 100).await, 4);
     assert_eq!((count("acc-1", 4).await, count("acc-1", 3).await, count("acc-1", 0).await), (4, 3, 0));
     assert_eq!((count("acc-2", 100).await, count("acc", 100).await), (1, 0));
 }
 
 /// A record counts once, whatever its state, until it is purged or swept.
-pub async fn scope_count_follows_record_lifecycle(f: Fixture) {
+pub async fn scope_count_follows_record_lifecycle(fixture: Fixture) {
     let identity = samples::identity("acc-1", "a");
-    let count = async || f.store.count_scope(identity.scope(), 100).await.expect("count");
-    let (a, b) = (f.claimed("acc-1", "a").await, f.claimed("acc-1", "b").await);
+    let count = async || fixture.store.count_scope(identity.scope(), 100).await.expect("count");
+    let (a, b) = (fixture.claimed("acc-1", "a").await, fixture.claimed("acc-1", "b").await);
     assert_eq!(count().await, 2);
-    f.finish(&a, samples::completed("x")).await;
-    f.finish(&b, samples::failed()).await;
+    fixture.finish(&a, samples::completed("x")).await;
+    fixture.finish(&b, samples::failed()).await;
     let expected = ExpectedRecord { token: b.token, state: State::Failed, expired: false };
-    assert_eq!(granted(&f.store.claim(samples::retry(&b.identity, f.owner().await, expected)).await), 2);
+    assert_eq!(granted(&fixture.store.claim(samples::retry(&b.identity, fixture.owner().await, expected)).await), 2);
     assert_eq!(count().await, 2);
-    f.admin().purge(a.identity.id()).await.expect("purge");
+    fixture.admin().purge(a.identity.id()).await.expect("purge");
     assert_eq!(count().await, 1);
-    f.clock.advance(samples::LIFETIMES.run + samples::LIFETIMES.unknown_ttl);
-    f.store.sweep(f.now(), 100).await.expect("sweep");
+    fixture.clock.advance(samples::LIFETIMES.run + samples::LIFETIMES.unknown_ttl);
+    fixture.store.sweep(fixture.now(), 100).await.expect("sweep");
     assert_eq!(count().await, 0);
 }
 
 /// Every state has a count, even if it is zero. Expired claims count as unknown.
-pub async fn stats_count_by_state(f: Fixture) {
-    let empty = f.admin().stats().await.expect("stats");
+pub async fn stats_count_by_state(fixture: Fixture) {
+    let empty = fixture.admin().stats().await.expect("stats");
     assert_eq!(empty.records.len(), State::ALL.len());
     assert!(empty.records.values().all(|count| *count == 0));
     for (key, outcome) in [("a", samples::completed("x")), ("b", samples::completed("x")), ("c", samples::failed())] {
-        f.finished("acc-1", key, outcome).await;
+        fixture.finished("acc-1", key, outcome).await;
     }
     for key in ["d", "e", "f"] {
-        f.claimed("acc-1", key).await;
+        fixture.claimed("acc-1", key).await;
     }
-    let stats = f.other_admin().stats().await.expect("stats");
+    let stats = fixture.other_admin().stats().await.expect("stats");
     let expected = [("processing", 3), ("completed", 2), ("failed", 1), ("unknown", 0)];
     assert_eq!(stats.records, expected.into());
-    f.clock.advance(samples::LIFETIMES.run);
-    let stats = f.other_admin().stats().await.expect("stats");
+    fixture.clock.advance(samples::LIFETIMES.run);
+    let stats = fixture.other_admin().stats().await.expect("stats");
     let expected = [("processing", 0), ("completed", 2), ("failed", 1), ("unknown", 3)];
     assert_eq!(stats.records, expected.into());
 }
 
 /// The reported size grows with the stored data.
-pub async fn stats_report_size(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    let before = f.admin().stats().await.expect("stats").bytes;
+pub async fn stats_report_size(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    let before = fixture.admin().stats().await.expect("stats").bytes;
     let body = samples::with_body(vec![0xa5; 1024 * 1024].into());
     let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };
-    f.finish(&claim, outcome).await;
-    let after = f.admin().stats().await.expect("stats").bytes;
+    fixture.finish(&claim, outcome).await;
+    let after = fixture.admin().stats().await.expect("stats").bytes;
     assert!(after >= before + 1024 * 1024, "{before} then {after}");
 }
 
 /// Gauges are exact for a small store. Expired claims count as unknown.
-pub async fn gauges_agree_with_stats(f: Fixture) {
-    let gauges = f.admin().gauges().await.expect("gauges");
+pub async fn gauges_agree_with_stats(fixture: Fixture) {
+    let gauges = fixture.admin().gauges().await.expect("gauges");
     assert_eq!(gauges.stats.records, [("processing", 0), ("completed", 0), ("failed", 0), ("unknown", 0)].into());
     for (key, outcome) in [("a", samples::completed("x")), ("b", samples::failed()), ("c", samples::unknown())] {
-        f.finished("acc-1", key, outcome).await;
+        fixture.finished("acc-1", key, outcome).await;
     }
     for key in ["d", "e"] {
-        f.claimed("acc-1", key).await;
+        fixture.claimed("acc-1", key).await;
     }
-    let abandoned = f.claimed("acc-1", "f").await;
-    f.other.release_lease(abandoned.owner).await.expect("release lease");
-    let gauges = f.other_admin().gauges().await.expect("gauges");
+    let abandoned = fixture.claimed("acc-1", "f").await;
+    fixture.other.release_lease(abandoned.owner).await.expect("release lease");
+    let gauges = fixture.other_admin().gauges().await.expect("gauges");
     assert_eq!(gauges.stats.records, [("processing", 2), ("completed", 1), ("failed", 1), ("unknown", 2)].into());
-    assert_eq!(gauges.stats.records, f.admin().stats().await.expect("stats").records);
-    f.clock.advance(samples::LIFETIMES.run);
-    f.store.sweep(f.now(), 100).await.expect("sweep");
-    let gauges = f.other_admin().gauges().await.expect("gauges");
+    assert_eq!(gauges.stats.records, fixture.admin().stats().await.expect("stats").records);
+    fixture.clock.advance(samples::LIFETIMES.run);
+    fixture.store.sweep(fixture.now(), 100).await.expect("sweep");
+    let gauges = fixture.other_admin().gauges().await.expect("gauges");
     assert_eq!(gauges.stats.records, [("processing", 0), ("completed", 1), ("failed", 1), ("unknown", 4)].into());
 }
 
 /// Only live claims count toward the age.
-pub async fn gauges_report_oldest_claim(f: Fixture) {
-    let oldest = async || f.admin().gauges().await.expect("gauges").oldest_processing;
+pub async fn gauges_report_oldest_claim(fixture: Fixture) {
+    let oldest = async || fixture.admin().gauges().await.expect("gauges").oldest_processing;
     assert_eq!(oldest().await, None);
-    let first = f.claimed("acc-1", "a").await;
-    f.clock.advance(SECOND);
-    f.claimed("acc-1", "b").await;
-    f.clock.advance(SECOND);
+    let first = fixture.claimed("acc-1", "a").await;
+    fixture.clock.advance(SECOND);
+    fixture.claimed("acc-1", "b").await;
+    fixture.clock.advance(SECOND);
     assert_eq!(oldest().await, Some(2 * SECOND));
-    f.finish(&first, samples::completed("x")).await;
+    fixture.finish(&first, samples::completed("x")).await;
     assert_eq!(oldest().await, Some(SECOND));
-    f.clock.advance(crate::LEASE);
+    fixture.clock.advance(crate::LEASE);
     assert_eq!(oldest().await, None, "an expired claim is not running");
 }
 
 /// The lag is the time since the oldest unswept record expired.
-pub async fn gauges_report_sweep_lag(f: Fixture) {
-    let lag = async || f.admin().gauges().await.expect("gauges").oldest_expired;
-    let (outcome, ttl) = f.swept_outcome();
+pub async fn gauges_report_sweep_lag(fixture: Fixture) {
+    let lag = async || fixture.admin().gauges().await.expect("gauges").oldest_expired;
+    let (outcome, ttl) = fixture.swept_outcome();
     for key in ["a", "b"] {
-        f.finished("acc-1", key, outcome.clone()).await;
-        f.clock.advance(SECOND);
+        fixture.finished("acc-1", key, outcome.clone()).await;
+        fixture.clock.advance(SECOND);
     }
     assert_eq!(lag().await, None);
-    f.clock.advance(ttl);
+    fixture.clock.advance(ttl);
     assert_eq!(lag().await, Some(2 * SECOND));
-    f.store.sweep(f.now(), 1).await.expect("sweep");
+    fixture.store.sweep(fixture.now(), 1).await.expect("sweep");
     assert_eq!(lag().await, Some(SECOND));
-    f.store.sweep(f.now(), 100).await.expect("sweep");
+    fixture.store.sweep(fixture.now(), 100).await.expect("sweep");
     assert_eq!(lag().await, None);
 }
 
 /// A store lists what limits its guarantee if and only if its level is below `at_most_once`.
-pub async fn weak_guarantee_reports_limits(f: Fixture) {
-    let guarantee = f.store.guarantee().await.expect("read guarantee");
+pub async fn weak_guarantee_reports_limits(fixture: Fixture) {
+    let guarantee = fixture.store.guarantee().await.expect("read guarantee");
     assert_eq!(guarantee.level < GuaranteeLevel::AtMostOnce, !guarantee.limits.is_empty(), "{guarantee:?}");
-    assert!(!f.store.describe().is_empty());
+    assert!(!fixture.store.describe().is_empty());
 }

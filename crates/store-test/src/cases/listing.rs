@@ -1,8 +1,8 @@
 //! Listings: filters, order, pages.
 //!
-//! `f` is an empty store with a manual clock (see `fixture.rs`). `f.store` and `f.other` are two
-//! handles to it, which stand for two nodes. `f.claimed(scope, key)` makes a claim whose owner has a
-//! lease, and `f.finished` also records an outcome.
+//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
+//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
+//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome.
 
 use std::time::Duration;
 
@@ -12,11 +12,11 @@ use oncekey_store::{Claim, ExpectedRecord, Filter, Resolution};
 use crate::{Fixture, LEASE, granted, samples};
 
 /// Returns the keys of all matching records, fetched in pages of `limit`.
-async fn keys(f: &Fixture, filter: &Filter, limit: u32) -> Vec<String> {
+async fn keys(fixture: &Fixture, filter: &Filter, limit: u32) -> Vec<String> {
     let mut keys = Vec::new();
     let mut cursor = None;
     loop {
-        let page = f.other_admin().list(filter, cursor, limit).await.expect("list page");
+        let page = fixture.other_admin().list(filter, cursor, limit).await.expect("list page");
         assert!(page.records.len() <= usize::try_from(limit).expect("small"), "a page stays within its limit");
         assert!(page.next.is_none() || !page.records.is_empty(), "only the last page may be empty");
         keys.extend(page.records.iter().map(|listed| listed.record.identity.key().as_str().to_owned()));
@@ -27,53 +27,54 @@ async fn keys(f: &Fixture, filter: &Filter, limit: u32) -> Vec<String> {
     }
 }
 
-async fn claim_with(f: &Fixture, key: &str, modify: impl FnOnce(&mut Claim)) -> Claim {
-    let mut claim = samples::claim(&samples::identity("acc-1", key), f.owner().await);
+async fn claim_with(fixture: &Fixture, key: &str, modify: impl FnOnce(&mut Claim)) -> Claim {
+    let mut claim = samples::claim(&samples::identity("acc-1", key), fixture.owner().await);
     modify(&mut claim);
-    granted(&f.store.claim(claim.clone()).await);
+    granted(&fixture.store.claim(claim.clone()).await);
     claim
 }
 
 /// An empty store has an empty page.
-pub async fn empty_store_lists_nothing(f: Fixture) {
-    let page = f.admin().list(&Filter::default(), None, 10).await.expect("list page");
+pub async fn empty_store_lists_nothing(fixture: Fixture) {
+    let page = fixture.admin().list(&Filter::default(), None, 10).await.expect("list page");
     assert!(page.records.is_empty() && page.next.is_none());
 }
 
 /// Records are ordered by their latest claim, including retries.
-pub async fn newest_claim_comes_first(f: Fixture) {
-    let first = f.claimed("acc-1", "first").await;
-    f.claimed("acc-1", "second").await;
-    f.clock.advance(Duration::from_secs(1));
-    f.claimed("acc-1", "third").await;
-    assert_eq!(keys(&f, &Filter::default(), 10).await, ["third", "second", "first"]);
-    f.finish(&first, samples::failed()).await;
+pub async fn newest_claim_comes_first(fixture: Fixture) {
+    let first = fixture.claimed("acc-1", "first").await;
+    fixture.claimed("acc-1", "second").await;
+    fixture.clock.advance(Duration::from_secs(1));
+    fixture.claimed("acc-1", "third").await;
+    assert_eq!(keys(&fixture, &Filter::default(), 10).await, ["third", "second", "first"]);
+    fixture.finish(&first, samples::failed()).await;
     assert_eq!(
-        keys(&f, &Filter::default(), 10).await,
+        keys(&fixture, &Filter::default(), 10).await,
         ["third", "second", "first"],
         "an outcome should not change the order"
     );
     let replaces = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
-    granted(&f.store.claim(samples::retry(&first.identity, first.owner, replaces)).await);
-    assert_eq!(keys(&f, &Filter::default(), 10).await, ["first", "third", "second"]);
-    let page = f.admin().list(&Filter::default(), None, 10).await.expect("list page");
-    assert_eq!(page.records[0].record, f.snapshot(&first.identity).await.record);
-    assert!(page.records[0].owner_alive && page.records[0].now == f.now());
+    granted(&fixture.store.claim(samples::retry(&first.identity, first.owner, replaces)).await);
+    assert_eq!(keys(&fixture, &Filter::default(), 10).await, ["first", "third", "second"]);
+    let page = fixture.admin().list(&Filter::default(), None, 10).await.expect("list page");
+    assert_eq!(page.records[0].record, fixture.snapshot(&first.identity).await.record);
+    assert!(page.records[0].owner_alive && page.records[0].now == fixture.now());
 }
 
 /// Filters match exactly and can be combined.
-pub async fn filters_apply(f: Fixture) {
-    f.claimed("acc-1", "plain").await;
-    claim_with(&f, "namespace", |claim| {
+pub async fn filters_apply(fixture: Fixture) {
+    fixture.claimed("acc-1", "plain").await;
+    claim_with(&fixture, "namespace", |claim| {
         claim.identity = claim.identity.with_namespace(claim.identity.namespace().shadow());
     })
     .await;
-    claim_with(&f, "scope", |claim| claim.identity = samples::with_scope(&claim.identity, "static", "acc-2")).await;
-    claim_with(&f, "route", |claim| claim.origin.route = "/refunds/{id}".into()).await;
+    claim_with(&fixture, "scope", |claim| claim.identity = samples::with_scope(&claim.identity, "static", "acc-2"))
+        .await;
+    claim_with(&fixture, "route", |claim| claim.origin.route = "/refunds/{id}".into()).await;
     // A store that compared with SQL's LIKE would treat this scope as a wildcard.
-    claim_with(&f, "100%", |claim| claim.identity = samples::with_scope(&claim.identity, "static", "%")).await;
-    f.clock.advance(Duration::from_mins(1));
-    f.claimed("acc-1", "young").await;
+    claim_with(&fixture, "100%", |claim| claim.identity = samples::with_scope(&claim.identity, "static", "%")).await;
+    fixture.clock.advance(Duration::from_mins(1));
+    fixture.claimed("acc-1", "young").await;
 
     let some = |text: &str| Some(text.to_owned());
     let cases = [
@@ -97,54 +98,54 @@ pub async fn filters_apply(f: Fixture) {
         (Filter { scope: some("acc-2"), key: some("plain"), ..Filter::default() }, vec![]),
     ];
     for (filter, expected) in cases {
-        assert_eq!(keys(&f, &filter, 2).await, expected, "{filter:?}");
+        assert_eq!(keys(&fixture, &filter, 2).await, expected, "{filter:?}");
     }
 }
 
 /// An expired claim matches `unknown`, and an expired record matches no state.
-pub async fn state_filter_uses_effective_state(f: Fixture) {
-    let finish = |key, outcome| f.finished("acc-1", key, outcome);
+pub async fn state_filter_uses_effective_state(fixture: Fixture) {
+    let finish = |key, outcome| fixture.finished("acc-1", key, outcome);
     finish("expired", samples::completed("x")).await;
     finish("expired-failed", samples::failed()).await;
-    f.clock.advance(samples::LIFETIMES.ttl);
+    fixture.clock.advance(samples::LIFETIMES.ttl);
     finish("completed", samples::completed("x")).await;
     finish("failed", samples::failed()).await;
     finish("unknown", samples::unknown()).await;
-    f.claimed("acc-1", "abandoned").await;
-    f.clock.advance(LEASE);
-    f.claimed("acc-1", "processing").await;
+    fixture.claimed("acc-1", "abandoned").await;
+    fixture.clock.advance(LEASE);
+    fixture.claimed("acc-1", "processing").await;
     for (state, expected) in [
         (State::Processing, vec!["processing"]),
         (State::Completed, vec!["completed"]),
         (State::Failed, vec!["failed"]),
         (State::Unknown, vec!["abandoned", "unknown"]),
     ] {
-        assert_eq!(keys(&f, &Filter { state: Some(state), ..Filter::default() }, 1).await, expected, "{state}");
+        assert_eq!(keys(&fixture, &Filter { state: Some(state), ..Filter::default() }, 1).await, expected, "{state}");
     }
-    assert_eq!(keys(&f, &Filter::default(), 3).await.len(), 7, "an unfiltered listing includes expired records");
+    assert_eq!(keys(&fixture, &Filter::default(), 3).await.len(), 7, "an unfiltered listing includes expired records");
 }
 
 /// Pages neither repeat nor miss a record while others are claimed and purged in between.
-pub async fn pages_are_stable(f: Fixture) {
+pub async fn pages_are_stable(fixture: Fixture) {
     let mut claims = Vec::new();
     for n in 0..20 {
-        claims.push(f.claimed("acc-1", &format!("key-{n:02}")).await);
+        claims.push(fixture.claimed("acc-1", &format!("key-{n:02}")).await);
     }
-    let first = f.admin().list(&Filter::default(), None, 7).await.expect("list page");
-    f.claimed("acc-1", "new").await;
+    let first = fixture.admin().list(&Filter::default(), None, 7).await.expect("list page");
+    fixture.claimed("acc-1", "new").await;
     // The first page holds keys 19 to 13. Purge 13, where the cursor points, and 5, from a later
     // page. A live claim cannot be purged, so each is ended first.
     for n in [13, 5] {
         let claim: &Claim = &claims[n];
-        f.store.release_lease(claim.owner).await.expect("release lease");
-        f.store.resolve(claim.identity.id(), Resolution::Failed).await.expect("resolve");
-        f.admin().purge(claim.identity.id()).await.expect("purge");
+        fixture.store.release_lease(claim.owner).await.expect("release lease");
+        fixture.store.resolve(claim.identity.id(), Resolution::Failed).await.expect("resolve");
+        fixture.admin().purge(claim.identity.id()).await.expect("purge");
     }
     let mut seen: Vec<String> =
         first.records.iter().map(|listed| listed.record.identity.key().as_str().to_owned()).collect();
     let mut cursor = first.next;
     while let Some(next) = cursor {
-        let page = f.other_admin().list(&Filter::default(), Some(next), 7).await.expect("list page");
+        let page = fixture.other_admin().list(&Filter::default(), Some(next), 7).await.expect("list page");
         seen.extend(page.records.iter().map(|listed| listed.record.identity.key().as_str().to_owned()));
         cursor = page.next;
     }
@@ -153,23 +154,23 @@ pub async fn pages_are_stable(f: Fixture) {
 }
 
 /// The last page has no cursor, even if it is full.
-pub async fn last_page_has_no_cursor(f: Fixture) {
+pub async fn last_page_has_no_cursor(fixture: Fixture) {
     for n in 0..6 {
-        f.claimed("acc-1", &format!("key-{n}")).await;
+        fixture.claimed("acc-1", &format!("key-{n}")).await;
     }
-    let first = f.admin().list(&Filter::default(), None, 3).await.expect("list page");
-    let second = f.admin().list(&Filter::default(), first.next, 3).await.expect("list page");
+    let first = fixture.admin().list(&Filter::default(), None, 3).await.expect("list page");
+    let second = fixture.admin().list(&Filter::default(), first.next, 3).await.expect("list page");
     assert_eq!((second.records.len(), second.next), (3, None));
 }
 
 /// A malformed cursor fails with `NotApplied`.
-pub async fn invalid_cursor_is_rejected(f: Fixture) {
-    f.claimed("acc-1", "k").await;
+pub async fn invalid_cursor_is_rejected(fixture: Fixture) {
+    fixture.claimed("acc-1", "k").await;
     // In the last value, `+1` stands where a cursor may have a hex byte. Rust's integer parser
     // accepts the sign, so a careless decoder would too.
     for text in ["", "x", "-1", "9223372036854775808000", "1 OR 1=1", &format!("1-{}", "+1".repeat(16))] {
         let cursor = oncekey_store::Cursor(text.to_owned());
-        let result = f.admin().list(&Filter::default(), Some(cursor), 3).await;
+        let result = fixture.admin().list(&Filter::default(), Some(cursor), 3).await;
         assert!(matches!(result, Err(oncekey_store::StoreError::NotApplied(_))), "{text}: {result:?}");
     }
 }

@@ -1,7 +1,7 @@
 //! Isolation between two namespaces that share a database.
 //!
-//! `f.store`, `f.admin()` and `f.queue()` are bound to the namespace `default`. The `other_` methods
-//! of `f` use a second namespace (see `Fixture::with_two_namespaces`).
+//! `fixture.store`, `fixture.admin()` and `fixture.queue()` are bound to the namespace `default`. The
+//! `other_` methods of `fixture` use a second namespace (see `Fixture::with_two_namespaces`).
 
 use std::time::Duration;
 
@@ -14,25 +14,26 @@ use oncekey_store::{
 use crate::{Fixture, granted, samples};
 
 /// Records, the audit log and all counts of one namespace are invisible in the other.
-pub async fn other_namespace_cannot_be_read_or_changed(f: Fixture) {
+pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
     // Fill the first namespace with four records, two audit entries and a shadow count.
-    let expired = f.finished("acc-1", "expired", samples::completed("x")).await;
-    f.clock.advance(samples::LIFETIMES.ttl * 2);
-    let shadow = samples::claim(&expired.identity.with_namespace(f.store.namespace().shadow()), f.owner().await);
-    granted(&f.store.claim(shadow.clone()).await);
-    let unknown = f.finished("acc-1", "unknown", samples::unknown()).await;
-    let running = f.claimed("acc-1", "running").await;
+    let expired = fixture.finished("acc-1", "expired", samples::completed("x")).await;
+    fixture.clock.advance(samples::LIFETIMES.ttl * 2);
+    let shadow =
+        samples::claim(&expired.identity.with_namespace(fixture.store.namespace().shadow()), fixture.owner().await);
+    granted(&fixture.store.claim(shadow.clone()).await);
+    let unknown = fixture.finished("acc-1", "unknown", samples::unknown()).await;
+    let running = fixture.claimed("acc-1", "running").await;
     let ids = [&expired, &shadow, &unknown, &running].map(|claim| claim.identity.id());
-    let purged = f.finished("acc-1", "purged", samples::failed()).await;
-    f.admin().apply(&[purged.identity.id()], &samples::command(AdminAction::Purge)).await.expect("purge");
-    f.admin().log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
+    let purged = fixture.finished("acc-1", "purged", samples::failed()).await;
+    fixture.admin().apply(&[purged.identity.id()], &samples::command(AdminAction::Purge)).await.expect("purge");
+    fixture.admin().log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
     let count = ShadowCount { route: "/orders".to_owned(), kind: "executed".to_owned(), day: 1, count: 1 };
-    f.shadow_stats().save_shadow_counts(running.owner, &[count]).await.expect("save counts");
+    fixture.shadow_stats().save_shadow_counts(running.owner, &[count]).await.expect("save counts");
     // This read also fills the store's cache, if it has one, so the checks below cover leaks from it.
-    assert_eq!(f.store.get_metadata(&ids).await.expect("read").len(), 4);
+    assert_eq!(fixture.store.get_metadata(&ids).await.expect("read").len(), 4);
 
     // The other namespace cannot read, resolve or purge the records.
-    let other = f.other_admin();
+    let other = fixture.other_admin();
     other.heartbeat(samples::owner(), crate::LEASE).await.expect("heartbeat");
     assert_eq!(other.get_metadata(&ids).await.expect("read").len(), 0);
     for id in ids {
@@ -56,7 +57,7 @@ pub async fn other_namespace_cannot_be_read_or_changed(f: Fixture) {
         assert_eq!(stats.records.values().sum::<u64>(), 0);
     }
     assert_eq!(other.count_scope(running.identity.scope(), 10).await.expect("count"), 0);
-    assert_eq!(f.other_shadow_stats().load_shadow_counts(0).await.expect("load counts"), []);
+    assert_eq!(fixture.other_shadow_stats().load_shadow_counts(0).await.expect("load counts"), []);
     // It refuses a claim that belongs to the first namespace.
     let foreign = other.claim(samples::claim_for("new")).await;
     assert!(matches!(foreign, Err(StoreError::Misconfigured(_))), "{foreign:?}");
@@ -65,7 +66,7 @@ pub async fn other_namespace_cannot_be_read_or_changed(f: Fixture) {
     let same_key = running.identity.with_namespace(other.namespace().clone());
     granted(&other.claim(samples::claim(&same_key, samples::owner())).await);
     other.log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
-    for (store, records, entries) in [(f.admin(), 4, 2), (other, 1, 1)] {
+    for (store, records, entries) in [(fixture.admin(), 4, 2), (other, 1, 1)] {
         assert_eq!(store.list(&Filter::default(), None, 10).await.expect("list").records.len(), records);
         assert_eq!(store.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries.len(), entries);
     }
@@ -93,24 +94,24 @@ async fn reserve(queue: &dyn OperationQueue, limit: u32) -> Vec<Identity> {
 
 /// Workers reserve only their own operations, and their progress does not reorder the other queue.
 /// A store without a queue passes.
-pub async fn each_namespace_has_its_own_fair_queue(f: Fixture) {
-    if f.store.queue().is_err() {
+pub async fn each_namespace_has_its_own_fair_queue(fixture: Fixture) {
+    if fixture.store.queue().is_err() {
         return;
     }
-    enqueue(f.queue(), "busy", 8).await;
-    assert_eq!(reserve(f.queue(), 1).await.len(), 1);
+    enqueue(fixture.queue(), "busy", 8).await;
+    assert_eq!(reserve(fixture.queue(), 1).await.len(), 1);
     // Let the reservation expire. The other namespace must see neither that operation nor the seven
     // that were never reserved.
-    f.clock.advance(RESERVATION * 2);
-    assert_eq!(reserve(f.other_queue(), 100).await, []);
-    let gauges = f.other_admin().gauges().await.expect("gauges");
+    fixture.clock.advance(RESERVATION * 2);
+    assert_eq!(reserve(fixture.other_queue(), 100).await, []);
+    let gauges = fixture.other_admin().gauges().await.expect("gauges");
     assert_eq!(gauges, Gauges { stats: gauges.stats.clone(), ..Gauges::default() });
 
-    enqueue(f.other_queue(), "busy", 10).await;
-    assert_eq!(reserve(f.other_queue(), 100).await.len(), 10);
+    enqueue(fixture.other_queue(), "busy", 10).await;
+    assert_eq!(reserve(fixture.other_queue(), 100).await.len(), 10);
     // A new scope gets an early turn, however far the other namespace's queue has advanced.
-    enqueue(f.queue(), "quiet", 1).await;
-    assert!(reserve(f.queue(), 4).await.iter().any(|identity| identity.scope().value() == "quiet"));
+    enqueue(fixture.queue(), "quiet", 1).await;
+    assert!(reserve(fixture.queue(), 4).await.iter().any(|identity| identity.scope().value() == "quiet"));
     // Four of this namespace's nine operations are now reserved.
-    assert_eq!(reserve(f.queue(), 100).await.len(), 5);
+    assert_eq!(reserve(fixture.queue(), 100).await.len(), 5);
 }

@@ -1,9 +1,10 @@
 //! State transitions, fencing, and repeated or late outcomes.
 //!
-//! `f` is an empty store with a manual clock (see `fixture.rs`). `f.store` and `f.other` are two
-//! handles to it, which stand for two nodes. `f.claimed(scope, key)` makes a claim whose owner has a
-//! lease, and `f.finished` also records an outcome. `written` and `fenced` assert that a write was
-//! accepted or rejected, and return the expiry time and the current record, respectively.
+//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
+//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
+//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome. `written` and
+//! `fenced` assert that a write was accepted or rejected, and return the expiry time and the current
+//! record, respectively.
 
 use oncekey_core::{Cause, Event, State, TransitionError, transition};
 use oncekey_store::{Claim, ExpectedRecord, Outcome, Resolution, ResolveResult, StoreError};
@@ -18,35 +19,35 @@ fn outcome(event: Event) -> Outcome {
 }
 
 /// Creates a record in `state`.
-async fn record_in(f: &Fixture, key: &str, state: State) -> Claim {
-    let claim = f.claimed("acc-1", key).await;
+async fn record_in(fixture: &Fixture, key: &str, state: State) -> Claim {
+    let claim = fixture.claimed("acc-1", key).await;
     let event = match state {
         State::Processing => return claim,
         State::Completed => Event::Complete,
         State::Failed => Event::Fail,
         State::Unknown => Event::MarkUnknown(Cause::Timeout),
     };
-    f.finish(&claim, outcome(event)).await;
+    fixture.finish(&claim, outcome(event)).await;
     claim
 }
 
 /// Every combination of state and outcome matches [`transition`]. Rejected writes change nothing.
-pub async fn outcomes_follow_transition_table(f: Fixture) {
+pub async fn outcomes_follow_transition_table(fixture: Fixture) {
     for state in State::ALL {
         for event in OUTCOMES {
-            let claim = record_in(&f, &format!("{state}-{event:?}"), state).await;
-            let before = f.snapshot(&claim.identity).await.record;
+            let claim = record_in(&fixture, &format!("{state}-{event:?}"), state).await;
+            let before = fixture.snapshot(&claim.identity).await.record;
             // Move the clock, so that a write that should change nothing would show in the
             // timestamps.
-            f.clock.advance(std::time::Duration::from_secs(1));
-            let result = f.other.record_outcome(claim.identity.id(), claim.token, outcome(event)).await;
-            let after = f.snapshot(&claim.identity).await.record;
+            fixture.clock.advance(std::time::Duration::from_secs(1));
+            let result = fixture.other.record_outcome(claim.identity.id(), claim.token, outcome(event)).await;
+            let after = fixture.snapshot(&claim.identity).await.record;
             match transition(Some(state), event, true) {
                 Ok(next) => {
                     let ttl = if next == State::Unknown { claim.lifetimes.unknown_ttl } else { claim.lifetimes.ttl };
-                    assert_eq!(written(&result), f.now().after(ttl), "{state} {event:?}");
-                    assert_eq!((after.state, after.times.ended), (next, Some(f.now())), "{state} {event:?}");
-                    assert_eq!(after.times.expires, Some(f.now().after(ttl)), "{state} {event:?}");
+                    assert_eq!(written(&result), fixture.now().after(ttl), "{state} {event:?}");
+                    assert_eq!((after.state, after.times.ended), (next, Some(fixture.now())), "{state} {event:?}");
+                    assert_eq!(after.times.expires, Some(fixture.now().after(ttl)), "{state} {event:?}");
                     assert_eq!(after.response_status, (event == Event::Complete).then_some(201), "{state} {event:?}");
                 }
                 Err(TransitionError::AlreadyWritten) => {
@@ -63,126 +64,127 @@ pub async fn outcomes_follow_transition_table(f: Fixture) {
 }
 
 /// An outcome with a different token is rejected in every state.
-pub async fn wrong_token_is_fenced(f: Fixture) {
+pub async fn wrong_token_is_fenced(fixture: Fixture) {
     for state in State::ALL {
         for event in OUTCOMES {
-            let claim = record_in(&f, &format!("{state}-{event:?}"), state).await;
-            let before = f.snapshot(&claim.identity).await;
-            let result = f.store.record_outcome(claim.identity.id(), samples::token(), outcome(event)).await;
+            let claim = record_in(&fixture, &format!("{state}-{event:?}"), state).await;
+            let before = fixture.snapshot(&claim.identity).await;
+            let result = fixture.store.record_outcome(claim.identity.id(), samples::token(), outcome(event)).await;
             assert_eq!(fenced(result).map(|found| found.record), Some(before.record.clone()), "{state} {event:?}");
-            let after = f.snapshot(&claim.identity).await;
+            let after = fixture.snapshot(&claim.identity).await;
             assert_eq!((after.record, after.response), (before.record, before.response), "{state} {event:?}");
         }
     }
 }
 
 /// Only outcome events end a claim.
-pub async fn non_outcome_events_are_rejected(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    let before = f.snapshot(&claim.identity).await.record;
+pub async fn non_outcome_events_are_rejected(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    let before = fixture.snapshot(&claim.identity).await.record;
     for event in [Event::Claim, Event::ExpireClaim, Event::ResolveCompleted, Event::ResolveFailed] {
-        let result = f.store.record_outcome(claim.identity.id(), claim.token, Outcome { event, response: None }).await;
+        let result =
+            fixture.store.record_outcome(claim.identity.id(), claim.token, Outcome { event, response: None }).await;
         assert!(matches!(result, Err(StoreError::NotApplied(_))), "{event:?}: {result:?}");
     }
-    assert_eq!(f.snapshot(&claim.identity).await.record, before);
+    assert_eq!(fixture.snapshot(&claim.identity).await.record, before);
 }
 
 /// A retry after a lost reply succeeds and keeps the original expiry and response.
-pub async fn repeated_outcome_is_written_once(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    let expires = f.finish(&claim, samples::completed("first")).await;
-    f.clock.advance(std::time::Duration::from_mins(1));
-    let repeated = f.other.record_outcome(claim.identity.id(), claim.token, samples::completed("second")).await;
+pub async fn repeated_outcome_is_written_once(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    let expires = fixture.finish(&claim, samples::completed("first")).await;
+    fixture.clock.advance(std::time::Duration::from_mins(1));
+    let repeated = fixture.other.record_outcome(claim.identity.id(), claim.token, samples::completed("second")).await;
     assert_eq!(written(&repeated), expires);
-    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("first")));
+    assert_eq!(fixture.snapshot(&claim.identity).await.response, Some(samples::response("first")));
 }
 
 /// An expired claim's token stays valid until another claim takes over.
-pub async fn late_outcome_is_written_after_claim_expiry(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    f.clock.advance(claim.lifetimes.run);
-    assert_eq!(f.finish(&claim, samples::completed("late")).await, f.now().after(claim.lifetimes.ttl));
-    assert_eq!(f.snapshot(&claim.identity).await.record.state, State::Completed);
+pub async fn late_outcome_is_written_after_claim_expiry(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    fixture.clock.advance(claim.lifetimes.run);
+    assert_eq!(fixture.finish(&claim, samples::completed("late")).await, fixture.now().after(claim.lifetimes.ttl));
+    assert_eq!(fixture.snapshot(&claim.identity).await.record.state, State::Completed);
 }
 
 /// The token stays valid after a sweep marks the record unknown.
-pub async fn late_outcome_is_written_after_sweep(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    f.clock.advance(claim.lifetimes.run);
-    assert_eq!(f.other.sweep(f.now(), 10).await.expect("sweep").marked_unknown, 1);
-    f.finish(&claim, samples::completed("late")).await;
-    let found = f.snapshot(&claim.identity).await;
+pub async fn late_outcome_is_written_after_sweep(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    fixture.clock.advance(claim.lifetimes.run);
+    assert_eq!(fixture.other.sweep(fixture.now(), 10).await.expect("sweep").marked_unknown, 1);
+    fixture.finish(&claim, samples::completed("late")).await;
+    let found = fixture.snapshot(&claim.identity).await;
     assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("late"))));
 }
 
 /// Resolving as failed keeps the token valid until a retry claims the record.
-pub async fn late_outcome_is_written_after_resolve_failed(f: Fixture) {
-    let claim = f.finished("acc-1", "k", samples::unknown()).await;
+pub async fn late_outcome_is_written_after_resolve_failed(fixture: Fixture) {
+    let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
-    assert_eq!(f.other.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::Done);
-    f.finish(&claim, samples::completed("late")).await;
-    assert_eq!(f.snapshot(&claim.identity).await.record.state, State::Completed);
+    assert_eq!(fixture.other.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::Done);
+    fixture.finish(&claim, samples::completed("late")).await;
+    assert_eq!(fixture.snapshot(&claim.identity).await.record.state, State::Completed);
 }
 
 /// Resolving as completed replaces the token, so the operator's response is final.
-pub async fn resolve_completed_fences_late_outcome(f: Fixture) {
-    let claim = f.finished("acc-1", "k", samples::unknown()).await;
+pub async fn resolve_completed_fences_late_outcome(fixture: Fixture) {
+    let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
     let resolution = Resolution::Completed { response: samples::response("operator"), token: samples::token() };
-    assert_eq!(f.other.resolve(id, resolution).await.expect("resolve"), ResolveResult::Done);
+    assert_eq!(fixture.other.resolve(id, resolution).await.expect("resolve"), ResolveResult::Done);
     for late in [samples::completed("late"), samples::failed(), samples::unknown()] {
-        assert!(fenced(f.store.record_outcome(id, claim.token, late).await).is_some());
+        assert!(fenced(fixture.store.record_outcome(id, claim.token, late).await).is_some());
     }
-    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("operator")));
+    assert_eq!(fixture.snapshot(&claim.identity).await.response, Some(samples::response("operator")));
 }
 
 /// A release deletes only its own unfinished record, however late or often it arrives.
-pub async fn release_frees_key_and_quota(f: Fixture) {
-    let first = f.claimed("acc-1", "k").await;
+pub async fn release_frees_key_and_quota(fixture: Fixture) {
+    let first = fixture.claimed("acc-1", "k").await;
     let identity = &first.identity;
-    let release = |token| f.store.record_outcome(identity.id(), token, outcome(Event::Release));
+    let release = |token| fixture.store.record_outcome(identity.id(), token, outcome(Event::Release));
     // This duplicate fills the store's cache, if it has one. The release must invalidate it.
-    crate::existing_record(f.other.claim(samples::claim(identity, first.owner)).await);
+    crate::existing_record(fixture.other.claim(samples::claim(identity, first.owner)).await);
     written(&release(first.token).await);
-    assert!(f.get(identity).await.is_none());
-    assert_eq!(f.store.count_scope(identity.scope(), 10).await.expect("count"), 0);
+    assert!(fixture.get(identity).await.is_none());
+    assert_eq!(fixture.store.count_scope(identity.scope(), 10).await.expect("count"), 0);
     assert!(fenced(release(first.token).await).is_none());
 
     let second = samples::claim(identity, first.owner);
-    assert_eq!(granted(&f.other.claim(second.clone()).await), 1);
+    assert_eq!(granted(&fixture.other.claim(second.clone()).await), 1);
     assert!(fenced(release(first.token).await).is_some());
-    f.finish(&second, samples::completed("done")).await;
+    fixture.finish(&second, samples::completed("done")).await;
     assert!(fenced(release(second.token).await).is_some());
-    assert_eq!(f.snapshot(identity).await.response, Some(samples::response("done")));
+    assert_eq!(fixture.snapshot(identity).await.response, Some(samples::response("done")));
 }
 
 /// The cause, which says why the outcome is unknown, survives further attempts. An attempt that sent
 /// nothing is *reverted*: the record becomes unknown again, and the attempt is not counted.
-pub async fn cause_is_stored_until_outcome_is_settled(f: Fixture) {
+pub async fn cause_is_stored_until_outcome_is_settled(fixture: Fixture) {
     let cause = Cause::Status(502);
     let state_cause_attempts = async |claim: &Claim| {
-        let record = f.snapshot(&claim.identity).await.record;
+        let record = fixture.snapshot(&claim.identity).await.record;
         (record.state, record.cause, record.attempts)
     };
-    let mut claim = f.finished("acc-1", "k", outcome(Event::MarkUnknown(cause))).await;
+    let mut claim = fixture.finished("acc-1", "k", outcome(Event::MarkUnknown(cause))).await;
     // Each outcome is sent twice, as after a lost reply. A repeated revert must not lower the attempt
     // count again.
     for event in [Event::Revert(cause), Event::Complete] {
         assert_eq!(state_cause_attempts(&claim).await, (State::Unknown, Some(cause), 1));
         let expected = ExpectedRecord { token: claim.token, state: State::Unknown, expired: false };
         claim = Claim { cause: Some(cause), ..samples::retry(&claim.identity, claim.owner, expected) };
-        granted(&f.store.claim(claim.clone()).await);
+        granted(&fixture.store.claim(claim.clone()).await);
         assert_eq!(state_cause_attempts(&claim).await, (State::Processing, Some(cause), 2));
-        f.finish(&claim, outcome(event)).await;
-        f.finish(&claim, outcome(event)).await;
+        fixture.finish(&claim, outcome(event)).await;
+        fixture.finish(&claim, outcome(event)).await;
     }
     assert_eq!(state_cause_attempts(&claim).await, (State::Completed, None, 2));
 
     // A sweep sets the cause of an expired claim, and resolving the record clears it.
-    let lost = f.claimed("acc-1", "lost").await;
-    f.clock.advance(lost.lifetimes.run);
-    f.other.sweep(f.now(), 10).await.expect("sweep");
+    let lost = fixture.claimed("acc-1", "lost").await;
+    fixture.clock.advance(lost.lifetimes.run);
+    fixture.other.sweep(fixture.now(), 10).await.expect("sweep");
     assert_eq!(state_cause_attempts(&lost).await, (State::Unknown, Some(Cause::OwnerLost), 1));
-    f.other.resolve(lost.identity.id(), Resolution::Failed).await.expect("resolve");
+    fixture.other.resolve(lost.identity.id(), Resolution::Failed).await.expect("resolve");
     assert_eq!(state_cause_attempts(&lost).await, (State::Failed, None, 1));
 }

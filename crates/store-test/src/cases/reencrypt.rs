@@ -3,9 +3,9 @@
 //! Key rotation uses it to rewrite these two encrypted parts. A store does not interpret them, so the
 //! cases use plain values.
 //!
-//! `f` is an empty store with a manual clock (see `fixture.rs`). `f.store` and `f.other` are two
-//! handles to it, which stand for two nodes. `f.claimed(scope, key)` makes a claim whose owner has a
-//! lease, and `f.finished` also records an outcome.
+//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
+//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
+//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome.
 
 use oncekey_core::{Fingerprint, Recipe, Record, RecordId, State};
 use oncekey_store::{Claim, Reencryption};
@@ -22,76 +22,79 @@ fn reencryption(claim: &Claim, state: State, body: Option<&'static str>) -> Reen
     Reencryption { token: claim.token, state, fingerprint, response: body.map(samples::response) }
 }
 
-async fn completed(f: &Fixture, key: &str) -> (Claim, RecordId) {
-    let claim = f.finished("acc-1", key, samples::completed("old")).await;
+async fn completed(fixture: &Fixture, key: &str) -> (Claim, RecordId) {
+    let claim = fixture.finished("acc-1", key, samples::completed("old")).await;
     let id = claim.identity.id();
     (claim, id)
 }
 
 /// Other handles see the new fingerprint and response, and no other change.
-pub async fn reencrypt_replaces_only_fingerprint_and_response(f: Fixture) {
-    let (claim, id) = completed(&f, "k").await;
-    f.store.add_replays(&[(id, 3)]).await.expect("count");
-    let before = f.snapshot(&claim.identity).await;
-    f.clock.advance(crate::LEASE);
+pub async fn reencrypt_replaces_only_fingerprint_and_response(fixture: Fixture) {
+    let (claim, id) = completed(&fixture, "k").await;
+    fixture.store.add_replays(&[(id, 3)]).await.expect("count");
+    let before = fixture.snapshot(&claim.identity).await;
+    fixture.clock.advance(crate::LEASE);
     let update = reencryption(&claim, State::Completed, Some("new"));
-    assert!(f.admin().reencrypt(id, update.clone()).await.expect("reencrypt"));
-    let after = f.other.get(id).await.expect("read").expect("record exists");
+    assert!(fixture.admin().reencrypt(id, update.clone()).await.expect("reencrypt"));
+    let after = fixture.other.get(id).await.expect("read").expect("record exists");
     assert_eq!(after.record, Record { fingerprint: update.fingerprint, ..before.record });
     assert_eq!(after.response, Some(samples::response("new")));
 }
 
 /// An update without a response neither removes nor adds one.
-pub async fn omitted_response_is_unchanged(f: Fixture) {
-    let (claim, id) = completed(&f, "k").await;
-    assert!(f.admin().reencrypt(id, reencryption(&claim, State::Completed, None)).await.expect("reencrypt"));
-    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("old")));
-    let without_response = f.finished("acc-1", "bare", samples::failed()).await;
+pub async fn omitted_response_is_unchanged(fixture: Fixture) {
+    let (claim, id) = completed(&fixture, "k").await;
+    assert!(fixture.admin().reencrypt(id, reencryption(&claim, State::Completed, None)).await.expect("reencrypt"));
+    assert_eq!(fixture.snapshot(&claim.identity).await.response, Some(samples::response("old")));
+    let without_response = fixture.finished("acc-1", "bare", samples::failed()).await;
     assert!(
-        f.admin()
+        fixture
+            .admin()
             .reencrypt(without_response.identity.id(), reencryption(&without_response, State::Failed, None))
             .await
             .expect("reencrypt")
     );
-    let found = f.snapshot(&without_response.identity).await;
+    let found = fixture.snapshot(&without_response.identity).await;
     assert_eq!(found.record.fingerprint.digest(), &NEW_DIGEST);
     assert!(found.response.is_none() && found.record.response_status.is_none());
 }
 
 /// The update is skipped if the token or state differs, or the record is missing.
-pub async fn changed_record_is_not_reencrypted(f: Fixture) {
-    let (claim, id) = completed(&f, "k").await;
-    let before = f.snapshot(&claim.identity).await;
+pub async fn changed_record_is_not_reencrypted(fixture: Fixture) {
+    let (claim, id) = completed(&fixture, "k").await;
+    let before = fixture.snapshot(&claim.identity).await;
     let another = Claim { token: samples::token(), ..claim.clone() };
     for stale in [reencryption(&another, State::Completed, Some("new")), reencryption(&claim, State::Processing, None)]
     {
-        assert!(!f.admin().reencrypt(id, stale).await.expect("store call"));
+        assert!(!fixture.admin().reencrypt(id, stale).await.expect("store call"));
     }
-    let after = f.snapshot(&claim.identity).await;
+    let after = fixture.snapshot(&claim.identity).await;
     assert_eq!((after.record, after.response), (before.record, before.response));
     let absent = samples::identity("acc-1", "absent").id();
-    assert!(!f.admin().reencrypt(absent, reencryption(&claim, State::Completed, None)).await.expect("store call"));
+    assert!(
+        !fixture.admin().reencrypt(absent, reencryption(&claim, State::Completed, None)).await.expect("store call")
+    );
 }
 
 /// The owner can still record its outcome.
-pub async fn running_record_completes_after_reencrypt(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
+pub async fn running_record_completes_after_reencrypt(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
     let id = claim.identity.id();
-    assert!(f.admin().reencrypt(id, reencryption(&claim, State::Processing, None)).await.expect("reencrypt"));
-    f.finish(&claim, samples::completed("done")).await;
-    assert_eq!(f.snapshot(&claim.identity).await.response, Some(samples::response("done")));
+    assert!(fixture.admin().reencrypt(id, reencryption(&claim, State::Processing, None)).await.expect("reencrypt"));
+    fixture.finish(&claim, samples::completed("done")).await;
+    assert_eq!(fixture.snapshot(&claim.identity).await.response, Some(samples::response("done")));
 }
 
 /// The outcome is stored regardless of which write comes first.
-pub async fn concurrent_reencrypt_preserves_outcome(f: Fixture) {
+pub async fn concurrent_reencrypt_preserves_outcome(fixture: Fixture) {
     let mut tasks = JoinSet::new();
     let mut claims = Vec::new();
     for number in 0..32 {
-        let claim = f.claimed("acc-1", &format!("k-{number}")).await;
+        let claim = fixture.claimed("acc-1", &format!("k-{number}")).await;
         let id = claim.identity.id();
         let token = claim.token;
-        let store = f.store.clone();
-        let other = f.other.admin().expect("store capability").clone();
+        let store = fixture.store.clone();
+        let other = fixture.other.admin().expect("store capability").clone();
         let update = reencryption(&claim, State::Processing, None);
         tasks.spawn(async move { _ = written(&store.record_outcome(id, token, samples::completed("done")).await) });
         tasks.spawn(async move { _ = other.reencrypt(id, update).await.expect("store call") });
@@ -99,7 +102,7 @@ pub async fn concurrent_reencrypt_preserves_outcome(f: Fixture) {
     }
     tasks.join_all().await;
     for claim in claims {
-        let found = f.snapshot(&claim.identity).await;
+        let found = fixture.snapshot(&claim.identity).await;
         assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("done"))));
     }
 }

@@ -26,45 +26,49 @@ async fn load(store: &dyn ShadowStats, owner: OwnerId, since: u32) -> Vec<Shadow
 }
 
 /// The store keeps the highest total of each owner and sums across owners.
-pub async fn shadow_counts_sum_owner_totals(f: Fixture) {
+pub async fn shadow_counts_sum_owner_totals(fixture: Fixture) {
     let (one, two) = (samples::owner(), samples::owner());
-    assert_eq!(load(f.shadow_stats(), one, 0).await, []);
+    assert_eq!(load(fixture.shadow_stats(), one, 0).await, []);
     let counts =
         [count("/orders", "executed", DAY, 3), count("/orders", "replayed", DAY, 1), count("*", "no_key", DAY, 7)];
     for _ in 0..2 {
-        f.shadow_stats().save_shadow_counts(one, &counts).await.expect("count");
+        fixture.shadow_stats().save_shadow_counts(one, &counts).await.expect("count");
     }
-    f.other_shadow_stats().save_shadow_counts(two, &[count("/orders", "executed", DAY, 40)]).await.expect("count");
-    f.shadow_stats().save_shadow_counts(one, &[count("/orders", "executed", DAY, 5)]).await.expect("count");
+    fixture
+        .other_shadow_stats()
+        .save_shadow_counts(two, &[count("/orders", "executed", DAY, 40)])
+        .await
+        .expect("count");
+    fixture.shadow_stats().save_shadow_counts(one, &[count("/orders", "executed", DAY, 5)]).await.expect("count");
     // A stale total must not lower the count.
-    f.shadow_stats().save_shadow_counts(one, &[count("/orders", "executed", DAY, 4)]).await.expect("count");
+    fixture.shadow_stats().save_shadow_counts(one, &[count("/orders", "executed", DAY, 4)]).await.expect("count");
     let expected =
         [count("*", "no_key", DAY, 7), count("/orders", "executed", DAY, 45), count("/orders", "replayed", DAY, 1)];
-    assert_eq!(load(f.shadow_stats(), one, 0).await, expected);
-    assert_eq!(load(f.other_shadow_stats(), one, DAY).await, expected);
+    assert_eq!(load(fixture.shadow_stats(), one, 0).await, expected);
+    assert_eq!(load(fixture.other_shadow_stats(), one, DAY).await, expected);
 }
 
 /// Each day has its own counts, and old days are deleted.
-pub async fn shadow_counts_are_per_day(f: Fixture) {
+pub async fn shadow_counts_are_per_day(fixture: Fixture) {
     let owner = samples::owner();
     let days = [count("/orders", "executed", DAY, 1), count("/orders", "executed", DAY + 1, 2)];
-    f.shadow_stats().save_shadow_counts(owner, &days).await.expect("count");
+    fixture.shadow_stats().save_shadow_counts(owner, &days).await.expect("count");
     let row = |day, total| count("/orders", "executed", day, total);
-    assert_eq!(load(f.shadow_stats(), owner, 0).await, [row(DAY, 1), row(DAY + 1, 2)]);
-    assert_eq!(load(f.shadow_stats(), owner, DAY + 1).await, [row(DAY + 1, 2)]);
+    assert_eq!(load(fixture.shadow_stats(), owner, 0).await, [row(DAY, 1), row(DAY + 1, 2)]);
+    assert_eq!(load(fixture.shadow_stats(), owner, DAY + 1).await, [row(DAY + 1, 2)]);
     let later = DAY + 1 + SHADOW_RETENTION_DAYS;
-    f.shadow_stats().save_shadow_counts(owner, &[count("/orders", "executed", later, 4)]).await.expect("count");
-    assert_eq!(load(f.shadow_stats(), owner, 0).await, [row(DAY + 1, 2), row(later, 4)]);
+    fixture.shadow_stats().save_shadow_counts(owner, &[count("/orders", "executed", later, 4)]).await.expect("count");
+    assert_eq!(load(fixture.shadow_stats(), owner, 0).await, [row(DAY + 1, 2), row(later, 4)]);
 }
 
 /// Records in the shadow namespaces do not affect the real namespace.
-pub async fn shadow_records_are_isolated(f: Fixture) {
+pub async fn shadow_records_are_isolated(fixture: Fixture) {
     let real = samples::identity("acc-1", "k");
     for namespace in [real.namespace().shadow(), real.namespace().shadow_keys()] {
         let identity = real.with_namespace(namespace);
-        granted(&f.store.claim(samples::claim(&identity, f.owner().await)).await);
-        assert_eq!(f.snapshot(&identity).await.record.identity, identity);
-        assert!(f.get(&real).await.is_none());
+        granted(&fixture.store.claim(samples::claim(&identity, fixture.owner().await)).await);
+        assert_eq!(fixture.snapshot(&identity).await.record.identity, identity);
+        assert!(fixture.get(&real).await.is_none());
     }
-    assert_eq!(granted(&f.store.claim(samples::claim(&real, f.owner().await)).await), 1);
+    assert_eq!(granted(&fixture.store.claim(samples::claim(&real, fixture.owner().await)).await), 1);
 }

@@ -3,10 +3,10 @@
 //! A claim is *live* until its deadline passes or the lease of its *owner*, the node that made it,
 //! expires. The deadline is `lifetimes.run` after the claim.
 //!
-//! `f` is an empty store with a manual clock (see `fixture.rs`). `f.store` and `f.other` are two
-//! handles to it, which stand for two nodes. `f.claimed(scope, key)` makes a claim whose owner has a
-//! lease, and `f.finished` also records an outcome. `granted` asserts that a claim was granted and
-//! returns its attempt number.
+//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
+//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
+//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome. `granted`
+//! asserts that a claim was granted and returns its attempt number.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -20,95 +20,95 @@ use crate::{Fixture, LEASE, granted, samples};
 
 const MICRO: Duration = Duration::from_micros(1);
 
-async fn sweep(f: &Fixture, limit: u32) -> SweepStats {
-    f.store.sweep(f.now(), limit).await.expect("sweep")
+async fn sweep(fixture: &Fixture, limit: u32) -> SweepStats {
+    fixture.store.sweep(fixture.now(), limit).await.expect("sweep")
 }
 
 /// A record is deleted at its expiry time and not earlier.
-pub async fn only_expired_records_are_deleted(f: Fixture) {
-    let (outcome, ttl) = f.swept_outcome();
-    let claim = f.finished("acc-1", "k", outcome).await;
-    f.clock.advance(ttl.saturating_sub(MICRO));
-    assert_eq!(sweep(&f, 10).await, SweepStats::default());
-    f.clock.advance(MICRO);
-    assert_eq!(sweep(&f, 10).await, SweepStats { deleted: 1, marked_unknown: 0, has_more: false });
-    assert!(f.get(&claim.identity).await.is_none());
-    assert_eq!(granted(&f.store.claim(samples::claim(&claim.identity, claim.owner)).await), 1);
+pub async fn only_expired_records_are_deleted(fixture: Fixture) {
+    let (outcome, ttl) = fixture.swept_outcome();
+    let claim = fixture.finished("acc-1", "k", outcome).await;
+    fixture.clock.advance(ttl.saturating_sub(MICRO));
+    assert_eq!(sweep(&fixture, 10).await, SweepStats::default());
+    fixture.clock.advance(MICRO);
+    assert_eq!(sweep(&fixture, 10).await, SweepStats { deleted: 1, marked_unknown: 0, has_more: false });
+    assert!(fixture.get(&claim.identity).await.is_none());
+    assert_eq!(granted(&fixture.store.claim(samples::claim(&claim.identity, claim.owner)).await), 1);
 }
 
 /// The sweep uses the time that the caller passes. If it used the store's clock and that clock jumped
 /// ahead, it would delete valid records and their operations could run again.
-pub async fn sweep_uses_given_time(f: Fixture) {
-    let trusted = f.now();
-    let done = f.finished("acc-1", "done", f.swept_outcome().0).await;
-    let running = f.claimed("acc-1", "running").await;
-    f.clock.jump(Duration::from_hours(365 * 24));
-    assert_eq!(f.store.sweep(trusted, 10).await.expect("sweep"), SweepStats::default());
-    assert_eq!(f.snapshot(&running.identity).await.record.state, State::Processing);
-    assert!(f.get(&done.identity).await.is_some());
+pub async fn sweep_uses_given_time(fixture: Fixture) {
+    let trusted = fixture.now();
+    let done = fixture.finished("acc-1", "done", fixture.swept_outcome().0).await;
+    let running = fixture.claimed("acc-1", "running").await;
+    fixture.clock.jump(Duration::from_hours(365 * 24));
+    assert_eq!(fixture.store.sweep(trusted, 10).await.expect("sweep"), SweepStats::default());
+    assert_eq!(fixture.snapshot(&running.identity).await.record.state, State::Processing);
+    assert!(fixture.get(&done.identity).await.is_some());
 }
 
 /// A live claim is neither marked nor deleted, regardless of its age.
-pub async fn live_claim_is_never_swept(f: Fixture) {
-    let mut claim = samples::claim(&samples::identity("acc-1", "k"), f.owner().await);
+pub async fn live_claim_is_never_swept(fixture: Fixture) {
+    let mut claim = samples::claim(&samples::identity("acc-1", "k"), fixture.owner().await);
     claim.lifetimes.run = Duration::from_hours(365 * 24);
-    granted(&f.store.claim(claim.clone()).await);
-    f.clock.advance(Duration::from_hours(300 * 24));
-    f.store.heartbeat(claim.owner, LEASE).await.expect("heartbeat");
-    assert_eq!(sweep(&f, 10).await, SweepStats::default());
-    let found = f.snapshot(&claim.identity).await;
+    granted(&fixture.store.claim(claim.clone()).await);
+    fixture.clock.advance(Duration::from_hours(300 * 24));
+    fixture.store.heartbeat(claim.owner, LEASE).await.expect("heartbeat");
+    assert_eq!(sweep(&fixture, 10).await, SweepStats::default());
+    let found = fixture.snapshot(&claim.identity).await;
     assert_eq!(effective_state(&found.record, found.now, found.owner_alive, true), EffectiveState::Processing);
 }
 
 /// A claim whose lease has expired becomes unknown at the time of the sweep.
-pub async fn abandoned_claim_is_marked_unknown(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    f.clock.advance(LEASE);
-    assert_eq!(sweep(&f, 10).await, SweepStats { deleted: 0, marked_unknown: 1, has_more: false });
-    let record = f.snapshot(&claim.identity).await.record;
+pub async fn abandoned_claim_is_marked_unknown(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    fixture.clock.advance(LEASE);
+    assert_eq!(sweep(&fixture, 10).await, SweepStats { deleted: 0, marked_unknown: 1, has_more: false });
+    let record = fixture.snapshot(&claim.identity).await.record;
     assert_eq!((record.state, record.token), (State::Unknown, claim.token));
-    assert_eq!(record.times.ended, Some(f.now()));
-    assert_eq!(record.times.expires, Some(f.now().after(claim.lifetimes.unknown_ttl)));
+    assert_eq!(record.times.ended, Some(fixture.now()));
+    assert_eq!(record.times.expires, Some(fixture.now().after(claim.lifetimes.unknown_ttl)));
 }
 
 /// The end time is the deadline, regardless of when the sweep runs.
-pub async fn overdue_claim_is_marked_at_deadline(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    let deadline = f.now().after(claim.lifetimes.run);
-    f.clock.advance(claim.lifetimes.run + Duration::from_hours(1));
-    f.store.heartbeat(claim.owner, LEASE).await.expect("heartbeat");
-    assert_eq!(sweep(&f, 10).await.marked_unknown, 1);
-    let record = f.snapshot(&claim.identity).await.record;
+pub async fn overdue_claim_is_marked_at_deadline(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    let deadline = fixture.now().after(claim.lifetimes.run);
+    fixture.clock.advance(claim.lifetimes.run + Duration::from_hours(1));
+    fixture.store.heartbeat(claim.owner, LEASE).await.expect("heartbeat");
+    assert_eq!(sweep(&fixture, 10).await.marked_unknown, 1);
+    let record = fixture.snapshot(&claim.identity).await.record;
     assert_eq!(record.times.ended, Some(deadline));
     assert_eq!(record.times.expires, Some(deadline.after(claim.lifetimes.unknown_ttl)));
 }
 
 /// A claim that expired more than `unknown_ttl` ago is deleted.
-pub async fn long_expired_claim_is_deleted(f: Fixture) {
-    let claim = f.claimed("acc-1", "k").await;
-    f.clock.advance(claim.lifetimes.run + claim.lifetimes.unknown_ttl);
-    while sweep(&f, 10).await != SweepStats::default() {}
-    assert!(f.get(&claim.identity).await.is_none());
+pub async fn long_expired_claim_is_deleted(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    fixture.clock.advance(claim.lifetimes.run + claim.lifetimes.unknown_ttl);
+    while sweep(&fixture, 10).await != SweepStats::default() {}
+    assert!(fixture.get(&claim.identity).await.is_none());
 }
 
 /// Each call stays within its limit and reports whether work remains.
-pub async fn sweep_respects_limit(f: Fixture) {
-    let owner = f.owner().await;
-    let (outcome, ttl) = f.swept_outcome();
+pub async fn sweep_respects_limit(fixture: Fixture) {
+    let owner = fixture.owner().await;
+    let (outcome, ttl) = fixture.swept_outcome();
     for n in 0..25 {
         let claim = samples::claim(&samples::identity("acc-1", &format!("done-{n}")), owner);
-        granted(&f.store.claim(claim.clone()).await);
-        f.finish(&claim, outcome.clone()).await;
+        granted(&fixture.store.claim(claim.clone()).await);
+        fixture.finish(&claim, outcome.clone()).await;
     }
-    f.clock.advance(ttl);
+    fixture.clock.advance(ttl);
     for n in 0..25 {
         // The owner's lease has run out by now, so these claims are expired from the start.
-        granted(&f.store.claim(samples::claim(&samples::identity("acc-1", &format!("gone-{n}")), owner)).await);
+        granted(&fixture.store.claim(samples::claim(&samples::identity("acc-1", &format!("gone-{n}")), owner)).await);
     }
     let mut deleted = 0;
     let mut marked_unknown = 0;
     loop {
-        let stats = sweep(&f, 10).await;
+        let stats = sweep(&fixture, 10).await;
         assert!(stats.deleted <= 10 && stats.marked_unknown <= 10, "{stats:?}");
         deleted += stats.deleted;
         marked_unknown += stats.marked_unknown;
@@ -117,26 +117,26 @@ pub async fn sweep_respects_limit(f: Fixture) {
         }
     }
     assert_eq!((deleted, marked_unknown), (25, 25));
-    assert_eq!(sweep(&f, 10).await, SweepStats::default());
+    assert_eq!(sweep(&fixture, 10).await, SweepStats::default());
 }
 
 /// Claims replace expired records while two sweepers run. All are granted and none is swept.
-pub async fn concurrent_sweeps_preserve_new_claims(f: Fixture) {
-    let owner = f.owner().await;
-    let (outcome, ttl) = f.swept_outcome();
-    let state = if f.has_native_expiry { State::Unknown } else { State::Completed };
+pub async fn concurrent_sweeps_preserve_new_claims(fixture: Fixture) {
+    let owner = fixture.owner().await;
+    let (outcome, ttl) = fixture.swept_outcome();
+    let state = if fixture.has_native_expiry { State::Unknown } else { State::Completed };
     let expired = join_all((0..200).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owner);
-        granted(&f.store.claim(claim.clone()).await);
-        f.finish(&claim, outcome.clone()).await;
+        granted(&fixture.store.claim(claim.clone()).await);
+        fixture.finish(&claim, outcome.clone()).await;
         claim
     }))
     .await;
-    f.clock.advance(ttl);
-    let owner = f.owner().await;
+    fixture.clock.advance(ttl);
+    let owner = fixture.owner().await;
     let mut sweepers = JoinSet::new();
-    for store in [f.store.clone(), f.other.clone()] {
-        let now = f.now();
+    for store in [fixture.store.clone(), fixture.other.clone()] {
+        let now = fixture.now();
         sweepers.spawn(async move {
             let mut deleted = 0;
             loop {
@@ -151,7 +151,7 @@ pub async fn concurrent_sweeps_preserve_new_claims(f: Fixture) {
     }
     let mut claimants = JoinSet::new();
     for old in expired {
-        let store = f.other.clone();
+        let store = fixture.other.clone();
         let expected = ExpectedRecord { token: old.token, state, expired: true };
         let claim = samples::retry(&old.identity, owner, expected);
         claimants.spawn(async move {
@@ -168,7 +168,7 @@ pub async fn concurrent_sweeps_preserve_new_claims(f: Fixture) {
     assert!(deleted <= 200);
     let mut tokens = HashSet::new();
     for claim in claims {
-        let record = f.snapshot(&claim.identity).await.record;
+        let record = fixture.snapshot(&claim.identity).await.record;
         assert_eq!((record.token, record.state), (claim.token, State::Processing));
         tokens.insert(record.token);
     }

@@ -1,8 +1,8 @@
 //! The effects of committing and rolling back a transaction.
 //!
-//! `f.base` is the ordinary store, and `f.rows` is an application table (see
-//! `transaction_fixture.rs`). `f.begin` returns the attempt number and the transaction.
-//! `f.commit(transaction, row, body)` writes `row` to that table and commits it with a response.
+//! `fixture.base` is the ordinary store, and `fixture.rows` is an application table (see
+//! `transaction_fixture.rs`). `fixture.begin` returns the attempt number and the transaction.
+//! `fixture.commit(transaction, row, body)` writes `row` to that table and commits it with a response.
 
 use oncekey_core::State;
 use oncekey_store::{Claim, ExpectedRecord, TransactionAction, TransactionResult};
@@ -10,14 +10,14 @@ use oncekey_store::{Claim, ExpectedRecord, TransactionAction, TransactionResult}
 use crate::{TransactionFixture, fenced, samples};
 
 /// The committed record has the claim's token and the store's timestamps.
-pub async fn commit_writes_row_and_record(f: TransactionFixture) {
-    let claim = f.claim("k").await;
-    let (_, transaction) = f.begin(&claim).await;
-    let result = f.commit(transaction, "row", "done").await;
+pub async fn commit_writes_row_and_record(fixture: TransactionFixture) {
+    let claim = fixture.claim("k").await;
+    let (_, transaction) = fixture.begin(&claim).await;
+    let result = fixture.commit(transaction, "row", "done").await;
     let TransactionResult::Recorded { expires, now } = result else { panic!("expected Recorded, got {result:?}") };
     assert_eq!(expires, now.after(claim.lifetimes.ttl));
-    let found = f.base.snapshot(&claim.identity).await;
-    assert_eq!((f.rows.count("row").await, found.response), (1, Some(samples::response("done"))));
+    let found = fixture.base.snapshot(&claim.identity).await;
+    assert_eq!((fixture.rows.count("row").await, found.response), (1, Some(samples::response("done"))));
     let record = found.record;
     assert_eq!((record.state, record.token, record.owner), (State::Completed, claim.token, claim.owner));
     assert_eq!((record.attempts, record.response_status, record.fingerprint), (1, Some(201), claim.fingerprint));
@@ -25,84 +25,90 @@ pub async fn commit_writes_row_and_record(f: TransactionFixture) {
 }
 
 /// `CommitRecord` stores the response without the handler's rows.
-pub async fn commit_record_discards_rows(f: TransactionFixture) {
-    let claim = f.claim("k").await;
-    let (_, transaction) = f.begin(&claim).await;
-    let result =
-        f.finish(transaction, "row", TransactionAction::CommitRecord(samples::completed("no"))).await.expect("commit");
+pub async fn commit_record_discards_rows(fixture: TransactionFixture) {
+    let claim = fixture.claim("k").await;
+    let (_, transaction) = fixture.begin(&claim).await;
+    let result = fixture
+        .finish(transaction, "row", TransactionAction::CommitRecord(samples::completed("no")))
+        .await
+        .expect("commit");
     assert!(matches!(result, TransactionResult::Recorded { .. }));
-    let found = f.base.snapshot(&claim.identity).await;
-    assert_eq!((f.rows.count("row").await, found.response), (0, Some(samples::response("no"))));
+    let found = fixture.base.snapshot(&claim.identity).await;
+    assert_eq!((fixture.rows.count("row").await, found.response), (0, Some(samples::response("no"))));
 }
 
-async fn assert_rolled_back(f: &TransactionFixture, claim: &Claim) {
-    assert!(f.base.get(&claim.identity).await.is_none());
-    assert_eq!(f.rows.count("row").await, 0);
-    let (attempt, transaction) = f.begin_when_free(&f.claim("k").await).await;
-    f.commit(transaction, "row", "second").await;
-    assert_eq!((attempt, f.rows.count("row").await), (1, 1), "the rollback should leave no trace");
+async fn assert_rolled_back(fixture: &TransactionFixture, claim: &Claim) {
+    assert!(fixture.base.get(&claim.identity).await.is_none());
+    assert_eq!(fixture.rows.count("row").await, 0);
+    let (attempt, transaction) = fixture.begin_when_free(&fixture.claim("k").await).await;
+    fixture.commit(transaction, "row", "second").await;
+    assert_eq!((attempt, fixture.rows.count("row").await), (1, 1), "the rollback should leave no trace");
 }
 
 /// After a rollback, the next claim is attempt 1.
-pub async fn rollback_discards_row_and_record(f: TransactionFixture) {
-    let claim = f.claim("k").await;
-    let (_, transaction) = f.begin(&claim).await;
-    let result = f.finish(transaction, "row", TransactionAction::RollBack).await.expect("roll back");
+pub async fn rollback_discards_row_and_record(fixture: TransactionFixture) {
+    let claim = fixture.claim("k").await;
+    let (_, transaction) = fixture.begin(&claim).await;
+    let result = fixture.finish(transaction, "row", TransactionAction::RollBack).await.expect("roll back");
     assert!(matches!(result, TransactionResult::RolledBack));
-    assert_rolled_back(&f, &claim).await;
+    assert_rolled_back(&fixture, &claim).await;
 }
 
 /// A transaction rolls back when its task is cancelled.
-pub async fn dropped_transaction_rolls_back(f: TransactionFixture) {
-    let claim = f.claim("k").await;
-    let (_, transaction) = f.begin(&claim).await;
+pub async fn dropped_transaction_rolls_back(fixture: TransactionFixture) {
+    let claim = fixture.claim("k").await;
+    let (_, transaction) = fixture.begin(&claim).await;
     let handle = transaction.handle();
     drop(transaction);
     drop(handle);
-    assert_rolled_back(&f, &claim).await;
+    assert_rolled_back(&fixture, &claim).await;
 }
 
 /// The record that the claim would have replaced is unchanged.
-pub async fn rollback_preserves_previous_record(f: TransactionFixture) {
-    let first = f.base.finished("acc-1", "k", samples::failed()).await;
-    let before = f.base.snapshot(&first.identity).await.record;
+pub async fn rollback_preserves_previous_record(fixture: TransactionFixture) {
+    let first = fixture.base.finished("acc-1", "k", samples::failed()).await;
+    let before = fixture.base.snapshot(&first.identity).await.record;
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     for _ in 0..2 {
-        let (attempt, transaction) = f.begin(&samples::retry(&first.identity, f.base.owner().await, expected)).await;
+        let (attempt, transaction) =
+            fixture.begin(&samples::retry(&first.identity, fixture.base.owner().await, expected)).await;
         assert_eq!(attempt, 2);
-        f.finish(transaction, "row", TransactionAction::RollBack).await.expect("roll back");
-        assert_eq!(f.base.snapshot(&first.identity).await.record, before);
+        fixture.finish(transaction, "row", TransactionAction::RollBack).await.expect("roll back");
+        assert_eq!(fixture.base.snapshot(&first.identity).await.record, before);
     }
 }
 
 /// Other tokens cannot change the record, and repeating its outcome succeeds.
-pub async fn committed_record_is_fenced(f: TransactionFixture) {
-    let claim = f.claim("k").await;
+pub async fn committed_record_is_fenced(fixture: TransactionFixture) {
+    let claim = fixture.claim("k").await;
     let id = claim.identity.id();
-    let (_, transaction) = f.begin(&claim).await;
-    f.commit(transaction, "row", "done").await;
-    let other = f.base.store.record_outcome(id, samples::token(), samples::completed("late")).await;
+    let (_, transaction) = fixture.begin(&claim).await;
+    fixture.commit(transaction, "row", "done").await;
+    let other = fixture.base.store.record_outcome(id, samples::token(), samples::completed("late")).await;
     assert_eq!(fenced(other).map(|found| found.record.token), Some(claim.token));
-    f.base.finish(&claim, samples::completed("done")).await;
-    assert_eq!(f.base.snapshot(&claim.identity).await.response, Some(samples::response("done")));
+    fixture.base.finish(&claim, samples::completed("done")).await;
+    assert_eq!(fixture.base.snapshot(&claim.identity).await.response, Some(samples::response("done")));
 }
 
 /// A 900 KiB response is stored intact.
-pub async fn large_response_is_committed(f: TransactionFixture) {
-    let claim = f.claim("k").await;
+pub async fn large_response_is_committed(fixture: TransactionFixture) {
+    let claim = fixture.claim("k").await;
     let response = samples::with_body(vec![0xfe; 900 * 1024].into());
     let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(response.clone()) };
-    let (_, transaction) = f.begin(&claim).await;
-    f.finish(transaction, "row", TransactionAction::Commit(outcome)).await.expect("commit");
-    assert_eq!(f.base.snapshot(&claim.identity).await.response, Some(response));
+    let (_, transaction) = fixture.begin(&claim).await;
+    fixture.finish(transaction, "row", TransactionAction::Commit(outcome)).await.expect("commit");
+    assert_eq!(fixture.base.snapshot(&claim.identity).await.response, Some(response));
 }
 
 /// Claims, sweeps, heartbeats and listings proceed while a transaction is open.
-pub async fn open_transaction_does_not_block_store(f: TransactionFixture) {
-    let (_, transaction) = f.begin(&f.claim("k").await).await;
-    f.base.finished("acc-1", "other", samples::completed("other")).await;
-    f.base.store.sweep(f.base.now(), 100).await.expect("sweep");
-    assert_eq!(f.base.admin().list(&oncekey_store::Filter::default(), None, 10).await.expect("list").records.len(), 1);
-    f.commit(transaction, "row", "done").await;
-    assert_eq!(f.rows.count("row").await, 1);
+pub async fn open_transaction_does_not_block_store(fixture: TransactionFixture) {
+    let (_, transaction) = fixture.begin(&fixture.claim("k").await).await;
+    fixture.base.finished("acc-1", "other", samples::completed("other")).await;
+    fixture.base.store.sweep(fixture.base.now(), 100).await.expect("sweep");
+    assert_eq!(
+        fixture.base.admin().list(&oncekey_store::Filter::default(), None, 10).await.expect("list").records.len(),
+        1
+    );
+    fixture.commit(transaction, "row", "done").await;
+    assert_eq!(fixture.rows.count("row").await, 1);
 }

@@ -52,7 +52,7 @@ impl Entry {
             + identity.scope().value().len()
             + identity.key().as_str().len();
         let response_len = self.response.as_ref().map_or(0, EncodedResponse::size);
-        (size_of::<Self>() + identity_len + response_len) as u64
+        (size_of::<Self>() + size_of::<Record>() + identity_len + response_len) as u64
     }
 }
 
@@ -75,6 +75,9 @@ pub(super) struct Table {
     pub(super) queue: Queue,
 }
 
+/// Clients choose their scopes, so this map needs the standard hasher, which resists collision attacks.
+type ScopeCounts = std::collections::HashMap<(Namespace, Scope), u64>;
+
 /// The indexes and totals that change with a record's contents.
 #[derive(Default)]
 struct Indexes {
@@ -84,7 +87,7 @@ struct Indexes {
     counts: [u64; State::ALL.len()],
     bytes: u64,
     /// Record counts by scope. Built on first use, so it costs nothing without quotas.
-    by_scope: Option<HashMap<(Namespace, Scope), u64>>,
+    by_scope: Option<ScopeCounts>,
 }
 
 impl Indexes {
@@ -197,7 +200,7 @@ impl Table {
     pub(super) fn count_scope(&mut self, namespace: &Namespace, scope: &Scope) -> u64 {
         let records = &self.records;
         let counts = self.indexes.by_scope.get_or_insert_with(|| {
-            let mut counts: HashMap<_, u64> = HashMap::default();
+            let mut counts = ScopeCounts::new();
             for entry in records.values() {
                 *counts.entry(scope_of(&entry.record)).or_default() += 1;
             }

@@ -3,7 +3,7 @@
 //! Execution N writes `row N` in its transaction. A claim is *busy* while another node's open
 //! transaction holds it. A duplicate waits for one second, and a store call times out after five.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
 //! `waited run N` is one that the call waited for.
 
@@ -46,7 +46,7 @@ async fn remote_duplicate_waits_without_transaction() {
     assert_eq!(started.elapsed().as_secs(), 1, "duplicates give up after the `wait` setting");
     run_until_idle().await;
     gate.open();
-    assert_eq!(join(running).await, "first 1");
+    assert_eq!(join(running).await, "executed run 1");
     assert_eq!(send(&local, harness.call()).await, "replay run 1");
     assert_eq!(harness.upstream.runs(), 1);
 }
@@ -55,13 +55,13 @@ async fn remote_duplicate_waits_without_transaction() {
 async fn remote_duplicate_replays_on_commit_and_executes_on_rollback() {
     for (class, expected, rows) in [
         (ResponseClass::Completed, ["replay run 1", "replay run 1"], ["row 1"]),
-        (ResponseClass::Failed, ["first 2", "waited run 2"], ["row 2"]),
+        (ResponseClass::Failed, ["executed run 2", "waited run 2"], ["row 2"]),
     ] {
         let RemoteTransaction { harness, gate, running, local } = remote_transaction(Behavior::Respond(class)).await;
         let duplicates: Vec<_> = (0..2).map(|_| spawn(&local, harness.call())).collect();
         run_until_idle().await;
         gate.open();
-        assert_eq!(join(running).await, "first 1");
+        assert_eq!(join(running).await, "executed run 1");
         assert_eq!(join_all(duplicates).await, expected);
         assert_eq!(harness.rows(), rows);
     }
@@ -76,7 +76,7 @@ async fn remote_mismatch_waits_for_commit() {
     let waiter = spawn(&local, mismatched());
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_all(vec![running, waiter]).await, ["first 1", "mismatch"]);
+    assert_eq!(join_all(vec![running, waiter]).await, ["executed run 1", "mismatch"]);
     assert_eq!(harness.upstream.runs(), 1);
 }
 
@@ -89,7 +89,7 @@ async fn busy_polling_stops_without_waiters() {
     advance_time(Duration::from_secs(2)).await;
     assert_eq!(local.shutdown(Duration::from_secs(1)).await, 0, "nothing is still running");
     gate.open();
-    assert_eq!(join(running).await, "first 1");
+    assert_eq!(join(running).await, "executed run 1");
     assert_eq!((harness.transactions.total_opened(), harness.upstream.runs()), (1, 1));
 }
 
@@ -100,9 +100,9 @@ async fn busy_wait_holds_no_permit() {
     let duplicate = spawn(&local, harness.call());
     run_until_idle().await;
     let other = local.run(harness.upstream.transactional_call("other", &harness.transactions)).await;
-    assert_eq!(describe(&other), "first 2");
+    assert_eq!(describe(&other), "executed run 2");
     gate.open();
-    assert_eq!(join_all(vec![running, duplicate]).await, ["first 1", "replay run 1"]);
+    assert_eq!(join_all(vec![running, duplicate]).await, ["executed run 1", "replay run 1"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -114,7 +114,7 @@ async fn failed_begin_executes_nothing() {
         let call = Call { fail_open, ..harness.call() };
         assert_eq!(send(&harness.engine, call).await, expected, "must not fail open");
         assert_eq!(harness.upstream.runs(), 0);
-        assert_eq!(harness.run().await, "first 1");
+        assert_eq!(harness.run().await, "executed run 1");
     }
 }
 
@@ -129,7 +129,7 @@ async fn hung_begin_times_out() {
     gate.open();
     run_until_idle().await;
     assert_eq!((harness.transactions.open_count(), harness.upstream.runs()), (0, 0));
-    assert_eq!(harness.run().await, "first 1");
+    assert_eq!(harness.run().await, "executed run 1");
 }
 
 /// Such records remain when a route is switched to transactional mode.
@@ -137,8 +137,8 @@ async fn hung_begin_times_out() {
 async fn non_transactional_records_follow_normal_rules() {
     for (behavior, retry, attempts) in [
         (Behavior::COMPLETE, "replay run 1", vec![1]),
-        (Behavior::FAIL, "first 2", vec![1, 2]),
-        (Behavior::Refuse, "first 2", vec![1, 2]),
+        (Behavior::FAIL, "executed run 2", vec![1, 2]),
+        (Behavior::Refuse, "executed run 2", vec![1, 2]),
         (Behavior::Disconnect, "unknown", vec![1]),
     ] {
         let harness = Harness::new().await;
@@ -154,12 +154,12 @@ async fn rollback_leaves_failed_record_unchanged() {
     let harness = Harness::new().await;
     harness.upstream.push(Behavior::FAIL);
     harness.engine.run(harness.upstream.call("k")).await;
-    for (behavior, expected) in [(Behavior::FAIL, "first 2"), (Behavior::Panic, "not executed")] {
+    for (behavior, expected) in [(Behavior::FAIL, "executed run 2"), (Behavior::Panic, "not executed")] {
         harness.upstream.push(behavior);
         assert_eq!(harness.run().await, expected);
         assert_eq!((harness.fixture.state("k").await, harness.rows().len()), (EffectiveState::Failed, 0));
     }
-    assert_eq!(harness.run().await, "first 4");
+    assert_eq!(harness.run().await, "executed run 4");
     assert_eq!(harness.rows().len(), 1);
     assert_eq!(harness.upstream.attempts(), [1, 2, 2, 2], "rolled-back attempts are not counted");
 }
@@ -173,7 +173,7 @@ async fn duplicate_waits_for_non_transactional_execution() {
     let duplicate = spawn(&local, harness.call());
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_all(vec![running, duplicate]).await, ["first 1", "waited run 1"]);
+    assert_eq!(join_all(vec![running, duplicate]).await, ["executed run 1", "waited run 1"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -183,10 +183,10 @@ async fn only_committed_records_count_towards_quota() {
     let run = async |key: &str| send(&engine, harness.upstream.transactional_call(key, &harness.transactions)).await;
     for key in ["a", "b", "c"] {
         harness.upstream.push(Behavior::FAIL);
-        assert!(run(key).await.starts_with("first"));
+        assert!(run(key).await.starts_with("executed"));
     }
-    assert_eq!(run("a").await, "first 4");
-    assert_eq!(run("b").await, "first 5");
+    assert_eq!(run("a").await, "executed run 4");
+    assert_eq!(run("b").await, "executed run 5");
     assert_eq!(run("c").await, "quota exceeded");
     assert_eq!(Arc::strong_count(&harness.transactions), 1, "no call is still in memory");
 }

@@ -1,8 +1,8 @@
 //! Handlers that defer their work until just before the commit.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
-//! `unknown for now` is an unknown outcome that a retry can resolve.
+//! `unknown, recoverable` is an unknown outcome that a retry can resolve.
 
 use oncekey_core::EffectiveState;
 use oncekey_core::policy::ResponseClass;
@@ -19,12 +19,12 @@ async fn deferred_response_selects_commit_or_rollback() {
     for (class, rows, retry) in [
         (ResponseClass::Completed, 1, "replay run 1"),
         (ResponseClass::Declined, 0, "replay run 1"),
-        (ResponseClass::Failed, 0, "first 2"),
-        (ResponseClass::Unknown, 0, "first 2"),
+        (ResponseClass::Failed, 0, "executed run 2"),
+        (ResponseClass::Unknown, 0, "executed run 2"),
     ] {
         let harness = Harness::new().await;
         harness.upstream.push(Behavior::Defer(class));
-        assert_eq!(harness.run().await, "first 1");
+        assert_eq!(harness.run().await, "executed run 1");
         assert_eq!(harness.rows().len(), rows);
         assert_eq!(harness.run().await, retry);
     }
@@ -36,17 +36,17 @@ async fn deferred_panic_rolls_back() {
     harness.upstream.push(Behavior::DeferPanic);
     assert_eq!(harness.run().await, "not executed");
     harness.assert_nothing_committed().await;
-    assert_eq!(harness.run().await, "first 2");
+    assert_eq!(harness.run().await, "executed run 2");
 }
 
 #[tokio::test(start_paused = true)]
 async fn deferred_response_requires_successful_commit() {
     for (fault, expected) in [
-        (FinishFault::RetryableConflict, "first 2"),
+        (FinishFault::RetryableConflict, "executed run 2"),
         (FinishFault::RolledBack, "not executed"),
         (FinishFault::NotApplied, "store unavailable"),
-        (FinishFault::ReplyLost, "unknown for now"),
-        (FinishFault::RequestLost, "unknown for now"),
+        (FinishFault::ReplyLost, "unknown, recoverable"),
+        (FinishFault::RequestLost, "unknown, recoverable"),
     ] {
         let harness = Harness::new().await;
         harness.upstream.push(Behavior::Defer(ResponseClass::Completed));

@@ -3,9 +3,9 @@
 //! Execution N writes `row N` in its transaction. The engine retries a conflict ten times, so a call
 //! executes at most eleven times.
 //!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `first N` means that the call
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
-//! `unknown for now` is an unknown outcome that a retry can resolve.
+//! `unknown, recoverable` is an unknown outcome that a retry can resolve.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ async fn conflicting_transaction_retries_and_commits_once() {
         for _ in 0..conflicts {
             harness.transactions.fail_finish(FinishFault::RetryableConflict);
         }
-        assert_eq!(harness.run().await, format!("first {}", conflicts + 1));
+        assert_eq!(harness.run().await, format!("executed run {}", conflicts + 1));
         assert_eq!(harness.rows(), [format!("row {}", conflicts + 1)]);
         assert_eq!(harness.run().await, format!("replay run {}", conflicts + 1));
     }
@@ -37,8 +37,8 @@ async fn conflicting_transaction_retries_and_commits_once() {
 async fn exhausted_conflict_retries_never_report_success() {
     let cases = [
         (ResponseClass::Completed, "store unavailable"),
-        (ResponseClass::Declined, "first 11"),
-        (ResponseClass::Failed, "first 11"),
+        (ResponseClass::Declined, "executed run 11"),
+        (ResponseClass::Failed, "executed run 11"),
     ];
     for (class, expected) in cases {
         let harness = Harness::new().await;
@@ -48,7 +48,7 @@ async fn exhausted_conflict_retries_never_report_success() {
         }
         assert_eq!(harness.run().await, expected);
         harness.assert_nothing_committed().await;
-        assert_eq!(harness.run().await, "first 12", "a retry runs");
+        assert_eq!(harness.run().await, "executed run 12", "a retry runs");
     }
 }
 
@@ -62,7 +62,7 @@ async fn failed_commit_is_reported_and_retryable() {
             harness.upstream.push(Behavior::Respond(class));
             assert_eq!(harness.run().await, expected);
             harness.assert_nothing_committed().await;
-            assert_eq!(harness.run().await, "first 2");
+            assert_eq!(harness.run().await, "executed run 2");
         }
     }
 }
@@ -70,11 +70,11 @@ async fn failed_commit_is_reported_and_retryable() {
 #[tokio::test(start_paused = true)]
 async fn ambiguous_commit_is_resolved_by_retry() {
     for (fault, retry, rows) in
-        [(FinishFault::ReplyLost, "replay run 1", ["row 1"]), (FinishFault::RequestLost, "first 2", ["row 2"])]
+        [(FinishFault::ReplyLost, "replay run 1", ["row 1"]), (FinishFault::RequestLost, "executed run 2", ["row 2"])]
     {
         let harness = Harness::new().await;
         harness.transactions.fail_finish(fault);
-        assert_eq!(harness.run().await, "unknown for now");
+        assert_eq!(harness.run().await, "unknown, recoverable");
         assert_eq!(harness.run().await, retry);
         assert_eq!(harness.rows(), rows);
     }
@@ -89,7 +89,7 @@ async fn hung_commit_is_unknown() {
     gate.reached().await;
     advance_time(Duration::from_mins(9)).await;
     let waiter = spawn(&harness.engine, oncekey_engine::Call { policy: long_wait_policy().into(), ..harness.call() });
-    assert_eq!(join_all(vec![first, waiter]).await, ["in progress", "unknown for now"]);
+    assert_eq!(join_all(vec![first, waiter]).await, ["in progress", "unknown, recoverable"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -98,9 +98,9 @@ async fn failed_rollback_counts_as_rollback() {
         let harness = Harness::new().await;
         harness.transactions.fail_finish(fault);
         harness.upstream.push(Behavior::FAIL);
-        assert_eq!(harness.run().await, "first 1");
+        assert_eq!(harness.run().await, "executed run 1");
         assert_eq!(harness.rows().len(), 0);
-        assert_eq!(harness.run().await, "first 2");
+        assert_eq!(harness.run().await, "executed run 2");
     }
 }
 
@@ -115,7 +115,7 @@ async fn ambiguous_rollback_is_unknown() {
         let other = spawn(&harness.engine, harness.call());
         run_until_idle().await;
         gate.open();
-        assert_eq!(join_all(vec![first, other]).await, ["unknown for now"; 2]);
+        assert_eq!(join_all(vec![first, other]).await, ["unknown, recoverable"; 2]);
         assert_eq!(harness.upstream.runs(), 1);
     }
 }
@@ -127,7 +127,7 @@ async fn hung_rollback_waits_for_store_timeout() {
     harness.transactions.fail_finish(FinishFault::Held(Gate::default()));
     harness.upstream.push(Behavior::FAIL);
     let started = Instant::now();
-    assert_eq!(harness.run().await, "first 1");
+    assert_eq!(harness.run().await, "executed run 1");
     assert_eq!(started.elapsed().as_secs(), 5);
 }
 
