@@ -5,6 +5,7 @@
 
 #![allow(clippy::print_stdout, reason = "a command prints its result to stdout")]
 
+mod bench;
 mod test;
 mod tidy;
 mod tools;
@@ -22,6 +23,7 @@ Commands:
   setup                          Install the servers and tools that the tests need
   tidy                           Check crate dependencies and documentation links
   bench [ARGS]                   Run the benchmarks (see `cargo xtask bench --help`)
+  bench publish                  Copy the latest benchmark results into the documentation
 
 Options of `test`:
   --quick       Run only the fast tests that need no external server
@@ -40,7 +42,8 @@ fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let result = match args.as_slice() {
-        ["bench", args @ ..] => bench(args),
+        ["bench", "publish"] => bench::publish(),
+        ["bench", args @ ..] => bench::run(args),
         ["help"] | [.., "--help" | "-h"] => {
             println!("{USAGE}");
             Ok(())
@@ -66,17 +69,4 @@ fn main() -> ExitCode {
 fn usage_error(message: &str) -> ExitCode {
     eprintln!("error: {message}\n\n{USAGE}");
     ExitCode::from(EXIT_USAGE)
-}
-
-/// Builds and runs `oncekey-bench`, which builds the programs it measures with the same profile.
-fn bench(args: &[&str]) -> Result {
-    let wants_help = args.contains(&"--help") || args.contains(&"-h");
-    // The `gateway` and `memory` benchmarks use SQLite, so they need no database server.
-    if !wants_help && !args.contains(&"gateway") && !args.contains(&"memory") {
-        tools::install_servers()?;
-    }
-    let profile = if wants_help || args.contains(&"--quick") { "dev" } else { "dist" };
-    workspace::run(
-        workspace::cargo().args(["run", "--package", "oncekey-bench", "--profile", profile, "--"]).args(args),
-    )
 }

@@ -1,4 +1,4 @@
-//! Installs the servers and tools that the tests need.
+//! Installs the servers and tools that the tests and benchmarks need.
 //!
 //! Programs whose version matters come from conda-forge, because each distribution ships a different
 //! one. They are installed in a cache that all clones share and are linked into `target/test-tools`,
@@ -67,13 +67,22 @@ pub(crate) fn install_all() -> Result {
     conda_install("nginx", "nginx=1.31.1")?;
     conda_install("curl", "curl=8.23.0")?;
     install_python_apps()?;
-    let node = conda_install("node", "nodejs=22")?;
-    let node_apps = install_node_apps(&node)?;
+    let node = install_node()?;
+    let node_apps = install_node_packages(&node, "node-apps", APPS)?;
     install_browser(&node, &node_apps)
 }
 
+/// Installs the servers and the Node.js baseline. Only the `fastapi` benchmark needs Python.
+pub(crate) fn install_for_benchmarks(needs_python: bool) -> Result {
+    install_servers()?;
+    if needs_python {
+        install_python_apps()?;
+    }
+    install_node_packages(&install_node()?, "bench-peer", "crates/bench/apps/peer").map(drop)
+}
+
 /// Installs PostgreSQL, Redis and Valkey.
-pub(crate) fn install_servers() -> Result {
+fn install_servers() -> Result {
     SERVERS.iter().try_for_each(|(name, spec)| conda_install(name, spec).map(drop))
 }
 
@@ -101,9 +110,14 @@ fn install_python_apps() -> Result<PathBuf> {
     })
 }
 
-fn install_node_apps(node: &Path) -> Result<PathBuf> {
-    let apps = root().join(APPS);
-    install_once("node-apps", fs::read(apps.join("package-lock.json"))?, |directory| {
+fn install_node() -> Result<PathBuf> {
+    conda_install("node", "nodejs=22")
+}
+
+/// Installs the packages that are locked in a directory of the workspace, as the tool `name`.
+fn install_node_packages(node: &Path, name: &str, apps: &str) -> Result<PathBuf> {
+    let apps = root().join(apps);
+    install_once(name, fs::read(apps.join("package-lock.json"))?, |directory| {
         fs::create_dir(directory)?;
         for file in ["package.json", "package-lock.json"] {
             fs::copy(apps.join(file), directory.join(file))?;

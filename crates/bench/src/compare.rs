@@ -1,40 +1,30 @@
 //! Measures several targets in interleaved rounds.
 //!
-//! Every round measures all targets at every client count, so changes in machine speed affect them
-//! equally. Ratios are computed within a round, and reports show medians.
-//!
-//! A target is usually a server and the `Workload` sent to it. Each trial measures one target once, and
-//! the trials of all rounds are combined into one row of the report.
+//! Every round measures each target once, so changes in machine speed affect all targets equally. One
+//! such measurement is a trial. Ratios are computed within a round, and reports show medians.
 
-use std::fmt::Write as _;
-use std::sync::Arc;
+use std::fmt::Display;
 use std::time::Duration;
 
-use serde_json::json;
+use tokio::time::{Instant, sleep_until};
 
 use crate::Result;
-use crate::load::{CACHE_EXPIRY, Clients, Keys, send_all};
-use crate::report::{Report, cpus};
+use crate::database::Database;
+use crate::load::{CACHE_EXPIRY, Clients, Keys, Load};
 use crate::server::Server;
 
-// Names of the targets that several benchmarks have.
-pub(crate) const PLAIN: &str = "plain proxy";
+// Names of the targets that several scenarios have.
 pub(crate) const FIRST: &str = "gateway, first execution";
-pub(crate) const HOT_REPLAY: &str = "gateway, replay of hot keys";
+pub(crate) const HOT_REPLAY: &str = "gateway, replay from memory";
 pub(crate) const COLD_REPLAY: &str = "gateway, replay from the store";
-
-/// The number of keys that `Workload::HotReplay` repeats. They recur so often that the gateway serves
-/// them from its in-memory replay cache.
-const HOT_KEYS: u64 = 64;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Config {
     pub(crate) rounds: usize,
-    /// The numbers of concurrent clients to measure with.
-    pub(crate) clients: &'static [usize],
-    /// How long each target is measured at a time.
+    pub(crate) clients: usize,
+    /// The duration of a trial.
     pub(crate) duration: Duration,
-    /// How long it is warmed up before that.
+    /// How long a target receives requests before each trial.
     pub(crate) warm_up: Duration,
     /// How many recorded keys are replayed once each.
     pub(crate) cold_keys: u64,
@@ -43,247 +33,204 @@ pub(crate) struct Config {
 /// The configuration for real measurements.
 pub(crate) const FULL: Config = Config {
     rounds: 5,
-    clients: &[32, 128],
+    clients: 128,
     duration: Duration::from_secs(2),
-    warm_up: Duration::from_millis(300),
-    cold_keys: 60_000,
+    warm_up: Duration::from_millis(200),
+    cold_keys: 30_000,
 };
 
 /// The configuration for a smoke test.
 pub(crate) const QUICK: Config = Config {
     rounds: 1,
-    clients: &[8],
-    duration: Duration::from_secs(1),
-    warm_up: Duration::from_millis(50),
-    cold_keys: 500,
+    duration: Duration::from_millis(400),
+    warm_up: Duration::from_millis(100),
+    cold_keys: 2000,
+    ..FULL
 };
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) enum Workload {
     NoKey,
     FirstExecution,
+    /// First executions in an open loop, at this many requests per second.
+    AtRate(f64),
+    /// Repeats a few keys, which the gateway serves from its replay cache.
     HotReplay,
-    /// Replays each preloaded key once per trial. Its replay cache entry expires while the other
-    /// targets are measured, so the gateway must read the record from the store every time.
+    /// Replays each preloaded key once, so the gateway must read every record from the store.
     ColdReplay,
 }
 
 /// Creates the records that the replay workloads use.
 pub(crate) async fn preload(gateway: &Server, config: &Config) -> Result {
-    send_all(gateway.address, Keys::hot_once(HOT_KEYS)).await?;
-    send_all(gateway.address, Keys::cold_once(config.cold_keys)).await?;
-    // Wait for the new records to leave the replay cache, or the first cold replays would be served
-    // from memory instead of the store.
-    tokio::time::sleep(CACHE_EXPIRY).await;
+    Load::execute(Keys::HOT, Keys::HOT_COUNT).send(gateway.address, config.clients).await?;
+    Load::execute(Keys::COLD, config.cold_keys).send(gateway.address, config.clients).await?;
     Ok(())
 }
 
-/// The parameters of one measurement.
-#[derive(Clone, Copy)]
-pub(crate) struct Trial {
-    pub(crate) config: Config,
-    pub(crate) clients: usize,
-    round: usize,
-}
-
-impl Trial {
+impl Config {
+    /// Runs one trial.
     pub(crate) async fn measure(self, server: &Server, workload: Workload) -> Result<Sample> {
-        self.measure_with_commits(server, workload, async || Ok(f64::NAN)).await
+        self.measure_with_database(server, &Database::Memory, workload).await
     }
 
-    /// Like [`Self::measure`], but also samples the store's commit counter.
-    #[expect(clippy::cast_precision_loss, reason = "counts and microseconds are far below 2^52")]
-    pub(crate) async fn measure_with_commits(
+    /// Runs one trial and also measures the CPU time of the database server.
+    pub(crate) async fn measure_with_database(
         self,
         server: &Server,
+        database: &Database,
         workload: Workload,
-        commits: impl AsyncFn() -> Result<f64>,
     ) -> Result<Sample> {
-        let keys = Arc::new(match workload {
-            Workload::NoKey => Keys::none(),
-            Workload::FirstExecution => Keys::fresh(format!("{}-{}", self.round, self.clients)),
-            Workload::HotReplay => Keys::hot(HOT_KEYS),
-            Workload::ColdReplay => Keys::cold_once(self.config.cold_keys),
-        });
-        let expect_replay = matches!(workload, Workload::HotReplay | Workload::ColdReplay);
-        let mut clients = Clients::connect(server.address, self.clients, expect_replay).await?;
-        // Warming up with the cold keys would put them in the replay cache, so use the hot keys.
-        let warm_up = if workload == Workload::ColdReplay { Arc::new(Keys::hot(HOT_KEYS)) } else { Arc::clone(&keys) };
-        clients.drive(&warm_up, self.config.warm_up).await?;
+        let mut clients = Clients::connect(server.address, self.clients).await?;
+        // Warming up with the cold keys would put them in the replay cache.
+        let warm_up = if matches!(workload, Workload::ColdReplay) { Workload::HotReplay } else { workload };
+        let warm_up = clients.send(self.load(warm_up, self.warm_up)).await?;
 
-        let cpu_before = server.process.cpu_time()?;
-        let commits_before = commits().await?;
-        let measured = clients.drive(&keys, self.config.duration).await?;
-        let cpu = server.process.cpu_time()?.saturating_sub(cpu_before);
-        if measured.requests == 0 {
-            return Err("no request completed".into());
-        }
-        let requests = measured.requests as f64;
+        let (cpu_before, database_cpu_before) = (server.process.cpu_time()?, database.cpu_time()?);
+        let measured = clients.send(self.load(workload, self.duration)).await?;
         Ok(Sample {
-            per_second: requests / measured.elapsed.as_secs_f64(),
-            p50: measured.latency.value_at_quantile(0.5) as f64,
-            p99: measured.latency.value_at_quantile(0.99) as f64,
-            cpu: cpu.as_secs_f64() * 1e6 / requests,
-            commits: (commits().await? - commits_before) / requests,
+            per_second: measured.per_second(),
+            p50: measured.latency_micros(0.5),
+            p99: measured.latency_micros(0.99),
+            cpu: measured.micros_per_request(server.process.cpu_time()?.saturating_sub(cpu_before)),
+            database_cpu: measured.micros_per_request(database.cpu_time()?.saturating_sub(database_cpu_before)),
+            requests: warm_up.requests + measured.requests,
         })
+    }
+
+    fn load(self, workload: Workload, max_duration: Duration) -> Load {
+        let first_executions = Load::execute(Keys::fresh(), u64::MAX);
+        let load = match workload {
+            Workload::NoKey => Load { keys: None, ..first_executions },
+            Workload::FirstExecution => first_executions,
+            Workload::AtRate(rate) => Load { rate: Some(rate), ..first_executions },
+            Workload::HotReplay => Load::replay(Keys::HOT, u64::MAX),
+            Workload::ColdReplay => Load::replay(Keys::COLD, self.cold_keys),
+        };
+        Load { max_duration, ..load }
     }
 }
 
-/// The result of one trial. Times are in microseconds. Values that were not measured are NaN.
-#[derive(Clone, Copy, Debug)]
+/// The result of one trial. Times are in microseconds.
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Sample {
     pub(crate) per_second: f64,
     pub(crate) p50: f64,
     pub(crate) p99: f64,
-    /// CPU time of the target process per request.
+    /// The CPU time per request of the process that receives the requests.
     pub(crate) cpu: f64,
-    /// Write transactions per request.
-    pub(crate) commits: f64,
+    /// The CPU time per request of the database server, or zero if there is none.
+    pub(crate) database_cpu: f64,
+    /// The number of requests, including the warm-up.
+    pub(crate) requests: u64,
 }
 
-/// The samples of one target at one client count, in round order.
-pub(crate) struct Series {
-    target: &'static str,
-    clients: usize,
-    samples: Vec<Sample>,
-}
+/// The samples of one target, in round order.
+#[derive(Default)]
+pub(crate) struct Series(Vec<Sample>);
 
 impl Series {
+    /// Returns the median of each field, except that `requests` is the total.
     pub(crate) fn median(&self) -> Sample {
-        let of = |field: fn(&Sample) -> f64| median(self.samples.iter().map(field));
+        let of = |field: fn(&Sample) -> f64| Spread::of(self.0.iter().map(field)).median;
         Sample {
             per_second: of(|sample| sample.per_second),
             p50: of(|sample| sample.p50),
             p99: of(|sample| sample.p99),
             cpu: of(|sample| sample.cpu),
-            commits: of(|sample| sample.commits),
+            database_cpu: of(|sample| sample.database_cpu),
+            requests: self.0.iter().map(|sample| sample.requests).sum(),
         }
     }
 
     pub(crate) fn throughput_ratio(&self, baseline: &Self) -> f64 {
-        median(self.samples.iter().zip(&baseline.samples).map(|(a, b)| a.per_second / b.per_second))
+        self.throughput_ratios(baseline).median
     }
 
-    pub(crate) fn cpu_ratio(&self, baseline: &Self) -> f64 {
-        median(self.samples.iter().zip(&baseline.samples).map(|(a, b)| a.cpu / b.cpu))
+    pub(crate) fn throughput_ratios(&self, baseline: &Self) -> Spread {
+        Spread::of(self.0.iter().zip(&baseline.0).map(|(own, other)| own.per_second / other.per_second))
     }
 }
 
-pub(crate) struct Comparison {
+/// A summary of one value per round. It is displayed as percentages.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Spread {
+    min: f64,
+    /// The upper median, if the number of rounds is even.
+    pub(crate) median: f64,
+    max: f64,
+}
+
+impl Spread {
+    fn of(values: impl Iterator<Item = f64>) -> Self {
+        let mut values: Vec<_> = values.collect();
+        values.sort_by(f64::total_cmp);
+        Self { min: values[0], median: values[values.len() / 2], max: values[values.len() - 1] }
+    }
+}
+
+impl Display for Spread {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{:.0}% ({:.0}–{:.0})", self.median * 100.0, self.min * 100.0, self.max * 100.0)
+    }
+}
+
+/// The results of all targets, which are identified by names of type `N`.
+pub(crate) struct Comparison<N = &'static str> {
     config: Config,
-    /// Ordered by client count, then by target.
-    pub(crate) series: Vec<Series>,
+    /// In the order of the targets.
+    pub(crate) series: Vec<(N, Series)>,
 }
 
-impl Comparison {
-    /// Calls `measure` for each round, client count and named target.
+impl<N: Copy + Display + PartialEq> Comparison<N> {
+    /// Calls `measure` for each round and named target.
     pub(crate) async fn run<T>(
         config: Config,
-        targets: &[(&'static str, T)],
-        measure: impl AsyncFn(Trial, &T) -> Result<Sample>,
+        targets: &[(N, T)],
+        measure: impl AsyncFn(Config, &T) -> Result<Sample>,
     ) -> Result<Self> {
-        let mut series = Vec::new();
-        for &clients in config.clients {
-            series.extend(targets.iter().map(|&(target, _)| Series { target, clients, samples: Vec::new() }));
-        }
+        let mut series: Vec<_> = targets.iter().map(|(name, _)| (*name, Series::default())).collect();
+        // A trial must not find records that the target's previous trial left in the replay cache.
+        let mut cache_expires_at = vec![Instant::now(); targets.len()];
         for round in 0..config.rounds {
-            eprintln!("round {} of {}", round + 1, config.rounds);
-            for (&clients, group) in config.clients.iter().zip(series.chunks_mut(targets.len())) {
-                // Rotate the starting target to reduce ordering effects.
-                for (index, (name, target)) in targets.iter().enumerate().cycle().skip(round).take(targets.len()) {
-                    let sample = measure(Trial { config, clients, round }, target).await;
-                    group[index].samples.push(sample.map_err(|error| format!("{name}: {error}"))?);
-                }
+            // Rotate the starting target to reduce ordering effects.
+            for (index, (name, target)) in targets.iter().enumerate().cycle().skip(round).take(targets.len()) {
+                sleep_until(cache_expires_at[index]).await;
+                let sample = measure(config, target).await.map_err(|error| format!("{name}: {error}"))?;
+                cache_expires_at[index] = Instant::now() + CACHE_EXPIRY;
+                let Sample { per_second, p99, .. } = sample;
+                eprintln!("round {}: {name}: {per_second:.0} requests/s, p99 {:.1} ms", round + 1, p99 / 1e3);
+                series[index].1.0.push(sample);
             }
         }
         Ok(Self { config, series })
     }
 
-    pub(crate) fn get(&self, target: &str, clients: usize) -> &Series {
-        let found = self.series.iter().find(|series| series.target == target && series.clients == clients);
-        found.expect("the target was measured")
+    /// Returns the results of a target, if it was measured.
+    pub(crate) fn find(&self, name: N) -> Option<&Series> {
+        self.series.iter().find(|(other, _)| *other == name).map(|(_, series)| series)
+    }
+
+    pub(crate) fn get(&self, name: N) -> &Series {
+        self.find(name).expect("the target was measured")
     }
 
     /// Describes the method of measurement.
     pub(crate) fn method(&self) -> String {
-        format!(
-            "All processes share {} CPUs. Medians of {} interleaved rounds of {} s; ratios are taken within a round. \
-             CPU time is that of the target process.",
-            cpus(),
-            self.config.rounds,
-            self.config.duration.as_secs_f64(),
-        )
+        let Config { rounds, clients, duration, .. } = self.config;
+        format!("{clients} clients, medians of {rounds} × {} s.", duration.as_secs_f64())
     }
-
-    /// Compares every target with [`PLAIN`]. `setup` is the report's first sentence.
-    pub(crate) fn report(&self, benchmark: &str, setup: &str) -> Report {
-        let mut text = format!(
-            "{setup} {}\n\n\
-             | clients | target | requests/s | vs. plain proxy | p50 ms | p99 ms | CPU µs/request | CPU ratio |\n\
-             |---:|---|---:|---:|---:|---:|---:|---:|\n",
-            self.method(),
-        );
-        let mut results = Vec::new();
-        for series in &self.series {
-            let Series { target, clients, samples } = series;
-            let Sample { per_second, p50, p99, cpu, commits } = series.median();
-            let plain = self.get(PLAIN, *clients);
-            let ratio = series.throughput_ratio(plain);
-            let cpu_ratio = series.cpu_ratio(plain);
-            let _ = writeln!(
-                text,
-                "| {clients} | {target} | {per_second:.0} | {:.0} % | {:.2} | {:.2} | {cpu:.1} | {cpu_ratio:.2} |",
-                ratio * 100.0,
-                p50 / 1e3,
-                p99 / 1e3,
-            );
-            results.push(json!({
-                "target": target, "clients": clients, "requests_per_second": per_second, "share_of_plain_proxy": ratio,
-                "p50_us": p50, "p99_us": p99, "cpu_us_per_request": cpu, "share_of_plain_proxys_cpu": cpu_ratio,
-                "commits_per_request": commits,
-                "requests_per_second_by_round": samples.iter().map(|sample| sample.per_second).collect::<Vec<_>>(),
-            }));
-        }
-        let json = json!({
-            "compared_with": PLAIN, "rounds": self.config.rounds,
-            "seconds_per_cell": self.config.duration.as_secs_f64(), "results": results,
-        });
-        Report::new(benchmark, json, &text.replace("NaN", ""))
-    }
-}
-
-/// Returns the upper median, or NaN if there are no values.
-fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<_> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[tokio::test]
-    async fn reports_medians_and_per_round_ratios() {
-        // Requests per second in three rounds. The per-round ratios are 60%, 60% and 250%, so the
-        // report must show 60%. Dividing the two medians, both 50, would wrongly give 100%.
-        let targets = [(PLAIN, [100.0, 50.0, 20.0]), (FIRST, [60.0, 30.0, 50.0])];
-        let comparison = Comparison::run(Config { rounds: 3, ..FULL }, &targets, async |trial, rates| {
-            Ok(Sample { per_second: rates[trial.round], p50: 1000.0, p99: 2000.0, cpu: 10.0, commits: f64::NAN })
-        });
-        let Report { json, markdown } = comparison.await.unwrap().report("test", "");
-        let rows = [(32, PLAIN, 100), (32, FIRST, 60), (128, PLAIN, 100), (128, FIRST, 60)];
-        for (index, (clients, target, percent)) in rows.into_iter().enumerate() {
-            let row = format!("| {clients} | {target} | 50 | {percent} % | 1.00 | 2.00 | 10.0 | 1.00 |");
-            assert!(markdown.contains(&row), "{markdown}");
-            assert_eq!(json["results"][index]["target"], target);
-        }
-        assert!(markdown.starts_with("`cargo xtask bench"), "{markdown}");
-    }
-
     #[test]
-    fn median_returns_middle_value_or_nan() {
-        assert!((median([3.0, 1.0, 2.0].into_iter()) - 2.0).abs() < 1e-9);
-        assert!(median(std::iter::empty()).is_nan());
+    fn ratios_are_computed_within_each_round() {
+        let series =
+            |rates: [f64; 3]| Series(rates.map(|per_second| Sample { per_second, ..Sample::default() }).into());
+        // Dividing the two medians, which are both 50, would wrongly give 100%.
+        let ratios = series([60.0, 30.0, 50.0]).throughput_ratios(&series([100.0, 50.0, 20.0]));
+        assert_eq!(ratios.to_string(), "60% (60–250)");
     }
 }

@@ -9,18 +9,15 @@ use std::path::Path;
 use std::process::Command;
 
 use oncekey_testkit::{PostgresServer, Process, Release, free_address, python};
-use serde_json::json;
 
 use crate::compare::{self, COLD_REPLAY, Comparison, Config, FIRST, HOT_REPLAY, Sample, Workload};
-use crate::postgres::SETTINGS;
+use crate::database::POSTGRES_SETTINGS;
 use crate::report::Report;
 use crate::server::Server;
 use crate::{Result, workspace};
 
 const CLIENTS: usize = 32;
-
-pub(crate) const FULL: Config = Config { clients: &[CLIENTS], cold_keys: 4000, ..compare::FULL };
-pub(crate) const QUICK: Config = Config { clients: &[CLIENTS], cold_keys: 100, ..compare::QUICK };
+const MAX_COLD_KEYS: u64 = 4000;
 
 const OWN_FIRST: &str = "own table, first execution";
 const OWN_REPLAY: &str = "own table, replay";
@@ -32,7 +29,8 @@ const OWN_TABLE: &str = "\
     CREATE INDEX ON own_keys (expires_at)";
 
 pub(crate) async fn run(program: &Path, config: Config) -> Result<Report> {
-    let postgres = PostgresServer::start_with(Release::V15, SETTINGS, &[])?;
+    let config = Config { clients: CLIENTS, cold_keys: config.cold_keys.min(MAX_COLD_KEYS), ..config };
+    let postgres = PostgresServer::start_with(Release::V15, POSTGRES_SETTINGS, &[])?;
     let database = postgres.database().await?;
     let orders = std::fs::read_to_string(workspace::root().join("examples/fastapi/schema.sql"))?;
     postgres.execute(&database, &format!("{orders}{OWN_TABLE}")).await?;
@@ -52,8 +50,8 @@ pub(crate) async fn run(program: &Path, config: Config) -> Result<Report> {
         (COLD_REPLAY, (&gateway, Workload::ColdReplay)),
     ];
     let comparison =
-        Comparison::run(config, &targets, async |trial, &(server, load)| trial.measure(server, load).await);
-    Ok(report(&comparison.await?, &config))
+        Comparison::run(config, &targets, async |config, &(server, load)| config.measure(server, load).await);
+    Ok(report(&comparison.await?))
 }
 
 async fn uvicorn(application: &str, database: &str) -> Result<Server> {
@@ -67,14 +65,13 @@ async fn uvicorn(application: &str, database: &str) -> Result<Server> {
     Ok(Server { process, address })
 }
 
-fn report(comparison: &Comparison, config: &Config) -> Report {
+fn report(comparison: &Comparison) -> Report {
     let mut text = format!(
-        "{CLIENTS} clients, one uvicorn process and PostgreSQL 15 with fsync on the same machine. {}\n\n\
+        "{}\n\n\
          | target | requests/s | vs. own table | goal | p50 ms | p99 ms | CPU µs/request |\n\
          |---|---:|---:|---:|---:|---:|---:|\n",
         comparison.method(),
     );
-    let mut results = Vec::new();
     // The goal is the target's throughput as a multiple of the baseline's.
     for (target, baseline, goal) in [
         (OWN_FIRST, OWN_FIRST, ""),
@@ -83,15 +80,11 @@ fn report(comparison: &Comparison, config: &Config) -> Report {
         (HOT_REPLAY, OWN_REPLAY, "≥ 10"),
         (COLD_REPLAY, OWN_REPLAY, "≥ 10"),
     ] {
-        let series = comparison.get(target, CLIENTS);
-        let ratio = series.throughput_ratio(comparison.get(baseline, CLIENTS));
+        let series = comparison.get(target);
+        let ratio = series.throughput_ratio(comparison.get(baseline));
         let Sample { per_second, p50, p99, cpu, .. } = series.median();
         let latencies = format!("{:.2} | {:.2}", p50 / 1e3, p99 / 1e3);
         let _ = writeln!(text, "| {target} | {per_second:.0} | {ratio:.2} | {goal} | {latencies} | {cpu:.0} |");
-        results.push(json!({
-            "target": target, "requests_per_second": per_second, "vs_own_table": ratio,
-            "p50_us": p50, "p99_us": p99, "cpu_us_per_request": cpu,
-        }));
     }
-    Report::new("fastapi", json!({ "rounds": config.rounds, "clients": CLIENTS, "results": results }), &text)
+    Report::new("fastapi", text)
 }

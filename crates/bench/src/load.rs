@@ -1,185 +1,280 @@
-//! A closed-loop load generator. Each client has one connection and one request in flight, and
-//! validates every response.
+//! The load generator. Each client has one connection and one request in flight, and validates every
+//! response.
 //!
-//! There are three sets of keys. Fresh keys have never been sent, so they execute. Hot keys are few and
-//! are repeated, so they are replayed from the gateway's in-memory cache. Cold keys were recorded
-//! earlier and are repeated once each, so they are replayed from the store.
+//! It writes and parses HTTP/1.1 directly instead of using hyper. The generator shares the CPUs with
+//! the targets, so an expensive one would make all targets look equally fast.
 
+use std::io::Write as _;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use bytes::Bytes;
 use hdrhistogram::Histogram;
-use http::{Request, StatusCode};
-use http_body_util::{BodyExt, Full};
-use hyper::client::conn::http1::{self, SendRequest};
-use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::task::JoinSet;
-use tokio::time::Instant;
+use tokio::sync::Semaphore;
+use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::{Instant, timeout};
 
 use crate::Result;
-use crate::plain::ORDER;
+use crate::upstream::{LARGE, ORDER};
 
 /// Slightly longer than `cache_for`, the lifetime of an entry in the gateway's replay cache.
 pub(crate) const CACHE_EXPIRY: Duration = Duration::from_millis(1200);
 
-/// The time limit for sending a finite set of keys.
-pub(crate) const SEND_ALL_TIMEOUT: Duration = Duration::from_mins(5);
+/// A target fails if it completes no request for this long.
+const STALL_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// The order that every request places.
-const REQUEST: &[u8] =
-    br#"{"items":[{"sku":"tea-green-100","qty":2},{"sku":"cup-white","qty":1}],"amount":1200,"currency":"EUR"}"#;
+const REQUEST_HEAD: &str =
+    "POST /orders HTTP/1.1\r\nhost: bench\r\ncontent-type: application/json\r\nx-account-id: acc-1\r\n";
+const REQUEST_BODY: &str = r#"{"items":[{"sku":"SKU-1","qty":2}],"amount":1200,"currency":"EUR"}"#;
 
 /// The end of the FastAPI example's response, which starts with a random order ID.
-const PLACED_ORDER: &[u8] = br#""qty":1}],"amount":1200,"currency":"EUR","status":"created"}"#;
+const PLACED_ORDER: &[u8] = br#""qty":2}],"amount":1200,"currency":"EUR","status":"created"}"#;
 
-/// Which keys the requests carry.
-#[derive(Debug)]
+/// A reproducible sequence of idempotency keys that look like random UUIDs.
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Keys {
-    kind: Kind,
-    used: AtomicU64,
-}
-
-#[derive(Debug)]
-enum Kind {
-    None,
-    /// Unlimited new keys that contain this name.
-    Fresh(String),
-    /// This many hot keys, repeated forever.
-    Cycle(u64),
-    /// A key prefix, and the number of keys to send once each.
-    Once(&'static str, u64),
+    /// Sequences with different IDs have no key in common.
+    id: u64,
+    /// The sequence repeats after this many keys.
+    period: u64,
 }
 
 impl Keys {
-    pub(crate) fn none() -> Self {
-        Self::new(Kind::None)
+    /// A few keys that recur so often that the gateway replays them from memory.
+    pub(crate) const HOT: Self = Self { id: 0, period: Self::HOT_COUNT };
+    pub(crate) const HOT_COUNT: u64 = 64;
+    /// Keys that are recorded in advance and then read from the store.
+    pub(crate) const COLD: Self = Self { id: 1, period: u64::MAX };
+
+    /// Returns keys that no earlier request has used.
+    pub(crate) fn fresh() -> Self {
+        static NEXT_ID: AtomicU64 = AtomicU64::new(2);
+        Self { id: NEXT_ID.fetch_add(1, Ordering::Relaxed), period: u64::MAX }
     }
 
-    /// Uses a new key for each request. `name` must be unique within the run.
-    pub(crate) fn fresh(name: String) -> Self {
-        Self::new(Kind::Fresh(name))
-    }
-
-    /// Cycles through the hot keys.
-    pub(crate) fn hot(count: u64) -> Self {
-        Self::new(Kind::Cycle(count))
-    }
-
-    /// Uses each hot key once, then stops.
-    pub(crate) fn hot_once(count: u64) -> Self {
-        Self::new(Kind::Once("hot", count))
-    }
-
-    /// Uses each cold key once, then stops.
-    pub(crate) fn cold_once(count: u64) -> Self {
-        Self::new(Kind::Once("old", count))
-    }
-
-    fn new(kind: Kind) -> Self {
-        Self { kind, used: AtomicU64::new(0) }
-    }
-
-    /// Returns `None` when the keys are exhausted.
-    fn next(&self) -> Option<Request<Full<Bytes>>> {
-        let number = self.used.fetch_add(1, Ordering::Relaxed);
-        let key = match &self.kind {
-            Kind::None => None,
-            Kind::Fresh(name) => Some(format!("fresh-{name}-{number}")),
-            Kind::Cycle(count) => Some(format!("hot-{}", number % count)),
-            Kind::Once(name, count) if number < *count => Some(format!("{name}-{number}")),
-            Kind::Once(..) => return None,
-        };
-        let mut request = Request::post("/orders").header("host", "bench").header("content-type", "application/json");
-        request = request.header("x-account-id", "bench");
-        if let Some(key) = key {
-            request = request.header("idempotency-key", key);
-        }
-        Some(request.body(Full::new(Bytes::from_static(REQUEST))).expect("valid headers"))
+    fn write_header(self, index: u64, request: &mut Vec<u8>) -> std::io::Result<()> {
+        // Multiplying by an odd number scatters the keys without making any two equal.
+        const MULTIPLIER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
+        let key = ((u128::from(self.id) << 64) | u128::from(index % self.period)).wrapping_mul(MULTIPLIER);
+        let group = |shift: u32| (key >> shift) & 0xffff;
+        let (first, last) = (key >> 96, key & 0xffff_ffff_ffff);
+        let (second, third, fourth) = (group(80), group(64), group(48));
+        write!(request, "idempotency-key: {first:08x}-{second:04x}-{third:04x}-{fourth:04x}-{last:012x}\r\n")
     }
 }
 
-/// Connected clients.
-#[derive(Debug)]
-pub(crate) struct Clients {
-    senders: Vec<SendRequest<Full<Bytes>>>,
+/// The requests to send. Sending stops at whichever limit is reached first.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Load {
+    pub(crate) keys: Option<Keys>,
     /// Whether every response must be a replay. If false, none may be.
-    expect_replay: bool,
-    _drivers: JoinSet<hyper::Result<()>>,
+    pub(crate) expect_replay: bool,
+    pub(crate) max_requests: u64,
+    pub(crate) max_duration: Duration,
+    /// Requests per second. With a rate, requests follow a fixed schedule (an open loop). Without
+    /// one, each client sends a request as soon as it has the previous response (a closed loop).
+    pub(crate) rate: Option<f64>,
+}
+
+impl Load {
+    /// Executes the first `count` keys.
+    pub(crate) fn execute(keys: Keys, count: u64) -> Self {
+        Self { keys: Some(keys), expect_replay: false, max_requests: count, max_duration: Duration::MAX, rate: None }
+    }
+
+    /// Replays the first `count` keys.
+    pub(crate) fn replay(keys: Keys, count: u64) -> Self {
+        Self { expect_replay: true, ..Self::execute(keys, count) }
+    }
+
+    /// Sends the requests over new connections.
+    pub(crate) async fn send(self, address: SocketAddr, clients: usize) -> Result<Measurement> {
+        Clients::connect(address, clients).await?.send(self).await
+    }
+
+    /// Returns when a request is due, relative to the start, or `None` if it exceeds a limit.
+    fn due(&self, index: u64, elapsed: Duration) -> Option<Duration> {
+        let due = self.rate.map_or(elapsed, |rate| Duration::from_secs_f64(index as f64 / rate));
+        (index < self.max_requests && due < self.max_duration).then_some(due)
+    }
 }
 
 #[derive(Debug)]
 pub(crate) struct Measurement {
     pub(crate) requests: u64,
     pub(crate) elapsed: Duration,
-    /// Microseconds from sending a request to the end of its response.
-    pub(crate) latency: Histogram<u64>,
+    /// Microseconds from the time that a request was due to the end of its response. In an open loop,
+    /// this includes any wait for a free connection.
+    latency: Histogram<u64>,
 }
 
+impl Measurement {
+    pub(crate) fn per_second(&self) -> f64 {
+        self.requests as f64 / self.elapsed.as_secs_f64()
+    }
+
+    pub(crate) fn latency_micros(&self, quantile: f64) -> f64 {
+        self.latency.value_at_quantile(quantile) as f64
+    }
+
+    /// Divides a total, such as CPU time, among the requests.
+    pub(crate) fn micros_per_request(&self, total: Duration) -> f64 {
+        total.as_secs_f64() * 1e6 / self.requests as f64
+    }
+}
+
+/// The state that the clients share while they send one [`Load`].
+struct Progress {
+    load: Load,
+    start: Instant,
+    next_index: AtomicU64,
+    /// In an open loop, this gains a permit whenever a request is due.
+    due_requests: Semaphore,
+    latency: std::sync::Mutex<Histogram<u64>>,
+}
+
+impl Progress {
+    /// Releases each request at its scheduled time. This blocks a thread, because Tokio's timers have
+    /// a resolution of one millisecond, which would be counted as latency.
+    fn pace(&self) {
+        for due in (0..).map_while(|index| self.load.due(index, Duration::ZERO)) {
+            std::thread::sleep(due.saturating_sub(self.start.elapsed()));
+            self.due_requests.add_permits(1);
+        }
+    }
+
+    fn latency(&self) -> std::sync::MutexGuard<'_, Histogram<u64>> {
+        self.latency.lock().expect("no thread panics with the lock")
+    }
+}
+
+/// Connected clients.
+#[derive(Debug)]
+pub(crate) struct Clients(Vec<TcpStream>);
+
 impl Clients {
-    pub(crate) async fn connect(address: SocketAddr, count: usize, expect_replay: bool) -> Result<Self> {
-        let mut senders = Vec::new();
-        let mut drivers = JoinSet::new();
+    pub(crate) async fn connect(address: SocketAddr, count: usize) -> Result<Self> {
+        let mut streams = Vec::new();
         for _ in 0..count {
             let stream = TcpStream::connect(address).await?;
             stream.set_nodelay(true)?;
-            let (sender, driver) = http1::handshake(TokioIo::new(stream)).await?;
-            drivers.spawn(driver);
-            senders.push(sender);
+            streams.push(stream);
         }
-        Ok(Self { senders, expect_replay, _drivers: drivers })
+        Ok(Self(streams))
     }
 
-    /// Sends requests for `duration` or until the keys are exhausted. Fails on an unexpected response.
-    pub(crate) async fn drive(&mut self, keys: &Arc<Keys>, duration: Duration) -> Result<Measurement> {
-        let start = Instant::now();
-        let mut running = JoinSet::new();
-        for sender in self.senders.drain(..) {
-            running.spawn(drive_one(sender, Arc::clone(keys), start + duration, self.expect_replay));
+    /// Sends the requests and waits for all responses. Fails on an unexpected response.
+    pub(crate) async fn send(&mut self, load: Load) -> Result<Measurement> {
+        let progress = Arc::new(Progress {
+            load,
+            start: Instant::now(),
+            next_index: AtomicU64::new(0),
+            due_requests: Semaphore::new(0),
+            latency: Histogram::new(3)?.into(),
+        });
+        let mut running: JoinSet<_> = self.0.drain(..).map(|stream| run_client(stream, progress.clone())).collect();
+        if load.rate.is_some() {
+            let progress = Arc::clone(&progress);
+            spawn_blocking(move || progress.pace());
         }
-        let mut latency = histogram();
-        while let Some(result) = running.join_next().await {
-            let (sender, measured) = result??;
-            latency.add(measured)?;
-            self.senders.push(sender);
+        loop {
+            let completed = progress.latency().len();
+            match timeout(STALL_TIMEOUT, running.join_next()).await {
+                Ok(Some(stream)) => self.0.push(stream??),
+                Ok(None) => break,
+                Err(_) if progress.latency().len() > completed => {}
+                Err(_) => return Err(format!("no response for {STALL_TIMEOUT:?}").into()),
+            }
         }
-        Ok(Measurement { requests: latency.len(), elapsed: start.elapsed(), latency })
+        let latency = progress.latency().clone();
+        Ok(Measurement { requests: latency.len(), elapsed: progress.start.elapsed(), latency })
     }
 }
 
-/// Executes each of a finite set of keys, so that they can be replayed.
-pub(crate) async fn send_all(address: SocketAddr, keys: Keys) -> Result {
-    Clients::connect(address, 32, false).await?.drive(&Arc::new(keys), SEND_ALL_TIMEOUT).await.map(drop)
+async fn run_client(mut stream: TcpStream, progress: Arc<Progress>) -> Result<TcpStream> {
+    let Progress { load, start, next_index, due_requests, .. } = &*progress;
+    let mut buffer = Vec::with_capacity(32 * 1024);
+    loop {
+        let index = next_index.fetch_add(1, Ordering::Relaxed);
+        let Some(due) = load.due(index, start.elapsed()) else { return Ok(stream) };
+        if load.rate.is_some() {
+            due_requests.acquire().await?.forget();
+        }
+
+        buffer.clear();
+        buffer.extend_from_slice(REQUEST_HEAD.as_bytes());
+        if let Some(keys) = load.keys {
+            keys.write_header(index, &mut buffer)?;
+        }
+        write!(buffer, "content-length: {}\r\n\r\n{REQUEST_BODY}", REQUEST_BODY.len())?;
+        stream.write_all(&buffer).await?;
+
+        buffer.clear();
+        while !check_response(&buffer, load.expect_replay)? {
+            if stream.read_buf(&mut buffer).await? == 0 {
+                return Err("the server closed the connection".into());
+            }
+        }
+        progress.latency().record(start.elapsed().saturating_sub(due).as_micros().try_into()?)?;
+    }
 }
 
-async fn drive_one(
-    mut sender: SendRequest<Full<Bytes>>,
-    keys: Arc<Keys>,
-    deadline: Instant,
-    expect_replay: bool,
-) -> Result<(SendRequest<Full<Bytes>>, Histogram<u64>)> {
-    let mut latency = histogram();
-    while Instant::now() < deadline
-        && let Some(request) = keys.next()
-    {
-        let start = Instant::now();
-        sender.ready().await?;
-        let (head, body) = sender.send_request(request).await?.into_parts();
-        let body = body.collect().await?.to_bytes();
-        latency.record(u64::try_from(start.elapsed().as_micros())?)?;
-        let is_replay = head.headers.contains_key("idempotent-replayed");
-        let is_order = body == ORDER || body.ends_with(PLACED_ORDER);
-        if head.status != StatusCode::CREATED || !is_order || is_replay != expect_replay {
-            let body = String::from_utf8_lossy(&body);
-            return Err(format!("unexpected response: {head:?} {body}").into());
+/// Returns whether `bytes` holds a complete response. Fails if the response is not the expected one.
+fn check_response(bytes: &[u8], expect_replay: bool) -> Result<bool> {
+    let mut headers = [httparse::EMPTY_HEADER; 24];
+    let mut response = httparse::Response::new(&mut headers);
+    let httparse::Status::Complete(head_length) = response.parse(bytes)? else { return Ok(false) };
+    let header = |name: &str| response.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name));
+    let unexpected = || format!("unexpected response: {}", String::from_utf8_lossy(bytes));
+
+    let body_length: usize = str::from_utf8(header("content-length").ok_or_else(unexpected)?.value)?.parse()?;
+    let body = &bytes[head_length..];
+    if body.len() < body_length {
+        return Ok(false);
+    }
+    let is_known_body = body == ORDER.as_bytes() || body == *LARGE || body.ends_with(PLACED_ORDER);
+    let is_replay = header("idempotent-replayed").is_some();
+    if response.code == Some(201) && is_known_body && is_replay == expect_replay {
+        Ok(true)
+    } else {
+        Err(unexpected().into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn response(status: u16, headers: &str, body: &str) -> Vec<u8> {
+        format!("HTTP/1.1 {status} X\r\nContent-Length: {}\r\n{headers}\r\n{body}", body.len()).into_bytes()
+    }
+
+    #[test]
+    fn response_is_accepted_only_when_complete() {
+        let bytes = response(201, "", ORDER);
+        for length in 0..=bytes.len() {
+            assert_eq!(check_response(&bytes[..length], false).unwrap(), length == bytes.len());
         }
     }
-    Ok((sender, latency))
-}
 
-fn histogram() -> Histogram<u64> {
-    Histogram::new(3).expect("precision should be supported")
+    #[test]
+    fn wrong_status_body_or_replay_header_is_rejected() {
+        let replay = response(201, "Idempotent-Replayed: true\r\n", ORDER);
+        assert!(check_response(&replay, true).unwrap());
+        assert!(check_response(&replay, false).is_err());
+        assert!(check_response(&response(201, "", ORDER), true).is_err());
+        assert!(check_response(&response(503, "", ORDER), false).is_err());
+        assert!(check_response(&response(201, "", "{}"), false).is_err());
+    }
+
+    #[test]
+    fn open_loop_schedule_ignores_how_late_the_client_is() {
+        let second = Duration::from_secs(1);
+        let load = Load { rate: Some(100.0), max_duration: second, ..Load::execute(Keys::COLD, u64::MAX) };
+        assert_eq!(load.due(50, 10 * second), Some(second / 2));
+        assert_eq!(load.due(100, Duration::ZERO), None);
+    }
 }

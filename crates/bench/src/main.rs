@@ -1,99 +1,112 @@
-//! `cargo xtask bench`: measures oncekey against the same setup without it.
+//! `cargo xtask bench`: measures oncekey against baselines. `docs/benchmarks.md` describes the method.
 //!
-//! This program is also the load generator, the baseline proxy and the upstream, so it is built with
-//! the `dist` profile like the gateway. `--quick` uses debug builds and only checks that the
-//! benchmarks still run.
+//! This program generates the load. It also starts copies of itself as the upstream and as the
+//! baseline proxy, which is called the floor.
 
 #![allow(clippy::print_stdout, reason = "results are printed to stdout")]
+#![allow(clippy::cast_precision_loss, reason = "counts, sizes and microseconds are far below 2^52")]
 
+mod chart;
 mod compare;
+mod database;
+mod delay;
 mod fastapi;
-mod gateway;
-mod growth;
+mod floor;
 mod load;
-mod memory;
-mod naive;
-mod plain;
-mod postgres;
-mod redis;
 mod report;
+mod scenarios;
 mod server;
-mod transactions;
+mod target;
+mod upstream;
 mod workspace;
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
-use clap::{Parser, ValueEnum as _};
+use clap::{Parser, Subcommand, ValueEnum};
+use tokio::runtime::Builder;
 
+use self::compare::Config;
 use self::report::Report;
+use self::target::Programs;
+use self::upstream::Payload;
+
+/// The floor uses the same allocator as the gateway.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 type Error = Box<dyn std::error::Error + Send + Sync>;
 type Result<T = ()> = std::result::Result<T, Error>;
 
-/// Runs the benchmarks and writes the results to target/bench/.
+/// Runs benchmarks and writes their tables and charts to target/bench/results.
+///
+/// `cargo xtask bench publish` copies the latest results into the documentation.
 #[derive(Debug, Parser)]
-#[command(bin_name = "cargo xtask bench", disable_help_subcommand = true)]
+#[command(bin_name = "cargo xtask bench", disable_help_subcommand = true, args_conflicts_with_subcommands = true)]
 struct Arguments {
     #[command(subcommand)]
-    baseline: Option<Baseline>,
-    /// The benchmark to run. Defaults to all except `growth`.
-    name: Option<Name>,
-    /// Run briefly with debug builds to check that the benchmark works. The results are not meaningful.
-    #[arg(long)]
-    quick: bool,
-    /// The maximum number of records for `growth`.
-    #[arg(long, default_value_t = 10_000_000, value_name = "RECORDS")]
-    up_to: u64,
-    /// Measure this program instead of building one.
+    command: Option<Command>,
+    /// The scenarios to run.
+    #[arg(default_values = ["floor", "replay", "latency", "slow-store", "large", "memory"])]
+    scenarios: Vec<Scenario>,
+    /// Measure this gateway binary instead of building one.
     #[arg(long, value_name = "PATH")]
     gateway: Option<PathBuf>,
+    /// Also measure this gateway binary in `floor` and `replay`, to check for regressions.
+    #[arg(long, value_name = "PATH")]
+    baseline: Option<PathBuf>,
+    /// How many times each target is measured.
+    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
+    rounds: u16,
+    /// The largest table size for `growth`.
+    #[arg(long, default_value_t = 1_000_000)]
+    records: u64,
+    /// The duration of `soak`.
+    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..))]
+    minutes: u32,
+    /// Run each scenario briefly to check that it works. The results are not meaningful.
+    #[arg(long, conflicts_with_all = ["rounds", "records", "minutes"])]
+    quick: bool,
 }
 
-#[derive(Clone, Copy, Debug, clap::ValueEnum)]
-enum Name {
-    /// Unprotected requests, first executions and replays, compared with a plain proxy and the upstream.
-    Gateway,
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Scenario {
+    /// Throughput, CPU and storage of first executions, compared with the floor and a Node.js library.
+    Floor,
+    /// Replays and requests without a key, compared with a plain proxy.
+    Replay,
+    /// Latency at half of capacity.
+    Latency,
+    /// First executions with 2 ms added to each round trip to the store.
+    SlowStore,
+    /// First executions with 20 kB responses.
+    Large,
     /// Memory use when idle and with 10,000 concurrent clients.
     Memory,
-    /// First executions and replays on PostgreSQL, compared with a naive two-commit proxy and pgbench.
-    Postgres,
-    /// First executions and replays on Redis, compared with a plain proxy.
-    Redis,
-    /// Transactional mode on PostgreSQL and SQLite, compared with the same handler without oncekey.
-    Transactions,
     /// The FastAPI example on a transactional route, compared with the same application storing its own keys.
     Fastapi,
-    /// Claims, replays and sweeps as the PostgreSQL table grows. Slow and needs a lot of disk
-    /// space, so it runs only when named.
+    /// Transactional mode, compared with the same handler without oncekey.
+    Transactions,
+    /// First executions, replays and sweeps as a PostgreSQL database grows.
     Growth,
+    /// Checks that memory use and store size stay flat under a steady load.
+    Soak,
 }
 
-/// Servers that a benchmark starts as child processes.
-#[derive(Debug, clap::Subcommand)]
-enum Baseline {
-    /// The reverse proxy that the gateway is compared with.
+/// Servers that a scenario starts as child processes.
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Run the floor. Without a store, it is a plain proxy.
     #[command(hide = true)]
-    PlainProxy {
-        upstream: SocketAddr,
-        /// Store keys in this database, with two commits per request.
-        #[arg(long, value_name = "URL")]
-        naive: Option<String>,
-    },
+    ServeFloor { upstream: SocketAddr, store: Option<String> },
     #[command(hide = true)]
-    PlainUpstream,
+    ServeUpstream { payload: Payload },
 }
 
 fn main() -> ExitCode {
-    let arguments = Arguments::parse();
-    let result = match &arguments.baseline {
-        Some(Baseline::PlainProxy { upstream, naive: None }) => plain::proxy(*upstream),
-        Some(Baseline::PlainProxy { upstream, naive: Some(store) }) => naive::proxy(*upstream, store),
-        Some(Baseline::PlainUpstream) => plain::upstream(),
-        None => run(&arguments),
-    };
-    if let Err(error) = result {
+    if let Err(error) = run(&Arguments::parse()) {
         eprintln!("error: {error}");
         return ExitCode::FAILURE;
     }
@@ -101,37 +114,57 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: &Arguments) -> Result {
+    match &arguments.command {
+        Some(Command::ServeFloor { upstream, store }) => {
+            block_on(Builder::new_multi_thread(), floor::run(*upstream, store.as_deref()))
+        }
+        Some(Command::ServeUpstream { payload }) => block_on(Builder::new_multi_thread(), upstream::run(*payload)),
+        None => run_scenarios(arguments),
+    }
+}
+
+fn run_scenarios(arguments: &Arguments) -> Result {
     if cfg!(debug_assertions) && !arguments.quick {
         return Err("a debug build gives misleading results; run `cargo xtask bench` or pass --quick".into());
     }
-    let default_names =
-        || Name::value_variants().iter().copied().filter(|name| !matches!(name, Name::Growth)).collect();
-    let names: Vec<_> = arguments.name.map_or_else(default_names, |name| vec![name]);
-    let gateway = match &arguments.gateway {
-        Some(path) => path.clone(),
-        None if matches!(names[..], [Name::Transactions]) => PathBuf::new(),
-        None => workspace::build(&["--package", "oncekey-cli"], !arguments.quick)?.join("oncekey"),
-    };
-    let reports: Result<Vec<_>> =
-        names.into_iter().map(|name| runtime()?.block_on(measure(name, &gateway, arguments))).collect();
-    report::write(&reports?)
+    let gateway = arguments.gateway.clone().unwrap_or(std::env::current_exe()?.with_file_name("oncekey"));
+    let programs = Programs { gateway, baseline: arguments.baseline.clone() };
+    let mut has_failed = false;
+    for &scenario in &arguments.scenarios {
+        // The load generator uses one thread, so that it takes little CPU time from the targets.
+        // Only `memory` needs more, because it uploads 10 GB.
+        let runtime = match scenario {
+            Scenario::Memory => Builder::new_multi_thread(),
+            _ => Builder::new_current_thread(),
+        };
+        let result = block_on(runtime, measure(scenario, &programs, arguments));
+        if let Err(error) = result.and_then(|report| report.save(arguments.quick)) {
+            eprintln!("error: {scenario:?}: {error}");
+            has_failed = true;
+        }
+    }
+    if has_failed { Err("at least one scenario failed".into()) } else { Ok(()) }
 }
 
-async fn measure(name: Name, gateway: &Path, arguments: &Arguments) -> Result<Report> {
-    let Arguments { quick, up_to, .. } = *arguments;
-    match name {
-        Name::Gateway => gateway::run(gateway, if quick { gateway::QUICK } else { gateway::FULL }).await,
-        Name::Memory => memory::run(gateway, if quick { &memory::QUICK } else { &memory::FULL }).await,
-        Name::Postgres => postgres::run(gateway, if quick { compare::QUICK } else { compare::FULL }).await,
-        Name::Redis => redis::run(gateway, if quick { compare::QUICK } else { compare::FULL }).await,
-        Name::Transactions => {
-            transactions::run(if quick { transactions::QUICK } else { transactions::FULL }, !quick).await
-        }
-        Name::Fastapi => fastapi::run(gateway, if quick { fastapi::QUICK } else { fastapi::FULL }).await,
-        Name::Growth => growth::run(gateway, &if quick { growth::QUICK } else { growth::FULL.up_to(up_to) }).await,
+async fn measure(scenario: Scenario, programs: &Programs, arguments: &Arguments) -> Result<Report> {
+    let Arguments { quick, rounds, records, minutes, .. } = *arguments;
+    let config = if quick { compare::QUICK } else { Config { rounds: rounds.into(), ..compare::FULL } };
+    match scenario {
+        Scenario::Floor => scenarios::throughput::floor(programs, config).await,
+        Scenario::Replay => scenarios::replay::run(programs, config).await,
+        Scenario::Latency => scenarios::latency::run(programs, config).await,
+        Scenario::SlowStore => scenarios::throughput::slow_store(programs, config).await,
+        Scenario::Large => scenarios::throughput::large(programs, config).await,
+        Scenario::Memory => scenarios::memory::run(&programs.gateway, quick).await,
+        Scenario::Fastapi => fastapi::run(&programs.gateway, config).await,
+        Scenario::Transactions => scenarios::transactions::run(config).await,
+        Scenario::Growth if quick => scenarios::growth::run(&programs.gateway, 500, 5000).await,
+        Scenario::Growth => scenarios::growth::run(&programs.gateway, 10_000, records).await,
+        Scenario::Soak if quick => scenarios::soak::run(&programs.gateway, Duration::from_secs(15)).await,
+        Scenario::Soak => scenarios::soak::run(&programs.gateway, Duration::from_mins(minutes.into())).await,
     }
 }
 
-fn runtime() -> Result<tokio::runtime::Runtime> {
-    Ok(tokio::runtime::Builder::new_multi_thread().enable_all().build()?)
+fn block_on<T>(mut runtime: Builder, future: impl Future<Output = Result<T>>) -> Result<T> {
+    runtime.enable_all().build()?.block_on(future)
 }

@@ -1,43 +1,88 @@
-//! Writes benchmark results to `target/bench/results.json`, `target/bench/results.md` and stdout.
+//! Saves the Markdown sections and charts of a scenario in `target/bench/results`.
+//!
+//! `cargo xtask bench publish` copies them from there into the documentation.
 
-use serde_json::Value;
+use std::fs;
+use std::process::Command;
 
 use crate::{Result, workspace};
 
-/// The results of one benchmark as JSON and Markdown.
-#[derive(Debug)]
+/// The results of one scenario.
+#[derive(Debug, Default)]
 pub(crate) struct Report {
-    pub(crate) json: Value,
-    pub(crate) markdown: String,
+    /// Names and Markdown text.
+    sections: Vec<(&'static str, String)>,
+    /// Names and SVG documents.
+    charts: Vec<(&'static str, String)>,
+    /// Makes the run fail after the results are saved.
+    failure: Option<String>,
 }
 
 impl Report {
-    /// Adds the command line and build type to a benchmark's results. `json` must be an object.
-    pub(crate) fn new(benchmark: &str, mut json: Value, markdown: &str) -> Self {
-        let mut command = vec!["cargo xtask bench".to_owned()];
-        command.extend(std::env::args().skip(1));
-        let command = command.join(" ");
-        let warning = if cfg!(debug_assertions) { "**Debug build: these results are not meaningful.** " } else { "" };
-        json["benchmark"] = benchmark.into();
-        json["command"] = command.as_str().into();
-        json["release_build"] = (!cfg!(debug_assertions)).into();
-        json["cpus"] = cpus().into();
-        Self { json, markdown: format!("`{command}`: {warning}{markdown}") }
+    pub(crate) fn new(name: &'static str, markdown: String) -> Self {
+        Self::default().section(name, markdown)
+    }
+
+    pub(crate) fn section(mut self, name: &'static str, markdown: String) -> Self {
+        self.sections.push((name, markdown));
+        self
+    }
+
+    pub(crate) fn chart(mut self, name: &'static str, svg: String) -> Self {
+        self.charts.push((name, svg));
+        self
+    }
+
+    pub(crate) fn failure(self, failure: Option<String>) -> Self {
+        Self { failure, ..self }
+    }
+
+    /// Prints the sections and writes all files. A smoke test does not overwrite real results.
+    pub(crate) fn save(self, is_smoke_test: bool) -> Result {
+        let dir = workspace::output_dir(if is_smoke_test { "quick" } else { "results" })?;
+        let date = String::from_utf8(Command::new("date").args(["-u", "+%F"]).output()?.stdout)?;
+        let cpus = std::thread::available_parallelism()?;
+        for (name, markdown) in &self.sections {
+            let markdown = format!("Measured on {} with {cpus} CPUs. {markdown}", date.trim());
+            println!("## {name}\n\n{markdown}");
+            fs::write(dir.join(format!("{name}.md")), markdown)?;
+        }
+        for (name, svg) in &self.charts {
+            fs::write(dir.join(format!("{name}.svg")), svg)?;
+        }
+        self.failure.map_or(Ok(()), |failure| Err(failure.into()))
     }
 }
 
-/// Writes both files, and the tables to stdout.
-pub(crate) fn write(reports: &[Report]) -> Result {
-    let json: Vec<_> = reports.iter().map(|report| &report.json).collect();
-    let markdown: Vec<_> = reports.iter().map(|report| report.markdown.as_str()).collect();
-    let markdown = markdown.join("\n");
-    let dir = workspace::output_dir()?;
-    std::fs::write(dir.join("results.json"), serde_json::to_string_pretty(&json)?)?;
-    std::fs::write(dir.join("results.md"), &markdown)?;
-    print!("{markdown}");
-    Ok(())
+/// Formats a non-negative number as an integer with thousands separators. NaN becomes an empty cell.
+pub(crate) fn integer(value: f64) -> String {
+    if value.is_nan() {
+        return String::new();
+    }
+    let mut text = format!("{:.0}", value.max(0.0));
+    for position in (1..text.len()).rev().skip(2).step_by(3) {
+        text.insert(position, ',');
+    }
+    text
 }
 
-pub(crate) fn cpus() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
+/// Formats a size with a decimal unit. NaN becomes an empty cell.
+pub(crate) fn bytes(value: f64) -> String {
+    if value.is_nan() {
+        return String::new();
+    }
+    let units = [(1e12, "TB"), (1e9, "GB"), (1e6, "MB")];
+    let (size, unit) = units.into_iter().find(|&(size, _)| value >= size).unwrap_or((1e3, "kB"));
+    format!("{:.1} {unit}", value / size)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_have_separators_and_units() {
+        assert_eq!([999.4, 1000.0, 1_234_567.0, f64::NAN].map(integer), ["999", "1,000", "1,234,567", ""]);
+        assert_eq!([500.0, 33.1e6, 2e12].map(bytes), ["0.5 kB", "33.1 MB", "2.0 TB"]);
+    }
 }

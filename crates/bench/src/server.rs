@@ -4,10 +4,12 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 
-use oncekey_testkit::{Process, free_address};
+use clap::ValueEnum as _;
+use oncekey_testkit::{Client, Process, TestRequest, free_address, tool_directory};
 
-use crate::Result;
-use crate::plain::READY;
+use crate::load::{Keys, Load};
+use crate::upstream::{ORDER, Payload, READY};
+use crate::{Result, workspace};
 
 /// A running HTTP server. Killed on drop.
 pub(crate) struct Server {
@@ -19,17 +21,39 @@ impl Server {
     /// Starts a program that prints [`READY`] and its address.
     pub(crate) async fn start(command: &mut Command) -> Result<Self> {
         let process = Process::start(command)?;
-        let address = process.stdout().wait_for(READY).await?.trim_start_matches(READY).parse()?;
+        let ready = process.stdout().wait_for(READY).await;
+        let line = ready.map_err(|error| format!("{error}; stderr:\n{}", process.stderr().all().join("\n")))?;
+        let address = line.trim_start_matches(READY).parse()?;
         Ok(Self { process, address })
     }
 
-    pub(crate) async fn upstream() -> Result<Self> {
-        Self::start(Command::new(std::env::current_exe()?).arg("plain-upstream")).await
+    pub(crate) async fn upstream(payload: Payload) -> Result<Self> {
+        let payload = payload.to_possible_value().expect("every payload has a name");
+        Self::start(Command::new(std::env::current_exe()?).args(["serve-upstream", payload.get_name()])).await
     }
 
-    pub(crate) async fn plain_proxy(upstream: SocketAddr, options: &[&str]) -> Result<Self> {
+    /// Starts the floor. Without a store, it is a plain proxy.
+    pub(crate) async fn floor(upstream: SocketAddr, store: Option<&str>) -> Result<Self> {
         let mut command = Command::new(std::env::current_exe()?);
-        Self::start(command.args(["plain-proxy", &upstream.to_string()]).args(options)).await
+        Self::start(command.args(["serve-floor", &upstream.to_string()]).args(store)).await
+    }
+
+    /// Starts the Node.js application that uses `@node-idempotency`, and checks that it deduplicates.
+    pub(crate) async fn peer(redis_url: &str) -> Result<Self> {
+        const KEYS: u64 = 100;
+        let mut command = Command::new(tool_directory("node")?.join("bin/node"));
+        command.env("NODE_PATH", tool_directory("bench-peer")?.join("node_modules"));
+        command.arg(workspace::root().join("crates/bench/apps/peer/server.js")).args([redis_url, ORDER]);
+        let peer = Self::start(&mut command).await?;
+
+        let keys = Keys::fresh();
+        Load::execute(keys, KEYS).send(peer.address, 8).await?;
+        Load::replay(keys, KEYS).send(peer.address, 8).await?;
+        let executions = Client::new(peer.address).call(&TestRequest::get("/executions")).await?.json();
+        if executions != KEYS {
+            return Err(format!("the Node.js application executed {KEYS} operations {executions} times").into());
+        }
+        Ok(peer)
     }
 
     /// Starts the gateway with default settings, except for those in `env`.
@@ -50,7 +74,8 @@ impl Server {
         // Raise the time that a request may wait for an outcome, so that a stalled store shows up as
         // latency. An `in-progress` response would count as unexpected and fail the benchmark.
         command.env("ONCEKEY_WAIT", "20s").envs(env.iter().copied());
-        let mut process = Process::start(&mut command)?;
+        let started = Process::start(&mut command);
+        let mut process = started.map_err(|error| format!("cannot start {}: {error}", program.display()))?;
         process.wait_until_ready(admin, "/readyz").await?;
         Ok(Self { process, address })
     }

@@ -12,27 +12,26 @@ use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
 use oncekey_testkit::{CountingUpstream, MemoryUsage, raise_open_files};
-use serde_json::json;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use crate::report::Report;
+use crate::report::{Report, bytes, integer};
 use crate::server::Server;
 use crate::{Result, workspace};
 
 #[derive(Debug)]
-pub(crate) struct Config {
+struct Config {
     clients: usize,
     idle_time: Duration,
 }
 
 /// The configuration for real measurements.
-pub(crate) const FULL: Config = Config { clients: 10_000, idle_time: Duration::from_secs(10) };
+const FULL: Config = Config { clients: 10_000, idle_time: Duration::from_secs(10) };
 
 /// The configuration for a smoke test.
-pub(crate) const QUICK: Config = Config { clients: 200, idle_time: Duration::from_millis(500) };
+const QUICK: Config = Config { clients: 200, idle_time: Duration::from_millis(500) };
 
 const MIB: u64 = 1024 * 1024;
 
@@ -69,7 +68,8 @@ struct Measurement {
 }
 
 /// Runs the benchmark. Fails if a memory limit is exceeded or an order is not executed exactly once.
-pub(crate) async fn run(program: &Path, config: &Config) -> Result<Report> {
+pub(crate) async fn run(program: &Path, quick: bool) -> Result<Report> {
+    let config = if quick { &QUICK } else { &FULL };
     raise_open_files()?;
     let upstream = CountingUpstream::start().await;
     let store = workspace::data_dir()?;
@@ -94,7 +94,7 @@ pub(crate) async fn run(program: &Path, config: &Config) -> Result<Report> {
     if let Some(number) = bad_order {
         return Err(format!("{} was not executed exactly once", key(number)).into());
     }
-    check_and_report(config, &measured)
+    Ok(report(config, &measured))
 }
 
 /// Opens all connections before the first request is sent.
@@ -174,33 +174,24 @@ async fn place_order(address: SocketAddr, number: usize, connection: Connection)
     Err(format!("{} did not succeed after {MAX_RETRIES} attempts", key(number)).into())
 }
 
-fn check_and_report(config: &Config, measured: &Measurement) -> Result<Report> {
+fn report(config: &Config, measured: &Measurement) -> Report {
     let Measurement { idle, loaded, retries: Retries { deferred, broken }, elapsed } = measured;
-    let connections = PER_CONNECTION_LIMIT * config.clients as u64;
-    let limit = IDLE_LIMIT + MAX_BUFFERED + connections;
-    let megabytes = |bytes: u64| format!("{}.{} MB", bytes / 1_000_000, bytes / 100_000 % 10);
+    let limit = IDLE_LIMIT + MAX_BUFFERED + PER_CONNECTION_LIMIT * config.clients as u64;
+    let row = |resident: u64, limit: u64| format!("{} | {}", bytes(resident as f64), bytes(limit as f64));
     let markdown = format!(
-        "Resident memory of the gateway, {} s after startup and at its peak with {} clients at once, each with a \
-         body of 1 MiB and a unique key.\n\n\
-         | | resident | limit |\n|---|---:|---:|\n| idle | {} | {} |\n| peak under load | {} | {} |\n\n\
-         All {} orders executed once, in {:.0} s; {deferred} responses asked for a retry, {broken} connections broke.\n",
-        config.idle_time.as_secs(),
-        config.clients,
-        megabytes(idle.resident),
-        megabytes(IDLE_LIMIT),
-        megabytes(loaded.peak),
-        megabytes(limit),
-        config.clients,
+        "All requests executed once within {:.0} s. The clients were asked to retry {} times, and {broken} \
+         connections broke.\n\n\
+         | Situation | Resident memory | Budget |\n|---|---:|---:|\n\
+         | Idle, {} s after startup | {} |\n\
+         | Peak with {} concurrent clients, each sending 1 MiB | {} |\n",
         elapsed.as_secs_f64(),
+        integer(*deferred as f64),
+        config.idle_time.as_secs(),
+        row(idle.resident, IDLE_LIMIT),
+        integer(config.clients as f64),
+        row(loaded.peak, limit),
     );
     // Debug builds use more memory, so the limits apply only to release builds.
-    if !cfg!(debug_assertions) && (idle.resident >= IDLE_LIMIT || loaded.peak >= limit) {
-        return Err(format!("memory limit exceeded:\n{markdown}").into());
-    }
-    let json = json!({
-        "clients": config.clients, "resting_bytes": idle.resident, "resting_bound": IDLE_LIMIT,
-        "peak_bytes": loaded.peak, "peak_bound": limit, "seconds": elapsed.as_secs_f64(), "put_off": deferred,
-        "broken_connections": broken,
-    });
-    Ok(Report::new("memory", json, &markdown))
+    let is_exceeded = !cfg!(debug_assertions) && (idle.resident >= IDLE_LIMIT || loaded.peak >= limit);
+    Report::new("memory", markdown).failure(is_exceeded.then(|| "the gateway exceeded a memory budget".to_owned()))
 }

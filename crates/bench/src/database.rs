@@ -1,0 +1,138 @@
+//! Starts an empty store for one target and measures it without knowing its tables or keys.
+
+use std::fmt;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use oncekey_testkit::{PostgresServer, RedisRelease, RedisServer, Release, TempDir};
+
+use crate::{Result, workspace};
+
+/// Typical settings for a durable PostgreSQL server.
+pub(crate) const POSTGRES_SETTINGS: &str =
+    "fsync = on\nsynchronous_commit = on\nshared_buffers = 256MB\nmax_wal_size = 2GB\n";
+
+/// Rewrites of the append-only file are disabled. They would run during the trials of other targets,
+/// and the file's size would no longer show how much was written.
+const REDIS_SETTINGS: &str = "appendonly yes\nappendfsync everysec\nauto-aof-rewrite-percentage 0\n";
+
+/// Each target has its own PostgreSQL server, so it can use the default database.
+pub(crate) const POSTGRES_DATABASE: &str = "postgres";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Store {
+    Memory,
+    Sqlite,
+    Postgres,
+    Redis,
+}
+
+impl Store {
+    pub(crate) const ALL: [Self; 4] = [Self::Memory, Self::Sqlite, Self::Postgres, Self::Redis];
+    pub(crate) const PERSISTENT: [Self; 3] = [Self::Sqlite, Self::Postgres, Self::Redis];
+}
+
+impl fmt::Display for Store {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Memory => "Memory",
+            Self::Sqlite => "SQLite",
+            Self::Postgres => "PostgreSQL",
+            Self::Redis => "Redis",
+        })
+    }
+}
+
+/// An instance of a store. Dropping it stops the server and deletes the data.
+pub(crate) enum Database {
+    Memory,
+    Sqlite { file: PathBuf, _directory: TempDir },
+    Postgres(PostgresServer),
+    Redis(RedisServer),
+}
+
+/// The space that a store uses, in bytes. Values that do not apply to a store are NaN.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Usage {
+    /// The size of the whole database, including indexes and free space. For Redis, this is memory.
+    pub(crate) size: f64,
+    /// The amount written to PostgreSQL's write-ahead log or Redis's append-only file.
+    pub(crate) log: f64,
+}
+
+impl Usage {
+    /// Returns the growth since `earlier`, divided by the number of requests that caused it.
+    pub(crate) fn per_request(self, earlier: Self, requests: u64) -> Self {
+        Self { size: (self.size - earlier.size) / requests as f64, log: (self.log - earlier.log) / requests as f64 }
+    }
+}
+
+impl Database {
+    pub(crate) fn start(store: Store) -> Result<Self> {
+        Ok(match store {
+            Store::Memory => Self::Memory,
+            Store::Sqlite => {
+                let directory = workspace::data_dir()?;
+                Self::Sqlite { file: directory.path().join("bench.db"), _directory: directory }
+            }
+            Store::Postgres => Self::Postgres(PostgresServer::start_with(Release::V15, POSTGRES_SETTINGS, &[])?),
+            Store::Redis => Self::Redis(RedisServer::start_with(RedisRelease::Redis7, REDIS_SETTINGS, &[])?),
+        })
+    }
+
+    pub(crate) fn url(&self) -> String {
+        match self {
+            Self::Memory => "memory:".to_owned(),
+            Self::Sqlite { file, .. } => format!("sqlite:{}", file.display()),
+            Self::Postgres(server) => server.url(POSTGRES_DATABASE),
+            Self::Redis(server) => server.url(),
+        }
+    }
+
+    /// Returns the server's address, or `None` for an embedded store.
+    pub(crate) fn address(&self) -> Option<SocketAddr> {
+        match self {
+            Self::Memory | Self::Sqlite { .. } => None,
+            Self::Postgres(server) => Some(server.address()),
+            Self::Redis(server) => Some(server.address()),
+        }
+    }
+
+    /// Returns the server's CPU time, or zero for an embedded store.
+    pub(crate) fn cpu_time(&self) -> Result<Duration> {
+        Ok(match self {
+            Self::Memory | Self::Sqlite { .. } => Duration::ZERO,
+            Self::Postgres(server) => server.cpu_time()?,
+            Self::Redis(server) => server.cpu_time()?,
+        })
+    }
+
+    pub(crate) async fn usage(&self) -> Result<Usage> {
+        match self {
+            Self::Memory => Ok(Usage { size: f64::NAN, log: f64::NAN }),
+            Self::Sqlite { file, .. } => {
+                // This is the size that the file has after a checkpoint.
+                let sql = "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size";
+                let size = rusqlite::Connection::open(file)?.query_row(sql, [], |row| row.get(0))?;
+                Ok(Usage { size, log: f64::NAN })
+            }
+            Self::Postgres(server) => {
+                let size = server.number(POSTGRES_DATABASE, "SELECT pg_database_size(current_database())").await?;
+                let log =
+                    server.number(POSTGRES_DATABASE, "SELECT (pg_current_wal_insert_lsn() - '0/0')::int8").await?;
+                Ok(Usage { size: size as f64, log: log as f64 })
+            }
+            Self::Redis(server) => {
+                let info = server.command(&["INFO", "memory", "persistence"])?;
+                let field = |name: &str| -> Result<f64> {
+                    let value = info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
+                    Ok(value.ok_or_else(|| format!("Redis does not report {name}"))?.parse()?)
+                };
+                // The buffers of clients and of the append-only file do not hold records.
+                let size = field("used_memory")? - field("mem_clients_normal")? - field("mem_aof_buffer")?;
+                Ok(Usage { size, log: field("aof_current_size")? })
+            }
+        }
+    }
+}

@@ -1,0 +1,10 @@
+//! The scenarios. Each one starts its own servers and returns a report.
+
+pub(crate) mod growth;
+pub(crate) mod latency;
+pub(crate) mod memory;
+pub(crate) mod replay;
+mod sizing;
+pub(crate) mod soak;
+pub(crate) mod throughput;
+pub(crate) mod transactions;
