@@ -37,7 +37,7 @@ pub(crate) fn publish() -> Result {
         let path = entry?.path();
         match path.file_name().and_then(|name| name.to_str()?.rsplit_once('.')) {
             Some((name, "svg")) => {
-                let chart = format!("docs/charts/{name}.svg");
+                let chart = format!("docs/images/benchmarks/{name}.svg");
                 fs::copy(&path, root.join(&chart))?;
                 println!("updated {chart}");
             }

@@ -36,7 +36,7 @@ pub(crate) fn bars(title: &str, unit: &str, values: impl IntoIterator<Item = (Se
         let mut chart = ChartBuilder::on(&area)
             .caption(title, TITLE_FONT)
             .margin(15)
-            .margin_left(200)
+            .margin_left(220)
             .x_label_area_size(45)
             .build_cartesian_2d(0.0..max * 1.15, -rows..0.0)?;
         let mut mesh = chart.configure_mesh();

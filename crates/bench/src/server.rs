@@ -40,15 +40,16 @@ impl Server {
 
     /// Starts the Node.js application that uses `@node-idempotency`, and checks that it deduplicates.
     pub(crate) async fn peer(redis_url: &str) -> Result<Self> {
-        const KEYS: u64 = 100;
+        // This many requests also warm up the JavaScript compiler.
+        const KEYS: u64 = 3000;
         let mut command = Command::new(tool_directory("node")?.join("bin/node"));
         command.env("NODE_PATH", tool_directory("bench-peer")?.join("node_modules"));
         command.arg(workspace::root().join("crates/bench/apps/peer/server.js")).args([redis_url, ORDER]);
         let peer = Self::start(&mut command).await?;
 
         let keys = Keys::fresh();
-        Load::execute(keys, KEYS).send(peer.address, 8).await?;
-        Load::replay(keys, KEYS).send(peer.address, 8).await?;
+        Load::execute(keys, KEYS).send(peer.address, 32).await?;
+        Load::replay(keys, KEYS).send(peer.address, 32).await?;
         let executions = Client::new(peer.address).call(&TestRequest::get("/executions")).await?.json();
         if executions != KEYS {
             return Err(format!("the Node.js application executed {KEYS} operations {executions} times").into());

@@ -25,13 +25,14 @@ use crate::{Result, workspace};
 struct Config {
     clients: usize,
     idle_time: Duration,
+    enforces_limits: bool,
 }
 
 /// The configuration for real measurements.
-const FULL: Config = Config { clients: 10_000, idle_time: Duration::from_secs(10) };
+const FULL: Config = Config { clients: 10_000, idle_time: Duration::from_secs(10), enforces_limits: true };
 
 /// The configuration for a smoke test.
-const QUICK: Config = Config { clients: 200, idle_time: Duration::from_millis(500) };
+const QUICK: Config = Config { clients: 200, idle_time: Duration::from_secs(1), enforces_limits: false };
 
 const MIB: u64 = 1024 * 1024;
 
@@ -191,7 +192,6 @@ fn report(config: &Config, measured: &Measurement) -> Report {
         integer(config.clients as f64),
         row(loaded.peak, limit),
     );
-    // Debug builds use more memory, so the limits apply only to release builds.
-    let is_exceeded = !cfg!(debug_assertions) && (idle.resident >= IDLE_LIMIT || loaded.peak >= limit);
+    let is_exceeded = config.enforces_limits && (idle.resident >= IDLE_LIMIT || loaded.peak >= limit);
     Report::new("memory", markdown).failure(is_exceeded.then(|| "the gateway exceeded a memory budget".to_owned()))
 }
