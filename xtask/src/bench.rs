@@ -8,6 +8,7 @@ use crate::{Result, tools, workspace};
 
 /// The pages that contain generated sections.
 const PAGES: [&str; 2] = ["docs/benchmarks.md", "docs/operations/sizing.md"];
+const CHARTS: &str = "docs/images/benchmarks";
 
 /// Builds and runs `oncekey-bench`, which finds the gateway in its own directory.
 pub(crate) fn run(args: &[&str]) -> Result {
@@ -32,12 +33,13 @@ pub(crate) fn run(args: &[&str]) -> Result {
 /// The file `NAME.md` replaces the text between `<!-- begin NAME -->` and `<!-- end NAME -->`.
 pub(crate) fn publish() -> Result {
     let root = workspace::root();
+    fs::create_dir_all(root.join(CHARTS))?;
     let results = fs::read_dir(root.join("target/bench/results"));
     for entry in results.map_err(|error| format!("cannot read the results ({error}); run `cargo xtask bench`"))? {
         let path = entry?.path();
         match path.file_name().and_then(|name| name.to_str()?.rsplit_once('.')) {
             Some((name, "svg")) => {
-                let chart = format!("docs/images/benchmarks/{name}.svg");
+                let chart = format!("{CHARTS}/{name}.svg");
                 fs::copy(&path, root.join(&chart))?;
                 println!("updated {chart}");
             }

@@ -19,8 +19,14 @@ const DARK_BLUE: RGBColor = RGBColor(0, 114, 178);
 const ORANGE: RGBColor = RGBColor(230, 159, 0);
 const TEAL: RGBColor = RGBColor(0, 158, 115);
 
+#[derive(Debug)]
+pub(crate) struct Chart {
+    pub(crate) title: &'static str,
+    pub(crate) svg: String,
+}
+
 /// Draws one horizontal bar per target, grouped by store. Baselines and NaN values are left out.
-pub(crate) fn bars(title: &str, unit: &str, values: impl IntoIterator<Item = (Setup, f64)>) -> Result<String> {
+pub(crate) fn bars(title: &'static str, unit: &str, values: impl IntoIterator<Item = (Setup, f64)>) -> Result<Chart> {
     let values: Vec<_> =
         values.into_iter().filter(|(setup, value)| setup.program != Program::Baseline && !value.is_nan()).collect();
     let max = values.iter().map(|&(_, value)| value).fold(0.0, f64::max);
@@ -62,11 +68,11 @@ pub(crate) fn bars(title: &str, unit: &str, values: impl IntoIterator<Item = (Se
         }
         area.present()?;
     }
-    Ok(svg)
+    Ok(Chart { title, svg })
 }
 
 /// Draws one line per store. Each point is a time in minutes and a size in megabytes.
-pub(crate) fn sizes_over_time(title: &str, lines: &[(Store, Vec<(f64, f64)>)]) -> Result<String> {
+pub(crate) fn sizes_over_time(title: &'static str, lines: &[(Store, Vec<(f64, f64)>)]) -> Result<Chart> {
     let points = lines.iter().flat_map(|(_, points)| points);
     let (max_x, max_y) = points.fold((0.0, 0.0), |(max_x, max_y), &(x, y)| (x.max(max_x), y.max(max_y)));
 
@@ -102,5 +108,5 @@ pub(crate) fn sizes_over_time(title: &str, lines: &[(Store, Vec<(f64, f64)>)]) -
         }
         area.present()?;
     }
-    Ok(svg)
+    Ok(Chart { title, svg })
 }

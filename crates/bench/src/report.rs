@@ -2,20 +2,27 @@
 //!
 //! `cargo xtask bench publish` copies them from there into the documentation.
 
+use std::fmt::Write as _;
 use std::fs;
 use std::process::Command;
 
+use crate::chart::Chart;
 use crate::{Result, workspace};
 
 /// The results of one scenario.
 #[derive(Debug, Default)]
 pub(crate) struct Report {
-    /// Names and Markdown text.
-    sections: Vec<(&'static str, String)>,
-    /// Names and SVG documents.
-    charts: Vec<(&'static str, String)>,
+    sections: Vec<Section>,
     /// Makes the run fail after the results are saved.
     failure: Option<String>,
+}
+
+#[derive(Debug)]
+struct Section {
+    name: &'static str,
+    /// The charts and their file names, without the extension.
+    charts: Vec<(&'static str, Chart)>,
+    markdown: String,
 }
 
 impl Report {
@@ -24,12 +31,13 @@ impl Report {
     }
 
     pub(crate) fn section(mut self, name: &'static str, markdown: String) -> Self {
-        self.sections.push((name, markdown));
+        self.sections.push(Section { name, charts: Vec::new(), markdown });
         self
     }
 
-    pub(crate) fn chart(mut self, name: &'static str, svg: String) -> Self {
-        self.charts.push((name, svg));
+    /// Adds a chart to the last section.
+    pub(crate) fn chart(mut self, name: &'static str, chart: Chart) -> Self {
+        self.sections.last_mut().expect("a report has a section").charts.push((name, chart));
         self
     }
 
@@ -42,13 +50,15 @@ impl Report {
         let dir = workspace::output_dir(if is_smoke_test { "quick" } else { "results" })?;
         let date = String::from_utf8(Command::new("date").args(["-u", "+%F"]).output()?.stdout)?;
         let cpus = std::thread::available_parallelism()?;
-        for (name, markdown) in &self.sections {
-            let markdown = format!("Measured on {} with {cpus} CPUs. {markdown}", date.trim());
-            println!("## {name}\n\n{markdown}");
-            fs::write(dir.join(format!("{name}.md")), markdown)?;
-        }
-        for (name, svg) in &self.charts {
-            fs::write(dir.join(format!("{name}.svg")), svg)?;
+        for Section { name, charts, markdown } in self.sections {
+            let mut text = String::new();
+            for (name, Chart { title, svg }) in charts {
+                fs::write(dir.join(format!("{name}.svg")), svg)?;
+                writeln!(text, "![{title}](images/benchmarks/{name}.svg)\n")?;
+            }
+            write!(text, "Measured on {} with {cpus} CPUs. {markdown}", date.trim())?;
+            println!("## {name}\n\n{text}");
+            fs::write(dir.join(format!("{name}.md")), text)?;
         }
         self.failure.map_or(Ok(()), |failure| Err(failure.into()))
     }

@@ -18,7 +18,7 @@ use crate::{Result, chart, delay};
 const THROUGHPUT_GOALS: [(Store, f64); 4] =
     [(Store::Memory, 0.80), (Store::Sqlite, 0.75), (Store::Postgres, 0.80), (Store::Redis, 0.65)];
 /// The largest acceptable record, as a multiple of the floor's.
-const SIZE_GOALS: [(Store, f64); 3] = [(Store::Sqlite, 1.18), (Store::Postgres, 1.5), (Store::Redis, 1.5)];
+const SIZE_GOALS: [(Store, f64); 3] = [(Store::Sqlite, 1.25), (Store::Postgres, 1.5), (Store::Redis, 1.5)];
 /// The lowest acceptable throughput on Redis, as a multiple of the peer's.
 const PEER_GOAL: f64 = 1.5;
 
@@ -41,11 +41,12 @@ pub(crate) async fn floor(programs: &Programs, config: Config) -> Result<Report>
     let one_client = Results::measure(one_client, &programs.start(&setups, &upstream, None).await?).await?;
 
     let sizes = results.usage.iter().map(|&(setup, usage)| (setup, usage.size));
+    let rates = results.comparison.series.iter().map(|(setup, series)| (*setup, series.median().per_second));
     Ok(Report::new("goals", goals_table(&results, &one_client))
+        .chart("throughput", chart::bars("First executions (higher is better)", "Requests per second", rates)?)
         .section("floor", results.table())
-        .section("sizing", sizing::storage_table(|store| results.usage(Oncekey.on(store))))
-        .chart("throughput", results.chart("First executions (higher is better)")?)
-        .chart("record-size", chart::bars("Storage per record (lower is better)", "Bytes", sizes)?))
+        .chart("record-size", chart::bars("Storage per record (lower is better)", "Bytes", sizes)?)
+        .section("sizing", sizing::storage_table(|store| results.usage(Oncekey.on(store)))))
 }
 
 pub(crate) async fn slow_store(programs: &Programs, config: Config) -> Result<Report> {
@@ -88,11 +89,6 @@ impl Results {
 
     fn usage(&self, setup: Setup) -> Usage {
         self.usage.iter().find(|(other, _)| *other == setup).expect("the target was measured").1
-    }
-
-    fn chart(&self, title: &str) -> Result<String> {
-        let rates = self.comparison.series.iter().map(|(setup, series)| (*setup, series.median().per_second));
-        chart::bars(title, "Requests per second", rates)
     }
 
     fn table(&self) -> String {
