@@ -33,7 +33,16 @@ if length == 0 then return reply end
 if redis.call('MSETNX', unpack(strings)) == 0 then
   return redis.error_reply('WRONGTYPE a record key holds a value of another type')
 end
-redis.call('ZADD', prefix .. 'running', unpack(members))
+local running = prefix .. 'running'
+if length >= 8 then
+  -- Redis stores a small sorted set as a list, which it searches twice for every insertion. A member
+  -- longer than 64 bytes converts it to a skip list, which is faster when many claims are running.
+  local long_member = string.rep('-', 65)
+  redis.call('ZADD', running, '0', long_member, unpack(members))
+  redis.call('ZREM', running, long_member)
+else
+  redis.call('ZADD', running, unpack(members))
+end
 if values[1] then
   for id, value in pairs(inserted) do count_in_scope(id, value) end
 end

@@ -124,7 +124,7 @@ pub async fn sweep_respects_limit(f: Fixture) {
 pub async fn concurrent_sweeps_preserve_new_claims(f: Fixture) {
     let owner = f.owner().await;
     let (outcome, ttl) = f.swept_outcome();
-    let state = if f.has_native_expiry { State::Unknown } else { State::Completed };
+    let expired_state = if f.has_native_expiry { State::Unknown } else { State::Completed };
     let expired = join_all((0..200).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owner);
         granted(&f.store.claim(claim.clone()).await);
@@ -152,7 +152,7 @@ pub async fn concurrent_sweeps_preserve_new_claims(f: Fixture) {
     let mut claimants = JoinSet::new();
     for old in expired {
         let store = f.other.clone();
-        let expected = ExpectedRecord { token: old.token, state, expired: true };
+        let expected = ExpectedRecord { token: old.token, state: expired_state, expired: true };
         let claim = samples::retry(&old.identity, owner, expected);
         claimants.spawn(async move {
             let result = store.claim(claim.clone()).await.expect("claim should succeed");
