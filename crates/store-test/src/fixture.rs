@@ -73,7 +73,14 @@ impl Fixture {
         let clock = Arc::new(ManualClock::at(START));
         let [store, other] = ["default", "def"]
             .map(|namespace| open(&resource, clock.clone(), namespace.parse().expect("valid namespace")).into());
-        Self { store, other, clock, max_staleness: Duration::ZERO, _resource: Some(Box::new(resource)) }
+        Self {
+            store,
+            other,
+            clock,
+            max_staleness: Duration::ZERO,
+            has_native_expiry: false,
+            _resource: Some(Box::new(resource)),
+        }
     }
 
     /// Wraps both handles, for example with a broken store for a negative control.

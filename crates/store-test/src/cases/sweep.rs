@@ -124,7 +124,7 @@ pub async fn sweep_respects_limit(fixture: Fixture) {
 pub async fn concurrent_sweeps_preserve_new_claims(fixture: Fixture) {
     let owner = fixture.owner().await;
     let (outcome, ttl) = fixture.swept_outcome();
-    let state = if fixture.has_native_expiry { State::Unknown } else { State::Completed };
+    let expired_state = if fixture.has_native_expiry { State::Unknown } else { State::Completed };
     let expired = join_all((0..200).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owner);
         granted(&fixture.store.claim(claim.clone()).await);
@@ -152,7 +152,7 @@ pub async fn concurrent_sweeps_preserve_new_claims(fixture: Fixture) {
     let mut claimants = JoinSet::new();
     for old in expired {
         let store = fixture.other.clone();
-        let expected = ExpectedRecord { token: old.token, state, expired: true };
+        let expected = ExpectedRecord { token: old.token, state: expired_state, expired: true };
         let claim = samples::retry(&old.identity, owner, expected);
         claimants.spawn(async move {
             let result = store.claim(claim.clone()).await.expect("claim should succeed");
