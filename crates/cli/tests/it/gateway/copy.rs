@@ -22,6 +22,8 @@ use oncekey_store_test::samples;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, Process, TEST_TIMEOUT, TempDir, by_tier, scratch_dir, wait_until};
 use serde_json::json;
+use tokio::task::JoinSet;
+use tokio_postgres::NoTls;
 
 use super::harness::{Gateway, assert_problem, order, serve_to_exit};
 use crate::command::{assert_failure, oncekey, run, run_guide, stderr, stdout, stdout_json};
@@ -284,12 +286,17 @@ async fn attempt_that_can_still_commit_is_copied_as_unknown() {
     let source = open(&old, "default").await;
     let [open_attempt, committed] =
         ["open", "committed"].map(|key| Claim { transactional: true, ..samples::claim_for(key) });
-    // These owners never had a lease, so the sweep skips their claims as it skips locked rows.
     for claim in [&open_attempt, &committed] {
         source.claim(claim.clone()).await.expect("claim");
     }
     let id = committed.identity.id();
     source.record_outcome(id, committed.token, samples::completed("done")).await.expect("record outcome");
+    // The application's open transaction locks its record, so the copy's sweep skips it.
+    let (application, connection) = tokio_postgres::connect(&old, NoTls).await.expect("connect");
+    let mut driver = JoinSet::new();
+    driver.spawn(connection);
+    let lock = "BEGIN; SELECT FROM idempotency_keys WHERE idempotency_key = 'open' FOR UPDATE";
+    application.batch_execute(lock).await.expect("lock record");
     stdout_json(&copy(&old, &new));
     let records = export(&*open(&new, "default").await).await;
     assert_eq!(records[&open_attempt.identity.id()].record.state, State::Unknown);
