@@ -47,8 +47,8 @@ impl<A: Send + 'static> Engine<A> {
 
     /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.
     ///
-    /// Returns within `wait` for a duplicate and within `answer_timeout` for the leader. A call
-    /// that fails open returns when its handler finishes.
+    /// A duplicate returns within the policy's `wait`, and the call that executes returns within
+    /// `answer_timeout`. A call that fails open returns when its handler finishes.
     pub fn run(&self, call: Call<A>) -> impl Future<Output = CallOutcome<A>> + Send {
         self.dispatcher.run(Box::new(call))
     }
@@ -147,14 +147,15 @@ impl<A: Send + 'static> Engine<A> {
         self.node().cache.invalidate(id);
     }
 
-    /// Returns whether the store's clock agrees with this node's elapsed time. Records do not
-    /// expire while it is ahead.
+    /// Returns whether the store's clock agreed with this node's elapsed time when the node last read
+    /// it. Records do not expire while that clock is ahead.
     pub fn trusts_clock(&self) -> bool {
         self.node().store_time.is_trusted()
     }
 
-    /// Returns whether a fresh reading of the store's clock agrees with this node's elapsed time.
-    /// Sweeping with an untrusted reading can delete unexpired records.
+    /// Like [`trusts_clock`](Self::trusts_clock), but checks `now`, a reading that the caller has just
+    /// taken from the store's clock. This detects a jump that the node has not seen yet. Sweeping with
+    /// an untrusted reading can delete unexpired records.
     pub fn is_store_time_trusted(&self, now: Timestamp) -> bool {
         self.node().store_time.would_trust(now, self.node().clock.elapsed())
     }

@@ -36,6 +36,8 @@
 //! Without axum, pass the request extensions to `SqliteTransaction::from_extensions` and call
 //! `SqliteTransaction::respond`.
 //!
+//! In both cases:
+//!
 //! - An error from the closure is logged and becomes a 500 response. A 5xx, a retryable status such
 //!   as 429, or a panic rolls back everything, so a retry executes again. Any other 4xx is recorded
 //!   without the closure's writes.

@@ -149,8 +149,8 @@ impl Shared {
     async fn exchange(&self, request: Box<Request<RequestBody>>) -> Result<Response<UpstreamBody>, UpstreamError> {
         let PreparedRequest { mut request, attempt, upgrade } = request::prepare(request, &self.protected);
         (self.traces.inject)(request.headers_mut());
-        let offer = self.offer(upgrade.is_some()).map_err(UpstreamError::NotSent)?;
-        let sent = self.send(request, attempt.as_ref(), offer);
+        let allowed_versions = self.allowed_versions(upgrade.is_some()).map_err(UpstreamError::NotSent)?;
+        let sent = self.send(request, attempt.as_ref(), allowed_versions);
         let response = if attempt.is_some() {
             let mut response = sent.await?;
             // Records do not store the reason phrase. Remove it so that the first response matches
@@ -168,7 +168,7 @@ impl Shared {
     }
 
     /// Returns the HTTP versions allowed for a request.
-    fn offer(&self, is_upgrade: bool) -> Result<HttpVersion, NotExecuted> {
+    fn allowed_versions(&self, is_upgrade: bool) -> Result<HttpVersion, NotExecuted> {
         match self.http {
             http if !is_upgrade => Ok(http),
             HttpVersion::Http2 => {
@@ -184,7 +184,7 @@ impl Shared {
         &self,
         mut request: Box<Request<RequestBody>>,
         attempt: Option<&Attempt>,
-        offer: HttpVersion,
+        allowed_versions: HttpVersion,
     ) -> Result<RawResponse, UpstreamError> {
         let replicas = self.balancer.replicas().await;
         let keep_host = self.preserve_host && request.headers().contains_key(HOST);
@@ -202,7 +202,10 @@ impl Shared {
             let is_last = tried.len() + 1 == replicas.transports.len();
             let connect_deadline =
                 if is_last { deadline } else { deadline - deadline.duration_since(Instant::now()) / 2 };
-            match transport.send(transport.take_idle(offer), request, attempt, offer, connect_deadline).await {
+            match transport
+                .send(transport.take_idle(allowed_versions), request, attempt, allowed_versions, connect_deadline)
+                .await
+            {
                 Err(SendError::Unsent(unsent, reason)) => {
                     request = unsent;
                     last_error = Some(reason);

@@ -26,7 +26,7 @@ use crate::sql::{FEW_ROWS_HINT, IS_QUEUED, IS_SAFE_TO_RETRY, NOW, Statement, in_
 /// Attempts for a single record that is being modified concurrently.
 const MAX_ATTEMPTS: u32 = 5;
 
-/// Whether record `k` has a valid claim.
+/// Whether record `k` has a valid claim: its deadline has not passed and its owner has a lease.
 static HAS_VALID_CLAIM: Statement = Statement::new(|| {
     format!(
         "(k.status = 'processing' AND k.deadline > {NOW} AND EXISTS (
@@ -103,10 +103,12 @@ static RESOLVE: Statement = Statement::new(|| {
     )
 });
 
-/// A record to change. `expected` is `None` if any token and state will do.
+/// A record to change.
 struct Target {
     id: RecordId,
+    /// The record as it was read. `None` changes it regardless of its token and state.
     expected: Option<Record>,
+    /// The record after it is resolved. `None` for a purge.
     resolved: Option<Box<Record>>,
 }
 
@@ -122,7 +124,8 @@ pub(crate) async fn apply(
     let mut results: HashMap<RecordId, ActionResult> = HashMap::new();
     // Bulk commands skip records that change concurrently. A single-record command retries.
     let is_single = ids.len() == 1 && command.filter.is_none();
-    for _ in 0..if is_single { MAX_ATTEMPTS } else { 1 } {
+    let attempts = if is_single { MAX_ATTEMPTS } else { 1 };
+    for _ in 0..attempts {
         let targets = plan(session, ids, command, &mut results).await?;
         for id in execute(session, &targets, command).await? {
             results.insert(id, ActionResult::Done);
@@ -130,11 +133,11 @@ pub(crate) async fn apply(
         // The statement skips rows that an application has locked through `oncekey_complete`. That
         // application is about to commit an outcome, so report the operation as running.
         let skipped: Vec<_> = targets.iter().map(|target| target.id).filter(|id| !results.contains_key(id)).collect();
-        let running = match command.action {
+        let running_result = match command.action {
             AdminAction::Purge => ActionResult::Live,
             AdminAction::Resolve(_) => ActionResult::NotUnknown(State::Processing),
         };
-        results.extend(held::possibly_held_ids(session, &skipped).await?.into_iter().map(|id| (id, running)));
+        results.extend(held::possibly_held_ids(session, &skipped).await?.into_iter().map(|id| (id, running_result)));
         if !results.is_empty() {
             break;
         }

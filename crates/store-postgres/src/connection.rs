@@ -31,6 +31,7 @@ use crate::connection::prepared::{StatementCache, disable_jit};
 use crate::error::PgError;
 use crate::schema::row::PgTimestamp;
 
+/// The time limit for slow statements, such as sweeps and listings.
 const SCAN_TIMEOUT: Duration = Duration::from_mins(10);
 
 /// A parameter with an explicit type, so the server need not infer it.
@@ -50,10 +51,11 @@ struct OpenConnection {
     /// Set when the server sends a warning, which is the only sign that a successful commit did not
     /// wait for its standby (see `writer`). Cleared by `take_warning`.
     warned: Arc<AtomicBool>,
+    /// `None` behind a pooler and in sessions for slow statements.
     prepared: Option<Arc<StatementCache>>,
 }
 
-/// A slot for one connection.
+/// One connection, which is opened on first use and replaced after a failure.
 pub(crate) struct Session {
     server: Arc<Server>,
     connection: Mutex<Option<OpenConnection>>,

@@ -94,6 +94,7 @@ pub(crate) enum PgError {
     NotReplicated,
     #[error("the record kept changing while it was being written")]
     Contended,
+    /// An application has called `oncekey_complete`, which locks the record's row until it commits.
     #[error("an application's open transaction holds the record")]
     Held,
     #[error("too many pending operations")]

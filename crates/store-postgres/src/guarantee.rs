@@ -49,12 +49,10 @@ pub struct DeclarationError {
 impl DeclaredSettings {
     /// Declares a setting, replacing any earlier value.
     pub(crate) fn set(&mut self, name: &str, value: &str) -> Result<(), DeclarationError> {
-        let known = DECLARABLE.iter().find(|(known, _)| *known == name);
-        let declaration =
-            known.and_then(|(known, values)| Some((*known, *values.iter().find(|known| **known == value)?)));
-        let (name, value) =
-            declaration.ok_or_else(|| DeclarationError { name: name.to_owned(), value: value.to_owned() })?;
-        self.0.insert(name, value);
+        let invalid = || DeclarationError { name: name.to_owned(), value: value.to_owned() };
+        let &(setting, allowed_values) = DECLARABLE.iter().find(|(setting, _)| *setting == name).ok_or_else(invalid)?;
+        let &allowed_value = allowed_values.iter().find(|allowed| **allowed == value).ok_or_else(invalid)?;
+        self.0.insert(setting, allowed_value);
         Ok(())
     }
 }
@@ -104,8 +102,8 @@ impl<'a> EffectiveSetting<'a> {
 impl Settings {
     /// `standbys` is the number of standbys, or `None` if the role cannot read it.
     fn new(mut values: HashMap<String, String>, standbys: Option<i64>) -> Self {
-        let names = values.get("synchronous_standby_names").map(|names| !names.trim().is_empty());
-        let kind = match (names, standbys) {
+        let has_synchronous = values.get("synchronous_standby_names").map(|names| !names.trim().is_empty());
+        let kind = match (has_synchronous, standbys) {
             (Some(true), _) => Some("synchronous"),
             (_, Some(0)) => Some("none"),
             (Some(false), Some(_)) => Some("asynchronous"),
@@ -123,11 +121,11 @@ impl Settings {
 
     /// Returns the guarantee level, the settings that limit it, and the declarations it depends on.
     pub(crate) fn guarantee(&self, declared: &DeclaredSettings) -> Guarantee {
-        let known: HashMap<_, _> = DECLARABLE
+        let effective: HashMap<_, _> = DECLARABLE
             .iter()
             .map(|(name, values)| (*name, EffectiveSetting::new(self.get(name), declared.0.get(name).copied(), values)))
             .collect();
-        let value = |name: &str| known.get(name).and_then(|known| known.value);
+        let value = |name: &str| effective.get(name).and_then(|setting| setting.value);
         let mut level = GuaranteeLevel::AtMostOnce;
         let mut limits = Vec::new();
         let mut lower = |to: GuaranteeLevel, reason: String| {
@@ -168,7 +166,7 @@ impl Settings {
             ),
             None => lower(GuaranteeLevel::BestEffort, unreadable_message("synchronous_commit")),
         }
-        let risk = match known.get("standbys").map(|known| (known.value, known.is_declared)) {
+        let risk = match effective.get("standbys").map(|setting| (setting.value, setting.is_declared)) {
             Some((Some("asynchronous"), false)) => {
                 Some("the server has standbys and none is synchronous (`synchronous_standby_names` is empty)")
             }
@@ -182,7 +180,7 @@ impl Settings {
         if let Some(risk) = risk {
             lower(GuaranteeLevel::AtMostOnceUntilFailover, format!("{risk}: a failover can lose the last commits"));
         }
-        let is_declared = |name: &str| known.get(name).is_some_and(|known| known.is_declared);
+        let is_declared = |name: &str| effective.get(name).is_some_and(|setting| setting.is_declared);
         let declared = declared.0.iter().filter(|(name, _)| is_declared(name)).map(|(name, value)| (*name, *value));
         Guarantee { level, limits, declared: declared.collect() }
     }

@@ -44,7 +44,7 @@ pub struct PostgresOptions {
 pub struct UrlError(String);
 
 /// The default `application_name`.
-const APPLICATION: &str = "oncekey";
+const APPLICATION_NAME: &str = "oncekey";
 
 impl PostgresOptions {
     /// Parses a libpq URL:
@@ -78,7 +78,7 @@ impl PostgresOptions {
     /// Sets the application name and the timeouts that detect a dead peer, unless the URL sets them.
     fn set_defaults(config: &mut Config) {
         if config.get_application_name().is_none() {
-            config.application_name(APPLICATION);
+            config.application_name(APPLICATION_NAME);
         }
         if config.get_connect_timeout().is_none() {
             config.connect_timeout(Duration::from_secs(5));

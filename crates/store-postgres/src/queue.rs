@@ -28,7 +28,7 @@ use crate::connection::{Param, Server, Session};
 use crate::error::PgError;
 use crate::queue::scan_cursor::{MIN_TIME, ScanCursor, ScanPosition};
 use crate::records::held::is_not_held;
-use crate::schema::row::{self, COLUMN_COUNT, PgId, PgTimestamp, RECORD_COLUMNS, micros};
+use crate::schema::row::{self, PgId, PgTimestamp, RECORD_COLUMNS, column, micros};
 use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NO_OWNER, NOW, QUEUED_LIFETIME, Statement};
 
 /// Whether record `k` is the unfinished record of the request `queued`. A record that is newer than
@@ -171,7 +171,7 @@ impl Queue {
         Self { session: Session::new(server), cursor: Mutex::default() }
     }
 
-    /// Returns the position before which the queue is known to be empty.
+    /// Returns the scan position. The queue is known to have no operations before it.
     pub(crate) fn position(&self) -> ScanPosition {
         self.cursor.lock().position()
     }
@@ -328,9 +328,11 @@ enum ReservedRow<'a> {
     Operation(Box<ReservedOperation>),
     /// A request whose operation has finished.
     Orphan(RequestId<'a>),
+    /// The only row if nothing was reserved.
     Empty,
 }
 
+/// Identifies a request by its record and by the token that queued it.
 struct RequestId<'a> {
     id: PgId,
     token: &'a [u8],
@@ -340,7 +342,7 @@ fn decode(row: &Row) -> Result<ReservedRow<'_>, PgError> {
     let Some(id) = row.try_get::<_, Option<PgId>>("queue_id")? else { return Ok(ReservedRow::Empty) };
     let token: &[u8] = row.try_get("queue_token")?;
     // The record's columns are NULL if the join found no unfinished record for the request.
-    if row.try_get::<_, Option<i64>>(0)?.is_none() {
+    if row.try_get::<_, Option<i64>>(column::CLAIM_NO)?.is_none() {
         return Ok(ReservedRow::Orphan(RequestId { id, token }));
     }
     let snapshot = row::decode(row)?.into_snapshot(None);
@@ -358,7 +360,7 @@ pub(crate) fn decode_request(row: &Row) -> Result<(Token, QueuedRequest), PgErro
 /// Returns how far a scan starting at `from` drained the queue, and the time of the scan.
 fn next_position(rows: &[Row], limit: usize, from: ScanPosition) -> Result<(ScanPosition, Timestamp), PgError> {
     let first = rows.first().ok_or(PgError::Other("queue query returned no rows"))?;
-    let now = first.try_get::<_, PgTimestamp>(COLUMN_COUNT - 1)?.0;
+    let now = first.try_get::<_, PgTimestamp>(column::NOW)?.0;
     let next_turn = first.try_get("next_turn")?;
     let mut reserved = 0;
     let mut due_times = Vec::new();

@@ -49,7 +49,7 @@ pub(crate) async fn get_many(
         session.read_cached(&SELECT, &[(&now, Type::TIMESTAMPTZ), (&PgId::array(ids), Type::UUID_ARRAY)]).await?;
     let mut rows_by_id = HashMap::new();
     for row in &rows {
-        rows_by_id.insert(row.try_get::<_, PgId>(1)?.0, row);
+        rows_by_id.insert(row.try_get::<_, PgId>(row::column::ID)?.0, row);
     }
     Ok(ids.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect())
 }
@@ -170,6 +170,7 @@ pub(crate) async fn count_scope(
     Ok(u64::try_from(count).unwrap_or(0))
 }
 
+/// Attempts for a replay count update that hits a deadlock.
 const MAX_REPLAY_ATTEMPTS: u32 = 5;
 
 /// See [`oncekey_store::Store::add_replays`]. All nodes update the same popular records, so the IDs

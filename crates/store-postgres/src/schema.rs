@@ -159,12 +159,13 @@ async fn read_version(session: &Session) -> Result<u32, PgError> {
     let mut has_schema = false;
     for row in &rows {
         has_schema = row.try_get(0)?;
-        if !has_schema && row.try_get::<_, Option<&str>>(1)?.is_some() {
-            if row.try_get::<_, &str>(2)? == legacy::TABLE {
-                legacy::check(session).await?;
-                continue;
+        let table_exists = row.try_get::<_, Option<&str>>(1)?.is_some();
+        if !has_schema && table_exists {
+            let table: &str = row.try_get(2)?;
+            if table != legacy::TABLE {
+                return Err(PgError::Schema(SchemaError::Foreign(table.to_owned())));
             }
-            return Err(PgError::Schema(SchemaError::Foreign(row.try_get::<_, &str>(2)?.to_owned())));
+            legacy::check(session).await?;
         }
     }
     if !has_schema {

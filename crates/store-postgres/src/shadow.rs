@@ -52,9 +52,9 @@ pub(crate) async fn save_counts(session: &Session, owner: OwnerId, counts: &[Sha
         FROM unnest($3::integer[], $5::text[], $6::text[], $7::bigint[]) AS counts (day, route, kind, count)
         ON CONFLICT (day, namespace, route, kind, owner) DO UPDATE SET count = greatest(stored.count, excluded.count)";
     let Some(first) = first_retained_day(counts) else { return Ok(()) };
-    let first = day(first);
+    let first = day_column(first);
     let owner = &owner.as_bytes()[..];
-    let days: Vec<i32> = counts.iter().map(|count| day(count.day)).collect();
+    let days: Vec<i32> = counts.iter().map(|count| day_column(count.day)).collect();
     let namespace = session.server().namespace().as_str();
     let routes: Vec<&str> = counts.iter().map(|count| &count.route[..]).collect();
     let kinds: Vec<&str> = counts.iter().map(|count| &count.kind[..]).collect();
@@ -82,7 +82,7 @@ pub(crate) async fn load_counts(
     if !table_exists(session).await? {
         return Ok(Vec::new());
     }
-    let rows = session.read(SUMS, &[(&day(since), Type::INT4), (&namespace.as_str(), Type::TEXT)]).await?;
+    let rows = session.read(SUMS, &[(&day_column(since), Type::INT4), (&namespace.as_str(), Type::TEXT)]).await?;
     let decode = |row: &tokio_postgres::Row| -> Result<ShadowCount, PgError> {
         Ok(ShadowCount {
             day: u32::try_from(row.try_get::<_, i32>(0)?).unwrap_or(0),
@@ -94,6 +94,7 @@ pub(crate) async fn load_counts(
     rows.iter().map(decode).collect()
 }
 
-fn day(day: u32) -> i32 {
+/// Converts a day number to its column value.
+fn day_column(day: u32) -> i32 {
     i32::try_from(day).unwrap_or(i32::MAX)
 }

@@ -41,11 +41,14 @@ const MAX_ATTEMPTS: u32 = 5;
 ///
 /// Writes that were submitted before the store is dropped still finish, as long as the runtime is running.
 pub struct PostgresStore {
+    /// Writes claims and outcomes.
     changes: Writer<Change>,
     enqueues: Writer<Enqueue>,
     queue: Queue,
+    /// For short statements. Each session is shared with one of the `readers`.
     lookups: Vec<Arc<Session>>,
     readers: Vec<Reader>,
+    /// The round-robin counter for `lookups` and `readers`.
     next: AtomicUsize,
     /// For statements that may scan or block. Requests and heartbeats must not wait behind them.
     pub(crate) scans: Session,
@@ -68,11 +71,11 @@ impl PostgresStore {
     pub async fn open(options: PostgresOptions) -> Result<Self, StoreError> {
         let location = options.redacted_url();
         // Three connections are set aside: two for claims and outcomes, and one for scans.
-        let lookups = options.connections.saturating_sub(3).max(1);
+        let lookup_count = options.connections.saturating_sub(3).max(1);
         let server = Server::new(options).map_err(PgError::into_open_error)?;
         let scans = Session::for_scans(&server);
         schema::check(&scans).await.map_err(PgError::into_open_error)?;
-        let lookups: Vec<_> = (0..lookups).map(|_| Arc::new(Session::new(&server))).collect();
+        let lookups: Vec<_> = (0..lookup_count).map(|_| Arc::new(Session::new(&server))).collect();
         Ok(Self {
             changes: Writer::start(&server),
             enqueues: Writer::start(&server),
@@ -112,6 +115,7 @@ impl PostgresStore {
         &self.readers[next % self.readers.len()]
     }
 
+    /// Reads a record of this namespace, without waiting for other lookups to join the batch.
     async fn fetch(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
         let found = self.reader().get(id).await.map_err(PgError::not_applied)?;
         Ok(found.filter(|found| found.belongs_to(self.namespace())))

@@ -67,6 +67,7 @@ impl StoreTransfer for PostgresStore {
     }
 }
 
+/// Runs a query that returns a single value.
 async fn read_value<T: FromSqlOwned>(session: &Session, sql: &str, params: &[Param<'_>]) -> Result<T, StoreError> {
     let value = |rows: Vec<Row>| Ok(rows.first().ok_or(PgError::Other("query returned no rows"))?.try_get(0)?);
     session.read(sql, params).await.and_then(value).map_err(PgError::not_applied)
@@ -74,8 +75,8 @@ async fn read_value<T: FromSqlOwned>(session: &Session, sql: &str, params: &[Par
 
 /// Reads up to `$4` records or `$5` bytes of the namespace `$3`, after the claim number `$2`.
 ///
-/// `CASE`, `OFFSET 0` and the hidden limit keep the plan on the indexes. Without table statistics, the
-/// planner would otherwise scan a whole table for each page.
+/// `CASE`, `OFFSET 0` and `LIMIT (SELECT $4)` hide details from the planner so that it uses the
+/// indexes. Without table statistics, it would otherwise scan a whole table for each page.
 static EXPORT: Statement = Statement::new(|| {
     format!(
         "WITH candidates AS (
@@ -111,7 +112,7 @@ async fn export(session: &Session, cursor: Option<Cursor>) -> Result<ExportPage,
         (&i64::from(PAGE_BYTES), Type::INT8),
     ];
     let rows = session.read(&EXPORT, &params).await?;
-    let last_claim: Option<i64> = rows.last().map(|row| row.try_get(0)).transpose()?;
+    let last_claim: Option<i64> = rows.last().map(|row| row.try_get(row::column::CLAIM_NO)).transpose()?;
     let records = rows.iter().map(decode).collect::<Result<_, _>>()?;
     Ok(ExportPage { records, next: last_claim.map(|number| Cursor(number.to_string())) })
 }
@@ -160,6 +161,7 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
     input.add("response_status", Type::INT2_ARRAY, |row| row.record.response_status.map(u16::cast_signed));
     input.add("response_headers", Type::BYTEA_ARRAY, |row| Some(row.response.as_ref()?.encode_head()));
     input.add("response_body", Type::BYTEA_ARRAY, |row| Some(&row.response.as_ref()?.body.stored_bytes()?[..]));
+    // The columns up to here belong to `idempotency_keys`. The rest describe the request and the steps.
     let columns = input.names.join(", ");
     input.add("request", Type::BYTEA_ARRAY, |row| Some(&row.queued.as_ref()?.request.0[..]));
     input.add("queue_token", Type::BYTEA_ARRAY, |row| Some(&row.queued.as_ref()?.token.as_bytes()[..]));
@@ -279,6 +281,7 @@ impl<'a, R: Sync> Input<'a, R> {
         Self { rows, names: Vec::new(), arrays: Vec::new() }
     }
 
+    /// Adds the column `name`, whose value in each row is computed by `value`.
     fn add<T: ToSql + Send + Sync + 'a>(&mut self, name: &'static str, array_type: Type, value: impl Fn(&'a R) -> T) {
         self.names.push(name);
         self.arrays.push((Box::new(self.rows.iter().map(value).collect::<Vec<_>>()), array_type));

@@ -26,8 +26,8 @@ pub(crate) struct ApplyCommand {
     pub(crate) command: AdminCommand,
 }
 
-/// The planned change to one record.
-enum Step {
+/// The planned change to one record. `seq` is its row ID, and `entry` is for the audit log.
+enum PlannedChange {
     Resolve { seq: i64, record: Box<Record>, entry: Option<AuditEntry> },
     Delete { seq: i64, entry: Option<AuditEntry> },
     Skip(ActionResult),
@@ -52,12 +52,16 @@ impl Operation for ApplyCommand {
         if self.ids.len() > MAX_ADMIN_BATCH {
             return Err(Error::Rejected("too many records for one admin command"));
         }
-        let steps = self.ids.iter().map(|id| self.plan(transaction, *id)).collect::<Result<Vec<_>, _>>()?;
-        if steps.iter().any(|step| !matches!(step, Step::Skip(_))) {
-            transaction
-                .write(self.record_id(), |connection| steps.iter().try_for_each(|step| self.apply(connection, step)))?;
+        let changes = self.ids.iter().map(|id| self.plan(transaction, *id)).collect::<Result<Vec<_>, _>>()?;
+        if changes.iter().any(|planned| !matches!(planned, PlannedChange::Skip(_))) {
+            transaction.write(self.record_id(), |connection| {
+                changes.iter().try_for_each(|planned| self.apply(connection, planned))
+            })?;
         }
-        Ok(steps.iter().map(|step| if let Step::Skip(result) = step { *result } else { ActionResult::Done }).collect())
+        Ok(changes
+            .iter()
+            .map(|planned| if let PlannedChange::Skip(result) = planned { *result } else { ActionResult::Done })
+            .collect())
     }
 }
 
@@ -66,30 +70,27 @@ impl ApplyCommand {
         self.command.action.response().map(AsRef::as_ref)
     }
 
-    fn plan(&self, transaction: &Transaction<'_>, id: RecordId) -> Result<Step, Error> {
+    fn plan(&self, transaction: &Transaction<'_>, id: RecordId) -> Result<PlannedChange, Error> {
         static IS_VISIBLE: Statement =
             Statement::new(|| format!("SELECT 1 FROM records WHERE id = ?1 AND {}", in_namespace("?2")));
-        if !transaction
-            .connection()
-            .prepare_cached(&IS_VISIBLE)?
-            .exists(params![id.as_bytes(), self.namespace.as_str()])?
-        {
-            return Ok(Step::Skip(ActionResult::NotFound));
+        let mut select = transaction.connection().prepare_cached(&IS_VISIBLE)?;
+        if !select.exists(params![id.as_bytes(), self.namespace.as_str()])? {
+            return Ok(PlannedChange::Skip(ActionResult::NotFound));
         }
         if matches!(self.command.action, AdminAction::Purge) && self.command.filter.is_none() {
             return self.plan_purge(transaction, id);
         }
         let now = transaction.now();
-        let Some(stored) = transaction.find(id)? else { return Ok(Step::Skip(ActionResult::NotFound)) };
+        let Some(stored) = transaction.find(id)? else { return Ok(PlannedChange::Skip(ActionResult::NotFound)) };
         Ok(match change::on_command(&stored.record, stored.owner_alive(now), &self.command, now) {
-            CommandChange::Put(record, entry) => Step::Resolve { seq: stored.seq, record, entry },
-            CommandChange::Delete(entry) => Step::Delete { seq: stored.seq, entry },
-            CommandChange::Unchanged(result) => Step::Skip(result),
+            CommandChange::Put(record, entry) => PlannedChange::Resolve { seq: stored.seq, record, entry },
+            CommandChange::Delete(entry) => PlannedChange::Delete { seq: stored.seq, entry },
+            CommandChange::Unchanged(result) => PlannedChange::Skip(result),
         })
     }
 
     /// Reads columns instead of decoding the record, so that operators can purge corrupt records.
-    fn plan_purge(&self, transaction: &Transaction<'_>, id: RecordId) -> Result<Step, Error> {
+    fn plan_purge(&self, transaction: &Transaction<'_>, id: RecordId) -> Result<PlannedChange, Error> {
         let now = transaction.now();
         // The second column is the state for the audit log. A `processing` record that can be purged is either
         // queued (`is_queued`) or has an expired claim, which counts as unknown. The third is true if the
@@ -113,31 +114,31 @@ impl ApplyCommand {
         };
         let params = params![id.as_bytes(), State::Processing.name(), now.as_micros()];
         Ok(match select.query_row(params, read).optional()? {
-            None => Step::Skip(ActionResult::NotFound),
-            Some((_, true, ..)) => Step::Skip(ActionResult::Live),
+            None => PlannedChange::Skip(ActionResult::NotFound),
+            Some((_, true, ..)) => PlannedChange::Skip(ActionResult::Live),
             Some((seq, false, before, subject)) => {
                 // Like an expired claim, an unreadable state is logged as unknown.
                 let before = before.unwrap_or(State::Unknown);
                 let change = AuditChange::Record { subject, before, after: None, response_status: None };
                 let entry = self.command.operator.clone().map(|operator| AuditEntry { at: now, operator, change });
-                Step::Delete { seq, entry }
+                PlannedChange::Delete { seq, entry }
             }
         })
     }
 
-    fn apply(&self, connection: &Connection, step: &Step) -> Result<(), Error> {
-        let entry = match step {
-            Step::Resolve { seq, record, entry } => {
+    fn apply(&self, connection: &Connection, planned: &PlannedChange) -> Result<(), Error> {
+        let entry = match planned {
+            PlannedChange::Resolve { seq, record, entry } => {
                 write_outcome(connection, *seq, record, self.response())?;
                 entry
             }
-            Step::Delete { seq, entry } => {
+            PlannedChange::Delete { seq, entry } => {
                 erase::enable(connection)?;
                 discard_for_row(connection, *seq)?;
                 connection.prepare_cached("DELETE FROM records WHERE seq = ?1")?.execute([seq])?;
                 entry
             }
-            Step::Skip(_) => return Ok(()),
+            PlannedChange::Skip(_) => return Ok(()),
         };
         entry.as_ref().map_or(Ok(()), |entry| audit_log::append(connection, &self.namespace, entry))
     }

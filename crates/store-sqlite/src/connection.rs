@@ -16,7 +16,8 @@ use rusqlite::{Connection, ErrorCode, OpenFlags};
 use crate::SqliteOptions;
 use crate::error::{Error, SchemaError, is_busy};
 
-/// The first release without the WAL-reset bug, which can corrupt a database with two writers.
+/// SQLite 3.51.3, the first release without the WAL-reset bug. That bug can corrupt a database with two
+/// writers.
 const MIN_SQLITE_VERSION: i32 = 3_051_003;
 
 /// How often to retry while another process holds the write lock. The interval is short because a
@@ -113,7 +114,8 @@ fn connect(database: &DatabaseFile, options: &SqliteOptions, mode: AccessMode) -
     if mode == AccessMode::Write {
         // With NORMAL instead of FULL, a power failure could lose recent commits. macOS also needs
         // fullfsync for durability. The writer runs checkpoints itself, between batches. The cache
-        // grows on demand to 48 MB and holds the randomly accessed ID index.
+        // grows on demand to 48 MB and holds the randomly accessed ID index. The log file is cut
+        // back to 64 MiB when it is reused.
         connection.execute_batch(
             "PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON; PRAGMA secure_delete = FAST;
              PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = 67108864; PRAGMA cache_size = -48000;",

@@ -10,7 +10,7 @@ use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
 
 /// The value of `PRAGMA synchronous = FULL`. Higher values are stricter.
-const FULL: i64 = 2;
+const SYNCHRONOUS_FULL: i64 = 2;
 
 /// Reads the durability settings of the writer's connection.
 pub(crate) struct ReadSettings;
@@ -36,7 +36,7 @@ impl Settings {
     /// Returns the guarantee level and the reasons, if any, why it is below `at_most_once`.
     pub(crate) fn guarantee(&self, path: &Path) -> Guarantee {
         let mut limits = Vec::new();
-        if self.synchronous < FULL {
+        if self.synchronous < SYNCHRONOUS_FULL {
             limits.push("`PRAGMA synchronous` is below FULL: a power failure loses recent commits".to_owned());
         }
         if self.journal != "wal" {
@@ -52,7 +52,7 @@ impl Settings {
 
 /// Returns the guarantee that a store at `path` would have, without creating or opening the file.
 pub fn expected_guarantee(path: &Path) -> Guarantee {
-    Settings { synchronous: FULL, journal: "wal".to_owned() }.guarantee(path)
+    Settings { synchronous: SYNCHRONOUS_FULL, journal: "wal".to_owned() }.guarantee(path)
 }
 
 /// File systems that may lose committed writes, by Linux magic number.

@@ -21,9 +21,10 @@ pub(crate) const VERSION: u32 = 8;
 const TABLES: [&str; 8] =
     ["accepted", "accepted_bytes", "accepted_requests", "audit", "copy_marker", "nodes", "records", "responses"];
 
-/// Created on first use.
+/// The table of shadow mode counts, which is created on first use.
 const SHADOW_COUNTS: &str = "shadow_counts";
 
+/// Returns whether `name` is one of oncekey's tables, which applications must not access.
 pub(crate) fn is_internal_table(name: &str) -> bool {
     TABLES.iter().chain([&SHADOW_COUNTS]).any(|table| table.eq_ignore_ascii_case(name))
 }

@@ -39,7 +39,9 @@ const MAX_CLAIM_ATTEMPTS: u32 = 5;
 pub struct SqliteStore {
     // Fields drop in order, and the writer must close after the readers. SQLite removes the
     // write-ahead log when the last connection closes, which a read-only connection cannot do.
+    /// Threads for short reads.
     pub(crate) lookups: Arc<ReaderPool>,
+    /// A thread for slow reads, such as listings.
     pub(crate) scans: ReaderPool,
     /// Started by the first call to [`SqliteStore::query`].
     pub(crate) queries: OnceCell<ReaderPool>,

@@ -142,9 +142,9 @@ impl oncekey_store::Transaction for LazyTransaction {
 }
 
 /// The state of the handler's callback.
-enum Work {
+enum CallbackState {
     /// There is no callback, and the outcome is known.
-    None(Outcome),
+    NoCallback(Outcome),
     /// The callback has not run yet.
     Pending(BeforeCommit),
     /// The callback ran in a batch that was rolled back.
@@ -158,7 +158,7 @@ pub(crate) struct FinishTransaction {
     id: RecordId,
     claim: Claim,
     work_timeout: Duration,
-    work: RefCell<Work>,
+    callback: RefCell<CallbackState>,
 }
 
 /// A claimed record that is not written yet, and the row that it replaces.
@@ -176,14 +176,14 @@ impl Operation for FinishTransaction {
     }
 
     fn size(&self) -> usize {
-        match &*self.work.borrow() {
-            Work::None(outcome) => outcome.response.as_deref().map_or(0, body_size),
+        match &*self.callback.borrow() {
+            CallbackState::NoCallback(outcome) => outcome.response.as_deref().map_or(0, body_size),
             _ => CALLBACK_SIZE_ESTIMATE,
         }
     }
 
     fn has_callback(&self) -> bool {
-        matches!(*self.work.borrow(), Work::Pending(_))
+        matches!(*self.callback.borrow(), CallbackState::Pending(_))
     }
 
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<TransactionResult, Error> {
@@ -193,28 +193,30 @@ impl Operation for FinishTransaction {
         };
         // The writer calls `run` again if the batch is rolled back. Leaving `Lost` behind tells that
         // second call that the callback has been consumed.
-        match self.work.replace(Work::Lost) {
-            Work::Lost => Ok(TransactionResult::RetryableConflict),
-            Work::Aborted(result) => result,
-            Work::None(outcome) => {
+        match self.callback.replace(CallbackState::Lost) {
+            CallbackState::Lost => Ok(TransactionResult::RetryableConflict),
+            CallbackState::Aborted(result) => result,
+            CallbackState::NoCallback(outcome) => {
                 let result = transaction.write(Some(self.id), |connection| self.write(connection, &granted, &outcome));
-                self.work.replace(Work::None(outcome));
+                self.callback.replace(CallbackState::NoCallback(outcome));
                 result
             }
-            Work::Pending(callback) => self.run_and_record(transaction, callback, &granted),
+            CallbackState::Pending(callback) => self.run_and_record(transaction, callback, &granted),
         }
     }
 }
 
 impl FinishTransaction {
     pub(crate) fn new(claim: Claim, action: TransactionAction, work_timeout: Duration) -> Self {
-        let work = match action {
+        let callback = match action {
             // Without a callback there are no rows to roll back.
-            TransactionAction::Commit(outcome) | TransactionAction::CommitRecord(outcome) => Work::None(outcome),
-            TransactionAction::BeforeCommit(callback) => Work::Pending(callback),
-            TransactionAction::RollBack => Work::Aborted(Ok(TransactionResult::RolledBack)),
+            TransactionAction::Commit(outcome) | TransactionAction::CommitRecord(outcome) => {
+                CallbackState::NoCallback(outcome)
+            }
+            TransactionAction::BeforeCommit(callback) => CallbackState::Pending(callback),
+            TransactionAction::RollBack => CallbackState::Aborted(Ok(TransactionResult::RolledBack)),
         };
-        Self { id: claim.identity.id(), claim, work_timeout, work: RefCell::new(work) }
+        Self { id: claim.identity.id(), claim, work_timeout, callback: RefCell::new(callback) }
     }
 
     /// Evaluates the claim without writing it. The inner error is the record that blocks it.
@@ -264,7 +266,7 @@ impl FinishTransaction {
         // rollback anyway.
         let on_error = |error| if rolls_back { Ok(TransactionResult::RolledBack) } else { Err(error) };
         if transaction.is_aborted() {
-            self.work.replace(Work::Aborted(on_error(Error::BatchAborted)));
+            self.callback.replace(CallbackState::Aborted(on_error(Error::BatchAborted)));
         }
         written.map(|result| result.unwrap_or(TransactionResult::RolledBack)).or_else(on_error)
     }

@@ -69,6 +69,7 @@ fn namespaces(connection: &Connection) -> Result<Vec<Namespace>, Error> {
     names.map(|name| name?.parse().map_err(|_| Error::Rejected("a record has an invalid namespace"))).collect()
 }
 
+/// Reads the copy marker, which records that the store is the source or destination of a copy.
 pub(crate) fn read_marker(connection: &Connection) -> Result<Option<String>, Error> {
     Ok(connection.prepare_cached("SELECT marker FROM copy_marker")?.query_row([], |row| row.get(0))?)
 }

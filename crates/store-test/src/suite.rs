@@ -125,7 +125,7 @@ macro_rules! suite {
                 gauges_agree_with_stats
                 gauges_report_oldest_claim
                 gauges_report_sweep_lag
-                weak_guarantee_reports_limits;
+                weak_guarantee_lists_its_causes;
         }
     };
     (@part queue, $fixture:path) => {
@@ -135,7 +135,7 @@ macro_rules! suite {
                 queued_operation_never_expires
                 queued_request_round_trips
                 enqueue_is_idempotent
-                enqueue_that_must_exist_writes_nothing
+                enqueue_with_must_exist_writes_nothing
                 reservation_hides_operation
                 only_one_worker_starts_operation
                 known_outcome_discards_request

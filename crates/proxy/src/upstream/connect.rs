@@ -95,9 +95,13 @@ impl Connector {
         self.negotiator.scheme()
     }
 
-    /// Opens a connection in an HTTP version that `offer` allows (`Auto` allows both). Dropping the
+    /// Opens a connection in one of the `allowed_versions` (`Auto` allows both). Dropping the
     /// future closes the socket.
-    pub(super) async fn connect(&self, deadline: Instant, offer: HttpVersion) -> Result<NewConnection, NotExecuted> {
+    pub(super) async fn connect(
+        &self,
+        deadline: Instant,
+        allowed_versions: HttpVersion,
+    ) -> Result<NewConnection, NotExecuted> {
         let close_check = CloseCheck::default();
         let stream = timeout_at(deadline, self.address.connect(close_check.clone()))
             .await
@@ -106,16 +110,16 @@ impl Connector {
                 NotExecuted::because(format!("cannot connect to the upstream: {}: {error}", self.address))
             })?;
         let timed_out = |_| NotExecuted::because("the upstream accepted the connection but the handshake timed out");
-        timeout_at(deadline, self.handshake(stream, close_check, offer)).await.map_err(timed_out)?
+        timeout_at(deadline, self.handshake(stream, close_check, allowed_versions)).await.map_err(timed_out)?
     }
 
     async fn handshake(
         &self,
         stream: Box<dyn IoStream>,
         close_check: CloseCheck,
-        offer: HttpVersion,
+        allowed_versions: HttpVersion,
     ) -> Result<NewConnection, NotExecuted> {
-        let (stream, version) = self.negotiator.negotiate(stream, &self.host, offer).await?;
+        let (stream, version) = self.negotiator.negotiate(stream, &self.host, allowed_versions).await?;
         match version {
             NegotiatedVersion::Http1 => self.handshake_http1(stream, close_check).await.map(NewConnection::Http1),
             NegotiatedVersion::Http2 => {

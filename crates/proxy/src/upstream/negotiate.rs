@@ -39,24 +39,28 @@ impl Negotiator {
         if self.tls.is_some() { Scheme::HTTPS } else { Scheme::HTTP }
     }
 
-    /// Prepares a socket for an HTTP version that `offer` allows (`Auto` allows both). `host` has no
+    /// Prepares a socket for one of the `allowed_versions` (`Auto` allows both). `host` has no
     /// IPv6 brackets.
     pub(super) async fn negotiate(
         &self,
         stream: Box<dyn IoStream>,
         host: &str,
-        offer: HttpVersion,
+        allowed_versions: HttpVersion,
     ) -> Result<(Box<dyn IoStream>, NegotiatedVersion), NotExecuted> {
         let Some(tls) = &self.tls else {
-            let version = if offer == HttpVersion::Http2 { NegotiatedVersion::Http2 } else { NegotiatedVersion::Http1 };
+            let version = if allowed_versions == HttpVersion::Http2 {
+                NegotiatedVersion::Http2
+            } else {
+                NegotiatedVersion::Http1
+            };
             return Ok((stream, version));
         };
         // Box the handshake future so that it does not enlarge the futures of plaintext requests.
-        match Box::pin(tls.connect(stream, host, offer.alpn_protocols())).await {
+        match Box::pin(tls.connect(stream, host, allowed_versions.alpn_protocols())).await {
             Ok(stream) => {
                 self.last_error.lock().take();
                 let alpn = stream.get_ref().1.alpn_protocol();
-                let version = offer.select(alpn)?;
+                let version = allowed_versions.select(alpn)?;
                 Ok((Box::new(stream), version))
             }
             Err(error) => {

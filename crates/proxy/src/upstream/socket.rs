@@ -23,7 +23,7 @@ const CLOSE_CHECK_BYTES: usize = 256;
 pub(super) struct CloseCheck(Arc<AtomicBool>);
 
 impl CloseCheck {
-    pub(super) fn request(&self) {
+    pub(super) fn schedule(&self) {
         self.0.store(true, Ordering::Relaxed);
     }
 

@@ -1,8 +1,8 @@
 //! Selects the HTTP version and the connection for each request to one address.
 //!
-//! A request takes a pooled or new connection in one of the HTTP versions that it allows (its `offer`).
-//! If it runs under a claim (a *keyed* request), `Attempt::begin` then confirms the claim. That check
-//! comes last because the claim could expire while the request waits for a connection.
+//! A request takes a pooled or new connection in one of the HTTP versions that it allows. If it runs
+//! under a claim (a *keyed* request), `Attempt::begin` then confirms the claim. That check comes last
+//! because the claim could expire while the request waits for a connection.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -58,12 +58,12 @@ pub(super) struct Transport {
     /// The `Host` header for requests that do not keep the client's.
     pub(super) host: HeaderValue,
     /// Idle HTTP/1.1 connections.
-    pub(super) pool: Arc<Pool>,
+    pub(super) http1_pool: Arc<Pool>,
     /// HTTP/2 connections for keyed requests.
-    pub(super) keyed: Arc<http2::Pool>,
+    pub(super) http2_keyed_pool: Arc<http2::Pool>,
     /// HTTP/2 connections for all other requests. They are separate so that slow clients cannot
     /// disrupt keyed requests and cause unknown outcomes.
-    pub(super) unprotected: Arc<http2::Pool>,
+    pub(super) http2_unkeyed_pool: Arc<http2::Pool>,
     /// Whether the last connection used HTTP/1.1. If so, the next one probably cannot be shared
     /// either, so each request connects without waiting for the others.
     negotiated_http1: AtomicBool,
@@ -82,9 +82,9 @@ impl Transport {
         Self {
             connector: Connector::new(endpoint, address, options, Arc::clone(&clock)),
             host: HeaderValue::from_str(host).expect("an authority is visible ASCII"),
-            pool: Arc::new(Pool::new(options.idle_timeout, options.max_idle, Arc::clone(&clock))),
-            keyed: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),
-            unprotected: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),
+            http1_pool: Arc::new(Pool::new(options.idle_timeout, options.max_idle, Arc::clone(&clock))),
+            http2_keyed_pool: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),
+            http2_unkeyed_pool: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),
             negotiated_http1: AtomicBool::new(false),
             avoided_until: Mutex::default(),
             clock,
@@ -115,35 +115,35 @@ impl Transport {
         }
     }
 
-    /// Takes an idle HTTP/1.1 connection if `offer` allows that version.
-    pub(super) fn take_idle(&self, offer: HttpVersion) -> Option<ReadyConnection> {
-        if offer == HttpVersion::Http2 { None } else { self.pool.take().map(ReadyConnection::Http1) }
+    /// Takes an idle HTTP/1.1 connection if that version is allowed.
+    pub(super) fn take_idle(&self, allowed_versions: HttpVersion) -> Option<ReadyConnection> {
+        if allowed_versions == HttpVersion::Http2 { None } else { self.http1_pool.take().map(ReadyConnection::Http1) }
     }
 
     /// Reserves an HTTP/2 stream or opens a connection.
     pub(super) async fn acquire(
         &self,
-        offer: HttpVersion,
+        allowed_versions: HttpVersion,
         attempt: Option<&Attempt>,
         deadline: Instant,
     ) -> Result<ReadyConnection, NotExecuted> {
-        let pool = if attempt.is_some() { &self.keyed } else { &self.unprotected };
+        let pool = if attempt.is_some() { &self.http2_keyed_pool } else { &self.http2_unkeyed_pool };
         loop {
-            if offer == HttpVersion::Http1 {
-                return self.open(deadline, offer, pool).await;
+            if allowed_versions == HttpVersion::Http1 {
+                return self.open(deadline, allowed_versions, pool).await;
             }
             if let Some(permit) = pool.acquire(deadline).await? {
                 return Ok(ReadyConnection::Http2(permit));
             }
-            if offer == HttpVersion::Auto && self.negotiated_http1.load(Ordering::Relaxed) {
-                return self.open(deadline, offer, pool).await;
+            if allowed_versions == HttpVersion::Auto && self.negotiated_http1.load(Ordering::Relaxed) {
+                return self.open(deadline, allowed_versions, pool).await;
             }
             let _guard = pool.lock_connect(deadline).await?;
             // Requests connect one at a time, so that a burst shares one HTTP/2 connection instead of
             // opening one each. Check whether another request opened it while this one waited.
             match pool.try_acquire() {
                 http2::Checkout::Acquired(permit) => return Ok(ReadyConnection::Http2(permit)),
-                http2::Checkout::CanConnect => return self.open(deadline, offer, pool).await,
+                http2::Checkout::CanConnect => return self.open(deadline, allowed_versions, pool).await,
                 http2::Checkout::Full => {}
             }
         }
@@ -152,13 +152,13 @@ impl Transport {
     async fn open(
         &self,
         deadline: Instant,
-        offer: HttpVersion,
+        allowed_versions: HttpVersion,
         pool: &Arc<http2::Pool>,
     ) -> Result<ReadyConnection, NotExecuted> {
         let started = self.clock.elapsed();
         // Box the connect future so that it does not enlarge the futures of requests that reuse a
         // connection.
-        let result = Box::pin(self.connector.connect(deadline, offer)).await;
+        let result = Box::pin(self.connector.connect(deadline, allowed_versions)).await;
         self.record_connect(started, result.as_ref().err());
         match result? {
             NewConnection::Http1(sender) => {
@@ -178,7 +178,7 @@ impl Transport {
     /// Returns an unused connection to its pool.
     pub(super) fn release(&self, connection: ReadyConnection) {
         if let ReadyConnection::Http1(sender) = connection {
-            self.pool.put(sender);
+            self.http1_pool.put(sender);
         }
     }
 
@@ -189,14 +189,14 @@ impl Transport {
         mut idle: Option<ReadyConnection>,
         mut request: Box<Request<RequestBody>>,
         attempt: Option<&Attempt>,
-        offer: HttpVersion,
+        allowed_versions: HttpVersion,
         deadline: Instant,
     ) -> Result<RawResponse, SendError> {
         let mut may_retry = true;
         loop {
             let connection = match idle.take() {
                 Some(connection) => connection,
-                None => match Box::pin(self.acquire(offer, attempt, deadline)).await {
+                None => match Box::pin(self.acquire(allowed_versions, attempt, deadline)).await {
                     Ok(connection) => connection,
                     Err(reason) => return Err(SendError::Unsent(request, reason)),
                 },
@@ -209,7 +209,7 @@ impl Transport {
                 // Writing to a connection that the upstream has just closed would leave the outcome
                 // unknown, so have the socket check for a close first.
                 if let ReadyConnection::Http1(sender) = &connection {
-                    sender.close_check.request();
+                    sender.close_check.schedule();
                 }
             }
             match self.send_once(connection, request).await {
@@ -228,7 +228,7 @@ impl Transport {
         match connection {
             ReadyConnection::Http1(mut sender) => match sender.requests.try_send_request(*request).await {
                 Ok(response) => {
-                    Ok(RawResponse::Http1(response, PooledConnection { sender, pool: Arc::clone(&self.pool) }))
+                    Ok(RawResponse::Http1(response, PooledConnection { sender, pool: Arc::clone(&self.http1_pool) }))
                 }
                 Err(mut error) => Err(match error.take_message() {
                     Some(unsent) => SendError::closed_before(unsent),

@@ -73,7 +73,8 @@ pub(crate) async fn list(
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let rows = session.read(&LIST, params).await?;
     let entries = rows.iter().take(limit).map(decode).collect::<Result<Vec<_>, _>>()?;
-    let last = rows.get(entries.len().wrapping_sub(1)).filter(|_| rows.len() > limit);
+    let has_more = rows.len() > limit;
+    let last = rows.iter().take(limit).next_back().filter(|_| has_more);
     let next = last.map(|row| row.try_get::<_, i64>(0)).transpose()?.map(|number| Cursor(number.to_string()));
     Ok(AuditPage { entries, next })
 }

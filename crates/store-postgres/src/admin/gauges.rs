@@ -66,7 +66,7 @@ fn unknown_sql(visible: &str) -> String {
 }
 
 /// Selects the microseconds since the earliest expiry. All namespaces share the index, so only its first
-/// entries are examined.
+/// 1,000 entries are examined.
 fn expired_sql(now: &str, visible: &str) -> String {
     format!(
         "WITH expired AS (
@@ -124,27 +124,29 @@ pub(crate) async fn read(session: &Session, queue_start: ScanPosition) -> Result
         return Err(PgError::Other("gauge query returned an unexpected number of rows"));
     };
     // `processing` and `unknown` records are so rare that a sample could miss them all, so their
-    // estimates are replaced. `unknown` is the stored count plus the expired claims. `processing` is
-    // the live claims plus the queued operations that have not started.
+    // estimates are replaced with counts from the indexes.
     if !is_exact {
-        let unknown = number(unknown, 0).unwrap_or(0) + number(claims, 1).unwrap_or(0);
-        let processing = number(claims, 0).unwrap_or(0) + number(backlog, 1).unwrap_or(0);
+        let count = |row, column| parse_column(row, column).unwrap_or(0);
+        let (live_claims, expired_claims) = (count(claims, 0), count(claims, 1));
+        let (stored_unknown, not_started) = (count(unknown, 0), count(backlog, 1));
+        let unknown = stored_unknown + expired_claims;
+        let processing = live_claims + not_started;
         for (state, count) in [(State::Processing, processing), (State::Unknown, unknown)] {
             stats.records.insert(state.name(), count);
         }
     }
-    let age = |row, column| number(row, column).map(Duration::from_micros);
+    let age = |row, column| parse_column(row, column).map(Duration::from_micros);
     Ok(Gauges {
         stats,
         oldest_processing: age(claims, 2),
         oldest_expired: age(expired, 0),
-        backlog: number(backlog, 0).unwrap_or(0),
+        backlog: parse_column(backlog, 0).unwrap_or(0),
         oldest_queued: age(backlog, 2),
     })
 }
 
 /// Parses a numeric column, clamping negative ages to zero.
-fn number(row: &SimpleQueryRow, column: usize) -> Option<u64> {
+fn parse_column(row: &SimpleQueryRow, column: usize) -> Option<u64> {
     let number: i64 = row.get(column)?.parse().ok()?;
     Some(u64::try_from(number).unwrap_or(0))
 }

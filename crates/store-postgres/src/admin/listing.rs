@@ -29,8 +29,8 @@ static MATCHES_FILTER: Statement = Statement::new(|| {
     )
 });
 
-/// Selects the IDs of all running claims. Ordering by deadline and hiding the limit keep the plan on
-/// their index, even without table statistics.
+/// Selects the IDs of all running claims. The `ORDER BY` and the `LIMIT`, which is NULL and so limits
+/// nothing, make the planner use the index of running claims even without table statistics.
 pub(crate) static RUNNING_IDS: Statement = Statement::new(|| {
     format!("SELECT id FROM idempotency_keys AS k WHERE {IS_RUNNING} ORDER BY deadline LIMIT (SELECT NULL::bigint)")
 });
@@ -60,7 +60,7 @@ static LIST: Statement = Statement::new(|| {
 
 /// Lists the few records whose effective state may be `$8`, which is `processing` or `unknown`. A running
 /// claim can have either state, and a queued operation is never unknown.
-static LIST_UNSETTLED: Statement = Statement::new(|| {
+static LIST_PROCESSING_OR_UNKNOWN: Statement = Statement::new(|| {
     format!(
         "WITH candidates AS MATERIALIZED (
              ({running_ids})
@@ -77,7 +77,7 @@ static LIST_UNSETTLED: Statement = Statement::new(|| {
 });
 
 /// Maximum rows per query, balancing memory use against round trips.
-const CHUNK: i64 = 500;
+const MAX_CHUNK_ROWS: i64 = 500;
 
 /// See [`oncekey_store::StoreAdmin::list`].
 pub(crate) async fn list(
@@ -87,10 +87,14 @@ pub(crate) async fn list(
     limit: u32,
 ) -> Result<Page, PgError> {
     let mut before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
-    let sql = if matches!(filter.state, Some(State::Processing | State::Unknown)) { &LIST_UNSETTLED } else { &LIST };
+    let sql = if matches!(filter.state, Some(State::Processing | State::Unknown)) {
+        &LIST_PROCESSING_OR_UNKNOWN
+    } else {
+        &LIST
+    };
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     // One extra row shows whether there is another page.
-    let chunk = i64::try_from(limit).unwrap_or(CHUNK).saturating_add(1).min(CHUNK);
+    let chunk_rows = i64::try_from(limit).unwrap_or(MAX_CHUNK_ROWS).saturating_add(1).min(MAX_CHUNK_ROWS);
     let mut page = Page { records: Vec::new(), next: None };
     let mut last = None;
     loop {
@@ -104,7 +108,7 @@ pub(crate) async fn list(
             (&filter.route, Type::TEXT),
             (&filter.older_than.map(micros), Type::INT8),
             (&filter.state.map(State::name), Type::TEXT),
-            (&chunk, Type::INT8),
+            (&chunk_rows, Type::INT8),
             (&session.server().namespace().as_str(), Type::TEXT),
         ];
         let rows = session.read(sql, &params).await?;
@@ -121,7 +125,7 @@ pub(crate) async fn list(
             last = Some(stored.claim_no);
             page.records.push(ListedRecord { record: stored.record, owner_alive: stored.owner_alive, now: stored.now });
         }
-        if i64::try_from(rows.len()).is_ok_and(|read| read < chunk) {
+        if i64::try_from(rows.len()).is_ok_and(|read| read < chunk_rows) {
             return Ok(page);
         }
     }

@@ -17,8 +17,9 @@ use tokio_postgres::tls::{ChannelBinding, TlsConnect, TlsStream};
 
 /// Returns the backend PID reported at connection startup.
 pub(crate) async fn backend_pid(client: &Client) -> Option<i32> {
-    /// A cancel request consists of length, code, PID and secret.
+    /// A cancel request consists of a length, a code, the PID and a secret, of four bytes each.
     const REQUEST_LEN: usize = 16;
+    const PID_BYTES: std::ops::Range<usize> = 8..12;
     let (client_end, mut server_end) = duplex(64);
     // Accept the TLS request that some `sslmode` values send first.
     server_end.write_all(b"S").await.ok()?;
@@ -26,7 +27,7 @@ pub(crate) async fn backend_pid(client: &Client) -> Option<i32> {
     let mut written = Vec::new();
     server_end.read_to_end(&mut written).await.ok()?;
     let request = written.get(written.len().checked_sub(REQUEST_LEN)?..)?;
-    request.get(8..12)?.try_into().ok().map(i32::from_be_bytes)
+    request.get(PID_BYTES)?.try_into().ok().map(i32::from_be_bytes)
 }
 
 /// A no-op TLS connector for the in-memory stream.

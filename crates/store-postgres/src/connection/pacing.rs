@@ -1,12 +1,15 @@
-//! Spaces out the batches of transactional gateway routes.
+//! Delays claims and lookups briefly, so that more of them share one SQL statement.
 //!
-//! Batches normally form while the previous one runs. On a transactional route, the application is
-//! usually the bottleneck, so its claims and the reads that confirm its commits arrive one by one. Each
-//! would then cost a whole statement on the database that the application needs too.
+//! The store sends concurrent claims to PostgreSQL as one *batch*, and does the same with lookups. A
+//! batch normally fills while the previous one runs. That does not work on a transactional gateway
+//! route, where the application records its response in the store's database. The application is
+//! usually the bottleneck there, so the claims, and the lookups that confirm its commits, arrive one by
+//! one. Each would cost a whole statement on a database that the application also needs.
 //!
-//! These jobs therefore wait until a short interval has passed since the previous batch. The interval
-//! is a small fraction of the time that the application takes for a request. A job never waits on an
-//! idle store, and any other kind of job starts the batch at once.
+//! Such calls therefore wait until a short interval has passed since the previous batch started. The
+//! interval is a small fraction of the time that the application takes for a request. If the store has
+//! been idle for that long, a call does not wait at all. A call that cannot wait, such as one that
+//! records an outcome, starts the batch at once.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -18,10 +21,10 @@ use oncekey_store::RecordSnapshot;
 const INTERVALS_PER_ATTEMPT: u32 = 8;
 const MAX_INTERVAL: Duration = Duration::from_millis(4);
 
-/// An attempt that ended longer ago says nothing about the current load.
+/// Attempts that ended longer ago than this are ignored, because they do not reflect the current load.
 const MAX_ATTEMPT_AGE: Duration = Duration::from_secs(1);
 
-/// The minimum time between the starts of two batches whose jobs can all wait.
+/// The minimum time between the starts of two batches, if all calls in the second one can wait.
 #[derive(Debug, Default)]
 pub(crate) struct Pacing {
     /// In whole milliseconds, which is the resolution of Tokio's timers.
@@ -42,6 +45,7 @@ impl Pacing {
     }
 }
 
+/// Returns how long the record's attempt took, if it was transactional and has just completed.
 fn recent_attempt_duration(RecordSnapshot { record, now, .. }: &RecordSnapshot) -> Option<Duration> {
     let ended = record.times.ended?;
     let is_recent = now.since(ended) <= MAX_ATTEMPT_AGE;

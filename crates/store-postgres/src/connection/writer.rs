@@ -2,7 +2,7 @@
 //!
 //! A writer commits everything that is pending as one batch, and the next one accumulates during the
 //! commit. It normally uses one connection, since two would halve the batches and double the WAL
-//! flushes. However, a flood of claims or a locked row must not delay outcomes, so urgent writes
+//! flushes. However, a flood of claims or a locked row must not delay outcomes, so these *urgent* writes
 //! overflow to a second connection.
 //!
 //! This module handles queueing, batching and errors. The SQL is in `changes` and `enqueue`.
@@ -27,8 +27,8 @@ use crate::connection::{Server, Session};
 use crate::error::PgError;
 
 /// Limits on the operations and body bytes in a batch, which bound its latency.
-const BATCH_OPERATIONS: usize = 512;
-const BATCH_BYTES: usize = 8 * 1024 * 1024;
+const MAX_BATCH_OPERATIONS: usize = 512;
+const MAX_BATCH_BYTES: usize = 8 * 1024 * 1024;
 
 /// Attempts for a batch that hits a deadlock or serialization failure.
 const MAX_ATTEMPTS: u32 = 5;
@@ -88,6 +88,7 @@ pub(crate) trait BatchWrite: Send + Sync + 'static {
 /// The result of one operation, or `None` if nothing was written for it.
 pub(crate) type ItemResult<W> = Option<Result<<W as BatchWrite>::Output, PgError>>;
 
+/// A submitted operation and the channel for its result.
 struct Job<W: BatchWrite> {
     item: W,
     reply: oneshot::Sender<Result<Option<W::Output>, StoreError>>,
@@ -157,7 +158,7 @@ impl<W: BatchWrite> Queues<W> {
             }
         }
         for queue in [&mut self.urgent, &mut self.normal] {
-            while pending.len() < BATCH_OPERATIONS
+            while pending.len() < MAX_BATCH_OPERATIONS
                 && let Ok(job) = queue.try_recv()
             {
                 pending.push_back(job);
@@ -169,7 +170,7 @@ impl<W: BatchWrite> Queues<W> {
     /// Moves further jobs to `pending` until `deadline`, or until it has a job that cannot wait.
     async fn gather_until(&mut self, deadline: Instant, pending: &mut VecDeque<Job<W>>) {
         let mut can_wait = Instant::now() < deadline && pending.iter().all(|job| job.item.can_wait());
-        while can_wait && pending.len() < BATCH_OPERATIONS {
+        while can_wait && pending.len() < MAX_BATCH_OPERATIONS {
             let job = tokio::select! {
                 biased;
                 Some(job) = self.urgent.recv() => job,
@@ -181,7 +182,8 @@ impl<W: BatchWrite> Queues<W> {
         }
     }
 
-    /// Waits for a batch. If it is slow, forwards urgent jobs to the second connection meanwhile.
+    /// Waits until a batch is written. If that is slow, forwards urgent jobs to the second connection
+    /// in the meantime.
     async fn wait_for_batch(&mut self, write: impl Future<Output = ()>) {
         let mut write = pin!(write);
         if timeout(MAX_URGENT_DELAY, &mut write).await.is_ok() {
@@ -233,7 +235,7 @@ impl<W: BatchWrite> WriterTask<W> {
     async fn run_overflow(mut self, mut queue: mpsc::Receiver<Job<W>>) {
         let mut received = Vec::new();
         let mut pending = VecDeque::new();
-        while !pending.is_empty() || queue.recv_many(&mut received, BATCH_OPERATIONS).await > 0 {
+        while !pending.is_empty() || queue.recv_many(&mut received, MAX_BATCH_OPERATIONS).await > 0 {
             pending.extend(received.drain(..));
             self.write_all(next_batch(&mut pending)).await;
         }
@@ -318,8 +320,8 @@ fn next_batch<W: BatchWrite>(pending: &mut VecDeque<Job<W>>) -> Vec<Job<W>> {
     let mut ids = HashSet::new();
     let mut bytes = 0;
     let mut deferred = VecDeque::new();
-    while batch.len() < BATCH_OPERATIONS
-        && bytes < BATCH_BYTES
+    while batch.len() < MAX_BATCH_OPERATIONS
+        && bytes < MAX_BATCH_BYTES
         && let Some(job) = pending.pop_front()
     {
         if ids.insert(job.item.id()) {

@@ -26,7 +26,8 @@ pub(super) fn parse(url: &str, defaults: &[(&str, String)]) -> Result<(Config, T
     let mut parameters: Parameters<'_> = given.filter(|(_, value)| !value.is_empty()).collect();
     let host = parameters.get("host").or_else(|| parameters.get("hostaddr"));
     let host = host.cloned().ok_or_else(|| invalid("the URL has no host"))?;
-    let (ssl_mode, tls) = take_tls(&mut parameters, host.split(',').all(|host| host.starts_with('/')))?;
+    let is_socket = host.split(',').all(|host| host.starts_with('/'));
+    let (ssl_mode, tls) = take_tls(&mut parameters, is_socket)?;
     parameters.insert("host", host);
     if let Some(path) = parameters.remove("passfile")
         && !parameters.contains_key("password")
@@ -54,7 +55,7 @@ fn split(url: &str) -> Result<Vec<(&str, String)>, UrlError> {
     let (credentials, rest) = rest.split_once('@').filter(|(before, _)| !before.contains('/')).unwrap_or(("", rest));
     let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
     let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
-    // The rest of a password would otherwise be displayed as part of the location.
+    // An unescaped `/` or `@` splits a password, and its remainder would be displayed as the location.
     if rest.contains('@') {
         return Err(invalid("write `/` as %2F and `@` as %40 in the user, password and database"));
     }
@@ -137,8 +138,8 @@ fn to_config(parameters: &Parameters<'_>) -> Result<Config, UrlError> {
     })
 }
 
-/// Looks up the password in a file of `HOST:PORT:DATABASE:USER:PASSWORD` lines, which need not exist.
-/// All hosts receive the same password, so their entries must agree.
+/// Looks up the password in a file of `HOST:PORT:DATABASE:USER:PASSWORD` lines. The file need not
+/// exist. All hosts receive the same password, so their entries must agree.
 fn read_password(path: &str, parameters: &Parameters<'_>) -> Option<String> {
     let entries: Vec<_> = std::fs::read_to_string(path).ok()?.lines().map(split_password_entry).collect();
     let get = |name: &str| parameters.get(name).map(String::as_str);

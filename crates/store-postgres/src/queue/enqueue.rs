@@ -19,8 +19,8 @@ use crate::connection::Session;
 use crate::connection::writer::{BatchWrite, ItemResult};
 use crate::error::PgError;
 use crate::records::claims::{
-    CLAIMS, ClaimAttempt, ExpectedColumns, PendingClaim, Purpose, collect_results, insert_sql, query_with_claims,
-    replace_ctes,
+    CLAIM_PARAMS, CLAIMS, ClaimAttempt, EXPECTED_PARAMS, ExpectedColumns, PendingClaim, Purpose, collect_results,
+    insert_sql, query_with_claims, replace_ctes,
 };
 use crate::sql::{FEW_ROWS_HINT, NOW, Statement};
 
@@ -81,14 +81,14 @@ fn store_requests_sql(first_param: usize, since: &str) -> String {
     )
 }
 
-/// Inserts new records with their requests. The claims occupy the parameters up to `$18`.
+/// Inserts new records with their requests.
 static ENQUEUE: Statement = Statement::new(|| {
     format!(
         "WITH claims AS MATERIALIZED (SELECT * FROM ({CLAIMS}) AS claim WHERE {FEW_ROWS_HINT}),
          granted AS ({insert_claims}),
          {store_requests}",
         insert_claims = insert_sql("claims", Purpose::Enqueue),
-        store_requests = store_requests_sql(19, NOW)
+        store_requests = store_requests_sql(CLAIM_PARAMS + 1, NOW)
     )
 });
 
@@ -99,7 +99,11 @@ static ENQUEUE: Statement = Statement::new(|| {
 /// orphan.
 static REENQUEUE: Statement = Statement::new(|| {
     let since = "(SELECT greatest(created_at, started_at) FROM granted WHERE granted.id = added.id)";
-    format!("WITH {}, {}", replace_ctes(Purpose::Enqueue), store_requests_sql(23, since))
+    format!(
+        "WITH {}, {}",
+        replace_ctes(Purpose::Enqueue),
+        store_requests_sql(CLAIM_PARAMS + EXPECTED_PARAMS + 1, since)
+    )
 });
 
 impl BatchWrite for Enqueue {
@@ -137,10 +141,8 @@ impl BatchWrite for Enqueue {
                 (&namespace as _, Type::TEXT),
                 (&first_turn as _, Type::INT8),
             ];
-            collect_results(
-                &mut results,
-                &query_with_claims(&REENQUEUE, &claims, &extra_params, session, lock_timeout).await?,
-            )?;
+            let rows = query_with_claims(&REENQUEUE, &claims, &extra_params, session, lock_timeout).await?;
+            collect_results(&mut results, &rows)?;
         }
         // A replacement may have failed because the expected record was deleted. The key is then free,
         // so such claims are also tried as inserts.
@@ -153,10 +155,8 @@ impl BatchWrite for Enqueue {
             let (claims, requests) = claims_and_requests(&remaining);
             let extra_params =
                 [(&requests as _, Type::BYTEA_ARRAY), (&namespace as _, Type::TEXT), (&first_turn as _, Type::INT8)];
-            collect_results(
-                &mut results,
-                &query_with_claims(&ENQUEUE, &claims, &extra_params, session, lock_timeout).await?,
-            )?;
+            let rows = query_with_claims(&ENQUEUE, &claims, &extra_params, session, lock_timeout).await?;
+            collect_results(&mut results, &rows)?;
         }
         Ok(batch.iter().map(|item| results.remove(&item.id())).collect())
     }

@@ -17,11 +17,12 @@ use oncekey_core::Timestamp;
 /// it waits for the next full scan.
 const COMMIT_LAG: Duration = Duration::from_secs(10);
 
+/// How often a scan starts at the beginning of the queue.
 const FULL_SCAN_INTERVAL: Duration = Duration::from_mins(1);
 
 pub(crate) const MIN_TIME: Timestamp = Timestamp::from_micros(i64::MIN);
 
-/// A position before which a scan left no operations.
+/// A position in the queue. A scan has reserved all operations before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ScanPosition {
     /// Position among reserved and rescheduled operations.
@@ -73,7 +74,8 @@ impl ScanCursor {
         self.position
     }
 
-    /// Records a finished scan. If it found a late operation, moves back, as more may be nearby.
+    /// Records a finished scan. If it found an operation that committed late, the position moves back
+    /// to that operation, because more may be nearby.
     pub(crate) fn update(&mut self, reached: ScanPosition, now: Timestamp) {
         if now < self.advanced_at {
             // The server's clock went backwards, so new due times fall before the saved position.
@@ -82,10 +84,13 @@ impl ScanCursor {
         self.position = self.position.min(reached);
         self.next = self.next.min(reached);
         if now.since(self.advanced_at) >= COMMIT_LAG {
-            (self.position, self.next, self.advanced_at) = (self.next, reached, now);
+            self.position = self.next;
+            self.next = reached;
+            self.advanced_at = now;
         }
         if now.since(self.last_full_scan) >= FULL_SCAN_INTERVAL {
-            (self.last_full_scan, self.full_scan_due) = (now, true);
+            self.last_full_scan = now;
+            self.full_scan_due = true;
         }
     }
 }

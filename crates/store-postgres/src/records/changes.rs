@@ -22,6 +22,7 @@ pub(crate) enum Change {
     Outcome(PendingOutcome),
 }
 
+/// The result of a [`Change`] of the same kind.
 pub(crate) enum ChangeResult {
     Claim(ClaimAttempt),
     Outcome(OutcomeTimes),
@@ -41,7 +42,7 @@ static CLAIM_AND_FINISH: Statement = Statement::new(|| {
          SELECT id, attempts, started_at, NULL::timestamptz FROM claimed
          UNION ALL SELECT * FROM finished",
         insert_claims = *claims::INSERT,
-        finish_first_attempts = outcomes::finish_first_attempts_sql(19)
+        finish_first_attempts = outcomes::finish_first_attempts_sql(claims::CLAIM_PARAMS + 1)
     )
 });
 
@@ -106,16 +107,17 @@ impl BatchWrite for Change {
         let mut recorded = HashMap::with_capacity(outcomes.len());
         // First write the claims that replace a record. New claims then share one statement with the
         // outcomes of ordinary first attempts (the fast path). All other outcomes follow separately.
-        let new =
+        let new_claims =
             claims::replace_or_find_existing(&claims, session, lock_timeout, duplicates, &mut claim_results).await?;
-        if new.is_empty() {
+        if new_claims.is_empty() {
             outcomes::write_first_attempts(&outcomes, session, lock_timeout, &mut recorded).await?;
         } else {
             let columns = outcomes::OutcomeColumns::new(&outcomes);
             let rows = if outcomes.is_empty() {
-                claims::query_with_claims(&claims::INSERT, &new, &[], session, lock_timeout).await?
+                claims::query_with_claims(&claims::INSERT, &new_claims, &[], session, lock_timeout).await?
             } else {
-                claims::query_with_claims(&CLAIM_AND_FINISH, &new, &columns.params(), session, lock_timeout).await?
+                claims::query_with_claims(&CLAIM_AND_FINISH, &new_claims, &columns.params(), session, lock_timeout)
+                    .await?
             };
             claims::collect_results(&mut claim_results, &rows)?;
             outcomes::collect_results(&mut recorded, &rows)?;

@@ -77,6 +77,12 @@ pub(crate) const CLAIMS: &str = "\
         unnest($17::bigint[]) AS unknown_ttl_micros, unnest($18::boolean[]) AS transactional,
         generate_series(1, cardinality($3)) AS ordinal";
 
+/// The number of parameters that [`query_with_claims`] passes for [`CLAIMS`].
+pub(crate) const CLAIM_PARAMS: usize = 18;
+
+/// The number of parameters in [`ExpectedColumns`].
+pub(crate) const EXPECTED_PARAMS: usize = 4;
+
 /// What a claim is for.
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose {
@@ -199,13 +205,13 @@ impl DuplicateRate {
     }
 
     pub(crate) fn update(&mut self, batch: &[&PendingClaim], results: &ClaimResults) {
-        let first: Vec<_> = batch.iter().filter(|item| !item.replaces()).collect();
-        if !first.is_empty() {
+        let new_claims: Vec<_> = batch.iter().filter(|item| !item.replaces()).collect();
+        if !new_claims.is_empty() {
             let is_granted = |id| matches!(results.get(&id), Some(Ok(ClaimAttempt::Granted { .. })));
-            let duplicates = first.iter().filter(|item| !is_granted(item.id())).count();
+            let duplicates = new_claims.iter().filter(|item| !is_granted(item.id())).count();
             // Each batch has a weight of one eighth, so one unusual batch moves the rate only a
             // little.
-            self.0 = (self.0 * 7 + duplicates * 1000 / first.len()) / 8;
+            self.0 = (self.0 * 7 + duplicates * 1000 / new_claims.len()) / 8;
         }
     }
 }
@@ -219,22 +225,22 @@ pub(crate) async fn replace_or_find_existing<'a>(
     duplicates: &DuplicateRate,
     results: &mut ClaimResults,
 ) -> Result<Vec<&'a PendingClaim>, PgError> {
-    let (replacing, first): (Vec<&PendingClaim>, Vec<&PendingClaim>) = batch.iter().partition(|item| item.replaces());
+    let (replacing, new_claims): (Vec<&PendingClaim>, Vec<&PendingClaim>) =
+        batch.iter().partition(|item| item.replaces());
     if !replacing.is_empty() {
         let expected = ExpectedColumns::new(&replacing);
-        collect_results(
-            results,
-            &query_with_claims(&REPLACE, &replacing, &expected.params(), session, lock_timeout).await?,
-        )?;
+        let rows = query_with_claims(&REPLACE, &replacing, &expected.params(), session, lock_timeout).await?;
+        collect_results(results, &rows)?;
     }
     if duplicates.is_high() {
-        let ids: Vec<_> = first.iter().map(|item| item.id()).collect();
+        let ids: Vec<_> = new_claims.iter().map(|item| item.id()).collect();
         for ids in ids.chunks(records::MAX_BATCH) {
             let found = records::get_many(session, ids).await?;
-            let existing = ids.iter().zip(found).filter_map(|(id, found)| {
-                Some((*id, found.transpose()?.map(|found| ClaimAttempt::Exists(Box::new(found)))))
-            });
-            results.extend(existing);
+            for (id, lookup) in ids.iter().zip(found) {
+                if let Some(existing) = lookup.transpose() {
+                    results.insert(*id, existing.map(|snapshot| ClaimAttempt::Exists(Box::new(snapshot))));
+                }
+            }
         }
     }
     // A replacement may have failed because the expected record was deleted. The key is then free, so
@@ -262,7 +268,7 @@ impl<'a> ExpectedColumns<'a> {
         }
     }
 
-    pub(crate) fn params(&self) -> [Param<'_>; 4] {
+    pub(crate) fn params(&self) -> [Param<'_>; EXPECTED_PARAMS] {
         [
             (&self.tokens, Type::BYTEA_ARRAY),
             (&self.states, Type::TEXT_ARRAY),
@@ -300,12 +306,12 @@ pub(crate) async fn query_with_claims(
     let durations =
         |field: fn(&PendingClaim) -> Duration| batch.iter().map(|item| micros(field(item))).collect::<Vec<_>>();
     let ids: Vec<_> = batch.iter().map(|item| PgId(item.id())).collect();
-    let columns: [Vec<&[u8]>; 3] = [
+    let byte_columns: [Vec<&[u8]>; 3] = [
         bytes(|item| item.claim.token.as_bytes()),
         bytes(|item| item.claim.owner.as_bytes()),
         bytes(|item| item.claim.fingerprint.digest()),
     ];
-    let names: [Vec<&str>; 8] = [
+    let text_columns: [Vec<&str>; 8] = [
         texts(|item| item.claim.identity.namespace().as_str()),
         texts(|item| item.claim.identity.scope().source()),
         texts(|item| item.claim.identity.scope().value()),
@@ -320,11 +326,12 @@ pub(crate) async fn query_with_claims(
         durations(|item| item.claim.lifetimes.ttl),
         durations(|item| item.claim.lifetimes.unknown_ttl),
     ];
+    // The order of `params` must match `CLAIMS`.
     let mut params: Vec<Param<'_>> = vec![(&now, Type::TIMESTAMPTZ), (&lock_timeout, Type::TEXT)];
     let id = (&ids as _, Type::UUID_ARRAY);
-    let [token, owner, hash] = columns.each_ref().map(|column| (column as _, Type::BYTEA_ARRAY));
+    let [token, owner, hash] = byte_columns.each_ref().map(|column| (column as _, Type::BYTEA_ARRAY));
     let [namespace, source, scope, key, recipe, route, method, path] =
-        names.each_ref().map(|column| (column as _, Type::TEXT_ARRAY));
+        text_columns.each_ref().map(|column| (column as _, Type::TEXT_ARRAY));
     params.extend([id, namespace, source, scope, key, token, owner, hash, recipe, route, method, path]);
     params.extend(lifetimes.each_ref().map(|column| (column as _, Type::INT8_ARRAY)));
     params.push((&transactional, Type::BOOL_ARRAY));

@@ -1,9 +1,11 @@
 //! Writes outcomes in batches.
 //!
 //! The fast path handles the common case with a single `UPDATE`. Outcomes that it does not match go
-//! to `write_remaining`. Every statement returns the ID, NULL, the time of the write and the expiry
-//! time. `changes.rs` writes claims and outcomes in one statement, so they must return the same
-//! columns. The second column is the attempt count for a claim, and NULL for an outcome.
+//! to `write_remaining`.
+//!
+//! `changes.rs` writes claims and outcomes in one statement, so both must return the same columns. An
+//! outcome returns its ID, NULL in place of a claim's attempt count, the time of the write and the
+//! expiry time.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -24,6 +26,7 @@ pub(crate) struct PendingOutcome {
     id: RecordId,
     token: Token,
     outcome: Outcome,
+    /// The response's encoded status and headers.
     head: Option<Vec<u8>>,
     /// The state to write.
     state: State,
@@ -65,6 +68,7 @@ pub(crate) fn finish_first_attempts_sql(first_param: usize) -> String {
     )
 }
 
+/// The fast path as a separate statement. `$1` is the clock override and `$2` the lock timeout.
 static FINISH_FIRST_ATTEMPTS: Statement = Statement::new(|| finish_first_attempts_sql(3));
 
 /// Returns the condition that record `k` accepts `outcome`. `outcome.from_states` comes from the core

@@ -51,6 +51,7 @@ impl Reader {
     }
 }
 
+/// Answers lookups in batches until the queue closes.
 async fn run(session: Arc<Session>, mut queue: mpsc::Receiver<Job>) {
     let mut jobs = Vec::with_capacity(MAX_BATCH);
     let pacing = session.server().pacing();
@@ -73,7 +74,8 @@ async fn run(session: Arc<Session>, mut queue: mpsc::Receiver<Job>) {
         let ids: Vec<_> = jobs.iter().map(|job| job.id).collect();
         match records::get_many(&session, &ids).await {
             Ok(found) => {
-                pacing.update(found.iter().flatten().flatten());
+                let snapshots = found.iter().filter_map(|result| result.as_ref().ok()?.as_ref());
+                pacing.update(snapshots);
                 jobs.drain(..).zip(found).for_each(|(job, found)| _ = job.reply.send(found));
             }
             Err(failure) => jobs.drain(..).for_each(|job| _ = job.reply.send(Err(failure.clone()))),

@@ -4,8 +4,9 @@
 //! A sweep ends expired claims, deletes expired records and trims the audit log. In its statements,
 //! `$1` is the time of the sweep and `$2` the limit.
 //!
-//! `LIMIT (SELECT $2)` hides the limit from the planner, which then prefers a plain index scan. Unlike
-//! a bitmap scan, that marks the index entries of finished claims as dead, so later scans skip them.
+//! `LIMIT (SELECT $2)` hides the limit from the planner, which then prefers a plain index scan to a
+//! bitmap scan. Only a plain scan marks the index entries of finished claims as dead, so that later
+//! scans skip them.
 
 use oncekey_core::Timestamp;
 use oncekey_store::SweepStats;

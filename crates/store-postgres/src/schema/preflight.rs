@@ -38,17 +38,21 @@ const HIDDEN_TABLES: &str = "SELECT 'USAGE on schema ' || nspname \
     WHERE row_security_active(to_regclass(name)) \
         AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid = to_regclass(name))";
 
+/// Lists the tables that do not exist.
 const ABSENT_TABLES: &str = "SELECT 'the table ' || name FROM unnest($1) AS name WHERE to_regclass(name) IS NULL";
 
+/// Lists the existing tables that the role does not own.
 const UNOWNED_TABLES: &str = "SELECT 'ownership of ' || name \
     FROM unnest($1) AS name JOIN pg_class ON oid = to_regclass(name) WHERE NOT pg_has_role(relowner, 'USAGE')";
 
+/// Lists the missing privileges for building the scope index, unless it already exists.
 const MISSING_FOR_QUOTAS: &str = "SELECT wanted FROM pg_class, LATERAL (VALUES \
         ('ownership of idempotency_keys', pg_has_role(relowner, 'USAGE')), \
         ('CREATE on the schema', has_schema_privilege(relnamespace, 'CREATE'))) AS needs (wanted, held) \
     WHERE oid = to_regclass('idempotency_keys') AND NOT held \
         AND NOT EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('idempotency_keys_scope') AND indisvalid)";
 
+/// Lists the missing privileges for creating and using the table of shadow mode counts.
 const MISSING_FOR_SHADOW_MODE: &str = "SELECT wanted || ' on oncekey_shadow_counts' \
     FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS wanted \
     WHERE NOT has_table_privilege(to_regclass('oncekey_shadow_counts'), wanted) \
@@ -65,9 +69,12 @@ const OTHER_ROLES: &str = "SELECT DISTINCT coalesce(rolname::text, 'PUBLIC') \
         LEFT JOIN pg_roles AS r ON r.oid = grantee \
     WHERE grantee <> relowner AND rolname IS DISTINCT FROM current_user AND rolsuper IS NOT TRUE ORDER BY 1";
 
+/// Lists the other schemas that contain oncekey's tables.
 const OTHER_SCHEMAS: &str = "SELECT nspname::text FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace \
     WHERE relname = 'oncekey_schema' AND c.oid IS DISTINCT FROM to_regclass('oncekey_schema') ORDER BY 1";
 
+/// Selects the current time and whether the role can create tables. Here `$1` is a test's simulated
+/// time, or NULL.
 const CLOCK_AND_CREATE: &str = "SELECT coalesce($1, clock_timestamp()), \
     coalesce(has_schema_privilege(current_schema(), 'CREATE'), false)";
 

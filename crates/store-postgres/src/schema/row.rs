@@ -29,8 +29,42 @@ pub(crate) const RECORD_COLUMNS: &str = "\
     coalesce(k.replays, 0), lease.alive_until, k.cause, k.transactional, coalesce($1, statement_timestamp())";
 
 /// The number of [`RECORD_COLUMNS`], and so the index of the first additional column.
-pub(crate) const COLUMN_COUNT: usize = 29;
+const COLUMN_COUNT: usize = 29;
 
+/// The position of each of the [`RECORD_COLUMNS`].
+pub(crate) mod column {
+    pub(crate) const CLAIM_NO: usize = 0;
+    pub(crate) const ID: usize = 1;
+    pub(super) const NAMESPACE: usize = 2;
+    pub(super) const SCOPE_SOURCE: usize = 3;
+    pub(super) const ACCOUNT_ID: usize = 4;
+    pub(super) const IDEMPOTENCY_KEY: usize = 5;
+    pub(super) const STATUS: usize = 6;
+    pub(super) const TOKEN: usize = 7;
+    pub(super) const OWNER: usize = 8;
+    pub(super) const REQUEST_HASH: usize = 9;
+    pub(super) const RECIPE: usize = 10;
+    pub(super) const ROUTE: usize = 11;
+    pub(super) const METHOD: usize = 12;
+    pub(super) const PATH: usize = 13;
+    pub(super) const RUN_MICROS: usize = 14;
+    pub(super) const TTL_MICROS: usize = 15;
+    pub(super) const UNKNOWN_TTL_MICROS: usize = 16;
+    pub(super) const CREATED_AT: usize = 17;
+    pub(super) const STARTED_AT: usize = 18;
+    pub(super) const COMPLETED_AT: usize = 19;
+    pub(super) const DEADLINE: usize = 20;
+    pub(super) const EXPIRES_AT: usize = 21;
+    pub(super) const RESPONSE_STATUS: usize = 22;
+    pub(super) const ATTEMPTS: usize = 23;
+    pub(super) const REPLAYS: usize = 24;
+    pub(super) const ALIVE_UNTIL: usize = 25;
+    pub(super) const CAUSE: usize = 26;
+    pub(super) const TRANSACTIONAL: usize = 27;
+    pub(crate) const NOW: usize = 28;
+}
+
+/// A decoded record without its response.
 #[derive(Debug)]
 pub(crate) struct RecordRow {
     pub(crate) claim_no: i64,
@@ -47,43 +81,43 @@ impl RecordRow {
 
 /// Decodes the [`RECORD_COLUMNS`] of a row.
 pub(crate) fn decode(row: &Row) -> Result<RecordRow, PgError> {
-    let claim_no = row.try_get(0)?;
-    let PgId(id) = row.try_get(1).map_err(|_| PgError::InvalidId { claim_no })?;
+    let claim_no = row.try_get(column::CLAIM_NO)?;
+    let PgId(id) = row.try_get(column::ID).map_err(|_| PgError::InvalidId { claim_no })?;
     let columns = RowDecoder { row, id };
     let record = Record {
         identity: columns.identity()?,
-        state: columns.text(6)?.parse().map_err(|()| columns.corrupt("invalid state"))?,
-        token: Token::from_bytes(columns.bytes(7)?),
-        owner: OwnerId::from_bytes(columns.bytes(8)?),
+        state: columns.text(column::STATUS)?.parse().map_err(|()| columns.corrupt("invalid state"))?,
+        token: Token::from_bytes(columns.bytes(column::TOKEN)?),
+        owner: OwnerId::from_bytes(columns.bytes(column::OWNER)?),
         fingerprint: columns.fingerprint()?,
         origin: Origin {
-            route: columns.text(11)?.into(),
-            method: columns.text(12)?.into(),
-            path: columns.text(13)?.into(),
+            route: columns.text(column::ROUTE)?.into(),
+            method: columns.text(column::METHOD)?.into(),
+            path: columns.text(column::PATH)?.into(),
         },
         lifetimes: Lifetimes {
-            run: columns.duration(14)?,
-            ttl: columns.duration(15)?,
-            unknown_ttl: columns.duration(16)?,
+            run: columns.duration(column::RUN_MICROS)?,
+            ttl: columns.duration(column::TTL_MICROS)?,
+            unknown_ttl: columns.duration(column::UNKNOWN_TTL_MICROS)?,
         },
         times: Times {
-            created: columns.time(17)?,
-            started: columns.time(18)?,
-            ended: columns.optional_time(19)?,
-            deadline: columns.time(20)?,
-            expires: columns.optional_time(21)?,
+            created: columns.time(column::CREATED_AT)?,
+            started: columns.time(column::STARTED_AT)?,
+            ended: columns.optional_time(column::COMPLETED_AT)?,
+            deadline: columns.time(column::DEADLINE)?,
+            expires: columns.optional_time(column::EXPIRES_AT)?,
         },
         response_status: columns.status()?,
-        attempts: columns.number::<i32, _>(23)?,
-        replays: columns.number::<i64, _>(24)?,
-        cause: columns.get::<Option<&str>>(26)?.map(Cause::from_stored),
-        transactional: columns.get(27)?,
+        attempts: columns.number::<i32, _>(column::ATTEMPTS)?,
+        replays: columns.number::<i64, _>(column::REPLAYS)?,
+        cause: columns.get::<Option<&str>>(column::CAUSE)?.map(Cause::from_stored),
+        transactional: columns.get(column::TRANSACTIONAL)?,
     };
     if (record.state == State::Processing) != record.times.expires.is_none() {
         return Err(columns.corrupt("expiry is inconsistent with state"));
     }
-    let now = columns.time(28)?;
-    let owner_alive = columns.optional_time(25)?.is_some_and(|until| now < until);
+    let now = columns.time(column::NOW)?;
+    let owner_alive = columns.optional_time(column::ALIVE_UNTIL)?.is_some_and(|until| now < until);
     Ok(RecordRow { claim_no, record, owner_alive, now })
 }
 
@@ -103,6 +137,7 @@ pub(crate) fn first_id(row: &Row) -> Result<RecordId, PgError> {
     Ok(row.try_get::<_, PgId>(0)?.0)
 }
 
+/// Typed access to a row. Errors include the record ID.
 struct RowDecoder<'a> {
     row: &'a Row,
     id: RecordId,
@@ -140,7 +175,7 @@ impl<'a> RowDecoder<'a> {
     }
 
     fn status(&self) -> Result<Option<u16>, PgError> {
-        let status: Option<i16> = self.get(22)?;
+        let status: Option<i16> = self.get(column::RESPONSE_STATUS)?;
         status.map(|status| u16::try_from(status).map_err(|_| self.corrupt("negative response status"))).transpose()
     }
 
@@ -152,9 +187,10 @@ impl<'a> RowDecoder<'a> {
     fn identity(&self) -> Result<Identity, PgError> {
         let unreadable = "invalid namespace, scope or key";
         let identity = Identity::new(
-            Namespace::from_stored(self.text(2)?).map_err(|_| self.corrupt(unreadable))?,
-            Scope::new(self.text(3)?, self.text(4)?).map_err(|_| self.corrupt(unreadable))?,
-            Key::from_decoded(self.text(5)?).map_err(|_| self.corrupt(unreadable))?,
+            Namespace::from_stored(self.text(column::NAMESPACE)?).map_err(|_| self.corrupt(unreadable))?,
+            Scope::new(self.text(column::SCOPE_SOURCE)?, self.text(column::ACCOUNT_ID)?)
+                .map_err(|_| self.corrupt(unreadable))?,
+            Key::from_decoded(self.text(column::IDEMPOTENCY_KEY)?).map_err(|_| self.corrupt(unreadable))?,
         );
         if identity.id() == self.id {
             Ok(identity)
@@ -164,8 +200,8 @@ impl<'a> RowDecoder<'a> {
     }
 
     fn fingerprint(&self) -> Result<Fingerprint, PgError> {
-        let recipe = self.text(10)?.parse().map_err(|_| self.corrupt("unknown fingerprint recipe"))?;
-        Ok(Fingerprint::from_parts(self.bytes(9)?, recipe))
+        let recipe = self.text(column::RECIPE)?.parse().map_err(|_| self.corrupt("unknown fingerprint recipe"))?;
+        Ok(Fingerprint::from_parts(self.bytes(column::REQUEST_HASH)?, recipe))
     }
 }
 

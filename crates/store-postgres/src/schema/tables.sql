@@ -11,7 +11,7 @@ CREATE TABLE idempotency_keys (
     -- The sequence number of the current claim, which orders listings.
     claim_no BIGINT NOT NULL,
 
-    -- The first claim, the current claim and the expiry of the current claim.
+    -- When the first claim was made, when the current claim was made, and when that claim expires.
     created_at TIMESTAMPTZ NOT NULL,
     started_at TIMESTAMPTZ NOT NULL,
     deadline TIMESTAMPTZ NOT NULL,
@@ -47,7 +47,7 @@ CREATE TABLE idempotency_keys (
     route TEXT NOT NULL,
     method TEXT NOT NULL,
     path TEXT NOT NULL,
-    -- Why the outcome is unknown or, while the record is processing, why that of an earlier attempt is.
+    -- Why the outcome is unknown. While the record is processing, this refers to an earlier attempt.
     cause TEXT,
 
     -- The recorded response, with headers in oncekey's encoding. A NULL body with a status means
@@ -55,9 +55,9 @@ CREATE TABLE idempotency_keys (
     response_headers BYTEA,
     response_body BYTEA
 ) WITH (
-    -- A full page could have a gap that fits a claim but not its outcome. Vacuum would offer that gap
-    -- to new claims again and again, and each would write the whole page to the WAL. This reserve
-    -- lets a small outcome fill the gap for good.
+    -- Without free space in reserve, a page could have room for a claim but not for its outcome. The
+    -- outcome would move to another page, vacuum would offer the gap to the next claim, and each reuse
+    -- would write the whole page to the WAL. With the reserve, a small outcome stays on its page.
     fillfactor = 90,
     -- Each operation leaves two dead rows, its claim and its swept record. Every vacuum rewrites most
     -- of the primary key, so running it more often would mainly add WAL.

@@ -76,6 +76,7 @@ pub enum PgTransactionError {
 pub struct PgTransaction(pub(super) Arc<BorrowedClient>);
 
 impl PgTransaction {
+    /// Borrows the client, after rolling back any savepoints that were dropped.
     async fn client(&self) -> Result<RwLockReadGuard<'_, PooledClient>, PgTransactionError> {
         let client = self.0.client.read().await;
         let client = RwLockReadGuard::try_map(client, Option::as_ref).map_err(|_| PgTransactionError::Ended)?;
@@ -97,6 +98,8 @@ impl PgTransaction {
     }
 }
 
+/// Defines methods of [`PgTransaction`] that call the client's method of the same name and remember
+/// serialization failures and deadlocks.
 macro_rules! delegate_to_client {
     ($($(#[$doc:meta])* $name:ident $(<$generic:ident>)? ($($argument:ident: $type:ty),*) -> $output:ty;)*) => {
         impl PgTransaction {

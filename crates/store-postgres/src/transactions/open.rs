@@ -28,7 +28,11 @@ use crate::connection::{Param, Session};
 use crate::error::PgError;
 use crate::records;
 
-pub(super) struct OpenTransaction<L: BorrowedConnection> {
+/// After a failure, the delay before the next try is the store's timeout divided by this number.
+const RETRIES_PER_TIMEOUT: u32 = 50;
+
+/// A transaction that holds a claim and whose connection is lent to the handler.
+pub(super) struct OpenTransaction<B: BorrowedConnection> {
     pub(super) context: Arc<TransactionContext>,
     pub(super) claim: Claim,
     /// Generates the transaction's SQL.
@@ -38,11 +42,11 @@ pub(super) struct OpenTransaction<L: BorrowedConnection> {
     pub(super) started: Timestamp,
     pub(super) attempt: u32,
     /// `None` once `finish` has been called.
-    pub(super) borrowed: Option<Arc<L>>,
+    pub(super) borrowed: Option<Arc<B>>,
 }
 
 #[async_trait]
-impl<L: BorrowedConnection> Transaction for OpenTransaction<L> {
+impl<B: BorrowedConnection> Transaction for OpenTransaction<B> {
     fn handle(&self) -> Arc<dyn Any + Send + Sync> {
         match &self.borrowed {
             Some(borrowed) => Arc::clone(borrowed).handle(),
@@ -59,7 +63,7 @@ impl<L: BorrowedConnection> Transaction for OpenTransaction<L> {
     }
 }
 
-impl<L: BorrowedConnection> Drop for OpenTransaction<L> {
+impl<B: BorrowedConnection> Drop for OpenTransaction<B> {
     /// Rolls back by terminating the session, since a statement may still be running.
     fn drop(&mut self) {
         let (Some(borrowed), Ok(runtime)) = (self.borrowed.take(), Handle::try_current()) else { return };
@@ -78,8 +82,8 @@ impl<L: BorrowedConnection> Drop for OpenTransaction<L> {
     }
 }
 
-impl<L: BorrowedConnection> OpenTransaction<L> {
-    async fn run_action(&self, borrowed: &Arc<L>, action: TransactionAction) -> Result<TransactionResult, StoreError> {
+impl<B: BorrowedConnection> OpenTransaction<B> {
+    async fn run_action(&self, borrowed: &Arc<B>, action: TransactionAction) -> Result<TransactionResult, StoreError> {
         // A statement that the handler cancelled or moved to another task may still occupy the
         // connection. The wait is limited, or that statement could keep the claim indefinitely.
         let taken = timeout(self.context.server.options().lock_timeout, borrowed.take_back()).await.ok().flatten();
@@ -114,7 +118,7 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
     }
 
     /// Aborts a transaction whose connection the handler still holds.
-    async fn force_abort(&self, borrowed: &Arc<L>, rolling_back: bool) -> Result<TransactionResult, StoreError> {
+    async fn force_abort(&self, borrowed: &Arc<B>, rolling_back: bool) -> Result<TransactionResult, StoreError> {
         let terminated = self.context.terminate(self.pid, self.script.lock).await;
         // The running statement now fails. Take the connection back so that a leaked handle does
         // not occupy a pool slot.
@@ -132,7 +136,7 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
 
     async fn roll_back(
         &self,
-        mut connection: L::Connection,
+        mut connection: B::Connection,
         conflicted: bool,
     ) -> Result<TransactionResult, StoreError> {
         let rolled_back = timeout(self.context.timeout(), connection.run(&self.script.roll_back())).await;
@@ -150,7 +154,7 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
 
     async fn commit(
         &self,
-        mut connection: L::Connection,
+        mut connection: B::Connection,
         outcome: Outcome,
         savepoint_sql: String,
         conflicted: bool,
@@ -213,6 +217,7 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
         (found.record.state != State::Processing || found.record.is_queued()) && self.expects(&found.record)
     }
 
+    /// Whether `record` has the token and state that the claim expected to replace.
     fn expects(&self, record: &Record) -> bool {
         self.claim.replaces.is_some_and(|expected| expected.token == record.token && expected.state == record.state)
     }
@@ -234,7 +239,7 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
                     Ok(found) => return found,
                     Err(failure) => {
                         tracing::debug!(%failure, "cannot check whether the transaction committed; retrying");
-                        sleep(time_limit / 50).await;
+                        sleep(time_limit / RETRIES_PER_TIMEOUT).await;
                     }
                 }
             }
@@ -258,6 +263,7 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
         Ok(TransactionResult::RecordExists(Box::new(found)))
     }
 
+    /// Waits for the transaction's advisory lock to be released, then reads the record.
     async fn read_after_unlock(&self) -> Result<Option<RecordSnapshot>, PgError> {
         let session = Session::new(&self.context.server);
         let time_limit = (self.context.timeout() / 4).as_millis().max(1).to_string();
@@ -292,7 +298,7 @@ impl<L: BorrowedConnection> OpenTransaction<L> {
                         return;
                     }
                     tracing::debug!(%failure, "cannot record the unknown outcome; retrying");
-                    sleep(time_limit / 50).await;
+                    sleep(time_limit / RETRIES_PER_TIMEOUT).await;
                 }
             };
             if timeout(time_limit * 2, write).await.is_err() {

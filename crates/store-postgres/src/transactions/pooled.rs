@@ -84,6 +84,7 @@ impl TransactionalStore for PgTransactions {
     }
 }
 
+/// A deadpool pool, created either by oncekey or by the application.
 pub(super) struct ClientPool {
     pool: deadpool_postgres::Pool,
     /// Whether oncekey created the pool and is its only user.
@@ -244,6 +245,7 @@ impl PooledClient {
         }
     }
 
+    /// Runs the statement that writes the record, in its prepared form if there is one.
     async fn write(&self, commit: &Commit<'_>) -> Result<Vec<Row>, TransactionError> {
         let params: Vec<_> = commit.values.iter().map(Value::param).collect();
         let Some(insert) = self.insert.as_ref().filter(|_| commit.is_insert()) else {
@@ -293,9 +295,9 @@ impl Connection for PooledClient {
         // Pipelined, so the record's row is never locked during a round trip. If a statement fails,
         // later ones have no effect and COMMIT rolls back.
         let preamble = commit.preamble(self.insert.is_some());
-        let (preamble, written, committed, ()) =
+        let (preamble_result, written, committed, ()) =
             tokio::join!(self.send(&preamble), self.write(commit), self.send("COMMIT"), fault::point("commit_sent"));
-        self.track_deallocation(preamble)?;
+        self.track_deallocation(preamble_result)?;
         let rows = written?;
         committed?;
         let row = rows.first().ok_or(TransactionError::Unexpected)?;

@@ -51,14 +51,14 @@ pub(super) struct Script {
 
 impl Script {
     pub(super) fn new(claim: &Claim, options: &TransactionOptions, now: Option<Timestamp>) -> Self {
-        let mut prefix = [0; 8];
-        prefix.copy_from_slice(&claim.identity.id().as_bytes()[..8]);
+        let mut id_prefix = [0; 8];
+        id_prefix.copy_from_slice(&claim.identity.id().as_bytes()[..8]);
         let guard = Uuid::from_bytes(*claim.token.as_bytes()).simple().to_string();
         Self {
             // The handler's time limit is also the idle timeout. Without one, a paused process would
             // keep the lock and block retries indefinitely.
             begin: begin(options, claim.lifetimes.run),
-            lock: i64::from_be_bytes(prefix),
+            lock: i64::from_be_bytes(id_prefix),
             savepoint: format!("oncekey_{guard}"),
             guard,
             now,

@@ -125,6 +125,7 @@ pub(super) const INSERT_TYPES: [Type; 23] = [
     Type::INT8, Type::INT8, Type::INT2, Type::BYTEA, Type::BYTEA,
 ];
 
+/// A finished record that is ready to be written.
 pub(super) struct PendingRecord {
     id: [u8; 16],
     recipe: String,

@@ -1,8 +1,8 @@
 //! Recovery points: named steps that a handler saves so that its next attempt can resume.
 //!
 //! A step is a row keyed by the record's ID and creation time. Each write checks the claim token
-//! and locks the record until commit. A superseded attempt therefore cannot write, and its
-//! successor sees every earlier step.
+//! and locks the record until commit. An attempt that was taken over therefore cannot write, and a
+//! later attempt sees every earlier step.
 
 mod error;
 mod statements;
@@ -41,10 +41,10 @@ pub use error::PgStepsError;
 /// # async fn run(store: oncekey_store_postgres::PostgresStore, fence: oncekey_store::Fence)
 /// # -> Result<(), Box<dyn std::error::Error>> {
 /// # async fn charge_card(_key: String) -> String { String::new() }
-/// let points = PgRecoveryPoints::open(&store, 4, TransactionOptions::default()).await?;
+/// let recovery_points = PgRecoveryPoints::open(&store, 4, TransactionOptions::default()).await?;
 ///
 /// // In a handler or job:
-/// let steps = points.steps(fence);
+/// let steps = recovery_points.steps(fence);
 /// if steps.saved::<String>("charge").await?.is_none() {
 ///     let charge_id = charge_card(steps.key("charge")).await;
 ///     steps.save("charge", &charge_id).await?;

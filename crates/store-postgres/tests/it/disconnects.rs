@@ -72,7 +72,7 @@ impl Harness {
     ) {
         let own = new_claim();
         self.cut(statement, at, self.store.claim(own.clone())).await;
-        assert_eq!(self.holds(&own).await, at == CutPoint::AfterCommit);
+        assert_eq!(self.is_committed(&own).await, at == CutPoint::AfterCommit);
         let rival = self.rival.claim(new_claim()).await;
         let retried = self.store.claim(own).await;
         let (winner, loser) = if at == CutPoint::AfterCommit { (retried, rival) } else { (rival, retried) };
@@ -81,7 +81,7 @@ impl Harness {
     }
 
     /// Whether the other node sees this claim's token in the record.
-    async fn holds(&self, claim: &Claim) -> bool {
+    async fn is_committed(&self, claim: &Claim) -> bool {
         let found = self.rival.get(claim.identity.id()).await.expect("read succeeds");
         found.is_some_and(|found| found.record.token == claim.token)
     }
@@ -114,7 +114,7 @@ async fn interrupted_enqueue_is_recovered_by_token() {
         let own = samples::claim(&samples::identity("acc-1", &format!("{at:?}")), OwnerId::UNASSIGNED);
         let request = || QueuedRequest("a request".into());
         harness.cut(ENQUEUE, at, harness.store.enqueue(own.clone(), request())).await;
-        assert_eq!(harness.holds(&own).await, at == CutPoint::AfterCommit);
+        assert_eq!(harness.is_committed(&own).await, at == CutPoint::AfterCommit);
         assert_eq!(granted(&harness.store.enqueue(own.clone(), request()).await), 0);
         let reserved = harness.rival.reserve_due(10, Duration::from_hours(1)).await.expect("reserve succeeds");
         assert!(reserved.len() == 1 && reserved[0].queue_token == own.token, "{at:?}: {reserved:?}");

@@ -2,8 +2,8 @@
 //!
 //! In an encrypted record, `recipe` holds the ciphertext of the fingerprint and `response_body` that
 //! of the response. `response_headers` starts with a format version, the status and the kind of body:
-//! `sealed` for encrypted or `stored` for plaintext. A record that is still encrypted after a read
-//! could not be decrypted.
+//! `sealed` for encrypted or `stored` for plaintext. `get` returns a record still encrypted if it
+//! cannot decrypt it.
 
 use oncekey_core::State;
 use oncekey_store::Store;
@@ -14,7 +14,7 @@ use oncekey_store_test::{granted, insert_completed, samples};
 use crate::fixture::{NEW_KEY, OLD_KEY, keys, store_and_client};
 
 /// Runs the SQL in `damage` and returns whether each of two records is unreadable.
-async fn unreadable(damage: &str) -> [bool; 2] {
+async fn unreadable_after(damage: &str) -> [bool; 2] {
     let (inner, db) = store_and_client().await;
     let store = EncryptedStore::new(inner, keys(&[OLD_KEY]), PlaintextPolicy::Allow);
     let ids = [insert_completed(&store, "one", "1st").await, insert_completed(&store, "two", "2nd").await];
@@ -46,9 +46,10 @@ async fn tampered_rows_are_unreadable() {
         (edit("response_status = 200, response_headers = convert_to(E'4 200 sealed\\n\\n', 'UTF8')"), [true, false]),
         (edit("token = decode(md5('x'), 'hex')"), [true, false]),
         (edit("response_headers = convert_to(E'1 201 stored\\n\\n', 'UTF8'), response_body = 'x'"), [true, false]),
+        // Control: changes nothing.
         (edit("response_body = response_body"), [false, false]),
     ] {
-        assert_eq!(unreadable(&damage).await, expected, "{damage}");
+        assert_eq!(unreadable_after(&damage).await, expected, "{damage}");
     }
 }
 

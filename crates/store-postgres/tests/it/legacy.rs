@@ -14,7 +14,7 @@ use oncekey_testkit::LEGACY_TABLE;
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 
 use crate::fixture::{SqlClient, open_with_server_clock, options};
-use crate::schema::{LATEST, database_with, schema_error, startup_errors};
+use crate::schema::{SCHEMA_VERSION, database_with, schema_error, startup_errors};
 
 /// Creates a legacy table with [`rows`]. Each has account, key, hash, state, status, body and hours until expiry.
 async fn legacy_database() -> String {
@@ -59,7 +59,7 @@ async fn concurrent_migrations_import_rows() {
     let direct = options(&POSTGRES_15.url(&database));
     let pooled = options(&PGBOUNCER.url(&database));
     let (one, two) = tokio::join!(migrate(&direct), migrate(&pooled));
-    assert_eq!((one.expect("migrated").to, two.expect("migrated").to), (LATEST, LATEST));
+    assert_eq!((one.expect("migrated").to, two.expect("migrated").to), (SCHEMA_VERSION, SCHEMA_VERSION));
     let store = PostgresStore::open(direct).await.expect("opens");
     assert_records(&store).await;
 }

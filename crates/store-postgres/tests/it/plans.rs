@@ -19,7 +19,8 @@ use crate::fixture::{SqlClient, StoreExt, Target, clock, migrated, open, start_s
 
 const SCANS: &str = "SELECT seq_scan FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
 const UPDATES: &str = "SELECT n_tup_upd FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
-const FETCHED: &str = "SELECT coalesce(idx_tup_fetch, 0) FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
+const ROWS_FETCHED: &str =
+    "SELECT coalesce(idx_tup_fetch, 0) FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
 
 /// Inserts 5,000 completed records with placeholder values.
 const FILL: &str = "INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, status, \
@@ -67,6 +68,7 @@ async fn requests_never_scan_table() {
         run_requests(&store, 0..300).await;
         store.sweep(START, 1000).await.expect("swept");
         drop(store);
+        // Each of the 300 requests updates its record twice.
         assert_eq!(db.flushed_count(UPDATES).await, 600);
         assert_eq!(db.flushed_count(SCANS).await, before, "scans of the whole table, {target:?}");
     }
@@ -118,6 +120,7 @@ async fn gauges_sample_large_table() {
 async fn gauges_read_bounded_number_of_rows() {
     const COUNT_UNKNOWN: &str = "SET max_parallel_workers_per_gather = 0; SET enable_indexscan = off; \
         SET enable_bitmapscan = off; SELECT count(*) FROM idempotency_keys WHERE status = 'unknown'";
+    // The gauges read at most 50,000 running claims and 1,000 expired records.
     for (target, change, expected_fetches) in [
         (Target::Postgres15, "status = 'processing', completed_at = NULL, expires_at = NULL", 50_000),
         (Target::Postgres15, "expires_at = '2100-01-01'", 0),
@@ -127,11 +130,11 @@ async fn gauges_read_bounded_number_of_rows() {
         db.execute(&FILL.replace("5000", "100000")).await;
         db.execute(&format!("UPDATE idempotency_keys SET {change}")).await;
         let scans = db.flushed_count(SCANS).await;
-        let fetched = db.count(FETCHED).await;
+        let fetched = db.count(ROWS_FETCHED).await;
         let store = open(&target.url(&database), clock()).await;
         store.gauges().await.expect("gauges");
         drop(store);
-        assert_eq!(db.flushed_count(FETCHED).await, fetched + expected_fetches, "{change}");
+        assert_eq!(db.flushed_count(ROWS_FETCHED).await, fetched + expected_fetches, "{change}");
         assert_eq!(db.flushed_count(SCANS).await, scans, "scans of the whole table, {change}");
 
         db.execute(COUNT_UNKNOWN).await;
@@ -151,7 +154,7 @@ async fn listings_and_exports_never_scan_table() {
     for prepare in ["", "ANALYZE idempotency_keys"] {
         db.execute(prepare).await;
         let scans = db.flushed_count(SCANS).await;
-        let fetched = db.count(FETCHED).await;
+        let fetched = db.count(ROWS_FETCHED).await;
         // The running claim has no lease, so it counts as unknown.
         for (state, expected) in
             [(None, 10), (Some(State::Completed), 10), (Some(State::Processing), 0), (Some(State::Unknown), 1)]
@@ -159,9 +162,10 @@ async fn listings_and_exports_never_scan_table() {
             let page = store.list(&Filter { state, ..Filter::default() }, None, 10).await.expect("listed");
             assert_eq!(page.records.len(), expected, "{state:?}");
         }
+        // The cursor skips the placeholder rows, which leaves 20 completed records and the running one.
         assert_eq!(store.export(Some(Cursor("30000".to_owned()))).await.expect("exported").records.len(), 21);
         assert_eq!(db.flushed_count(SCANS).await, scans, "scans of the whole table, {prepare}");
-        assert!(db.count(FETCHED).await - fetched < 200, "{prepare}");
+        assert!(db.count(ROWS_FETCHED).await - fetched < 200, "{prepare}");
     }
 }
 

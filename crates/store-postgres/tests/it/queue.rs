@@ -21,7 +21,7 @@ use crate::fixture::{
     SqlClient, StoreExt, clock, migrated, open, open_with_server_clock, start_server, store_and_client,
 };
 
-const RESERVE: Duration = Duration::from_hours(1);
+const RESERVATION: Duration = Duration::from_hours(1);
 
 fn queued_claim(scope: &str, key: &str) -> Claim {
     samples::claim(&samples::identity(scope, key), OwnerId::UNASSIGNED)
@@ -32,7 +32,7 @@ fn request() -> QueuedRequest {
 }
 
 async fn reserve(store: &PostgresStore, limit: u32) -> Vec<ReservedOperation> {
-    store.reserve_due(limit, RESERVE).await.expect("reserve succeeds")
+    store.reserve_due(limit, RESERVATION).await.expect("reserve succeeds")
 }
 
 fn worker_claim(reserved: &ReservedOperation) -> Claim {
@@ -43,7 +43,7 @@ fn worker_claim(reserved: &ReservedOperation) -> Claim {
 
 /// Queues `operations` across 1,000 scopes, with autovacuum and autoanalyze disabled.
 ///
-/// The rows are inserted directly, in the column order of the migrations. The SQL derives each ID as
+/// The rows are inserted directly, in the column order of the schema. The SQL derives each ID as
 /// `RecordId` does, because reads verify it. The owner `'accepted, queued'` and a deadline 250 years
 /// ahead mark a record as queued. Operation `n` has scope `n % 1000` and turn `n / 1000`.
 /// The `set_byte` calls set the ID's UUID version and variant bits.
@@ -106,7 +106,7 @@ async fn cost_is_independent_of_queue_length() {
             assert_eq!(reserved.len(), 16);
             let claim = worker_claim(&reserved[0]);
             granted(&store.claim(claim.clone()).await);
-            let schedule = RetrySchedule { delay: RESERVE, attempts: 1 };
+            let schedule = RetrySchedule { delay: RESERVATION, attempts: 1 };
             assert!(store.reschedule(claim.identity.id(), claim.token, schedule).await.expect("rescheduled"));
             written(&store.finish(&claim, samples::completed("x")).await);
         }
@@ -147,7 +147,7 @@ async fn skipping_scope_does_not_read_its_backlog() {
     .await;
     let before = db.flushed_count(READS).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let reserved = store.reserve_except(samples::identity("many", "k").scope(), 16, RESERVE).await;
+    let reserved = store.reserve_except(samples::identity("many", "k").scope(), 16, RESERVATION).await;
     assert_eq!(reserved.expect("reserve succeeds").len(), 1);
     drop(store);
     let reads = db.flushed_count(READS).await - before;
@@ -222,7 +222,7 @@ async fn finishing_operation_deletes_request() {
                 assert_eq!(store.resolve(id, Resolution::Failed).await.expect("call succeeds"), ResolveResult::Done);
             }
             "swept" => {
-                let later = reserved.snapshot.now.after(claim.lifetimes.unknown_ttl + RESERVE);
+                let later = reserved.snapshot.now.after(claim.lifetimes.unknown_ttl + RESERVATION);
                 assert!(store.sweep(later, 100).await.expect("swept").deleted > 0);
             }
             _ => {}
@@ -263,8 +263,8 @@ async fn concurrent_enqueues_share_commits() {
         }
         calls.spawn(async move { (n % 50 == 7, store.enqueue(claim, request()).await) });
     }
-    for (is_poison, result) in calls.join_all().await {
-        if is_poison {
+    for (is_invalid, result) in calls.join_all().await {
+        if is_invalid {
             assert!(matches!(result, Err(StoreError::NotApplied(_))), "{result:?}");
         } else {
             assert_eq!(granted(&result), 0);

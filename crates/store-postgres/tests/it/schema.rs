@@ -27,7 +27,7 @@ pub(crate) async fn startup_errors(database: &str) -> [StoreError; 2] {
 }
 
 /// The current schema version.
-pub(crate) const LATEST: u32 = 10;
+pub(crate) const SCHEMA_VERSION: u32 = 10;
 
 pub(crate) fn schema_error(error: &StoreError) -> &SchemaError {
     match error {
@@ -45,17 +45,17 @@ async fn concurrent_migrations_succeed() {
         nodes.spawn(async move { migrate(&options(&url)).await.expect("migrated") });
     }
     for report in nodes.join_all().await {
-        assert_eq!(report.to, LATEST);
+        assert_eq!(report.to, SCHEMA_VERSION);
     }
     let again = migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
-    assert_eq!((again.from, again.to), (LATEST, LATEST));
+    assert_eq!((again.from, again.to), (SCHEMA_VERSION, SCHEMA_VERSION));
 }
 
 #[tokio::test]
 async fn migration_sql_creates_schema() {
     let database = database_with(&migration_sql()).await;
     let report = migrate(&options(&POSTGRES_15.url(&database))).await.expect("nothing is left to do");
-    assert_eq!((report.from, report.to), (LATEST, LATEST));
+    assert_eq!((report.from, report.to), (SCHEMA_VERSION, SCHEMA_VERSION));
     let store = open_with_server_clock(&POSTGRES_15.url(&database)).await;
     store.grant("k").await;
 }
@@ -64,7 +64,7 @@ async fn migration_sql_creates_schema() {
 async fn open_fails_without_schema() {
     let database = POSTGRES_15.database().await.expect("new database should be created");
     let error = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect_err("rejected");
-    assert_eq!(*schema_error(&error), SchemaError::Older { found: 0, known: LATEST });
+    assert_eq!(*schema_error(&error), SchemaError::Older { found: 0, known: SCHEMA_VERSION });
 }
 
 #[tokio::test]
@@ -72,7 +72,7 @@ async fn newer_schema_is_rejected() {
     let database = migrated(&POSTGRES_15).await;
     POSTGRES_15.execute(&database, "UPDATE oncekey_schema SET version = 99").await.expect("upgraded");
     for error in startup_errors(&database).await {
-        assert_eq!(*schema_error(&error), SchemaError::Newer { found: 99, known: LATEST });
+        assert_eq!(*schema_error(&error), SchemaError::Newer { found: 99, known: SCHEMA_VERSION });
     }
 }
 

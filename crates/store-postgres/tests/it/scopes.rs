@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 
 use crate::fixture::{SqlClient, StoreExt, clock, migrated, open, store_and_client};
 
-const VALID: &str =
+const VALID_INDEXES: &str =
     "SELECT count(*) FROM pg_index WHERE indexrelid = to_regclass('idempotency_keys_scope') AND indisvalid";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -20,7 +20,7 @@ async fn first_count_creates_index() {
     let db = SqlClient::connect(&database).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
     let claim = store.grant("k").await;
-    assert_eq!(db.count(VALID).await, 0);
+    assert_eq!(db.count(VALID_INDEXES).await, 0);
     let mut counts = JoinSet::new();
     for n in 0..4 {
         let url = if n % 2 == 0 { POSTGRES_15.url(&database) } else { PGBOUNCER.url(&database) };
@@ -31,7 +31,7 @@ async fn first_count_creates_index() {
     for count in counts.join_all().await {
         assert_eq!(count.expect("counted"), 1);
     }
-    assert_eq!(db.count(VALID).await, 1);
+    assert_eq!(db.count(VALID_INDEXES).await, 1);
 }
 
 #[tokio::test]
@@ -43,8 +43,8 @@ async fn invalid_index_is_rebuilt() {
     let broken = "CREATE UNIQUE INDEX CONCURRENTLY idempotency_keys_scope ON idempotency_keys (account_id)";
     db.client.batch_execute(broken).await.expect_err("duplicate account_id");
     let exists = "SELECT count(*) FROM pg_index WHERE indexrelid = to_regclass('idempotency_keys_scope')";
-    assert_eq!((db.count(exists).await, db.count(VALID).await), (1, 0));
+    assert_eq!((db.count(exists).await, db.count(VALID_INDEXES).await), (1, 0));
     let count = store.count_scope(claim.identity.scope(), 5).await;
     assert_eq!(count.expect("counted"), 2);
-    assert_eq!(db.count(VALID).await, 1);
+    assert_eq!(db.count(VALID_INDEXES).await, 1);
 }

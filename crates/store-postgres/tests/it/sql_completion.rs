@@ -53,7 +53,7 @@ fn policy() -> RecordingPolicy {
 }
 
 /// Returns the claim's header value as an SQL literal.
-fn literal(claim: &Claim) -> String {
+fn claim_literal(claim: &Claim) -> String {
     format!("'{}'", claim_header::encode(claim.identity.id(), claim.token, &policy()).to_str().expect("ASCII"))
 }
 
@@ -65,7 +65,7 @@ async fn call(db: &SqlClient, arguments: &str) -> Result<(), String> {
 }
 
 async fn complete(db: &SqlClient, claim: &Claim) -> Result<(), String> {
-    call(db, &format!(r#"{}, 201, '{{"Content-Type": "text/plain"}}', 'order', true"#, literal(claim))).await
+    call(db, &format!(r#"{}, 201, '{{"Content-Type": "text/plain"}}', 'order', true"#, claim_literal(claim))).await
 }
 
 #[tokio::test]
@@ -141,17 +141,17 @@ async fn invalid_calls_are_rejected() {
         "CLAIM, 201, '{}', '', NULL",
     ] {
         assert_eq!(
-            call(&db, &arguments.replace("CLAIM", &literal(&claim))).await.unwrap_err(),
+            call(&db, &arguments.replace("CLAIM", &claim_literal(&claim))).await.unwrap_err(),
             INVALID_PARAMETER_VALUE,
             "{arguments}"
         );
     }
     // The claim contains `max_response`. Raising it from 8 to 9 bytes invalidates the claim's hash.
-    let altered = literal(&claim).replace(":8:", ":9:");
+    let altered = claim_literal(&claim).replace(":8:", ":9:");
     assert_eq!(call(&db, &format!("{altered}, 201, '{{}}', 'too large', true")).await.unwrap_err(), STALE_CLAIM);
 
     // Without the last argument, the call must follow a write in the same transaction.
-    let arguments = format!("{}, 201, '{{}}', ''", literal(&claim));
+    let arguments = format!("{}, 201, '{{}}', ''", claim_literal(&claim));
     db.execute("CREATE TABLE orders (); INSERT INTO orders DEFAULT VALUES").await;
     assert_eq!(call(&db, &arguments).await.unwrap_err(), INVALID_TRANSACTION_STATE, "autocommit");
     db.execute("BEGIN; INSERT INTO orders DEFAULT VALUES").await;
@@ -166,7 +166,7 @@ async fn headers_are_filtered_like_those_of_a_live_response() {
         Oncekey-Claim Oncekey-Problem Proxy-Status Set-Cookie TE Trailer Transfer-Encoding Upgrade WWW-Authenticate X-Secret";
     let object =
         format!(r#"(SELECT jsonb_object_agg(name, '["2", "é"]'::jsonb) FROM string_to_table('{names}', ' ') AS name)"#);
-    call(&db, &format!(r"{}, 402, {object}, '\x00ff', true", literal(&claim))).await.unwrap();
+    call(&db, &format!(r"{}, 402, {object}, '\x00ff', true", claim_literal(&claim))).await.unwrap();
 
     let mut headers = HeaderMap::new();
     for (name, value) in names.split(' ').flat_map(|name| [(name, "2"), (name, "é")]) {

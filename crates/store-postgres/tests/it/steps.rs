@@ -23,7 +23,7 @@ use crate::fixture::{SqlClient, StoreExt, Target, clock, migrated, open, options
 /// A database with an application table, a store and recovery points.
 struct Harness {
     store: PostgresStore,
-    points: PgRecoveryPoints,
+    recovery_points: PgRecoveryPoints,
     clock: Arc<ManualClock>,
     db: SqlClient,
 }
@@ -38,14 +38,15 @@ impl Harness {
         let db = SqlClient::connect_to(&target.server().url(&database)).await;
         db.execute("CREATE TABLE ledger (entry TEXT NOT NULL)").await;
         let store = open(&target.url(&database), clock.clone()).await;
-        let points = PgRecoveryPoints::open(&store, 3, TransactionOptions::default()).await.expect("points");
-        Self { store, points, clock, db }
+        let recovery_points =
+            PgRecoveryPoints::open(&store, 3, TransactionOptions::default()).await.expect("pool opens");
+        Self { store, recovery_points, clock, db }
     }
 
     /// Claims the operation and returns its steps.
     async fn start(&self, claim: &Claim) -> PgSteps {
         granted(&self.store.claim(claim.clone()).await);
-        self.points.steps(Fence { id: claim.identity.id(), token: claim.token })
+        self.recovery_points.steps(Fence { id: claim.identity.id(), token: claim.token })
     }
 
     /// Returns the number of ledger rows and the number of saved steps.
@@ -92,7 +93,7 @@ test_matrix! {
     superseded_attempt_cannot_write
     takeover_during_transaction_prevents_commit
     takeover_waits_for_save
-    expired_attempt_can_save_until_takeover
+    unknown_attempt_can_save_until_takeover
     reused_key_has_no_steps
     steps_are_deleted_with_record
     manual_commit_or_rollback_is_detected
@@ -122,6 +123,7 @@ async fn step_is_saved_once(harness: Harness) {
     assert!(matches!(steps.save("charged", &2).await, Err(PgStepsError::AlreadySaved)));
     assert_eq!(steps.saved("charged").await.expect("read"), Some(1));
     let longest = "n".repeat(64);
+    // JSON adds two quotes to the string.
     steps.save(&longest, &"x".repeat(64 * 1024 - 2)).await.expect("just fits");
     assert!(matches!(steps.save("long", &"x".repeat(64 * 1024)).await, Err(PgStepsError::TooLarge)));
     for name in ["", &"n".repeat(65), "nul\0"] {
@@ -223,12 +225,12 @@ async fn takeover_during_transaction_prevents_commit(harness: Harness) {
     assert_eq!(harness.counts().await, (0, 0));
 }
 
-/// Saving a step locks the record.
+/// Saving a step locks the record. A trigger pauses the save until the test releases advisory lock 7.
 async fn takeover_waits_for_save(harness: Harness) {
-    let slow = "CREATE FUNCTION slowly() RETURNS trigger LANGUAGE plpgsql AS \
+    let pause_saves = "CREATE FUNCTION slowly() RETURNS trigger LANGUAGE plpgsql AS \
                     'BEGIN PERFORM pg_advisory_xact_lock(7); RETURN NEW; END'; \
                 CREATE TRIGGER slowly BEFORE INSERT ON idempotency_steps FOR EACH ROW EXECUTE FUNCTION slowly()";
-    harness.db.execute(slow).await;
+    harness.db.execute(pause_saves).await;
     let first = claim_for("order");
     let steps = harness.start(&first).await;
     written(&harness.store.finish(&first, samples::unknown()).await);
@@ -247,7 +249,7 @@ async fn takeover_waits_for_save(harness: Harness) {
             harness.db.execute("SELECT pg_advisory_unlock(7)").await;
         };
         tokio::join!(claiming, releasing);
-        harness.points.steps(Fence { id: claim.identity.id(), token: claim.token })
+        harness.recovery_points.steps(Fence { id: claim.identity.id(), token: claim.token })
     };
     let (saved, retry) = tokio::join!(steps.save("charged", &1), takeover);
     saved.expect("the save precedes the takeover");
@@ -255,7 +257,7 @@ async fn takeover_waits_for_save(harness: Harness) {
 }
 
 /// Steps are accepted whenever a late outcome would be.
-async fn expired_attempt_can_save_until_takeover(harness: Harness) {
+async fn unknown_attempt_can_save_until_takeover(harness: Harness) {
     let first = claim_for("order");
     let steps = harness.start(&first).await;
     written(&harness.store.finish(&first, samples::unknown()).await);
@@ -276,7 +278,8 @@ async fn reused_key_has_no_steps(harness: Harness) {
     assert_eq!(reused.saved::<i64>("charged").await.expect("read"), None);
     reused.save("charged", &2).await.expect("saved");
     assert_eq!(reused.saved("charged").await.expect("read"), Some(2));
-    assert_eq!((reused.key("charge"), steps.key("refund") == key), (key, false));
+    assert_eq!(reused.key("charge"), key, "a step's key depends only on the operation and the step");
+    assert_ne!(steps.key("refund"), key);
 }
 
 async fn steps_are_deleted_with_record(harness: Harness) {
@@ -314,7 +317,7 @@ async fn manual_commit_or_rollback_is_detected(harness: Harness) {
 #[tokio::test]
 async fn steps_require_claim() {
     let harness = Harness::new(Target::Postgres18).await;
-    let error = harness.points.steps_for(&Extensions::new()).expect_err("no claim");
+    let error = harness.recovery_points.steps_for(&Extensions::new()).expect_err("no claim");
     assert!(matches!(error, PgStepsError::Unclaimed));
     assert_eq!(error.into_response().status(), 500);
     let response = PgStepsError::TakenOver.into_response();
@@ -323,7 +326,7 @@ async fn steps_require_claim() {
     let mut extensions = Extensions::new();
     let claim = harness.store.grant("order").await;
     extensions.insert(Fence { id: claim.identity.id(), token: claim.token });
-    harness.points.steps_for(&extensions).expect("steps").save("charged", &1).await.expect("saved");
+    harness.recovery_points.steps_for(&extensions).expect("steps").save("charged", &1).await.expect("saved");
 }
 
 #[tokio::test]

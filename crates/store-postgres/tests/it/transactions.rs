@@ -152,6 +152,7 @@ impl Harness {
             .await
     }
 
+    /// Counts the ledger rows.
     async fn rows(&self) -> i64 {
         self.db.count("SELECT count(*) FROM ledger").await
     }
@@ -165,6 +166,7 @@ async fn retry_not_applied<T>(call: impl AsyncFn() -> Result<T, StoreError>) -> 
     .await
 }
 
+/// Opens a transactional store on a new pool of `size` connections to `url`.
 async fn transactions(
     driver: Driver,
     store: &PostgresStore,
@@ -214,6 +216,7 @@ impl TestTransaction {
         Self { transaction, handle }
     }
 
+    /// Inserts a ledger row for `key`, as a handler would.
     async fn pay(&mut self, key: &str) {
         self.handle.run(&format!("INSERT INTO ledger (key) VALUES ('{key}')")).await.expect("query should succeed");
     }

@@ -138,38 +138,39 @@ fn list_sql(id_condition: &str) -> String {
 static LIST_ALL: Statement = Statement::new(|| list_sql("?2 IS NULL"));
 static LIST_FOR_RECORD: Statement = Statement::new(|| list_sql("id = ?2 AND id IS NOT NULL"));
 
+/// Decodes a row of [`list_sql`].
 fn decode(row: &Row<'_>) -> Result<AuditEntry, Error> {
-    let state = |column| -> Result<Option<State>, Error> {
+    let state = |column: &str| -> Result<Option<State>, Error> {
         let name: Option<String> = row.get(column)?;
         name.map(|name| name.parse().map_err(|()| Error::Rejected("invalid state in audit entry"))).transpose()
     };
-    let count = |column| -> Result<u64, Error> {
+    let count = |column: &str| -> Result<u64, Error> {
         Ok(u64::try_from(row.get::<_, Option<i64>>(column)?.unwrap_or(0)).unwrap_or(0))
     };
-    let change = match row.get::<_, Option<[u8; 16]>>(2)? {
+    let change = match row.get::<_, Option<[u8; 16]>>("id")? {
         Some(id) => AuditChange::Record {
             subject: AuditSubject {
                 id: RecordId::from_bytes(id),
-                namespace: row.get(3)?,
-                scope_source: row.get(4)?,
-                scope: row.get(5)?,
-                key: row.get(6)?,
-                route: row.get(7)?,
+                namespace: row.get("namespace")?,
+                scope_source: row.get("scope_source")?,
+                scope: row.get("scope")?,
+                key: row.get("key")?,
+                route: row.get("route")?,
             },
-            before: state(8)?.unwrap_or(State::Unknown),
-            after: state(9)?,
-            response_status: row.get(10)?,
+            before: state("before")?.unwrap_or(State::Unknown),
+            after: state("after")?,
+            response_status: row.get("response_status")?,
         },
-        None => AuditChange::Sweep { deleted: count(11)?, marked_unknown: count(12)? },
+        None => AuditChange::Sweep { deleted: count("deleted")?, marked_unknown: count("marked_unknown")? },
     };
     let operator = Operator {
-        name: row.get(13)?,
-        via: row.get(14)?,
-        address: row.get(15)?,
-        reason: row.get(16)?,
-        call_id: row.get(17)?,
+        name: row.get("who")?,
+        via: row.get("via")?,
+        address: row.get("origin")?,
+        reason: row.get("reason")?,
+        call_id: row.get("call")?,
     };
-    Ok(AuditEntry { at: Timestamp::from_micros(row.get(1)?), operator, change })
+    Ok(AuditEntry { at: Timestamp::from_micros(row.get("at")?), operator, change })
 }
 
 /// Deletes up to `limit` entries that are too old or exceed the size limit of `namespace`. Returns

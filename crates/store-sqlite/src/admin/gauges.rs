@@ -107,18 +107,18 @@ fn count_running(
 /// Returns `([completed, failed, unknown], [queued, backlog])`. The backlog also includes dequeued
 /// operations that have not finished.
 fn count_inactive(connection: &Connection, namespace: &Namespace, limit: i64) -> Result<([i64; 3], [i64; 2]), Error> {
-    let (mut ended, many_ended) = count_ended(connection, namespace, limit)?;
+    let (mut ended, reached_limit) = count_ended(connection, namespace, limit)?;
     let [mut queued, mut backlog] = count_queued(connection, namespace, limit)?;
-    if many_ended || backlog >= limit {
-        let [completed, failed, sampled] = estimate_counts(connection, namespace)?;
-        if many_ended {
+    if reached_limit || backlog >= limit {
+        let [completed, failed, estimated_queued] = estimate_counts(connection, namespace)?;
+        if reached_limit {
             // Unknown records are rare, so samples would miss them. Count them by their index.
             ended = [completed, failed, count_unknown(connection, namespace, limit)?];
         }
         if backlog >= limit {
             // The counts stopped at the limit, so use the estimate. It omits running operations,
             // which are a negligible part of a backlog this large.
-            queued = queued.max(sampled);
+            queued = queued.max(estimated_queued);
             backlog = backlog.max(queued);
         }
     }
@@ -172,7 +172,7 @@ fn count_unknown(connection: &Connection, namespace: &Namespace, limit: i64) -> 
     Ok(count.query_row(params![limit, namespace.as_str()], |row| row.get(0))?)
 }
 
-/// Estimates `[completed, failed, queued]` by dividing the table into equal ranges (strata) and
+/// Estimates `[completed, failed, queued]` by dividing the table into equal ranges and
 /// sampling each. The sample's offset varies between ranges, so that a repeating pattern in the
 /// data does not bias the result.
 fn estimate_counts(connection: &Connection, namespace: &Namespace) -> Result<[i64; 3], Error> {
@@ -189,18 +189,18 @@ fn estimate_counts(connection: &Connection, namespace: &Namespace) -> Result<[i6
         connection.prepare_cached(bounds)?.query_row([], |row| Ok((row.get(0)?, row.get(1)?)))?;
     let (Some(first), Some(last)) = bounds else { return Ok([0; 3]) };
     let span = last - first + 1;
-    let stratum = (span / SAMPLES).max(SAMPLE_SIZE);
+    let range_len = (span / SAMPLES).max(SAMPLE_SIZE);
     let mut count = connection.prepare_cached(&COUNT)?;
     let mut total = [0; 3];
     let mut scanned = 0;
-    for sample in 0..span.div_euclid(stratum).min(SAMPLES) {
+    for sample in 0..span.div_euclid(range_len).min(SAMPLES) {
         // Steps of 0.618 (the golden ratio's fraction) spread the offsets evenly.
-        let offset = (sample * 618 % 1000) * (stratum - SAMPLE_SIZE) / 1000;
-        let from = first + sample * stratum + offset;
-        let more: [i64; 3] = count.query_row(params![from, from + SAMPLE_SIZE, namespace.as_str()], |row| {
+        let offset = (sample * 618 % 1000) * (range_len - SAMPLE_SIZE) / 1000;
+        let from = first + sample * range_len + offset;
+        let counts: [i64; 3] = count.query_row(params![from, from + SAMPLE_SIZE, namespace.as_str()], |row| {
             Ok([row.get(0)?, row.get(1)?, row.get(2)?])
         })?;
-        total = std::array::from_fn(|column| total[column] + more[column]);
+        total = std::array::from_fn(|column| total[column] + counts[column]);
         scanned += SAMPLE_SIZE;
     }
     let scaled = |total: i64| i64::try_from(i128::from(total) * i128::from(span) / i128::from(scanned.max(1)));

@@ -26,6 +26,7 @@ pub(crate) fn enable(connection: &Connection) -> rusqlite::Result<()> {
 
 /// Undoes [`enable`] after a batch. Returns whether the batch had called it.
 pub(crate) fn reset(connection: &Connection) -> rusqlite::Result<bool> {
+    // The pragma reports 0 for OFF, 1 for ON and 2 for FAST.
     let was_enabled = connection.pragma_query_value(None, "secure_delete", |row| row.get::<_, i64>(0))? == 1;
     if was_enabled {
         connection.pragma_update(None, "secure_delete", "FAST")?;

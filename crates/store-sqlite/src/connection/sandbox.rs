@@ -24,7 +24,7 @@ use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use crate::error::Error;
 use crate::schema::is_internal_table;
 
-/// SQLite VM steps between timeout checks, which take a few microseconds.
+/// The number of SQLite VM steps between timeout checks. This many steps take a few microseconds.
 const PROGRESS_INTERVAL: i32 = 500;
 
 /// The access granted to the current SQL.
@@ -81,6 +81,7 @@ impl Sandbox {
         work()
     }
 
+    /// Limits the connection to [`Privilege::Rows`], without a timeout.
     pub(crate) fn restrict_permanently(&self) {
         self.0.privilege.store(Privilege::Rows as u8, Ordering::Relaxed);
     }
@@ -120,6 +121,7 @@ impl Shared {
     }
 }
 
+/// Allows reading and writing the rows of the application's tables.
 fn allows_rows(action: AuthAction<'_>) -> bool {
     use AuthAction::{Delete, Function, Insert, Pragma, Read, Recursive, Savepoint, Select, Update};
     match action {
@@ -131,7 +133,7 @@ fn allows_rows(action: AuthAction<'_>) -> bool {
         // enclosing savepoint. Names that start with `oncekey` are denied: releasing the enclosing
         // savepoint would make it impossible to roll back the handler's rows alone.
         Savepoint { savepoint_name, .. } => {
-            !savepoint_name.get(..7).is_some_and(|start| start.eq_ignore_ascii_case("oncekey"))
+            !savepoint_name.get(.."oncekey".len()).is_some_and(|start| start.eq_ignore_ascii_case("oncekey"))
         }
         // Full-text indexes use this pragma internally.
         Pragma { pragma_name, pragma_value: None } => pragma_name.eq_ignore_ascii_case("data_version"),

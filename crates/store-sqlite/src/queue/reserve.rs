@@ -21,6 +21,8 @@ use crate::queue::{defer, discard};
 /// three queries, `?1` is the current time, `?2` the limit and `?3` the namespace.
 const DELAYED: &str = "SELECT id, token FROM accepted INDEXED BY accepted_delayed \
     WHERE namespace = ?3 AND not_before <= ?1 ORDER BY not_before LIMIT ?2";
+
+/// New operations, in queue order.
 const READY: &str = "SELECT id, token FROM accepted INDEXED BY accepted_turn \
     WHERE namespace = ?3 AND turn IS NOT NULL ORDER BY turn LIMIT ?2";
 
@@ -63,17 +65,12 @@ impl Operation for ReserveDue {
         // it again.
         let until = now.after(self.reserve_for.max(Duration::from_micros(1)));
         let mut reserved = Vec::new();
-        let queues: &[&str] = if self.except.is_some() { &[READY_EXCEPT] } else { &[DELAYED, READY] };
-        for queue in queues {
+        let queries: &[&str] = if self.except.is_some() { &[READY_EXCEPT] } else { &[DELAYED, READY] };
+        for sql in queries {
             while reserved.len() < self.limit as usize {
                 // Every candidate is deferred or discarded, so the next query returns different rows.
-                let candidates = select_candidates(
-                    transaction.connection(),
-                    self,
-                    queue,
-                    now,
-                    self.limit as usize - reserved.len(),
-                )?;
+                let candidates =
+                    select_candidates(transaction.connection(), self, sql, now, self.limit as usize - reserved.len())?;
                 if candidates.is_empty() {
                     break;
                 }
@@ -86,14 +83,15 @@ impl Operation for ReserveDue {
     }
 }
 
+/// Runs one of the three queries above and returns the ID and queue token of each operation.
 fn select_candidates(
     connection: &Connection,
     ReserveDue { namespace, except, .. }: &ReserveDue,
-    queue: &str,
+    sql: &str,
     now: Timestamp,
     limit: usize,
 ) -> Result<Vec<(RecordId, Token)>, Error> {
-    let mut select = connection.prepare_cached(queue)?;
+    let mut select = connection.prepare_cached(sql)?;
     let limit = i64::try_from(limit).unwrap_or(i64::MAX);
     let (now, namespace) = (now.as_micros(), namespace.as_str());
     let except = except.as_ref().map(|scope| [scope.value(), scope.source()]);

@@ -20,8 +20,8 @@ pub(crate) struct RecordOutcome {
 }
 
 impl RecordOutcome {
-    /// Handles the common case, in which a running claim without a queued request completes, without
-    /// decoding the record. Returns `None` in every other case.
+    /// Completes a running claim that has no queued request. This is the common case, and it does not
+    /// need to decode the record. Returns `None` in every other case.
     fn complete_running_claim(
         &self,
         transaction: &mut Transaction<'_>,

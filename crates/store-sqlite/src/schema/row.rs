@@ -3,8 +3,8 @@
 //! A row that cannot be decoded, or whose identity does not match its ID, is reported as `Corrupt`.
 //! It is never skipped.
 //!
-//! Column numbers are zero-based positions in [`RECORD_COLUMNS`]. `seq` is the row ID, and the owner
-//! is the node that holds the claim. `tables.sql` describes the columns.
+//! `seq` is the row ID, and the owner is the node that holds the claim. `tables.sql` describes the
+//! columns.
 
 use std::time::Duration;
 
@@ -28,6 +28,37 @@ pub(crate) const RECORD_COLUMNS: &str = "\
 
 /// The length of [`RECORD_COLUMNS`], and so the index of the first additional column in a query.
 pub(crate) const COLUMN_COUNT: usize = 27;
+
+/// The position of each of the [`RECORD_COLUMNS`].
+mod column {
+    pub(super) const SEQ: usize = 0;
+    pub(super) const ID: usize = 1;
+    pub(super) const NAMESPACE: usize = 2;
+    pub(super) const SCOPE_SOURCE: usize = 3;
+    pub(super) const SCOPE: usize = 4;
+    pub(super) const KEY: usize = 5;
+    pub(super) const STATE: usize = 6;
+    pub(super) const TOKEN: usize = 7;
+    pub(super) const OWNER: usize = 8;
+    pub(super) const FINGERPRINT: usize = 9;
+    pub(super) const RECIPE: usize = 10;
+    pub(super) const ROUTE: usize = 11;
+    pub(super) const METHOD: usize = 12;
+    pub(super) const PATH: usize = 13;
+    pub(super) const RUN: usize = 14;
+    pub(super) const TTL: usize = 15;
+    pub(super) const UNKNOWN_TTL: usize = 16;
+    pub(super) const CREATED: usize = 17;
+    pub(super) const STARTED: usize = 18;
+    pub(super) const ENDED: usize = 19;
+    pub(super) const DEADLINE: usize = 20;
+    pub(super) const EXPIRES: usize = 21;
+    pub(super) const RESPONSE_STATUS: usize = 22;
+    pub(super) const ATTEMPTS: usize = 23;
+    pub(super) const REPLAYS: usize = 24;
+    pub(super) const ALIVE_UNTIL: usize = 25;
+    pub(super) const CAUSE: usize = 26;
+}
 
 #[derive(Debug)]
 pub(crate) struct StoredRecord {
@@ -56,39 +87,39 @@ pub(crate) fn find(connection: &Connection, id: RecordId) -> Result<Option<Store
 
 /// Reads the [`RECORD_COLUMNS`] of a row.
 pub(crate) fn decode(row: &Row<'_>) -> Result<StoredRecord, Error> {
-    let seq = row.get(0)?;
-    let id = RecordId::from_bytes(row.get(1).map_err(|_| Error::UnreadableId { seq })?);
+    let seq = row.get(column::SEQ)?;
+    let id = RecordId::from_bytes(row.get(column::ID).map_err(|_| Error::UnreadableId { seq })?);
     let columns = Columns { row, id };
     let record = Record {
         identity: columns.identity()?,
-        state: columns.text(6)?.parse().map_err(|()| columns.corrupt("invalid state"))?,
-        token: Token::from_bytes(columns.get(7)?),
-        owner: OwnerId::from_bytes(columns.get(8)?),
+        state: columns.text(column::STATE)?.parse().map_err(|()| columns.corrupt("invalid state"))?,
+        token: Token::from_bytes(columns.get(column::TOKEN)?),
+        owner: OwnerId::from_bytes(columns.get(column::OWNER)?),
         fingerprint: columns.fingerprint()?,
         origin: Origin {
-            route: columns.text(11)?.into(),
-            method: columns.text(12)?.into(),
-            path: columns.text(13)?.into(),
+            route: columns.text(column::ROUTE)?.into(),
+            method: columns.text(column::METHOD)?.into(),
+            path: columns.text(column::PATH)?.into(),
         },
         lifetimes: Lifetimes {
-            run: columns.duration(14)?,
-            ttl: columns.duration(15)?,
-            unknown_ttl: columns.duration(16)?,
+            run: columns.duration(column::RUN)?,
+            ttl: columns.duration(column::TTL)?,
+            unknown_ttl: columns.duration(column::UNKNOWN_TTL)?,
         },
         times: Times {
-            created: columns.time(17)?,
-            started: columns.time(18)?,
-            ended: columns.optional_time(19)?,
-            deadline: columns.time(20)?,
-            expires: columns.optional_time(21)?,
+            created: columns.time(column::CREATED)?,
+            started: columns.time(column::STARTED)?,
+            ended: columns.optional_time(column::ENDED)?,
+            deadline: columns.time(column::DEADLINE)?,
+            expires: columns.optional_time(column::EXPIRES)?,
         },
-        response_status: columns.get(22)?,
-        attempts: columns.get(23)?,
-        replays: columns.count(24)?,
-        cause: columns.get::<Option<String>>(26)?.as_deref().map(Cause::from_stored),
+        response_status: columns.get(column::RESPONSE_STATUS)?,
+        attempts: columns.get(column::ATTEMPTS)?,
+        replays: columns.count(column::REPLAYS)?,
+        cause: columns.get::<Option<String>>(column::CAUSE)?.as_deref().map(Cause::from_stored),
         transactional: false,
     };
-    let alive_until = columns.optional_time(25)?;
+    let alive_until = columns.optional_time(column::ALIVE_UNTIL)?;
     if (record.state == State::Processing) != record.times.expires.is_none() {
         return Err(columns.corrupt("state and expiry are inconsistent"));
     }
@@ -151,9 +182,10 @@ impl Columns<'_> {
     fn identity(&self) -> Result<Identity, Error> {
         let unreadable = "invalid namespace, scope or key";
         let identity = Identity::new(
-            Namespace::from_stored(self.text(2)?).map_err(|_| self.corrupt(unreadable))?,
-            Scope::new(self.text(3)?, self.text(4)?).map_err(|_| self.corrupt(unreadable))?,
-            Key::from_decoded(self.text(5)?).map_err(|_| self.corrupt(unreadable))?,
+            Namespace::from_stored(self.text(column::NAMESPACE)?).map_err(|_| self.corrupt(unreadable))?,
+            Scope::new(self.text(column::SCOPE_SOURCE)?, self.text(column::SCOPE)?)
+                .map_err(|_| self.corrupt(unreadable))?,
+            Key::from_decoded(self.text(column::KEY)?).map_err(|_| self.corrupt(unreadable))?,
         );
         if identity.id() == self.id {
             Ok(identity)
@@ -163,8 +195,8 @@ impl Columns<'_> {
     }
 
     fn fingerprint(&self) -> Result<Fingerprint, Error> {
-        let recipe = self.text(10)?.parse().map_err(|_| self.corrupt("unknown fingerprint recipe"))?;
-        Ok(Fingerprint::from_parts(self.get(9)?, recipe))
+        let recipe = self.text(column::RECIPE)?.parse().map_err(|_| self.corrupt("unknown fingerprint recipe"))?;
+        Ok(Fingerprint::from_parts(self.get(column::FINGERPRINT)?, recipe))
     }
 }
 

@@ -31,7 +31,8 @@ CREATE TABLE records (
     run INTEGER NOT NULL,
     ttl INTEGER NOT NULL,
     unknown_ttl INTEGER NOT NULL,
-    -- First claim, current claim, end of `processing`, claim expiry and record expiry.
+    -- When the first claim was made, when the current one was made, when processing ended, when the
+    -- claim expires and when the record expires.
     created INTEGER NOT NULL,
     started INTEGER NOT NULL,
     ended INTEGER,
@@ -42,7 +43,7 @@ CREATE TABLE records (
     response_status INTEGER,
     attempts INTEGER NOT NULL,
     replays INTEGER NOT NULL,
-    -- Why the outcome is unknown or, while the record is processing, why that of an earlier attempt is.
+    -- Why the outcome is unknown. While the record is processing, this refers to an earlier attempt.
     cause TEXT,
     -- Whether the operation is waiting for a worker. The bytes are `OwnerId::UNASSIGNED`.
     is_queued INTEGER AS (state = 'processing' AND owner = x'61636365707465642c20717565756564') VIRTUAL,

@@ -17,7 +17,7 @@ fn schema_error<T: std::fmt::Debug>(result: &Result<T, StoreError>) -> SchemaErr
 }
 
 /// The current schema version.
-const LATEST: u32 = 8;
+const SCHEMA_VERSION: u32 = 8;
 
 fn open_error(database: &TestDatabase) -> SchemaError {
     schema_error(&SqliteStore::open(database.options(), clock()))
@@ -26,8 +26,11 @@ fn open_error(database: &TestDatabase) -> SchemaError {
 #[test]
 fn migration_is_idempotent() {
     let database = TestDatabase::empty();
-    assert_eq!(migrate(&database.options()).expect("create database"), MigrationReport { from: 0, to: LATEST });
-    assert_eq!(migrate(&database.options()).expect("nothing to do"), MigrationReport { from: LATEST, to: LATEST });
+    assert_eq!(migrate(&database.options()).expect("create database"), MigrationReport { from: 0, to: SCHEMA_VERSION });
+    assert_eq!(
+        migrate(&database.options()).expect("nothing to do"),
+        MigrationReport { from: SCHEMA_VERSION, to: SCHEMA_VERSION }
+    );
 }
 
 #[test]
@@ -85,7 +88,7 @@ fn newer_schema_is_rejected() {
     let database = TestDatabase::migrated();
     database.raw().pragma_update(None, "user_version", 99).expect("version should be set");
     for error in [schema_error(&migrate(&database.options())), open_error(&database)] {
-        assert!(matches!(error, SchemaError::Newer { found: 99, supported: LATEST, .. }), "{error:?}");
+        assert!(matches!(error, SchemaError::Newer { found: 99, supported: SCHEMA_VERSION, .. }), "{error:?}");
     }
 }
 
@@ -94,12 +97,12 @@ fn open_rejects_missing_schema() {
     let database = TestDatabase::empty();
     let missing = open_error(&database);
     assert!(missing.to_string().ends_with("run `oncekey migrate`"), "{missing}");
-    assert!(matches!(missing, SchemaError::Older { found: 0, supported: LATEST, .. }), "{missing:?}");
+    assert!(matches!(missing, SchemaError::Older { found: 0, supported: SCHEMA_VERSION, .. }), "{missing:?}");
     assert!(!database.path().exists(), "open should not create a file");
     // Creates a valid SQLite file that has no tables.
     drop(database.raw().execute_batch("VACUUM"));
     let empty = open_error(&database);
-    assert!(matches!(empty, SchemaError::Older { found: 0, supported: LATEST, .. }), "{empty:?}");
+    assert!(matches!(empty, SchemaError::Older { found: 0, supported: SCHEMA_VERSION, .. }), "{empty:?}");
 }
 
 #[test]

@@ -23,7 +23,7 @@ use tokio::task::JoinSet;
 
 use crate::fixture::{TestDatabase, clock};
 
-pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS orders (
+pub(crate) const CREATE_ORDERS: &str = "CREATE TABLE IF NOT EXISTS orders (
     id INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, parent INTEGER REFERENCES orders (id) DEFERRABLE INITIALLY DEFERRED
 ) STRICT";
 
@@ -31,7 +31,7 @@ pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS orders (
 async fn open_store(clock: Arc<ManualClock>) -> (TestDatabase, SqliteStore) {
     let database = TestDatabase::migrated();
     let store = database.open(clock);
-    store.create_tables(TABLE).await.expect("create table");
+    store.create_tables(CREATE_ORDERS).await.expect("create table");
     (database, store)
 }
 
@@ -190,7 +190,7 @@ const LONG_QUERY: &str = "WITH RECURSIVE n(n) AS (SELECT 1 UNION ALL SELECT n + 
 
 /// Returns a callback that advances the clock to just before or after the default `work_timeout` of
 /// one second, then runs `sql`.
-fn slow(clock: &Arc<ManualClock>, times_out: bool, sql: String) -> TransactionAction {
+fn slow_callback(clock: &Arc<ManualClock>, times_out: bool, sql: String) -> TransactionAction {
     let clock = clock.clone();
     callback(move |connection| {
         insert(connection, "slow").expect("insert row");
@@ -216,8 +216,11 @@ async fn callback_is_interrupted_after_timeout() {
     let reading = format!("{LONG_QUERY} SELECT max(n) FROM n");
     let writing = format!("{LONG_QUERY} INSERT INTO orders (key) SELECT 'n-' || n FROM n WHERE n > 199990 RETURNING 1");
     for (sql, next) in [(reading, "next-0"), (writing, "next-1")] {
-        let result =
-            finish_in_one_batch(&store, vec![("slow", slow(&clock, true, sql)), (next, insert_and_commit(next))]).await;
+        let result = finish_in_one_batch(
+            &store,
+            vec![("slow", slow_callback(&clock, true, sql)), (next, insert_and_commit(next))],
+        )
+        .await;
         let [slow, next] = result.try_into().expect("two results");
         assert!(matches!(slow, Ok(TransactionResult::RolledBack)), "{slow:?}");
         assert_recorded(next);
@@ -229,7 +232,7 @@ async fn callback_is_interrupted_after_timeout() {
 async fn callback_within_timeout_commits() {
     let clock = clock();
     let (database, store) = open_store(clock.clone()).await;
-    let slow = slow(&clock, false, format!("{LONG_QUERY} SELECT max(n) FROM n"));
+    let slow = slow_callback(&clock, false, format!("{LONG_QUERY} SELECT max(n) FROM n"));
     assert_recorded(transact(&store, "slow", slow).await);
     assert_committed(&database, &["slow"], &["slow"]);
 }
@@ -328,7 +331,7 @@ async fn create_tables_is_atomic_and_sandboxed() {
         assert!(matches!(error, StoreError::NotApplied(_)), "{rejected}: {error}");
     }
     for allowed in [
-        TABLE,
+        CREATE_ORDERS,
         "ALTER TABLE orders ADD COLUMN amount TEXT CHECK (amount <> '')",
         "CREATE INDEX orders_amount ON orders (amount); CREATE VIEW amounts AS SELECT amount FROM orders",
         "CREATE TRIGGER loud AFTER INSERT ON orders BEGIN UPDATE orders SET amount = '1' WHERE id = new.id; END",

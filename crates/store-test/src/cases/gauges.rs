@@ -157,7 +157,7 @@ pub async fn gauges_report_sweep_lag(fixture: Fixture) {
 }
 
 /// A store lists what limits its guarantee if and only if its level is below `at_most_once`.
-pub async fn weak_guarantee_reports_limits(fixture: Fixture) {
+pub async fn weak_guarantee_lists_its_causes(fixture: Fixture) {
     let guarantee = fixture.store.guarantee().await.expect("read guarantee");
     assert_eq!(guarantee.level < GuaranteeLevel::AtMostOnce, !guarantee.limits.is_empty(), "{guarantee:?}");
     assert!(!fixture.store.describe().is_empty());

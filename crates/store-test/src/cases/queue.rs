@@ -345,7 +345,7 @@ pub async fn queued_bytes_are_measured(fixture: Fixture) {
 
 /// A caller that lost the reply to an enqueue repeats it with `must_exist` to learn whether it was
 /// applied. That call must neither overwrite the stored request nor recreate a purged operation.
-pub async fn enqueue_that_must_exist_writes_nothing(fixture: Fixture) {
+pub async fn enqueue_with_must_exist_writes_nothing(fixture: Fixture) {
     let claim = Claim { must_exist: true, ..enqueue(&fixture, "acc-1", "k").await };
     let id = claim.identity.id();
     granted(&fixture.queue().enqueue(claim.clone(), request("")).await);

@@ -71,7 +71,7 @@ fn is_single_message(body: &[u8]) -> bool {
 /// Classifies a gRPC or plain HTTP response.
 ///
 /// `trailers` is `None` for a streamed response, which is classified by its head. `classify_status`
-/// receives an HTTP status and whether the server invited a retry.
+/// receives an HTTP status and whether the server sent a retry delay.
 pub(crate) fn classify(
     status: StatusCode,
     headers: &HeaderMap,
@@ -86,7 +86,7 @@ pub(crate) fn classify(
     let grpc_status = header(&STATUS).and_then(|code| code.to_str().ok()).and_then(|code| code.parse().ok());
     // Every complete gRPC response has a status. Without a valid one, the call may or may not have run.
     let Some(http_status) = grpc_status.and_then(to_http_status) else { return ResponseClass::Unknown };
-    // The server invites a retry by sending a delay. A negative delay means "do not retry", so the
+    // The server allows a retry by sending a delay. A negative delay means "do not retry", so the
     // value must start with a digit.
     let pushback =
         header(&PUSHBACK).is_some_and(|pushback| pushback.as_bytes().first().is_some_and(u8::is_ascii_digit));
@@ -272,6 +272,10 @@ mod tests {
             assert!(statuses.contains(&(code, status)), "{code}");
         }
         assert_eq!(problem_status(&Problem::body_incomplete("truncated")), 14);
+    }
+
+    #[test]
+    fn message_is_percent_encoded() {
         assert_eq!(percent_encode("a 100% caf\u{e9}\n"), "a 100%25 caf%C3%A9%0A");
     }
 }

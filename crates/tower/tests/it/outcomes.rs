@@ -18,8 +18,8 @@ struct WrapperError(#[source] oncekey_tower::BodyError);
 #[tokio::test(start_paused = true)]
 async fn not_executed_in_error_chain_allows_retry() {
     for depth in 0..3 {
-        let upstream = Upstream::new(move |number| async move {
-            if number > 0 {
+        let upstream = Upstream::new(move |call_index| async move {
+            if call_index > 0 {
                 return Ok(created("done"));
             }
             let not_executed: oncekey_tower::BodyError = NotExecuted::because("refused").into();
@@ -59,9 +59,9 @@ async fn truncated_response_leaves_outcome_unknown() {
 #[tokio::test(start_paused = true)]
 async fn rejection_with_truncated_body_is_delivered_and_allows_retry() {
     for status in [401, 429] {
-        let harness = Harness::new(Upstream::new(move |number| async move {
+        let harness = Harness::new(Upstream::new(move |call_index| async move {
             let truncated = Response::builder().status(status).body(from_chunks([Ok("half".into()), Err("reset")]))?;
-            Ok(if number == 0 { truncated } else { created("done") })
+            Ok(if call_index == 0 { truncated } else { created("done") })
         }))
         .await;
         let rejection = harness.send(order("k")).await;
@@ -156,8 +156,8 @@ async fn route_overrides_status_classification() {
         policy.recording.retry_status = StatusSet::new(&[503, 201]);
         policy.recording.unknown_status = StatusSet::new(&[500]);
     });
-    let upstream = Upstream::new(|number| async move {
-        Ok(Response::builder().status([503, 201, 500][number]).body(full("")).unwrap())
+    let upstream = Upstream::new(|call_index| async move {
+        Ok(Response::builder().status([503, 201, 500][call_index]).body(full("")).unwrap())
     });
     let harness = setup.start(upstream).await;
     // The 503 and the 201 allow a retry. The 500 leaves the outcome unknown, so the fourth request
@@ -170,7 +170,7 @@ async fn route_overrides_status_classification() {
 
 #[tokio::test(start_paused = true)]
 async fn mismatch_is_rejected_in_every_state() {
-    let (gate, upstream) = gated(|number| match number {
+    let (gate, upstream) = gated(|call_index| match call_index {
         0 => Err("reset".into()),
         1 => Err(NotExecuted::because("refused").into()),
         _ => Ok(created("")),
@@ -233,10 +233,10 @@ async fn unknown_outcome_is_settled_only_by_success_or_outcome_header() {
             policy.on_unknown = OnUnknown::Retry;
             policy.recording.trust_outcome = true;
         });
-        let upstream = Upstream::new(move |number| {
+        let upstream = Upstream::new(move |call_index| {
             let response =
                 headers.iter().fold(Response::builder(), |builder, (name, value)| builder.header(*name, *value));
-            std::future::ready(if number == 0 {
+            std::future::ready(if call_index == 0 {
                 Err("reset".into())
             } else {
                 Ok(response.status(status).body(full("")).unwrap())
@@ -255,8 +255,8 @@ async fn unknown_outcome_is_settled_only_by_success_or_outcome_header() {
 async fn waiters_keep_own_headers_and_share_only_identical_bodies() {
     let (gate, upstream) = gated(|_| Ok(Response::builder().status(422).body(full("")).unwrap()));
     let harness = Setup::with_route(orders().release_status(&[422])).start(upstream).await;
-    // The padding makes the bodies large enough to share. All three have the same fingerprint, but
-    // only the first two have the same bytes.
+    // The padding takes the bodies over 4 KiB, above which identical bodies share one buffer. All three
+    // have the same fingerprint, but only the first two have the same bytes.
     let bodies = [8000, 8000, 8001].map(|width| format!("{:width$}", "{}"));
     let mut calls = Vec::new();
     for (index, body) in bodies.iter().enumerate() {

@@ -25,8 +25,8 @@ fn single_count(outcome: &str) -> BTreeMap<String, u64> {
 
 #[tokio::test(start_paused = true)]
 async fn requests_pass_through_and_count_predicted_outcome() {
-    let upstream = Upstream::new(|number| async move {
-        let status = match number {
+    let upstream = Upstream::new(|call_index| async move {
+        let status = match call_index {
             0 | 1 => 201,
             2 => return Err(NotExecuted::because("refused").into()),
             3 => return Err("reset".into()),
@@ -37,7 +37,7 @@ async fn requests_pass_through_and_count_predicted_outcome() {
         Ok(Response::builder()
             .status(status)
             .header("Oncekey-Problem", "from-upstream")
-            .body(full(format!("{number}")))
+            .body(full(format!("{call_index}")))
             .unwrap())
     });
     let harness = Setup::with_route(orders().shadow().max_request(100)).start(upstream).await;
@@ -108,13 +108,13 @@ async fn slow_or_failing_store_does_not_delay_requests() {
 async fn concurrent_duplicate_counts_as_waited() {
     let gate = Arc::new(tokio::sync::Notify::new());
     let upstream_gate = Arc::clone(&gate);
-    let upstream = Upstream::new(move |number| {
+    let upstream = Upstream::new(move |call_index| {
         let gate = Arc::clone(&upstream_gate);
         async move {
-            if number == 0 {
+            if call_index == 0 {
                 gate.notified().await;
             }
-            Ok(created(format!("{number}")))
+            Ok(created(format!("{call_index}")))
         }
     });
     let harness = Setup::with_route(orders().shadow()).start(upstream).await;
@@ -129,10 +129,9 @@ async fn concurrent_duplicate_counts_as_waited() {
 
 #[tokio::test(start_paused = true)]
 async fn disconnected_client_counts_once() {
-    let upstream =
-        Upstream::new(
-            |number| async move { if number == 0 { std::future::pending().await } else { Ok(created("again")) } },
-        );
+    let upstream = Upstream::new(|call_index| async move {
+        if call_index == 0 { std::future::pending().await } else { Ok(created("again")) }
+    });
     let harness = Setup::with_route(orders().shadow()).start(upstream).await;
     let (_sender, body) = channel_body();
     // The first client disconnects during its upload, which counts as rejected. The second disconnects
@@ -148,8 +147,8 @@ async fn disconnected_client_counts_once() {
 
 #[tokio::test(start_paused = true)]
 async fn request_over_budget_counts_as_missed() {
-    // Shadow mode gets an eighth of the budget, so only one 300 KiB body fits. The other request is
-    // forwarded without being evaluated, which counts as missed.
+    // Shadow mode gets an eighth of the budget, here 400 KiB, so only one 300 KiB body fits. The other
+    // request is forwarded without being evaluated, which counts as missed.
     let setup = Setup { budget: 8 * 400 * 1024, ..Setup::with_route(orders().shadow()) };
     let harness = setup.start(Upstream::counting()).await;
     let large = |key: &str| post(key).body(full("x".repeat(300 * 1024))).unwrap();

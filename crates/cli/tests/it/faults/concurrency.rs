@@ -82,7 +82,7 @@ async fn store_deduplicates_without_single_flight() {
 }
 
 #[tokio::test]
-async fn control_granting_every_claim() {
+async fn control_detects_duplicate_execution() {
     // One gateway merges duplicates before they reach the store, which hides the bug unless
     // single-flight is off too. Two gateways each make a claim, so there the bug shows by itself.
     for (gateways, broken_rules) in [(1, "disable_single_flight,grant_every_claim"), (2, "grant_every_claim")] {

@@ -38,7 +38,7 @@ async fn store_deduplicates_without_single_flight() {
 }
 
 #[tokio::test]
-async fn control_granting_every_claim() {
+async fn control_detects_duplicate_execution() {
     for variant in VARIANTS {
         let fixture = Fixture::on_redis(variant).await;
         let workload = Workload { gateways: 2, clients: 64, rounds: 10 };

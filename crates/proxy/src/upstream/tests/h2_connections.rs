@@ -33,7 +33,7 @@ async fn assert_reused(fixture: &Fixture, peer: &mut Http2Peer) {
 /// Sends GOAWAY and waits for the client to process it.
 async fn send_goaway_and_wait(fixture: &Fixture, peer: &mut Http2Peer, last_stream: u32) {
     peer.send_goaway(last_stream, Reason::NO_ERROR).await;
-    wait_for(|| matches!(fixture.transport().keyed.try_acquire(), Checkout::CanConnect)).await;
+    wait_for(|| matches!(fixture.transport().http2_keyed_pool.try_acquire(), Checkout::CanConnect)).await;
 }
 
 async fn respond_to_all(peer: Peer) {
@@ -167,7 +167,9 @@ async fn lost_claim_sends_nothing_and_keeps_connection() {
 async fn goaway_after_checkout_retries_on_new_connection() {
     let (fixture, listener) = Fixture::scripted(HttpVersion::Http2);
     let mut peer = open_connection(&fixture, &listener).await;
-    let Checkout::Acquired(permit) = fixture.transport().keyed.try_acquire() else { panic!("no free stream") };
+    let Checkout::Acquired(permit) = fixture.transport().http2_keyed_pool.try_acquire() else {
+        panic!("no free stream")
+    };
     send_goaway_and_wait(&fixture, &mut peer, 1).await;
     tokio::select! {
         sent = fixture.send_keyed_on(ReadyConnection::Http2(permit)) => assert!(sent.is_ok()),

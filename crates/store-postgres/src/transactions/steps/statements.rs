@@ -1,8 +1,15 @@
 //! The statements that read and save steps.
 //!
 //! A *step*, or recovery point, is a named value that a handler saves so that its next attempt can
-//! resume. In the SQL, `$4` is its name and `$5` its value. `$6` is a test's simulated time or NULL,
-//! and `$7` tells whether the step is saved in a transaction with the handler's own writes.
+//! resume. `READ` takes the first four of these parameters, and `SAVE` takes all of them:
+//!
+//! - `$1`: the record ID.
+//! - `$2`: the attempt's token.
+//! - `$3`: the states in which the record accepts steps, separated by spaces.
+//! - `$4`: the step's name.
+//! - `$5`: the step's value.
+//! - `$6`: a test's simulated time, or NULL to use the server's clock.
+//! - `$7`: whether the step is saved in a transaction with the handler's own writes.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -27,8 +34,8 @@ const MAX_VALUE_BYTES: usize = 64 * 1024;
 /// Limits how long a paused process can hold row locks.
 pub(super) const IDLE_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Runs after BEGIN. The setting and the savepoint end with the transaction, which reveals at
-/// commit whether the handler ended it.
+/// Runs after BEGIN. Sets a transaction-local marker and a savepoint. If either is gone at commit, the
+/// handler ended the transaction itself.
 pub(super) static SETUP: LazyLock<String> = LazyLock::new(|| {
     format!("SELECT set_config('oncekey.step', 'open', true), {SAVE_SETTINGS}; SAVEPOINT oncekey_step")
 });
@@ -36,7 +43,7 @@ pub(super) static SETUP: LazyLock<String> = LazyLock::new(|| {
 /// The states in which a record accepts this attempt's outcome, and therefore its steps.
 static OPEN_STATES: LazyLock<String> = LazyLock::new(|| states_accepting(Event::Complete));
 
-/// Whether this attempt still owns record `k`. `$1` is the ID, `$2` the token and `$3` the states.
+/// Whether this attempt still owns record `k`.
 const OWNS_RECORD: &str = "k.id = $1 AND k.token = $2 AND k.status = ANY (string_to_array($3, ' '))";
 
 /// Reads a step's value. Returns no row if another attempt has taken over, and NULL if the step was
@@ -50,7 +57,7 @@ pub(super) static READ: Statement = Statement::new(|| {
     )
 });
 
-/// Saves a step and locks the record until commit, so that any successor sees the step.
+/// Saves a step and locks the record until commit, so that a later attempt sees the step.
 ///
 /// If the attempt was taken over, the statement must raise an error, because `COMMIT` may already have
 /// been sent. `owned` is then empty, so `record_created_at` violates its NOT NULL constraint and aborts
@@ -68,6 +75,7 @@ pub(super) static SAVE: Statement = Statement::new(|| {
     )
 });
 
+/// Identifies a step by its record and name, with the token of the attempt that reads or saves it.
 pub(super) struct StepId<'a> {
     id: PgId,
     token: &'a [u8],
@@ -85,6 +93,7 @@ impl<'a> StepId<'a> {
     }
 }
 
+/// A validated step that is ready to be saved.
 pub(super) struct PendingStep<'a> {
     id: StepId<'a>,
     value: String,
@@ -130,12 +139,12 @@ impl<'a> PendingStep<'a> {
         let restore = restore_settings(&format!("'{}'", millis(lock_timeout)));
         let preamble = format!("RELEASE SAVEPOINT oncekey_step; {restore}; {FORCE_INDEXES}");
         let params = self.params_with(&true);
-        let (preamble, saved, committed) = tokio::join!(
+        let (preamble_result, saved, committed) = tokio::join!(
             client.batch_execute(&preamble),
             client.query_typed(&SAVE, &params),
             client.batch_execute("COMMIT")
         );
-        if let Err(error) = preamble.map_err(TransactionError::from) {
+        if let Err(error) = preamble_result.map_err(TransactionError::from) {
             return Err(match error {
                 error if error.is_aborted() => TransactionError::Aborted.not_applied(),
                 error if error.is_ended_by_handler() => {

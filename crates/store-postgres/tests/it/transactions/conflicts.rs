@@ -23,7 +23,7 @@ test_matrix! {
     ordinary_claim_never_waits_for_handler
     concurrent_reclaim_prevents_commit
     serialization_failure_is_retryable
-    unrelated_requests_serialize
+    unrelated_serializable_requests_commit
     deadlock_is_retryable
     lock_wait_times_out
 }
@@ -59,7 +59,7 @@ async fn concurrent_reclaim_prevents_commit(driver: Driver, target: Target) {
 /// SERIALIZABLE tracks index reads by page, so transactions that looked up their own records could
 /// abort each other despite having different keys. Five overlapping transactions must all commit,
 /// whether the isolation level is explicit or the database default.
-async fn unrelated_requests_serialize(driver: Driver, target: Target) {
+async fn unrelated_serializable_requests_commit(driver: Driver, target: Target) {
     let options = TransactionOptions::default().with_isolation(Isolation::Serializable);
     let mut harness = Harness::with_options(driver, target, 5, options).await;
     for by_default in [false, true] {
@@ -68,15 +68,8 @@ async fn unrelated_requests_serialize(driver: Driver, target: Target) {
             continue;
         }
         if by_default {
-            let name = harness
-                .url
-                .rsplit('/')
-                .next()
-                .expect("database should be available")
-                .split('?')
-                .next()
-                .expect("name should exist")
-                .to_owned();
+            let (_, database_and_query) = harness.url.rsplit_once('/').expect("the URL has a database");
+            let name = database_and_query.split('?').next().expect("the URL has a database");
             let sql = format!("ALTER DATABASE \"{name}\" SET default_transaction_isolation = serializable");
             harness.db.execute(&sql).await;
             harness.transactions = transactions(driver, &harness.store, &harness.url, 5, TransactionOptions::default())

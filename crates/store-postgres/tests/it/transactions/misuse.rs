@@ -219,22 +219,22 @@ async fn leaked_savepoint_is_rolled_back() {
 #[tokio::test]
 async fn failed_savepoint_rolls_back_cleanly() {
     let harness = Harness::with_options(Driver::Sqlx, Target::Postgres15, 1, TransactionOptions::default()).await;
-    for fails in [true, false] {
-        for continues in [true, false] {
+    for savepoint_fails in [true, false] {
+        for handler_continues in [true, false] {
             for rolls_back in [true, false] {
-                let key = format!("{fails}-{continues}-{rolls_back}");
+                let key = format!("{savepoint_fails}-{handler_continues}-{rolls_back}");
                 let mut tx = harness.open_and_pay(&claim_for(&key)).await;
-                if fails {
+                if savepoint_fails {
                     tx.handle.run("SELECT 1 / 0").await.expect_err("rejected");
                 }
                 let Handle::Sqlx(handle) = &mut tx.handle else { panic!("sqlx") };
-                if fails {
+                if savepoint_fails {
                     handle.begin().await.map(drop).expect_err("the transaction has failed");
                 } else {
                     // Cancel the call. It occasionally completes on the first poll, so repeat if needed.
                     while futures_util::FutureExt::now_or_never(handle.begin()).is_some() {}
                 }
-                if continues {
+                if handler_continues {
                     tx.handle.run("INSERT INTO ledger VALUES ('late')").await.expect_err("transaction has ended");
                     let Handle::Sqlx(handle) = &mut tx.handle else { panic!("sqlx") };
                     handle.begin().await.map(drop).expect_err("transaction has ended");

@@ -187,7 +187,8 @@ impl BatchRunner {
                 break;
             }
             if has_callback {
-                (ran_callback, self.isolate_callbacks) = (true, self.isolate_callbacks.saturating_sub(1));
+                ran_callback = true;
+                self.isolate_callbacks = self.isolate_callbacks.saturating_sub(1);
             }
             executed += 1;
             match catch_unwind(AssertUnwindSafe(|| job.run(&mut transaction))) {
@@ -225,14 +226,14 @@ impl BatchRunner {
     /// and the log would keep growing, so the writer does this between batches.
     fn checkpoint(&self) {
         let Some(connection) = &self.connection else { return };
-        let pages = |mode| {
+        let uncopied_pages = |sql| {
             // Pages in the log, minus those already copied to the database.
             let read = |row: &rusqlite::Row<'_>| Ok(row.get::<_, i64>(1)? - row.get::<_, i64>(2)?);
-            connection.prepare_cached(mode).and_then(|mut pragma| pragma.query_row([], read))
+            connection.prepare_cached(sql).and_then(|mut pragma| pragma.query_row([], read))
         };
-        let is_due = pages("PRAGMA wal_checkpoint(NOOP)")
+        let is_due = uncopied_pages("PRAGMA wal_checkpoint(NOOP)")
             .is_ok_and(|remaining| remaining >= i64::from(self.options.checkpoint_pages));
-        if is_due && let Err(error) = pages("PRAGMA wal_checkpoint(PASSIVE)") {
+        if is_due && let Err(error) = uncopied_pages("PRAGMA wal_checkpoint(PASSIVE)") {
             tracing::warn!(%error, "checkpoint failed; the write-ahead log grows until one succeeds");
         }
     }
@@ -241,7 +242,7 @@ impl BatchRunner {
 /// Fails all jobs. Errors cannot be cloned, so the first caller gets the original and the others
 /// get its message.
 fn fail_all(jobs: Vec<Box<dyn Job>>, error: StoreError) {
-    let kind = match &error {
+    let make_error = match &error {
         StoreError::MayHaveBeenApplied(_) => StoreError::MayHaveBeenApplied,
         StoreError::Corrupt(_) => StoreError::Corrupt,
         StoreError::NotApplied(_) | StoreError::Misconfigured(_) => StoreError::NotApplied,
@@ -249,6 +250,6 @@ fn fail_all(jobs: Vec<Box<dyn Job>>, error: StoreError) {
     let message = std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string);
     let mut error = Some(error);
     for job in jobs {
-        job.fail(error.take().unwrap_or_else(|| kind(message.clone().into())));
+        job.fail(error.take().unwrap_or_else(|| make_error(message.clone().into())));
     }
 }

@@ -144,6 +144,7 @@ impl<'a> Transaction<'a> {
         }
     }
 
+    /// Returns `true` if the batch has written anything.
     pub(super) fn changed(&self) -> bool {
         self.has_untracked_changes || !self.written.is_empty()
     }

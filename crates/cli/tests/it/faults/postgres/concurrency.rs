@@ -33,7 +33,7 @@ async fn store_deduplicates_without_single_flight() {
 }
 
 #[tokio::test]
-async fn control_granting_every_claim() {
+async fn control_detects_duplicate_execution() {
     let workload = Workload { gateways: 2, clients: 64, rounds: 10 };
     assert_caught(run_rounds(&Fixture::on_postgres().await, workload, "grant_every_claim").await, "executed ");
 }
