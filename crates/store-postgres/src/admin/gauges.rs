@@ -124,7 +124,7 @@ pub(crate) async fn read(session: &Session, queue_start: ScanPosition) -> Result
         return Err(PgError::Other("gauge query returned an unexpected number of rows"));
     };
     // `processing` and `unknown` records are so rare that a sample could miss them all, so their
-    // estimates are replaced with counts from the indexes.
+    // estimates are replaced with the results of the queries above.
     if !is_exact {
         let count = |row, column| parse_column(row, column).unwrap_or(0);
         let (live_claims, expired_claims) = (count(claims, 0), count(claims, 1));
