@@ -9,6 +9,12 @@ use crate::report::integer;
 use crate::target::{Program, Setup};
 
 const WIDTH: u32 = 760;
+/// The height in pixels that a bar chart needs for its title, axis and margins.
+const FRAME_HEIGHT: u32 = 110;
+/// The height in pixels that each bar adds.
+const ROW_HEIGHT: u32 = 30;
+/// Half the thickness of a bar, as a fraction of its row.
+const HALF_BAR: f64 = 0.42;
 const FONT: (&str, u32) = ("sans-serif", 17);
 const TITLE_FONT: (&str, u32) = ("sans-serif", 21);
 
@@ -31,12 +37,13 @@ pub(crate) fn bars(title: &'static str, unit: &str, values: impl IntoIterator<It
         values.into_iter().filter(|(setup, value)| setup.program != Program::Baseline && !value.is_nan()).collect();
     let max = values.iter().map(|&(_, value)| value).fold(0.0, f64::max);
     let format = |value: &f64| if max < 100.0 { format!("{value:.1}") } else { integer(*value) };
-    let groups: Vec<_> = values.chunk_by(|(a, _), (b, _)| a.store == b.store).collect();
+    let groups: Vec<_> = values.chunk_by(|(left, _), (right, _)| left.store == right.store).collect();
+    // On the vertical axis, a bar takes one unit and the gap between groups takes half a unit.
     let rows = values.len() as f64 + groups.len() as f64 / 2.0;
 
     let mut svg = String::new();
     {
-        let height = 110 + 30 * u32::try_from(values.len())?;
+        let height = FRAME_HEIGHT + ROW_HEIGHT * u32::try_from(values.len())?;
         let area = SVGBackend::with_string(&mut svg, (WIDTH, height)).into_drawing_area();
         area.fill(&WHITE)?;
         let mut chart = ChartBuilder::on(&area)
@@ -58,7 +65,7 @@ pub(crate) fn bars(title: &'static str, unit: &str, values: impl IntoIterator<It
                     Program::Peer => ORANGE,
                     Program::Floor | Program::Baseline => GRAY,
                 };
-                chart.draw_series([Rectangle::new([(0.0, y + 0.42), (value, y - 0.42)], color.filled())])?;
+                chart.draw_series([Rectangle::new([(0.0, y + HALF_BAR), (value, y - HALF_BAR)], color.filled())])?;
                 let ((left, middle), (right, _)) = (chart.backend_coord(&(0.0, y)), chart.backend_coord(&(value, y)));
                 area.draw_text(&setup.to_string(), &text(HPos::Right), (left - 8, middle))?;
                 area.draw_text(&format(&value), &text(HPos::Left), (right + 6, middle))?;
@@ -98,6 +105,7 @@ pub(crate) fn sizes_over_time(title: &'static str, lines: &[(Store, Vec<(f64, f6
                 Store::Redis => ORANGE,
             };
             chart.draw_series(LineSeries::new(points.iter().copied(), color.stroke_width(2)))?;
+            // Draw the legend in the right margin. `x` and `y` are in pixels.
             let x = i32::try_from(WIDTH)? - 135;
             area.draw(&PathElement::new([(x, y), (x + 20, y)], color.stroke_width(3)))?;
             area.draw_text(

@@ -131,21 +131,23 @@ pub(crate) struct Series(Vec<Sample>);
 impl Series {
     /// Returns the median of each field, except that `requests` is the total.
     pub(crate) fn median(&self) -> Sample {
-        let of = |field: fn(&Sample) -> f64| Spread::of(self.0.iter().map(field)).median;
+        let median_of = |field: fn(&Sample) -> f64| Spread::of(self.0.iter().map(field)).median;
         Sample {
-            per_second: of(|sample| sample.per_second),
-            p50: of(|sample| sample.p50),
-            p99: of(|sample| sample.p99),
-            cpu: of(|sample| sample.cpu),
-            database_cpu: of(|sample| sample.database_cpu),
+            per_second: median_of(|sample| sample.per_second),
+            p50: median_of(|sample| sample.p50),
+            p99: median_of(|sample| sample.p99),
+            cpu: median_of(|sample| sample.cpu),
+            database_cpu: median_of(|sample| sample.database_cpu),
             requests: self.0.iter().map(|sample| sample.requests).sum(),
         }
     }
 
+    /// Returns the median of [`throughput_ratios`](Self::throughput_ratios).
     pub(crate) fn throughput_ratio(&self, baseline: &Self) -> f64 {
         self.throughput_ratios(baseline).median
     }
 
+    /// Divides this target's throughput by that of `baseline`, round by round.
     pub(crate) fn throughput_ratios(&self, baseline: &Self) -> Spread {
         Spread::of(self.0.iter().zip(&baseline.0).map(|(own, other)| own.per_second / other.per_second))
     }
@@ -199,7 +201,8 @@ impl<N: Copy + Display + PartialEq> Comparison<N> {
                 cache_expires_at[index] = Instant::now() + CACHE_EXPIRY;
                 let Sample { per_second, p99, .. } = sample;
                 eprintln!("round {}: {name}: {per_second:.0} requests/s, p99 {:.1} ms", round + 1, p99 / 1e3);
-                series[index].1.0.push(sample);
+                let (_, Series(samples)) = &mut series[index];
+                samples.push(sample);
             }
         }
         Ok(Self { config, series })

@@ -26,12 +26,15 @@ pub(crate) const CACHE_EXPIRY: Duration = Duration::from_millis(1200);
 /// A target fails if it completes no request for this long.
 const STALL_TIMEOUT: Duration = Duration::from_mins(1);
 
+/// The precision of recorded latencies.
+const SIGNIFICANT_DIGITS: u8 = 3;
+
 const REQUEST_HEAD: &str =
     "POST /orders HTTP/1.1\r\nhost: bench\r\ncontent-type: application/json\r\nx-account-id: acc-1\r\n";
 const REQUEST_BODY: &str = r#"{"items":[{"sku":"SKU-1","qty":2}],"amount":1200,"currency":"EUR"}"#;
 
 /// The end of the FastAPI example's response, which starts with a random order ID.
-const PLACED_ORDER: &[u8] = br#""qty":2}],"amount":1200,"currency":"EUR","status":"created"}"#;
+const FASTAPI_RESPONSE_SUFFIX: &[u8] = br#""qty":2}],"amount":1200,"currency":"EUR","status":"created"}"#;
 
 /// A reproducible sequence of idempotency keys that look like random UUIDs.
 #[derive(Clone, Copy, Debug)]
@@ -51,10 +54,12 @@ impl Keys {
 
     /// Returns keys that no earlier request has used.
     pub(crate) fn fresh() -> Self {
+        // The IDs 0 and 1 belong to `HOT` and `COLD`.
         static NEXT_ID: AtomicU64 = AtomicU64::new(2);
         Self { id: NEXT_ID.fetch_add(1, Ordering::Relaxed), period: u64::MAX }
     }
 
+    /// Appends the header with the key at `index`, formatted like a UUID.
     fn write_header(self, index: u64, request: &mut Vec<u8>) -> std::io::Result<()> {
         // Multiplying by an odd number scatters the keys without making any two equal.
         const MULTIPLIER: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835;
@@ -80,12 +85,12 @@ pub(crate) struct Load {
 }
 
 impl Load {
-    /// Executes the first `count` keys.
+    /// Returns a load that sends `count` requests with `keys` and expects each to execute.
     pub(crate) fn execute(keys: Keys, count: u64) -> Self {
         Self { keys: Some(keys), expect_replay: false, max_requests: count, max_duration: Duration::MAX, rate: None }
     }
 
-    /// Replays the first `count` keys.
+    /// Returns a load that sends `count` requests with `keys` and expects each to be replayed.
     pub(crate) fn replay(keys: Keys, count: u64) -> Self {
         Self { expect_replay: true, ..Self::execute(keys, count) }
     }
@@ -173,7 +178,7 @@ impl Clients {
             start: Instant::now(),
             next_index: AtomicU64::new(0),
             due_requests: Semaphore::new(0),
-            latency: Histogram::new(3)?.into(),
+            latency: Histogram::new(SIGNIFICANT_DIGITS)?.into(),
         });
         let mut running: JoinSet<_> = self.0.drain(..).map(|stream| run_client(stream, progress.clone())).collect();
         if load.rate.is_some() {
@@ -235,7 +240,7 @@ fn check_response(bytes: &[u8], expect_replay: bool) -> Result<bool> {
     if body.len() < body_length {
         return Ok(false);
     }
-    let is_known_body = body == ORDER.as_bytes() || body == *LARGE || body.ends_with(PLACED_ORDER);
+    let is_known_body = body == ORDER.as_bytes() || body == *LARGE || body.ends_with(FASTAPI_RESPONSE_SUFFIX);
     let is_replay = header("idempotent-replayed").is_some();
     if response.code == Some(201) && is_known_body && is_replay == expect_replay {
         Ok(true)

@@ -70,6 +70,7 @@ pub(crate) fn integer(value: f64) -> String {
         return String::new();
     }
     let mut text = format!("{:.0}", value.max(0.0));
+    // Insert a comma before every third digit, counting from the right.
     for position in (1..text.len()).rev().skip(2).step_by(3) {
         text.insert(position, ',');
     }

@@ -32,7 +32,7 @@ impl Server {
         Self::start(Command::new(std::env::current_exe()?).args(["serve-upstream", payload.get_name()])).await
     }
 
-    /// Starts the floor. Without a store, it is a plain proxy.
+    /// Starts the floor, the minimal gateway in `floor.rs`. Without a store, it is a plain proxy.
     pub(crate) async fn floor(upstream: SocketAddr, store: Option<&str>) -> Result<Self> {
         let mut command = Command::new(std::env::current_exe()?);
         Self::start(command.args(["serve-floor", &upstream.to_string()]).args(store)).await
@@ -42,14 +42,15 @@ impl Server {
     pub(crate) async fn peer(redis_url: &str) -> Result<Self> {
         // This many requests also warm up the JavaScript compiler.
         const KEYS: u64 = 3000;
+        const CLIENTS: usize = 32;
         let mut command = Command::new(tool_directory("node")?.join("bin/node"));
         command.env("NODE_PATH", tool_directory("bench-peer")?.join("node_modules"));
         command.arg(workspace::root().join("crates/bench/apps/peer/server.js")).args([redis_url, ORDER]);
         let peer = Self::start(&mut command).await?;
 
         let keys = Keys::fresh();
-        Load::execute(keys, KEYS).send(peer.address, 32).await?;
-        Load::replay(keys, KEYS).send(peer.address, 32).await?;
+        Load::execute(keys, KEYS).send(peer.address, CLIENTS).await?;
+        Load::replay(keys, KEYS).send(peer.address, CLIENTS).await?;
         let executions = Client::new(peer.address).call(&TestRequest::get("/executions")).await?.json();
         if executions != KEYS {
             return Err(format!("the Node.js application executed {KEYS} operations {executions} times").into());

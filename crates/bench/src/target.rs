@@ -17,6 +17,7 @@ pub(crate) struct Programs {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Program {
+    /// The minimal gateway in `floor.rs`.
     Floor,
     Oncekey,
     /// The gateway binary given with `--baseline`.

@@ -1,5 +1,5 @@
 //! The upstream, which sends the same response to every request, and the HTTP server that it shares
-//! with the floor.
+//! with the minimal gateway in `floor.rs`.
 
 use std::net::Ipv4Addr;
 use std::sync::LazyLock;

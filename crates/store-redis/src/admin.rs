@@ -30,6 +30,7 @@ pub(crate) async fn apply(
     join_all(ids.iter().copied().map(apply_one)).await.into_iter().collect()
 }
 
+/// Decides how `command` changes a record.
 fn plan<'a>(found: &StoredRecord, command: &'a AdminCommand) -> Result<Plan<'a, ActionResult>, Error> {
     let change = match found.value.decode() {
         Ok((record, _)) => change::on_command(&record, found.owner_alive, command, found.now),
@@ -50,6 +51,7 @@ fn plan<'a>(found: &StoredRecord, command: &'a AdminCommand) -> Result<Plan<'a, 
     Ok(Plan::Write(Write { audit: audit.map(Box::new), ..write }, ActionResult::Done))
 }
 
+/// Deletes a record that cannot be decoded, unless it has a valid claim.
 fn purge_corrupt(found: &StoredRecord, command: &AdminCommand) -> CommandChange {
     if found.is_live() {
         return CommandChange::Unchanged(ActionResult::Live);
@@ -64,6 +66,7 @@ pub(crate) async fn reencrypt(client: &RedisClient, id: RecordId, update: &Reenc
     update_existing(client, id, false, |found| {
         let (record, ticket) = found.value.decode()?;
         let Some(mut record) = change::on_reencrypt(&record, update) else { return Ok(Plan::Return(false)) };
+        // A record with a ticket stores a queued request, which a response must not replace.
         let response = update.response.as_deref().filter(|_| ticket.is_none());
         record.response_status = response.map(|response| response.status.as_u16()).or(record.response_status);
         let payload = response.map_or(Payload::Unchanged, Payload::Response);

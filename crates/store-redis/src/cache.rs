@@ -138,7 +138,8 @@ impl RecordCache {
     }
 
     async fn run(&self, script: &'static Script, id: RecordId, arguments: Vec<Vec<u8>>) -> Result<Value, Error> {
-        // Cache TTLs always use the server's clock, even if the records use a test clock.
+        // Cache TTLs always use the server's clock, even if the records use a test clock. An empty
+        // first argument selects that clock.
         let arguments = std::iter::once(Vec::new()).chain(arguments);
         let call = Call::script(script, self.client.keys().bucket(id), [self.client.keys().cache_entry(id)], arguments);
         self.client.run(call).await
@@ -151,8 +152,8 @@ fn millis(ttl: Duration) -> Vec<u8> {
 
 /// Returns `None` for markers and unrecognized values.
 fn decode(value: &[u8]) -> Option<CacheEntry> {
-    let (kind, rest) = value.split_first()?;
-    let kind = [CacheEntryKind::Completed, CacheEntryKind::Running].into_iter().find(|known| known.tag() == *kind)?;
+    let (tag, rest) = value.split_first()?;
+    let kind = [CacheEntryKind::Completed, CacheEntryKind::Running].into_iter().find(|known| known.tag() == *tag)?;
     let (token, bytes) = rest.split_first_chunk()?;
     Some(CacheEntry { kind, token: Token::from_bytes(*token), bytes: bytes.to_vec() })
 }

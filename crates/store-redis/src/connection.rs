@@ -35,7 +35,7 @@ pub(crate) struct RedisClient {
     sentinels: Vec<Arc<Node>>,
     nodes: Mutex<HashMap<Address, Arc<Node>>>,
     /// The master of each bucket. Empty until the first refresh.
-    map: RwLock<Arc<[Arc<Node>]>>,
+    masters_by_bucket: RwLock<Arc<[Arc<Node>]>>,
     /// Locked for the duration of a refresh.
     last_refresh: tokio::sync::Mutex<Option<Instant>>,
 }
@@ -96,7 +96,14 @@ impl RedisClient {
             Topology::Single(_) | Topology::Cluster(_) => Vec::new(),
         };
         let last_refresh = tokio::sync::Mutex::new(None);
-        Ok(Self { options, connect_options, sentinels, nodes: Mutex::default(), map: RwLock::default(), last_refresh })
+        Ok(Self {
+            options,
+            connect_options,
+            sentinels,
+            nodes: Mutex::default(),
+            masters_by_bucket: RwLock::default(),
+            last_refresh,
+        })
     }
 
     /// Returns the client's options.
@@ -130,22 +137,22 @@ impl RedisClient {
         let mut backoff = INITIAL_BACKOFF;
         // A write whose reply was lost, or that too few replicas acknowledged, may have been applied.
         // Report that error in preference to later ones, which would suggest that nothing was written.
-        let mut ambiguous = None;
+        let mut ambiguous_error = None;
         loop {
             let error = match self.try_once(&call).await {
                 Ok(value) => return Ok(value),
                 Err(error) => error,
             };
             if matches!(error, Error::NoReply { .. } | Error::NotReplicated { .. }) && call.command.writes() {
-                ambiguous = Some(error.clone());
+                ambiguous_error = Some(error.clone());
             }
-            let is_lost = call.at_most_once && matches!(error, Error::NoReply { .. });
-            if is_lost {
+            let must_not_resend = call.at_most_once && matches!(error, Error::NoReply { .. });
+            if must_not_resend {
                 // The master may have failed, and the caller's retry should go to its successor.
                 let _ = self.refresh(call.bucket).await;
             }
-            if !error.is_transient() || is_lost || Instant::now() + backoff >= deadline {
-                return Err(ambiguous.unwrap_or_else(|| error.into_unambiguous()));
+            if !error.is_transient() || must_not_resend || Instant::now() + backoff >= deadline {
+                return Err(ambiguous_error.unwrap_or_else(|| error.into_unambiguous()));
             }
             let moved = matches!(error.code(), Some("MOVED"));
             if !moved {
@@ -163,6 +170,7 @@ impl RedisClient {
         }
     }
 
+    /// Sends a call to the master of its bucket, and follows at most one cluster redirect.
     async fn try_once(&self, call: &Call) -> Result<Value, Error> {
         let node = self.node(call.bucket).await?;
         let reply = Self::run_on(&node, call, false).await;
@@ -185,6 +193,7 @@ impl RedisClient {
         }
     }
 
+    /// Runs a call on one server. Set `asking` to follow an ASK redirect.
     async fn run_on(node: &Arc<Node>, call: &Call, asking: bool) -> Result<Value, Error> {
         if call.wait_for_replicas && node.options().wait_replicas > 0 {
             node.run_replicated(&call.command, asking).await
@@ -207,7 +216,7 @@ impl RedisClient {
     pub(crate) async fn masters(&self) -> Result<Vec<Arc<Node>>, Error> {
         self.node(0).await?;
         let mut masters: Vec<Arc<Node>> = Vec::new();
-        for node in self.map.read().iter() {
+        for node in self.masters_by_bucket.read().iter() {
             if !masters.iter().any(|known| known.address == node.address) {
                 masters.push(Arc::clone(node));
             }
@@ -217,11 +226,11 @@ impl RedisClient {
 
     /// Returns the server that owns a bucket.
     pub(crate) async fn node(&self, bucket: u8) -> Result<Arc<Node>, Error> {
-        if let Some(node) = self.map.read().get(usize::from(bucket)) {
+        if let Some(node) = self.masters_by_bucket.read().get(usize::from(bucket)) {
             return Ok(Arc::clone(node));
         }
         self.refresh(0).await?;
-        let map = self.map.read();
+        let map = self.masters_by_bucket.read();
         map.get(usize::from(bucket)).cloned().ok_or_else(|| Error::NoMaster("no server owns the bucket".to_owned()))
     }
 
@@ -231,15 +240,16 @@ impl RedisClient {
         Arc::clone(node)
     }
 
-    /// Refreshes the bucket map. Concurrent callers share one refresh.
+    /// Looks up the master of every bucket, on behalf of a call to `bucket`. Concurrent callers share one
+    /// refresh.
     async fn refresh(&self, bucket: u8) -> Result<(), Error> {
         let address_in = |map: &Arc<[Arc<Node>]>| map.get(usize::from(bucket)).map(|node| node.address.clone());
-        let before = address_in(&self.map.read());
+        let before = address_in(&self.masters_by_bucket.read());
         let mut last_refresh = self.last_refresh.lock().await;
         let is_fresh = last_refresh.is_some_and(|at: Instant| at.elapsed() < MIN_REFRESH_INTERVAL) && before.is_some();
         // A failover fails many calls at once. Skip the query if another caller has just made it, or
         // found a new master for this bucket while this one waited for the lock.
-        if is_fresh || address_in(&self.map.read()) != before {
+        if is_fresh || address_in(&self.masters_by_bucket.read()) != before {
             return Ok(());
         }
         let map: Vec<Arc<Node>> = match &self.options.topology {
@@ -251,7 +261,7 @@ impl RedisClient {
         if matches!(self.options.topology, Topology::Sentinel(..) | Topology::Cluster(_)) {
             self.nodes.lock().retain(|address, _| map.iter().any(|node| node.address == *address));
         }
-        *self.map.write() = map.into();
+        *self.masters_by_bucket.write() = map.into();
         *last_refresh = Some(Instant::now());
         Ok(())
     }
@@ -297,7 +307,7 @@ impl RedisClient {
     }
 
     /// Maps buckets to masters from a CLUSTER SLOTS reply, in which each range is
-    /// `[first, last, [host, port, …], …]`.
+    /// `[first, last, [host, port, …], …]`. Returns `None` if a bucket has no master.
     fn parse_slots(&self, slots: Value, queried: &Address) -> Result<Option<Vec<Arc<Node>>>, Error> {
         let mut ranges = Vec::new();
         for range in slots.into_vec()? {

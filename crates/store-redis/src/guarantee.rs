@@ -40,10 +40,9 @@ pub struct DeclarationError {
 impl DeclaredSettings {
     /// Declares a setting, replacing any earlier value.
     pub(crate) fn set(&mut self, name: &str, value: &str) -> Result<(), DeclarationError> {
-        let known = DECLARABLE.iter().find(|(known, _)| *known == name);
-        let setting = known.and_then(|(known, values)| Some((*known, *values.iter().find(|known| **known == value)?)));
-        let (name, value) =
-            setting.ok_or_else(|| DeclarationError { name: name.to_owned(), value: value.to_owned() })?;
+        let invalid = || DeclarationError { name: name.to_owned(), value: value.to_owned() };
+        let (name, values) = DECLARABLE.into_iter().find(|(known, _)| *known == name).ok_or_else(invalid)?;
+        let value = values.iter().copied().find(|known| *known == value).ok_or_else(invalid)?;
         self.0.insert(name, value);
         Ok(())
     }
@@ -55,6 +54,7 @@ struct Settings {
     values: HashMap<&'static str, String>,
     /// The number of connected replicas.
     replicas: Option<u32>,
+    /// The value of `min-replicas-to-write`.
     min_replicas: Option<u32>,
 }
 
@@ -110,12 +110,21 @@ async fn query(master: &Node, command: &redis::Cmd) -> Result<Option<Value>, Err
     }
 }
 
-/// Returns the weakest value of a setting across all masters, and whether it was declared.
+/// The value of a setting that determines the guarantee.
+#[derive(Clone, Copy)]
+struct EffectiveSetting<'a> {
+    /// `None` if the setting is neither readable nor declared.
+    value: Option<&'a str>,
+    /// Whether the value comes from the operator instead of a server.
+    is_declared: bool,
+}
+
+/// Returns the weakest value of a setting across all masters.
 fn weakest_value<'a>(
     settings: &'a [Settings],
     declared: &DeclaredSettings,
     (name, values): (&str, &[&'static str]),
-) -> (Option<&'a str>, bool) {
+) -> EffectiveSetting<'a> {
     // Higher is weaker. The known values come first, then an unrecognized one, then an unreadable one.
     let weakness = |value: Option<&str>| {
         value.map_or(values.len() + 1, |value| values.iter().position(|known| *known == value).unwrap_or(values.len()))
@@ -126,9 +135,12 @@ fn weakest_value<'a>(
         (Some(read), _) => (Some(read), false),
         (None, declared) => (declared, declared.is_some()),
     });
-    per_master.max_by_key(|(value, _)| weakness(*value)).unwrap_or((declared, declared.is_some()))
+    let (value, is_declared) =
+        per_master.max_by_key(|(value, _)| weakness(*value)).unwrap_or((declared, declared.is_some()));
+    EffectiveSetting { value, is_declared }
 }
 
+/// Derives the guarantee from the settings of all masters.
 fn evaluate(settings: &[Settings], declared: &DeclaredSettings, wait_replicas: u32) -> Guarantee {
     let [policy, appendonly, appendfsync] = DECLARABLE.map(|setting| weakest_value(settings, declared, setting));
     let mut level = GuaranteeLevel::AtMostOnceUntilFailover;
@@ -137,22 +149,22 @@ fn evaluate(settings: &[Settings], declared: &DeclaredSettings, wait_replicas: u
         level = GuaranteeLevel::BestEffort;
         limits.push(reason);
     };
-    match policy.0 {
+    match policy.value {
         Some("noeviction") => {}
         Some(_) => {
             downgrade("`maxmemory-policy` is not noeviction: the server evicts records when memory is full".to_owned());
         }
         None => downgrade(unreadable_setting("maxmemory-policy", "maxmemory_policy")),
     }
-    match appendonly.0 {
+    match appendonly.value {
         Some("yes") => {}
         Some(_) => {
             downgrade("`appendonly` is no: a restart loses all writes that are not in a snapshot".to_owned());
         }
         None => downgrade(unreadable_setting("appendonly", "appendonly")),
     }
-    match appendfsync.0 {
-        _ if appendonly.0 != Some("yes") => {}
+    match appendfsync.value {
+        _ if appendonly.value != Some("yes") => {}
         Some("always") => {}
         // Each claim waits for `wait_replicas` replicas, which keep it if the master loses its last
         // second.
@@ -185,9 +197,9 @@ fn evaluate(settings: &[Settings], declared: &DeclaredSettings, wait_replicas: u
             "`min-replicas-to-write` {found} an isolated master keeps granting claims that are lost on failover"
         ));
     }
-    let sources = [("maxmemory_policy", policy), ("appendonly", appendonly), ("appendfsync", appendfsync)];
-    let sources = sources.iter().filter(|(_, (_, is_declared))| *is_declared).map(|(name, _)| *name);
-    let declared = sources.filter_map(|name| Some((name, *declared.0.get(name)?))).collect();
+    let effective = [("maxmemory_policy", policy), ("appendonly", appendonly), ("appendfsync", appendfsync)];
+    let declared_names = effective.iter().filter(|(_, setting)| setting.is_declared).map(|(name, _)| *name);
+    let declared = declared_names.filter_map(|name| Some((name, *declared.0.get(name)?))).collect();
     Guarantee { level, limits, declared }
 }
 

@@ -152,12 +152,12 @@ impl RedisOptions {
             let Some((name, value)) = pair.split_once('=') else {
                 return invalid("parameters must have the form NAME=VALUE");
             };
-            options.set(name, percent_decode(value)?)?;
+            options.set_parameter(name, percent_decode(value)?)?;
         }
         Ok(options)
     }
 
-    fn set(&mut self, name: &str, value: String) -> Result<(), UrlError> {
+    fn set_parameter(&mut self, name: &str, value: String) -> Result<(), UrlError> {
         let is_sentinel = matches!(self.topology, Topology::Sentinel(..));
         match (name, &mut self.tls) {
             ("tls", _) if value == "true" && !matches!(self.topology, Topology::Single(_)) => {}
@@ -290,6 +290,7 @@ fn parse_database(text: &str) -> Result<i64, UrlError> {
     }
 }
 
+/// Returns the topology and the database number.
 fn parse_topology(kind: Scheme, hosts: &str, path: &str) -> Result<(Topology, i64), UrlError> {
     if kind == Scheme::Socket && hosts.is_empty() && !path.is_empty() {
         return Ok((Topology::Single(Address { host: format!("/{}", percent_decode(path)?), port: 0 }), 0));
@@ -316,13 +317,13 @@ fn parse_topology(kind: Scheme, hosts: &str, path: &str) -> Result<(Topology, i6
     }
 }
 
-fn parse_address(text: &str, port: u16) -> Result<Address, UrlError> {
+fn parse_address(text: &str, default_port: u16) -> Result<Address, UrlError> {
     let (host, port) = match text.rsplit_once(':') {
         // Colons inside brackets belong to an IPv6 address.
         Some((host, number)) if !number.contains(']') => {
             (host, number.parse().or_else(|_| invalid("the port must be a number up to 65535"))?)
         }
-        _ => (text, port),
+        _ => (text, default_port),
     };
     let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
     if host.is_empty() {

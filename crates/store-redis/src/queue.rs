@@ -32,6 +32,10 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
 /// Timeout for reading a queue length, so that an unavailable server does not block the others.
 const POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The number of queued requests that `queued_bytes` samples per index, divided among the buckets.
+const TOTAL_SAMPLE_SIZE: usize = 256;
+const MIN_BUCKET_SAMPLE_SIZE: usize = 16;
+
 /// Round-robin scheduler over the buckets, local to this process.
 pub(crate) struct Scheduler(Mutex<SchedulerState>);
 
@@ -51,12 +55,12 @@ impl Default for Scheduler {
 
 impl Scheduler {
     /// See [`oncekey_store::OperationQueue::reserve_due`]. Uses cached queue lengths, and refreshes them
-    /// when they are stale or yield fewer than `limit` operations. `except` is the digest of a scope
+    /// when they are stale or yield fewer than `limit` operations. `skipped_scope` is the digest of a scope
     /// to skip, or empty.
     pub(crate) async fn reserve_due(
         &self,
         client: &RedisClient,
-        except: &[u8],
+        skipped_scope: &[u8],
         limit: u32,
         reserve_for: Duration,
     ) -> Result<Vec<ReservedOperation>, Error> {
@@ -64,13 +68,13 @@ impl Scheduler {
         let mut reserved = Vec::new();
         let is_fresh = self.0.lock().refreshed_at.is_some_and(|at| at.elapsed() < REFRESH_INTERVAL);
         if is_fresh {
-            self.fetch(client, except, limit, reserve_for, &mut reserved).await?;
+            self.reserve_from_buckets(client, skipped_scope, limit, reserve_for, &mut reserved).await?;
         }
         let missing = limit.saturating_sub(reserved.len() as u64);
         if missing > 0 {
             let more = async {
-                self.refresh(client, except).await?;
-                self.fetch(client, except, missing, reserve_for, &mut reserved).await
+                self.refresh(client, skipped_scope).await?;
+                self.reserve_from_buckets(client, skipped_scope, missing, reserve_for, &mut reserved).await
             };
             match more.await {
                 // Report the error only if nothing was reserved. Otherwise the reserved operations
@@ -83,7 +87,7 @@ impl Scheduler {
     }
 
     /// Reads the queue lengths. A bucket that does not reply counts as empty.
-    async fn refresh(&self, client: &RedisClient, except: &[u8]) -> Result<(), Error> {
+    async fn refresh(&self, client: &RedisClient, skipped_scope: &[u8]) -> Result<(), Error> {
         let keys = client.keys();
         // The queues are usually empty, so try a cheap EXISTS before running a script.
         // `waiting` holds ready operations, and `later` holds reserved or rescheduled ones.
@@ -94,21 +98,22 @@ impl Scheduler {
         };
         let non_empty = poll_buckets(client, keys.buckets().map(exists_call)).await?;
         let non_empty = non_empty.into_iter().filter(|(_, found)| !matches!(found, Value::Number(0)));
-        let calls = non_empty.map(|(bucket, _)| client.script(&READY, bucket).arg(except));
+        let calls = non_empty.map(|(bucket, _)| client.script(&READY, bucket).arg(skipped_scope));
         let mut ready = [0; BUCKETS as usize];
         for (bucket, count) in poll_buckets(client, calls).await? {
             ready[usize::from(bucket)] = count.count()?;
         }
         let mut state = self.0.lock();
-        (state.ready, state.refreshed_at) = (ready, Some(Instant::now()));
+        state.ready = ready;
+        state.refreshed_at = Some(Instant::now());
         Ok(())
     }
 
     /// Reserves up to `limit` operations based on the cached queue lengths.
-    async fn fetch(
+    async fn reserve_from_buckets(
         &self,
         client: &RedisClient,
-        except: &[u8],
+        skipped_scope: &[u8],
         limit: u64,
         reserve_for: Duration,
         reserved: &mut Vec<ReservedOperation>,
@@ -118,9 +123,13 @@ impl Scheduler {
         let calls = (0..BUCKETS).zip(shares).filter(|(_, share)| *share > 0).map(|(bucket, share)| {
             // A retry would reserve different operations. If the reply is lost, these become due
             // again when the reservation expires.
-            Call { at_most_once: true, ..client.script(&RESERVE_DUE, bucket).arg(share).arg(reserve_for).arg(except) }
+            Call {
+                at_most_once: true,
+                ..client.script(&RESERVE_DUE, bucket).arg(share).arg(reserve_for).arg(skipped_scope)
+            }
         });
         for (bucket, reply) in successful_replies(join_all(calls.map(|call| run_call(client, call))).await)? {
+            // The reply is the time, the number of operations that remain, and the reserved ones.
             let (now, mut reply) = reply.stamped()?;
             let remaining = reply.next().ok_or(Error::UnexpectedReply)?.count()?;
             self.0.lock().ready[usize::from(bucket)] = remaining;
@@ -146,6 +155,7 @@ impl SchedulerState {
     }
 }
 
+/// Runs a call and returns its bucket with the result.
 async fn run_call(client: &RedisClient, call: Call) -> (u8, Result<Value, Error>) {
     (call.bucket, client.run(call).await)
 }
@@ -191,6 +201,7 @@ pub(crate) async fn reschedule(
 ) -> Result<bool, Error> {
     update_existing(client, id, false, |found| {
         let (record, ticket) = found.value.decode()?;
+        // A record has a ticket only while it holds a queued request.
         Ok(match ticket.and(change::on_reschedule(&record, token, schedule, found.now)) {
             Some(record) => {
                 let due = Some(found.now.after(schedule.delay));
@@ -217,7 +228,7 @@ pub(crate) async fn discard(client: &RedisClient, id: RecordId, queue_token: Tok
 
 /// See [`oncekey_store::OperationQueue::queued_bytes`]. `scope` is a scope digest.
 pub(crate) async fn queued_bytes(client: &RedisClient, scope: Option<[u8; 8]>) -> Result<u64, Error> {
-    let sample_size = (256 / client.keys().buckets().len()).max(16);
+    let sample_size = (TOTAL_SAMPLE_SIZE / client.keys().buckets().len()).max(MIN_BUCKET_SAMPLE_SIZE);
     let call = |bucket| client.script(&QUEUED_BYTES, bucket).arg(scope.as_slice().as_flattened()).arg(sample_size);
     client.run_per_bucket(call).await?.iter().map(Value::count).sum()
 }

@@ -36,7 +36,8 @@ pub(crate) struct Reading {
 }
 
 impl Reading {
-    /// Parses the result of `snapshot` in `scripts/bucket.lua`.
+    /// Parses the result of `snapshot` in `scripts/bucket.lua`: `{owner alive, value}`, or an empty array
+    /// if the record does not exist.
     pub(crate) fn parse(id: RecordId, now: Timestamp, snapshot: Value) -> Result<Self, Error> {
         let mut parts = snapshot.into_vec()?.into_iter();
         let Some((alive, value)) = parts.next().zip(parts.next()) else { return Ok(Self { id, now, found: None }) };
@@ -87,6 +88,7 @@ fn chunks_by_bucket<T: Copy>(client: &RedisClient, items: &[T], id: impl Fn(&T) 
     chunks.collect()
 }
 
+/// Appends each ID as an argument.
 fn with_ids(call: Call, ids: &[RecordId]) -> Call {
     ids.iter().fold(call, |call, id| call.arg(&id.as_bytes()[..]))
 }
@@ -108,6 +110,7 @@ pub(crate) async fn read_metadata(
     let chunks = chunks_by_bucket(client, ids, |id| *id);
     let mut calls = Vec::new();
     for (bucket, ids) in &chunks {
+        // The empty argument tells the script to leave out the responses.
         calls.push(with_ids(client.script_at(&READ, *bucket, now).arg(""), ids));
     }
     let mut readings = Vec::with_capacity(ids.len());

@@ -113,6 +113,6 @@ pub(crate) async fn namespaces(client: &RedisClient) -> Result<Vec<Namespace>, E
     for name in client.run(Call::plain(SHARED_BUCKET, command)).await?.into_vec()? {
         namespaces.push(name.text()?.parse().map_err(|_| Error::UnexpectedReply)?);
     }
-    namespaces.sort_by(|a, b| a.as_str().cmp(b.as_str()));
+    namespaces.sort_by(|left, right| left.as_str().cmp(right.as_str()));
     Ok(namespaces)
 }

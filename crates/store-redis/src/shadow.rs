@@ -21,7 +21,11 @@ const BUCKET: u8 = 0;
 /// Each write deletes expired counters. This TTL removes the rest after shadow mode is turned off.
 const KEY_TTL: Duration = Duration::from_hours((SHADOW_RETENTION_DAYS as u64 + 2) * 24);
 
+/// The number of fields that each HSCAN call should examine.
 const SCAN_COUNT: usize = 1000;
+
+/// The length of a node's ID.
+const OWNER_LEN: usize = 16;
 
 fn index(client: &RedisClient) -> Vec<u8> {
     client.keys().index(BUCKET, "shadow")
@@ -34,13 +38,13 @@ fn day_key(client: &RedisClient, day: &str) -> Vec<u8> {
 /// Builds a hash field name from the node's 16-byte ID, the route's length, the route and the kind.
 /// Each node saves running totals, so it needs its own field to avoid overwriting another's.
 fn encode_field(owner: OwnerId, count: &ShadowCount) -> Vec<u8> {
-    let route = u32::try_from(count.route.len()).unwrap_or(u32::MAX).to_be_bytes();
-    [&owner.as_bytes()[..], &route, count.route.as_bytes(), count.kind.as_bytes()].concat()
+    let route_len = u32::try_from(count.route.len()).unwrap_or(u32::MAX).to_be_bytes();
+    [&owner.as_bytes()[..], &route_len, count.route.as_bytes(), count.kind.as_bytes()].concat()
 }
 
 /// Returns the route and kind from [`encode_field`].
 fn decode_field(field: &[u8]) -> Option<(&str, &str)> {
-    let (length, rest) = field.get(16..)?.split_first_chunk()?;
+    let (length, rest) = field.get(OWNER_LEN..)?.split_first_chunk()?;
     let (route, kind) = rest.split_at_checked(usize::try_from(u32::from_be_bytes(*length)).ok()?)?;
     Some((std::str::from_utf8(route).ok()?, std::str::from_utf8(kind).ok()?))
 }
@@ -80,6 +84,7 @@ pub(crate) async fn load_shadow_counts(
     let mut sums: BTreeMap<(u32, String, String), u64> = BTreeMap::new();
     for name in client.run(Call::plain(BUCKET, command)).await?.into_vec()? {
         let name = name.text()?;
+        // A name has the form `DAY:NAMESPACE`.
         let Some(day) = name.strip_suffix(namespace.as_str()).and_then(|day| day.strip_suffix(':')) else { continue };
         let day = day.parse().map_err(|_| Error::UnexpectedReply)?;
         for (field, count) in scan_day(client, name).await? {
@@ -94,18 +99,18 @@ pub(crate) async fn load_shadow_counts(
 
 /// Reads one day's counters into a map, because HSCAN can return a field twice.
 async fn scan_day(client: &RedisClient, name: &str) -> Result<HashMap<Vec<u8>, u64>, Error> {
-    let mut all = HashMap::new();
+    let mut counters = HashMap::new();
     let mut cursor = "0".to_owned();
     loop {
         let mut command = redis::cmd("HSCAN");
         command.arg(day_key(client, name)).arg(&cursor).arg("COUNT").arg(SCAN_COUNT);
         let [next, counts] = client.run(Call::plain(BUCKET, command)).await?.into_array()?;
         for (field, count) in counts.pairs()? {
-            all.insert(field, count.count()?);
+            counters.insert(field, count.count()?);
         }
         next.text()?.clone_into(&mut cursor);
         if cursor == "0" {
-            return Ok(all);
+            return Ok(counters);
         }
     }
 }

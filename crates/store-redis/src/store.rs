@@ -49,9 +49,9 @@ impl RedisStore {
         let client = Arc::new(RedisClient::new(options)?);
         schema::check(&client).await?;
         Ok(Self {
-            // A claim is not sent again after a lost reply. The first command may still reach Redis after
-            // the key has been released and claim it again. The engine cleans that up only if it has
-            // seen the error.
+            // A claim is not sent again after a lost reply. The lost command could still reach Redis
+            // after the key has been released, and would then claim the key again. The engine removes
+            // such a claim only if it has seen the error.
             claims: Batcher::start(&client, |client, bucket| Call {
                 wait_for_replicas: true,
                 at_most_once: true,

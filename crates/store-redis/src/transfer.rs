@@ -33,6 +33,7 @@ impl StoreTransfer for RedisStore {
         for namespace in self.namespaces().await? {
             // A successful heartbeat writes to every bucket, so one bucket is enough.
             let keys = self.client.keys().with_namespace(namespace);
+            // Empty unless a test overrides the clock.
             let now = self.client.options().clock.as_ref().map(|clock| clock.now().as_micros().to_be_bytes());
             let arguments = [now.as_slice().as_flattened()];
             let call = Call::script(&HAS_LEASES, SHARED_BUCKET, keys.for_script(SHARED_BUCKET).each_ref(), arguments);
@@ -79,7 +80,7 @@ impl StoreTransfer for RedisStore {
     }
 }
 
-/// Reads the records of the next step of a scan. Those that do not fit on the page stay in the cursor.
+/// Returns the next page of records. IDs that do not fit are saved in the cursor.
 async fn export(client: &RedisClient, cursor: Option<&Cursor>) -> Result<ExportPage, Error> {
     let (mut scan, mut ids) = Scan::resume(client, cursor).await?;
     while ids.is_empty() && !scan.is_finished() {
@@ -87,15 +88,18 @@ async fn export(client: &RedisClient, cursor: Option<&Cursor>) -> Result<ExportP
         ids = scan.step(client, usize::from(PAGE_RECORDS) * 9 / 10).await?;
     }
     let keys = client.keys();
-    let length = |id: &RecordId| Call::plain(keys.bucket(*id), redis::cmd("STRLEN")).arg(keys.record(*id));
-    let lengths: Vec<_> = ids.iter().take(PAGE_RECORDS.into()).map(length).collect();
-    let (mut count, mut bytes) = (0, 0);
-    for length in client.run_all(lengths).await {
-        if bytes < u64::from(PAGE_BYTES) {
-            (count, bytes) = (count + 1, bytes + length?.count()?);
+    let strlen_call = |id: &RecordId| Call::plain(keys.bucket(*id), redis::cmd("STRLEN")).arg(keys.record(*id));
+    let calls: Vec<_> = ids.iter().take(PAGE_RECORDS.into()).map(strlen_call).collect();
+    let mut page_len = 0;
+    let mut page_bytes = 0;
+    for length in client.run_all(calls).await {
+        if page_bytes >= u64::from(PAGE_BYTES) {
+            break;
         }
+        page_len += 1;
+        page_bytes += length?.count()?;
     }
-    let (page, pending) = ids.split_at(count);
+    let (page, pending) = ids.split_at(page_len);
     let records = try_join_all(page.iter().map(|id| export_record(client, *id))).await?;
     Ok(ExportPage { records: records.into_iter().flatten().collect(), next: scan.suspend(client, pending).await? })
 }
@@ -107,6 +111,7 @@ async fn export_record(client: &RedisClient, id: RecordId) -> Result<Option<Expo
     let mut queued = None;
     if let Some((ticket, request)) = value.request()? {
         let bucket = client.keys().bucket(id);
+        // The `later` index holds reserved and rescheduled operations, scored by their due time.
         let call = Call::plain(bucket, redis::cmd("ZSCORE")).arg(client.keys().index(bucket, "later"));
         let due = match client.run(call.arg(ticket.member(&record.identity))).await? {
             Value::Nil => None,
@@ -130,12 +135,14 @@ async fn import(client: &RedisClient, exported: &ExportedRecord) -> Result<bool,
     // Most records are new, so skip the read. The script returns the record if it does exist.
     let missing = Reading { id: record.identity.id(), now: record.times.started, found: None };
     update(client, missing, |reading| {
-        Ok(match &reading.found {
-            None => Plan::Write(Write { due, ..Write::put(Purpose::Import, record.clone(), payload) }, true),
-            Some(found) => Plan::Return(
-                found.value.header().is_ok_and(|header| (header.token, header.state) == (record.token, record.state)),
-            ),
-        })
+        if let Some(found) = &reading.found {
+            let header = found.value.header();
+            let is_stored = header.is_ok_and(|header| header.token == record.token && header.state == record.state);
+            return Ok(Plan::Return(is_stored));
+        }
+        let write = Write { due, ..Write::put(Purpose::Import, record.clone(), payload) };
+        let is_stored = true;
+        Ok(Plan::Write(write, is_stored))
     })
     .await
 }

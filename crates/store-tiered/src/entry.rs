@@ -84,13 +84,14 @@ fn digest(id: RecordId, kind: CacheEntryKind, token: &oncekey_core::Token, conte
     truncated
 }
 
+/// Encodes a record that was read at `as_of`. Numbers are big-endian, and times are in microseconds.
 fn encode(record: &Record, response: Option<&RecordedResponse>, as_of: Timestamp) -> Vec<u8> {
     let mut out = Vec::with_capacity(512);
     out.push(FORMAT_VERSION);
     put_time(&mut out, as_of);
     out.extend(record.owner.as_bytes());
     out.extend(record.fingerprint.digest());
-    put(&mut out, record.fingerprint.recipe().to_string().as_bytes());
+    put_bytes(&mut out, record.fingerprint.recipe().to_string().as_bytes());
     let Record { identity, origin, times, .. } = record;
     for text in [
         identity.namespace().as_str(),
@@ -101,7 +102,7 @@ fn encode(record: &Record, response: Option<&RecordedResponse>, as_of: Timestamp
         &origin.method,
         &origin.path,
     ] {
-        put(&mut out, text.as_bytes());
+        put_bytes(&mut out, text.as_bytes());
     }
     for duration in [record.lifetimes.run, record.lifetimes.ttl, record.lifetimes.unknown_ttl] {
         out.extend(u64::try_from(duration.as_micros()).unwrap_or(u64::MAX).to_be_bytes());
@@ -117,15 +118,16 @@ fn encode(record: &Record, response: Option<&RecordedResponse>, as_of: Timestamp
     out.extend(record.replays.to_be_bytes());
     if let Some(response) = response {
         out.extend(response.status.as_u16().to_be_bytes());
-        put(&mut out, &response.encode_head());
+        put_bytes(&mut out, &response.encode_head());
         if let Some(body) = response.body.stored_bytes() {
-            put(&mut out, body);
+            put_bytes(&mut out, body);
         }
     }
     out
 }
 
-fn put(out: &mut Vec<u8>, bytes: &[u8]) {
+/// Writes the length of `bytes`, followed by the bytes.
+fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     out.extend((bytes.len() as u64).to_be_bytes());
     out.extend(bytes);
 }
@@ -138,14 +140,14 @@ fn put_time(out: &mut Vec<u8>, time: Timestamp) {
 struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
-    fn exact<const N: usize>(&mut self) -> Option<[u8; N]> {
+    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
         let (bytes, rest) = self.0.split_first_chunk()?;
         self.0 = rest;
         Some(*bytes)
     }
 
     fn bytes(&mut self) -> Option<&'a [u8]> {
-        let length = usize::try_from(u64::from_be_bytes(self.exact()?)).ok()?;
+        let length = usize::try_from(u64::from_be_bytes(self.array()?)).ok()?;
         let (bytes, rest) = self.0.split_at_checked(length)?;
         self.0 = rest;
         Some(bytes)
@@ -156,23 +158,23 @@ impl<'a> Reader<'a> {
     }
 
     fn time(&mut self) -> Option<Timestamp> {
-        self.exact().map(i64::from_be_bytes).map(Timestamp::from_micros)
+        self.array().map(i64::from_be_bytes).map(Timestamp::from_micros)
     }
 
     fn duration(&mut self) -> Option<Duration> {
-        self.exact().map(u64::from_be_bytes).map(Duration::from_micros)
+        self.array().map(u64::from_be_bytes).map(Duration::from_micros)
     }
 
     /// Returns the record, its response and the time at which it was read.
     fn record(mut self, entry: &CacheEntry) -> Option<(Record, Option<Arc<RecordedResponse>>, Timestamp)> {
-        let [version] = self.exact()?;
+        let [version] = self.array()?;
         if version != FORMAT_VERSION {
             return None;
         }
         let as_of = self.time()?;
-        let owner = OwnerId::from_bytes(self.exact()?);
-        let fingerprint = self.exact()?;
-        let fingerprint = Fingerprint::from_parts(fingerprint, self.text()?.parse().ok()?);
+        let owner = OwnerId::from_bytes(self.array()?);
+        let fingerprint_digest = self.array()?;
+        let fingerprint = Fingerprint::from_parts(fingerprint_digest, self.text()?.parse().ok()?);
         let namespace = Namespace::from_stored(self.text()?).ok()?;
         let scope = Scope::new(self.text()?, self.text()?).ok()?;
         let identity = Identity::new(namespace, scope, Key::from_decoded(self.text()?).ok()?);
@@ -180,13 +182,13 @@ impl<'a> Reader<'a> {
         let lifetimes = Lifetimes { run: self.duration()?, ttl: self.duration()?, unknown_ttl: self.duration()? };
         let (created, started, deadline) = (self.time()?, self.time()?, self.time()?);
         let mut optional_time = || {
-            let [is_present] = self.exact()?;
+            let [is_present] = self.array()?;
             self.time().map(|time| (is_present == 1).then_some(time))
         };
         let ended = optional_time()?;
         let expires = optional_time()?;
-        let attempts = u32::from_be_bytes(self.exact()?);
-        let replays = u64::from_be_bytes(self.exact()?);
+        let attempts = u32::from_be_bytes(self.array()?);
+        let replays = u64::from_be_bytes(self.array()?);
         let (state, response) = match entry.kind {
             CacheEntryKind::Running => (State::Processing, None),
             CacheEntryKind::Completed => (State::Completed, Some(self.response()?)),
@@ -215,7 +217,7 @@ impl<'a> Reader<'a> {
     }
 
     fn response(&mut self) -> Option<RecordedResponse> {
-        let status = u16::from_be_bytes(self.exact()?);
+        let status = u16::from_be_bytes(self.array()?);
         let head = self.bytes()?;
         let body = if self.0.is_empty() { None } else { Some(Bytes::copy_from_slice(self.bytes()?)) };
         stored::decode_response(Some(status), Some(head), body).ok()?

@@ -81,7 +81,7 @@ impl LockModeStore {
 
     /// Removes a finished or rejected claim from Redis, retrying in the background. Removal is
     /// atomic, so a purge sees either a running claim or only its outcome.
-    async fn release_claim(&self, id: RecordId, token: Token) {
+    async fn remove_claim(&self, id: RecordId, token: Token) {
         if self.redis.withdraw(id, token).await.is_ok() {
             return;
         }
@@ -162,13 +162,14 @@ impl LockModeStore {
             running => running?,
         };
         let Some(running) = running else { return Ok(None) };
-        let refusal =
+        // Returns the result of the command if it would leave this record unchanged.
+        let unchanged_result =
             |found: &RecordSnapshot| match change::on_command(&found.record, found.owner_alive, command, found.now) {
                 CommandChange::Unchanged(result) => Some(result),
                 CommandChange::Put(..) | CommandChange::Delete(_) => None,
             };
         if change::is_live(&running.record, running.owner_alive, running.now) {
-            return Ok(refusal(&running));
+            return Ok(unchanged_result(&running));
         }
         let durable = self.durable.get_metadata(&[id]).await?.pop();
         let token = running.record.token;
@@ -176,14 +177,16 @@ impl LockModeStore {
         // by the first step alone only duplicates the claim in Redis, so ignore it.
         let is_copy = |found: &RecordSnapshot| found.record.token == token && found.record.state == State::Processing;
         let recorded = durable.filter(|found| !is_copy(found));
-        if let Some(result) = effective_record(Some(running.clone()), recorded.clone()).as_ref().and_then(refusal) {
+        if let Some(result) =
+            effective_record(Some(running.clone()), recorded.clone()).as_ref().and_then(unchanged_result)
+        {
             return Ok(Some(result));
         }
         self.move_claim(running.record, recorded.as_ref()).await?;
         // A retry may have claimed the key during the move. The command was meant for the abandoned
         // attempt, so it must not change the record now.
         if let Some(retry) = self.redis.get(id).await? {
-            return Ok(Some(refusal(&retry).unwrap_or(ActionResult::Unmatched)));
+            return Ok(Some(unchanged_result(&retry).unwrap_or(ActionResult::Unmatched)));
         }
         // Moving the claim reset the record's age, so drop the age filter. It was checked above.
         let filter = command.filter.clone().map(|filter| Filter { older_than: None, ..filter });
@@ -308,7 +311,7 @@ impl Store for LockModeStore {
                 ClaimChange::Put(record) => record.attempts.max(attempt),
                 ClaimChange::AlreadyGranted { attempt } => attempt,
                 ClaimChange::Exists => {
-                    self.release_claim(id, token).await;
+                    self.remove_claim(id, token).await;
                     return Ok(ClaimResult::Exists(Box::new(found)));
                 }
             },
@@ -317,7 +320,7 @@ impl Store for LockModeStore {
             // This error makes the caller send the claim again or revert the record to `unknown`.
             Err(error) if claim.cause.is_some() => return Err(StoreError::MayHaveBeenApplied(error.into())),
             Err(error) => {
-                self.release_claim(id, token).await;
+                self.remove_claim(id, token).await;
                 return Err(error);
             }
         };
@@ -330,7 +333,7 @@ impl Store for LockModeStore {
         self.active_claims.lock().remove(&token);
         // Keep the claim if there is no record to take its place.
         if !matches!(recorded, WriteResult::Fenced(None)) {
-            self.release_claim(id, token).await;
+            self.remove_claim(id, token).await;
         }
         Ok(recorded)
     }
@@ -472,13 +475,13 @@ impl StoreAdmin for LockModeStore {
 
     async fn stats(&self) -> Result<Stats, StoreError> {
         let (running, durable) = try_join(self.redis.stats(), self.durable.stats()).await?;
-        Ok(sum(running, &durable))
+        Ok(add_stats(running, &durable))
     }
 
     async fn gauges(&self) -> Result<Gauges, StoreError> {
         let (running, durable) = try_join(self.redis.gauges(), self.durable.gauges()).await?;
         Ok(Gauges {
-            stats: sum(running.stats, &durable.stats),
+            stats: add_stats(running.stats, &durable.stats),
             oldest_processing: running.oldest_processing.max(durable.oldest_processing),
             oldest_expired: running.oldest_expired.max(durable.oldest_expired),
             backlog: 0,
@@ -502,7 +505,7 @@ fn id_and_token(found: &RecordSnapshot) -> (RecordId, Token) {
     (found.record.identity.id(), found.record.token)
 }
 
-fn sum(mut total: Stats, other: &Stats) -> Stats {
+fn add_stats(mut total: Stats, other: &Stats) -> Stats {
     for (state, count) in &other.records {
         *total.records.entry(state).or_default() += count;
     }

@@ -1,4 +1,6 @@
-//! The floor's stores. The SQL stores commit all pending writes together, as oncekey does.
+//! The stores of the floor, the minimal gateway that oncekey is compared with (see `floor.rs`).
+//!
+//! The SQL stores commit all pending writes together, as oncekey does.
 
 use std::collections::HashMap;
 use std::sync::Mutex;
@@ -131,6 +133,7 @@ async fn write_to_redis(mut connection: MultiplexedConnection, complete: &Script
         script.arg(&claim[..TOKEN_LENGTH]).arg([&claim[..], &response].concat());
         return Ok(script.invoke_async(&mut connection).await?);
     }
+    // Insert the claim unless the key exists. It expires after 48 hours.
     let mut set = redis::cmd("SET");
     set.arg(&id).arg(&claim).arg(&["NX", "GET", "PX", "172800000"]);
     let existing: Option<Vec<u8>> = set.query_async(&mut connection).await?;

@@ -71,7 +71,7 @@ pub(crate) async fn run(program: &Path, sample_size: u64, max_records: u64) -> R
     Ok(Report::new("growth", text).section("sizing-wal", wal_table))
 }
 
-/// Does both now, so that neither runs during a measurement.
+/// Runs a vacuum and a checkpoint now, so that neither runs during a measurement.
 async fn vacuum_and_checkpoint(database: &Database) -> Result {
     if let Database::Postgres(server) = database {
         server.execute(POSTGRES_DATABASE, "VACUUM ANALYZE").await?;

@@ -1,7 +1,8 @@
-//! Measures the latency of first executions in an open loop, at half of capacity.
+//! Measures the latency of first executions at half of capacity. Requests follow a fixed schedule
+//! instead of waiting for earlier responses.
 //!
-//! The floor receives the same rate as oncekey on the same store, so their latencies are comparable.
-//! The peer receives half of its own capacity.
+//! The floor, a minimal gateway, receives the same rate as oncekey on the same store, so their latencies
+//! are comparable. The peer, a Node.js library, receives half of its own capacity.
 
 use std::fmt::Write as _;
 

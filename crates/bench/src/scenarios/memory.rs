@@ -82,8 +82,8 @@ pub(crate) async fn run(program: &Path, quick: bool) -> Result<Report> {
     let senders = connect(address, config.clients).await?;
     let start = Instant::now();
     let mut clients = JoinSet::new();
-    for (number, sender) in senders.into_iter().enumerate() {
-        clients.spawn(place_order(address, number, sender));
+    for (client_index, sender) in senders.into_iter().enumerate() {
+        clients.spawn(place_order(address, client_index, sender));
     }
     let mut retries = Retries::default();
     while let Some(result) = clients.join_next().await {
@@ -91,9 +91,10 @@ pub(crate) async fn run(program: &Path, quick: bool) -> Result<Report> {
         retries = Retries { deferred: retries.deferred + deferred, broken: retries.broken + broken };
     }
     let measured = Measurement { idle, loaded: gateway.memory()?, retries, elapsed: start.elapsed() };
-    let bad_order = (0..config.clients).find(|number| upstream.executions(&scope(*number), &key(*number)) != 1);
-    if let Some(number) = bad_order {
-        return Err(format!("{} was not executed exactly once", key(number)).into());
+    let bad_order =
+        (0..config.clients).find(|client_index| upstream.executions(&scope(*client_index), &key(*client_index)) != 1);
+    if let Some(client_index) = bad_order {
+        return Err(format!("{} was not executed exactly once", key(client_index)).into());
     }
     Ok(report(config, &measured))
 }
@@ -131,22 +132,22 @@ async fn open(address: SocketAddr) -> Result<Connection> {
     Ok(Connection { sender, _driver: tasks })
 }
 
-fn scope(number: usize) -> String {
-    format!("acc-{}", number % 100)
+fn scope(client_index: usize) -> String {
+    format!("acc-{}", client_index % 100)
 }
 
-fn key(number: usize) -> String {
-    format!("order-{number}")
+fn key(client_index: usize) -> String {
+    format!("order-{client_index}")
 }
 
-fn request(address: SocketAddr, number: usize) -> Result<Request<Full<Bytes>>> {
+fn request(address: SocketAddr, client_index: usize) -> Result<Request<Full<Bytes>>> {
     let request = Request::post("/orders").header(HOST, address.to_string());
-    let request = request.header("x-account-id", scope(number)).header("idempotency-key", key(number));
+    let request = request.header("x-account-id", scope(client_index)).header("idempotency-key", key(client_index));
     Ok(request.body(Full::new(Bytes::from_static(&BODY)))?)
 }
 
 /// Retries one order with the same key until it succeeds.
-async fn place_order(address: SocketAddr, number: usize, connection: Connection) -> Result<Retries> {
+async fn place_order(address: SocketAddr, client_index: usize, connection: Connection) -> Result<Retries> {
     let mut retries = Retries::default();
     let mut initial = Some(connection);
     while retries.deferred + retries.broken < MAX_RETRIES {
@@ -155,7 +156,7 @@ async fn place_order(address: SocketAddr, number: usize, connection: Connection)
             None => open(address).await?,
         };
         let mut delay_secs = 1;
-        match connection.sender.send_request(request(address, number)?).await {
+        match connection.sender.send_request(request(address, client_index)?).await {
             Ok(response) if response.status() == StatusCode::CREATED => {
                 response.into_body().collect().await?;
                 return Ok(retries);
@@ -166,13 +167,13 @@ async fn place_order(address: SocketAddr, number: usize, connection: Connection)
                     response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
                 delay_secs = retry_after.unwrap_or(delay_secs);
             }
-            Ok(response) => return Err(format!("{}: unexpected response: {response:?}", key(number)).into()),
+            Ok(response) => return Err(format!("{}: unexpected response: {response:?}", key(client_index)).into()),
             Err(_) => retries.broken += 1,
         }
         drop(connection);
         tokio::time::sleep(Duration::from_secs(delay_secs)).await;
     }
-    Err(format!("{} did not succeed after {MAX_RETRIES} attempts", key(number)).into())
+    Err(format!("{} did not succeed after {MAX_RETRIES} attempts", key(client_index)).into())
 }
 
 fn report(config: &Config, measured: &Measurement) -> Report {

@@ -1,4 +1,4 @@
-//! Compares replays and requests without a key with a plain proxy.
+//! Measures replays and requests without a key, and compares both with a plain proxy.
 //!
 //! Replays from memory and requests without a key hardly use the store, so only SQLite runs them.
 
@@ -13,6 +13,7 @@ use crate::target::Program::{Baseline, Floor, Oncekey};
 use crate::target::{Program, Programs, Setup};
 use crate::upstream::Payload;
 
+/// Identifies a row of the report: a kind of request and the program that serves it.
 #[derive(Clone, Copy, PartialEq)]
 struct Name {
     requests: &'static str,

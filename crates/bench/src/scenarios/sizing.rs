@@ -10,7 +10,7 @@ const RATES: [f64; 4] = [100.0, 1000.0, 10_000.0, 100_000.0];
 const TTL_SECONDS: f64 = 48.0 * 3600.0;
 const DAY_SECONDS: f64 = 24.0 * 3600.0;
 
-/// `usage` returns the growth of a store per request.
+/// Returns the table of storage needs by request rate. `usage` gives a store's growth per request.
 pub(super) fn storage_table(usage: impl Fn(Store) -> Usage) -> String {
     let [sqlite, postgres, redis] = Store::PERSISTENT.map(usage);
     let sizes = [sqlite.size, postgres.size, redis.size];
@@ -32,7 +32,8 @@ pub(super) fn storage_table(usage: impl Fn(Store) -> Usage) -> String {
     text
 }
 
-/// `wal` is the number of bytes per request in a database with this many `records`.
+/// Returns the table of PostgreSQL's write-ahead log (WAL) volume by request rate. `wal` is the number of
+/// bytes per request in a database with this many `records`.
 pub(super) fn wal_table(records: u64, wal: f64) -> String {
     let mut text = format!(
         "With {} records, a request wrote {} bytes of WAL just after a checkpoint. The *italic* values are \

@@ -28,7 +28,7 @@ const SAMPLES: u32 = 180;
 
 /// The periods to compare, as fractions of the run. PostgreSQL needs a warm-up of several minutes,
 /// because it reuses space only after autovacuum has run.
-const START: Range<f64> = 1.0 / 6.0..1.0 / 3.0;
+const AFTER_WARM_UP: Range<f64> = 1.0 / 6.0..1.0 / 3.0;
 const SECOND_HALF: Range<f64> = 0.5..f64::INFINITY;
 /// The largest relative growth that counts as flat.
 const TOLERANCE: f64 = 0.1;
@@ -43,11 +43,13 @@ impl History {
         points.clone().map(|(_, size)| size).sum::<f64>() / points.count() as f64
     }
 
+    /// Returns the points in minutes and megabytes.
     fn chart_points(&self) -> Vec<(f64, f64)> {
         self.0.iter().map(|(time, size)| (time.as_secs_f64() / 60.0, size / 1e6)).collect()
     }
 }
 
+/// A gateway on one store, with its clients and measurements.
 struct Subject {
     store: Store,
     target: Target,
@@ -58,6 +60,7 @@ struct Subject {
 }
 
 pub(crate) async fn run(gateway: &Path, duration: Duration) -> Result<Report> {
+    // The run lasts 60 TTLs, and there are six sweeps per TTL.
     let ttl = Duration::from_secs((duration.as_secs() / 60).max(1));
     let (ttl_setting, sweep_setting) = (format!("{}s", ttl.as_secs()), format!("{}ms", (ttl / 6).as_millis()));
     let settings = [("ONCEKEY_TTL", ttl_setting.as_str()), ("ONCEKEY_SWEEP_EVERY", sweep_setting.as_str())];
@@ -120,7 +123,7 @@ fn report(subjects: &[Subject], duration: Duration, method: &str) -> Result<Repo
         let quantities =
             [("Gateway memory", resident_memory, &mut memory_lines), ("Store size", store_size, &mut size_lines)];
         for (quantity, history, lines) in quantities.into_iter().filter(|(_, history, _)| !history.0.is_empty()) {
-            let (before, after) = (history.mean(&START, duration), history.mean(&SECOND_HALF, duration));
+            let (before, after) = (history.mean(&AFTER_WARM_UP, duration), history.mean(&SECOND_HALF, duration));
             let change = after / before - 1.0;
             let is_flat = change <= TOLERANCE;
             if !is_flat {

@@ -1,4 +1,7 @@
 //! Compares first executions with the floor: on local stores, on slow stores and with large responses.
+//!
+//! The floor is a minimal gateway that serves as the reference (see `floor.rs`).
+//! The peer is a Node.js idempotency library, and the baseline is an optional second build of oncekey.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -23,6 +26,9 @@ const SIZE_GOALS: [(Store, f64); 3] = [(Store::Sqlite, 1.25), (Store::Postgres, 
 const PEER_GOAL: f64 = 1.5;
 
 const STORE_DELAY: Duration = Duration::from_millis(2);
+
+/// The number of requests that a store receives before its initial size is measured.
+const INITIAL_REQUESTS: u64 = 200;
 
 struct Results {
     comparison: Comparison<Setup>,
@@ -72,7 +78,7 @@ impl Results {
         let mut initial_usage = Vec::new();
         for (_, target) in targets {
             // A store allocates some space only once, which must not count as the size of records.
-            Load::execute(Keys::fresh(), 200).send(target.server.address, config.clients).await?;
+            Load::execute(Keys::fresh(), INITIAL_REQUESTS).send(target.server.address, config.clients).await?;
             initial_usage.push(target.database.usage().await?);
         }
         let comparison = Comparison::run(config, targets, async |config, target| {
@@ -88,7 +94,8 @@ impl Results {
     }
 
     fn usage(&self, setup: Setup) -> Usage {
-        self.usage.iter().find(|(other, _)| *other == setup).expect("the target was measured").1
+        let (_, usage) = self.usage.iter().find(|(other, _)| *other == setup).expect("the target was measured");
+        *usage
     }
 
     fn table(&self) -> String {

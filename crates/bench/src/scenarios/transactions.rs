@@ -62,7 +62,8 @@ fn report(comparison: &Comparison) -> Report {
     );
     for ((database, _, name), (_, series)) in VARIANTS.into_iter().zip(&comparison.series) {
         let guarded = VARIANTS.iter().position(|&(other, mode, _)| other == database && mode == "guarded");
-        let ratio = comparison.series[guarded.expect("each database has one")].1.throughput_ratio(series);
+        let (_, guarded_series) = &comparison.series[guarded.expect("each database has a `guarded` variant")];
+        let ratio = guarded_series.throughput_ratio(series);
         let Sample { per_second, p50, p99, cpu, .. } = series.median();
         let _ = writeln!(
             text,

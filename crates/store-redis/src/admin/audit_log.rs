@@ -25,8 +25,12 @@ const TIEBREAK_LEN: usize = 17;
 /// The bucket for sweep entries, which have no record.
 const SWEEP_BUCKET: u8 = 0;
 
+// The number of parts that `encode` writes, by which `decode` tells the two kinds of entries apart.
 const RECORD_ENTRY_PARTS: usize = 14;
 const SWEEP_ENTRY_PARTS: usize = 8;
+
+/// The length that marks a part as `None`.
+const ABSENT: u32 = u32::MAX;
 
 /// Returns the byte that identifies a bucket, so that prefixes are unique across buckets.
 fn bucket_marker(bucket: u8) -> u8 {
@@ -34,7 +38,7 @@ fn bucket_marker(bucket: u8) -> u8 {
 }
 
 /// Encodes an entry as the [`bucket_marker`] and length-prefixed parts. Omits `entry.at`, which is stored
-/// as the score. A length of `u32::MAX` means `None`.
+/// as the score.
 pub(crate) fn encode(bucket: u8, entry: &AuditEntry) -> Vec<u8> {
     let operator = &entry.operator;
     let optional = |text: &Option<String>| text.as_ref().map(String::as_bytes).map(<[u8]>::to_vec);
@@ -65,9 +69,9 @@ pub(crate) fn encode(bucket: u8, entry: &AuditEntry) -> Vec<u8> {
     let mut bytes = vec![bucket_marker(bucket)];
     for part in parts {
         match part {
-            None => bytes.extend([0xff; 4]),
+            None => bytes.extend(ABSENT.to_be_bytes()),
             Some(part) => {
-                bytes.extend(u32::try_from(part.len()).unwrap_or(u32::MAX - 1).to_be_bytes());
+                bytes.extend(u32::try_from(part.len()).unwrap_or(ABSENT - 1).to_be_bytes());
                 bytes.extend(part);
             }
         }
@@ -75,11 +79,12 @@ pub(crate) fn encode(bucket: u8, entry: &AuditEntry) -> Vec<u8> {
     bytes
 }
 
+/// Decodes the parts that [`encode`] wrote after the bucket marker.
 fn decode(mut bytes: &[u8], at: Timestamp) -> Result<AuditEntry, Error> {
     let mut parts = Vec::new();
     while let Some((length, rest)) = bytes.split_first_chunk::<4>() {
         let length = u32::from_be_bytes(*length);
-        if length == u32::MAX {
+        if length == ABSENT {
             parts.push(None);
             bytes = rest;
             continue;
@@ -89,6 +94,7 @@ fn decode(mut bytes: &[u8], at: Timestamp) -> Result<AuditEntry, Error> {
         parts.push(Some(part));
         bytes = rest;
     }
+    // These closures read the part at a position. The positions follow the order in `encode`.
     let text = |index: usize| -> Result<Option<String>, Error> {
         let part = parts.get(index).copied().flatten();
         part.map(|part| String::from_utf8(part.to_vec()).map_err(|_| Error::UnexpectedReply)).transpose()
@@ -101,11 +107,18 @@ fn decode(mut bytes: &[u8], at: Timestamp) -> Result<AuditEntry, Error> {
     let operator =
         Operator { name: required(0)?, via: required(1)?, address: text(2)?, reason: text(3)?, call_id: required(4)? };
     let change = if parts.len() == SWEEP_ENTRY_PARTS {
+        // Part 5 is the word "sweep".
         AuditChange::Sweep { deleted: number(6)?, marked_unknown: number(7)? }
     } else if parts.len() == RECORD_ENTRY_PARTS {
         let id = parts[5].and_then(|id| id.try_into().ok()).map(RecordId::from_bytes).ok_or(Error::UnexpectedReply)?;
-        let (namespace, scope_source, scope) = (required(6)?, required(7)?, required(8)?);
-        let subject = AuditSubject { id, namespace, scope_source, scope, key: required(9)?, route: required(10)? };
+        let subject = AuditSubject {
+            id,
+            namespace: required(6)?,
+            scope_source: required(7)?,
+            scope: required(8)?,
+            key: required(9)?,
+            route: required(10)?,
+        };
         let response_status = text(13)?.map(|status| status.parse().map_err(|_| Error::UnexpectedReply)).transpose()?;
         AuditChange::Record {
             subject,
@@ -122,6 +135,7 @@ fn decode(mut bytes: &[u8], at: Timestamp) -> Result<AuditEntry, Error> {
 /// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) async fn log_sweep(client: &RedisClient, stats: SweepStats, operator: &Operator) -> Result<(), Error> {
     let change = AuditChange::Sweep { deleted: stats.deleted, marked_unknown: stats.marked_unknown };
+    // The time is a placeholder. The script uses its own.
     let entry = AuditEntry { at: Timestamp::from_micros(0), operator: operator.clone(), change };
     let call = client.script(&LOG_SWEEP, SWEEP_BUCKET).arg(encode(SWEEP_BUCKET, &entry));
     client.run(Call { at_most_once: true, ..call }).await.map(drop)
@@ -152,18 +166,18 @@ pub(crate) async fn list(
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let mut entries = IndexScan::new(client, &["trail"], TIEBREAK_LEN, cursor.as_ref())?;
     let mut page = AuditPage { entries: Vec::new(), next: None };
-    let mut last = None;
+    let mut last_cursor = None;
     while let Some((position, member)) = entries.next().await? {
         let entry = decode(&member[TIEBREAK_LEN..], position.at())?;
         if !filter.matches(&entry) {
             continue;
         }
         if page.entries.len() == limit {
-            page.next = last;
+            page.next = last_cursor;
             break;
         }
         page.entries.push(entry);
-        last = Some(position.cursor());
+        last_cursor = Some(position.cursor());
     }
     Ok(page)
 }
@@ -174,10 +188,11 @@ pub(crate) async fn trim(client: &RedisClient, now: Timestamp, limit: usize) -> 
     let counts = client.run_per_bucket(|bucket| Call::plain(bucket, redis::cmd("ZCARD").arg(index(bucket)).to_owned()));
     let counts = counts.await?.iter().map(Value::count).collect::<Result<Vec<_>, _>>()?;
     let surplus = usize::try_from(counts.iter().sum::<u64>().saturating_sub(MAX_AUDIT_ENTRIES)).unwrap_or(usize::MAX);
+    let max_age = i64::try_from(AUDIT_RETENTION.as_micros()).unwrap_or(i64::MAX);
+    let cutoff = Timestamp::from_micros(now.as_micros().saturating_sub(max_age));
     // While the log is over its size limit, the oldest entries are deleted regardless of age.
-    let age = i64::try_from(AUDIT_RETENTION.as_micros()).unwrap_or(i64::MAX);
-    let cutoff = Timestamp::from_micros(now.as_micros().saturating_sub(age));
-    let (mut oldest, _) = sweep::find_due(client, "trail", if surplus > 0 { now } else { cutoff }, limit).await?;
+    let up_to = if surplus > 0 { now } else { cutoff };
+    let (mut oldest, _has_more) = sweep::find_due(client, "trail", up_to, limit).await?;
     let expired = oldest.iter().take_while(|(at, ..)| *at <= cutoff).count();
     oldest.truncate(expired.max(surplus));
     let calls = oldest.iter().map(|(_, bucket, member)| {

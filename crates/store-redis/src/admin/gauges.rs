@@ -1,7 +1,8 @@
 //! Store gauges, summed over all buckets.
 //!
-//! Counts come from the indexes, and from the totals of settled records (see `scripts/bucket.lua`). A
-//! claim that is no longer valid counts as `unknown` even before a sweep.
+//! A bucket is a partition of the store (see `schema/keys.rs`). Completed and failed records are counted
+//! in running totals (see `scripts/bucket.lua`), and all others by the size of their index. A claim that
+//! is no longer valid counts as `unknown` even before a sweep.
 
 use futures_util::future::try_join_all;
 use oncekey_core::State;
@@ -47,18 +48,21 @@ async fn read(client: &RedisClient, claims_per_bucket: usize) -> Result<Gauges, 
 }
 
 async fn read_bucket(client: &RedisClient, bucket: u8, claim_limit: usize) -> Result<Gauges, Error> {
-    let [now, running, queued, unknown, completed, failed, bytes, first_expiry, backlog, queued_since] =
+    // `scripts/gauges.lua` describes the elements of the reply.
+    let [now, running, queued, unknown, completed, failed, bytes, earliest_expiry, backlog, earliest_enqueue] =
         client.run(client.script(&GAUGES, bucket)).await?.into_array()?;
     let (now, running) = (now.time()?, running.count()?);
     let mut gauges = Gauges { backlog: backlog.count()?, ..Gauges::default() };
-    if first_expiry != Value::Nil && first_expiry.score()? <= now {
-        gauges.oldest_expired = Some(now.since(first_expiry.score()?));
+    if earliest_expiry != Value::Nil && earliest_expiry.score()? <= now {
+        gauges.oldest_expired = Some(now.since(earliest_expiry.score()?));
     }
-    if queued_since != Value::Nil {
-        gauges.oldest_queued = Some(now.since(queued_since.time()?));
+    if earliest_enqueue != Value::Nil {
+        gauges.oldest_queued = Some(now.since(earliest_enqueue.time()?));
     }
 
-    let (mut checked, mut expired) = (0, 0);
+    // The `running` index also holds claims that have expired but have not been swept yet.
+    let mut checked = 0;
+    let mut expired = 0;
     while checked < claim_limit && (checked as u64) < running {
         let readings = records::read_running(client, bucket, checked, None).await?;
         if readings.is_empty() {
@@ -70,6 +74,7 @@ async fn read_bucket(client: &RedisClient, bucket: u8, claim_limit: usize) -> Re
             if found.is_live() {
                 gauges.oldest_processing = gauges.oldest_processing.max(Some(found.now.since(header.started)));
             } else {
+                // Claims may have been added since `running` was counted.
                 expired = running.min(expired + 1);
             }
         }

@@ -23,6 +23,7 @@ pub(crate) struct Position {
 }
 
 impl Position {
+    /// Returns the position before the newest member.
     fn start() -> Self {
         Self { at: Timestamp::from_micros(i64::MAX), tiebreak: Vec::new() }
     }
@@ -31,6 +32,7 @@ impl Position {
         self.at
     }
 
+    /// Encodes the position as `MICROSECONDS-TIEBREAK`, with the tiebreak in hexadecimal.
     pub(crate) fn cursor(&self) -> Cursor {
         let mut cursor = format!("{}-", self.at.as_micros());
         for byte in &self.tiebreak {
@@ -59,6 +61,7 @@ pub(crate) struct IndexScan<'a> {
     scans: Vec<BucketScan>,
 }
 
+/// The progress of the scan in one bucket.
 struct BucketScan {
     fetched: VecDeque<(Position, Vec<u8>)>,
     /// The position after which the next fetch starts.
@@ -95,8 +98,8 @@ impl<'a> IndexScan<'a> {
         let pending: Vec<_> = client.keys().buckets().zip(scans).filter(|(_, scan)| needs_fetch(scan)).collect();
         let mut calls = Vec::new();
         for (bucket, scan) in &pending {
-            calls
-                .push(client.script(&INDEX_PAGE, *bucket).arg(scan.after.at.as_micros()).arg(CHUNK_SIZE).arg(*indexes));
+            let call = client.script(&INDEX_PAGE, *bucket);
+            calls.push(call.arg(scan.after.at.as_micros()).arg(CHUNK_SIZE).arg(*indexes));
         }
         for ((_, scan), reply) in pending.into_iter().zip(client.run_all(calls).await) {
             let mut members = Vec::new();
@@ -105,7 +108,7 @@ impl<'a> IndexScan<'a> {
                 members.push((Position { at: score.score()?, tiebreak }, member));
             }
             members.retain(|(position, _)| *position < scan.after);
-            members.sort_by(|a, b| b.cmp(a));
+            members.sort_by(|left, right| right.cmp(left));
             // Beyond this length, one of the indexes may have a member that was not fetched.
             members.truncate(CHUNK_SIZE);
             scan.is_exhausted = members.len() < CHUNK_SIZE;

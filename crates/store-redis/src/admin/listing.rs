@@ -1,8 +1,8 @@
 //! Lists records in two stages, applying the filter after reading each record.
 //!
 //! Running, queued and unknown records come from their indexes, by the server time of their latest claim.
-//! Settled records follow in the order of a scan. A record that settles in between can appear in both
-//! stages, but it is not missed.
+//! Completed and failed records, which are called settled, are in no index. They follow in the order that
+//! SCAN finds them. A record that settles in between can appear in both stages, but it is not missed.
 
 use oncekey_core::{RecordId, State};
 use oncekey_store::{Cursor, Filter, ListedRecord, Page};
@@ -17,6 +17,7 @@ use crate::schema::record::is_settled;
 /// The record ID orders claims made in the same microsecond.
 const TIEBREAK_LEN: usize = 16;
 
+/// The maximum number of indexed records that are read at once.
 const BATCH_SIZE: usize = 64;
 
 /// The last step of a scan can find more records than fit on the page. The cursor then carries their IDs,
@@ -33,8 +34,11 @@ pub(crate) async fn list(
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let mut page = Page { records: Vec::new(), next: None };
     let scan_cursor = cursor.as_ref().filter(|cursor| Scan::is_cursor(cursor));
-    if scan_cursor.is_none() && add_indexed(client, filter, cursor.as_ref(), limit, &mut page).await? {
-        return Ok(page);
+    if scan_cursor.is_none() {
+        let has_more = add_indexed(client, filter, cursor.as_ref(), limit, &mut page).await?;
+        if has_more {
+            return Ok(page);
+        }
     }
     if filter.state.is_none_or(is_settled) {
         add_settled(client, filter, scan_cursor, limit, &mut page).await?;
@@ -58,7 +62,7 @@ async fn add_indexed(
         Some(State::Completed | State::Failed) => &[],
     };
     let mut members = IndexScan::new(client, indexes, TIEBREAK_LEN, cursor)?;
-    let mut last = None;
+    let mut last_cursor = None;
     loop {
         let (mut positions, mut ids) = (Vec::new(), Vec::new());
         while ids.len() < BATCH_SIZE.min(limit.saturating_add(1))
@@ -77,11 +81,11 @@ async fn add_indexed(
         for (position, reading) in positions.iter().zip(records::read_metadata(client, &ids, None).await?) {
             let Some(listed) = select(&reading, filter, |state| !is_settled(state))? else { continue };
             if page.records.len() == limit {
-                page.next = last;
+                page.next = last_cursor;
                 return Ok(true);
             }
             page.records.push(listed);
-            last = Some(position.cursor());
+            last_cursor = Some(position.cursor());
         }
     }
 }
@@ -97,21 +101,22 @@ async fn add_settled(
 ) -> Result<(), Error> {
     let (mut scan, pending) = Scan::resume(client, cursor).await?;
     page.records.extend(read_settled(client, filter, &pending).await?);
-    let mut count = limit.saturating_sub(page.records.len()).clamp(MAX_PENDING, MAX_STEP);
+    let mut step_size = limit.saturating_sub(page.records.len()).clamp(MAX_PENDING, MAX_STEP);
     while page.records.len() <= limit && !scan.is_finished() {
-        let mut next = scan.clone();
-        let found = read_settled(client, filter, &next.step(client, count).await?).await?;
-        if page.records.len() + found.len() > limit.saturating_add(MAX_PENDING) && count > 1 {
+        let mut advanced = scan.clone();
+        let found = read_settled(client, filter, &advanced.step(client, step_size).await?).await?;
+        if page.records.len() + found.len() > limit.saturating_add(MAX_PENDING) && step_size > 1 {
             // The surplus would make the cursor too long, so repeat the step with fewer keys.
-            count = count.div_ceil(4);
+            step_size = step_size.div_ceil(4);
             continue;
         }
-        // Larger steps are faster while few keys match.
+        // Larger steps are faster. Double the size if the page has room for these records and for
+        // twice as many in the next step.
         if page.records.len() + 3 * found.len() <= limit {
-            count = MAX_STEP.min(2 * count);
+            step_size = MAX_STEP.min(2 * step_size);
         }
         page.records.extend(found);
-        scan = next;
+        scan = advanced;
     }
     let surplus = page.records.split_off(limit.min(page.records.len()));
     let pending: Vec<_> = surplus.iter().map(|listed| listed.record.identity.id()).collect();
@@ -127,7 +132,8 @@ async fn read_settled(client: &RedisClient, filter: &Filter, ids: &[RecordId]) -
 /// Returns the record if it exists, belongs to the current stage and matches the filter.
 fn select(reading: &Reading, filter: &Filter, is_in_stage: fn(State) -> bool) -> Result<Option<ListedRecord>, Error> {
     let Some(found) = &reading.found else { return Ok(None) };
-    let ((record, _), owner_alive, now) = (found.value.decode()?, found.owner_alive, found.now);
+    let (record, _ticket) = found.value.decode()?;
+    let (owner_alive, now) = (found.owner_alive, found.now);
     let is_selected = is_in_stage(record.state) && filter.matches(&record, owner_alive, now);
     Ok(is_selected.then_some(ListedRecord { record, owner_alive, now }))
 }

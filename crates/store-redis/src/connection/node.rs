@@ -111,7 +111,8 @@ pub(crate) struct Node {
     connections: Vec<Mutex<Option<MultiplexedConnection>>>,
     /// One lock per entry of `connections`, so that concurrent callers connect only once.
     connect_locks: Vec<tokio::sync::Mutex<()>>,
-    next: AtomicUsize,
+    /// Selects connections round-robin.
+    next_connection: AtomicUsize,
     /// The connections' I/O tasks, aborted when the node is dropped.
     drivers: Mutex<JoinSet<()>>,
     replicated_writer: ReplicatedWriter,
@@ -124,7 +125,7 @@ impl Node {
             address,
             connections: (0..count).map(|_| Mutex::new(None)).collect(),
             connect_locks: (0..count).map(|_| tokio::sync::Mutex::new(())).collect(),
-            next: AtomicUsize::new(0),
+            next_connection: AtomicUsize::new(0),
             drivers: Mutex::default(),
             replicated_writer: ReplicatedWriter::default(),
             options,
@@ -155,12 +156,14 @@ impl Node {
         }
     }
 
+    /// Sends a command as it is, on the next connection of the pool.
     pub(crate) async fn send(&self, cmd: &Cmd, asking: bool) -> Result<Value, Error> {
-        let index = self.next.fetch_add(1, Ordering::Relaxed) % self.connections.len();
+        let index = self.next_connection.fetch_add(1, Ordering::Relaxed) % self.connections.len();
         let mut connection = self.connection(index).await?;
         let sent = if asking {
             let mut pipeline = Pipeline::new();
             pipeline.cmd("ASKING").add_command(cmd.clone());
+            // Read both replies, and keep only that of the command.
             let replies = connection.send_packed_commands(&pipeline, 0, 2).await;
             replies.map(|mut replies| replies.pop().unwrap_or(Raw::Nil))
         } else {

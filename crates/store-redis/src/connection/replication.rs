@@ -22,7 +22,7 @@ const MAX_BATCH: usize = 256;
 /// Callers wait when this many claims are already queued.
 const QUEUE_CAPACITY: usize = 4096;
 
-struct Job {
+struct PendingClaim {
     command: Cmd,
     /// Whether to send ASKING first, to follow a redirect during a slot migration.
     asking: bool,
@@ -32,38 +32,38 @@ struct Job {
 /// Batches claims for one server. Its task starts on first use and stops when the node is dropped.
 #[derive(Default)]
 pub(crate) struct ReplicatedWriter {
-    jobs: Mutex<Option<mpsc::Sender<Job>>>,
+    claims: Mutex<Option<mpsc::Sender<PendingClaim>>>,
     task: Mutex<JoinSet<()>>,
 }
 
 impl ReplicatedWriter {
     pub(crate) async fn run(&self, node: &Arc<Node>, command: Cmd, asking: bool) -> Result<Value, Error> {
         let (reply, receiver) = oneshot::channel();
-        let jobs = self.jobs.lock().get_or_insert_with(|| self.spawn(Arc::downgrade(node))).clone();
+        let claims = self.claims.lock().get_or_insert_with(|| self.spawn(Arc::downgrade(node))).clone();
         let closed = || Error::Unreachable { address: node.address.to_string(), cause: "the store is closing".into() };
-        jobs.send(Job { command, asking, reply }).await.map_err(|_| closed())?;
+        claims.send(PendingClaim { command, asking, reply }).await.map_err(|_| closed())?;
         receiver.await.map_err(|_| closed())?
     }
 
-    fn spawn(&self, node: Weak<Node>) -> mpsc::Sender<Job> {
+    fn spawn(&self, node: Weak<Node>) -> mpsc::Sender<PendingClaim> {
         let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
         self.task.lock().spawn(send_all(node, receiver));
         sender
     }
 }
 
-async fn send_all(node: Weak<Node>, mut jobs: mpsc::Receiver<Job>) {
+async fn send_all(node: Weak<Node>, mut claims: mpsc::Receiver<PendingClaim>) {
     let mut batch = Vec::new();
     let mut connection = None;
-    while jobs.recv_many(&mut batch, MAX_BATCH).await > 0 {
+    while claims.recv_many(&mut batch, MAX_BATCH).await > 0 {
         let Some(node) = node.upgrade() else { return };
         let replies = send(&node, &mut connection, &mut batch).await;
-        for (index, job) in batch.drain(..).enumerate() {
+        for (index, claim) in batch.drain(..).enumerate() {
             let reply = match &replies {
                 Ok(replies) => replies.get(index).cloned().unwrap_or(Err(Error::UnexpectedReply)),
                 Err(error) => Err(error.clone()),
             };
-            let _ = job.reply.send(reply); // The caller may have been cancelled.
+            let _ = claim.reply.send(reply); // The caller may have been cancelled.
         }
     }
 }
@@ -71,37 +71,38 @@ async fn send_all(node: Weak<Node>, mut jobs: mpsc::Receiver<Job>) {
 /// Sends a batch. Successful replies become errors if too few replicas acknowledge it.
 async fn send(
     node: &Node,
-    slot: &mut Option<MultiplexedConnection>,
-    batch: &mut [Job],
+    cached_connection: &mut Option<MultiplexedConnection>,
+    batch: &mut [PendingClaim],
 ) -> Result<Vec<Result<Value, Error>>, Error> {
-    let connection = match slot {
+    let connection = match cached_connection {
         Some(connection) => connection,
-        None => slot.insert(node.connect().await?),
+        None => cached_connection.insert(node.connect().await?),
     };
     let required = node.options().wait_replicas;
     // WAIT must return before the connection's response timeout. Otherwise slow replicas would look
     // like a lost reply and close the connection. It gets at least 1 ms below, since 0 waits forever.
     let wait_timeout = node.options().timeout / 2;
     let mut pipeline = Pipeline::new();
-    for job in &mut *batch {
-        if job.asking {
+    for claim in &mut *batch {
+        if claim.asking {
             pipeline.cmd("ASKING");
         }
-        pipeline.add_command(job.command.take());
+        pipeline.add_command(claim.command.take());
     }
     pipeline.cmd("WAIT").arg(required).arg(wait_timeout.max(Duration::from_millis(1)).as_millis().to_string());
-    let count = batch.iter().map(|job| 1 + usize::from(job.asking)).sum::<usize>() + 1;
-    let result = connection.send_packed_commands(&pipeline, 0, count).await;
+    // There is one reply for each claim, each ASKING and the final WAIT.
+    let reply_count = batch.iter().map(|claim| 1 + usize::from(claim.asking)).sum::<usize>() + 1;
+    let result = connection.send_packed_commands(&pipeline, 0, reply_count).await;
     let mut replies = match result {
         Ok(replies) => replies.into_iter(),
         Err(error) => {
-            *slot = None;
+            *cached_connection = None;
             return Err(Error::from_connection(&error, &node.address.to_string()));
         }
     };
     let mut values = Vec::with_capacity(batch.len());
-    for job in batch {
-        if job.asking {
+    for claim in batch {
+        if claim.asking {
             replies.next();
         }
         values.push(replies.next().ok_or(Error::UnexpectedReply).and_then(decode_reply));

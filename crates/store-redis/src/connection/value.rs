@@ -70,7 +70,7 @@ impl Value {
         self.number().map(Timestamp::from_micros)
     }
 
-    /// Parses a timestamp in its stored form, which scripts call `stamp`.
+    /// Parses a timestamp in its stored form of 8 big-endian bytes, which scripts call `stamp`.
     pub(crate) fn stamp(self) -> Result<Timestamp, Error> {
         self.byte_array().map(i64::from_be_bytes).map(Timestamp::from_micros)
     }

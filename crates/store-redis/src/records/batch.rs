@@ -1,4 +1,5 @@
-//! Combines concurrent operations on one bucket into a single script call.
+//! Combines concurrent operations on one bucket into a single script call. A bucket is a partition of
+//! the store (see `schema/keys.rs`).
 //!
 //! Most of the cost of a small script is in starting it and in each command that it runs. A batch
 //! shares both. Batches never wait for a timer or for each other, so a lone operation is not delayed.
@@ -33,7 +34,7 @@ struct Operation {
 }
 
 /// Batches the calls to a script that takes two arguments per operation and replies with
-/// `{stamp, results...}`.
+/// the store's time followed by one result per operation.
 pub(crate) struct Batcher {
     client: Arc<RedisClient>,
     /// One queue per bucket, so that an unavailable server does not delay the others.

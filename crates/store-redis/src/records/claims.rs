@@ -24,6 +24,7 @@ pub(crate) async fn claim(client: &RedisClient, batcher: &Batcher, claim: &Claim
         // Boxing the less common steps keeps this future small.
         _ => return Box::pin(read_and_claim(client, claim, None)).await,
     };
+    // The script returns a number if it inserted the record, and otherwise the existing record.
     // Another round is needed only if the existing record is deleted before it can be replaced.
     for _ in 0..MAX_ATTEMPTS {
         let reading = match batcher.run(id, [id.as_bytes().to_vec(), record::encode_new(&record)]).await {
@@ -31,7 +32,11 @@ pub(crate) async fn claim(client: &RedisClient, batcher: &Batcher, claim: &Claim
             Ok((now, snapshot)) => Reading::parse(id, now, snapshot)?,
             // A full server rejects the whole batch, but it can still serve existing records.
             Err(error) if error.code() == Some("OOM") => {
-                Some(Box::pin(records::read(client, id)).await?).filter(|read| read.found.is_some()).ok_or(error)?
+                let reading = Box::pin(records::read(client, id)).await?;
+                if reading.found.is_none() {
+                    return Err(error.into());
+                }
+                reading
             }
             Err(error) => return Err(error.into()),
         };
@@ -42,9 +47,11 @@ pub(crate) async fn claim(client: &RedisClient, batcher: &Batcher, claim: &Claim
     Err(Error::Contended.into())
 }
 
-/// A claim that arrives late must create its record with the time of arrival, by which its owner
-/// recognizes it (protocol rule D2). Only `scripts/claim.lua` does that. Enqueuing is never undone, so
-/// it can use the time of an earlier read.
+/// Returns whether only `scripts/claim.lua` may insert this claim's record.
+///
+/// A claim can reach Redis after its owner has given up on it. The owner recognizes such a record by its
+/// creation time, which must therefore be the time of arrival (protocol rule D2). Only that script
+/// ensures this. An enqueue is never undone, so it can use the time of an earlier read.
 fn is_inserted_by_script(claim: &Claim) -> bool {
     claim.owner != OwnerId::UNASSIGNED
 }
@@ -74,6 +81,7 @@ async fn apply(
     result.map_err(|error| if is_written { error.into_ambiguous() } else { error })
 }
 
+/// Decides how a claim changes the record. The plan's result is as described for [`apply`].
 fn plan<'a>(
     client: &RedisClient,
     reading: &Reading,

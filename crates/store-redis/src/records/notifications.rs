@@ -84,10 +84,10 @@ async fn listen(client: Arc<RedisClient>, completions: broadcast::Sender<RecordI
 /// Resolves after [`MAX_IDLE_SECS`] without waiters. A waiter that races with this falls back to
 /// polling or subscribes again.
 async fn wait_until_idle(completions: &broadcast::Sender<RecordId>) {
-    let mut idle = 0;
-    while idle < MAX_IDLE_SECS {
+    let mut idle_secs = 0;
+    while idle_secs < MAX_IDLE_SECS {
         sleep(Duration::from_secs(1)).await;
-        idle = if completions.receiver_count() == 0 { idle + 1 } else { 0 };
+        idle_secs = if completions.receiver_count() == 0 { idle_secs + 1 } else { 0 };
     }
 }
 

@@ -25,6 +25,7 @@ pub(crate) async fn record_outcome(
     token: Token,
     outcome: &Outcome,
 ) -> Result<WriteResult, Error> {
+    // `scripts/settle.lua` takes two arguments: the ID, token and new state, and then the response.
     let settle_as = |state| {
         let response = outcome.response.as_deref();
         let state = record::encode_state(state, response.map(|response| response.status.as_u16()));
@@ -40,6 +41,7 @@ pub(crate) async fn record_outcome(
         event if event.is_outcome() => None,
         _ => return Err(Error::InvalidArgument("the event is not a valid outcome")),
     };
+    // The script returns the record's retention if it applied the outcome, and otherwise the record.
     let reading = match arguments {
         Some(arguments) => match batcher.run(id, arguments).await? {
             (now, retention @ Value::Number(_)) => {
@@ -53,6 +55,7 @@ pub(crate) async fn record_outcome(
     Box::pin(update(client, reading, |reading| plan(reading, token, outcome))).await
 }
 
+/// Decides how an outcome changes a record that `scripts/settle.lua` does not handle.
 fn plan<'a>(reading: &Reading, token: Token, outcome: &'a Outcome) -> Result<Plan<'a, WriteResult>, Error> {
     let Some(found) = &reading.found else { return Ok(Plan::Return(WriteResult::Fenced(None))) };
     let (now, snapshot) = (reading.now, found.snapshot()?);
@@ -76,6 +79,7 @@ fn plan<'a>(reading: &Reading, token: Token, outcome: &'a Outcome) -> Result<Pla
 
 /// See [`RedisStore::withdraw`](crate::RedisStore::withdraw).
 pub(crate) async fn withdraw(client: &RedisClient, batcher: &Batcher, id: RecordId, token: Token) -> Result<(), Error> {
+    // The script returns the record only if it did not delete it.
     let (now, snapshot @ Value::Array(_)) = batcher.run(id, delete_arguments(id, token)).await? else { return Ok(()) };
     let plan = |reading: &Reading| {
         Ok(match &reading.found {
@@ -86,6 +90,7 @@ pub(crate) async fn withdraw(client: &RedisClient, batcher: &Batcher, id: Record
     Box::pin(update(client, Reading::parse(id, now, snapshot)?, plan)).await
 }
 
+/// Returns the arguments that make `scripts/settle.lua` delete a record: no new state and no response.
 fn delete_arguments(id: RecordId, token: Token) -> [Vec<u8>; 2] {
     [[&id.as_bytes()[..], token.as_bytes()].concat(), Vec::new()]
 }

@@ -1,7 +1,8 @@
 //! Record counts per scope, which are maintained only if a node has a quota.
 //!
-//! The first count creates the `quota` key in every bucket. From then on, the scripts of all nodes count
-//! the records that they write. A scan then adds the existing records and sets the key to `ready`.
+//! The first count creates the `quota` key in every bucket (see `schema/keys.rs`). From then on, the
+//! scripts of all nodes count the records that they write. A scan then adds the existing records and
+//! sets the key to `ready`.
 
 use oncekey_core::Scope;
 use tokio::sync::Mutex;
@@ -47,9 +48,9 @@ async fn read_count(client: &RedisClient, scope: &Scope) -> Result<Option<u64>, 
 }
 
 async fn count_existing_records(client: &RedisClient) -> Result<(), Error> {
-    let set =
+    let set_stage =
         |bucket, stage| Call::plain(bucket, redis::cmd("SET")).arg(client.keys().index(bucket, "quota")).arg(stage);
-    client.run_per_bucket(|bucket| set(bucket, "counting").arg("NX")).await?;
+    client.run_per_bucket(|bucket| set_stage(bucket, "counting").arg("NX")).await?;
     let mut scan = Scan::start(client).await?;
     while !scan.is_finished() {
         let ids = scan.step(client, MAX_STEP).await?;
@@ -59,6 +60,7 @@ async fn count_existing_records(client: &RedisClient) -> Result<(), Error> {
         }
         client.run_all(calls).await.into_iter().try_for_each(|reply| reply.map(drop))?;
     }
+    // This fails if the servers changed during the scan, which may then have missed records.
     scan.suspend(client, &[]).await?;
-    client.run_per_bucket(|bucket| set(bucket, "ready").arg("XX")).await.map(drop)
+    client.run_per_bucket(|bucket| set_stage(bucket, "ready").arg("XX")).await.map(drop)
 }

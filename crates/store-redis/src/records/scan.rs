@@ -1,4 +1,4 @@
-//! Finds all records with SCAN, since settled records are in no index.
+//! Finds all records with SCAN, since completed and failed records are in no index.
 //!
 //! SCAN returns every key that exists throughout, but only if it stays on one server process and no key
 //! moves between servers. A scan therefore remembers the servers that it started on, and fails if they
@@ -46,10 +46,14 @@ impl Scan {
     /// Continues a suspended scan, or starts one. Also returns the IDs that were pending.
     pub(crate) async fn resume(client: &RedisClient, cursor: Option<&Cursor>) -> Result<(Self, Vec<RecordId>), Error> {
         let Some(cursor) = cursor else { return Ok((Self::start(client).await?, Vec::new())) };
+        // After its prefix, a cursor has the form `DIGEST.MASTER.POSITION`, then `.ID` for each pending ID.
         let parse = || {
             let mut parts = cursor.0.strip_prefix(CURSOR_PREFIX)?.split('.');
-            let (digest, master, position) = (parts.next()?, parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-            Some((digest, master, position, parts.map(|id| id.parse().ok()).collect::<Option<_>>()?))
+            let digest = parts.next()?;
+            let master = parts.next()?.parse().ok()?;
+            let position = parts.next()?.parse().ok()?;
+            let pending = parts.map(|id| id.parse().ok()).collect::<Option<_>>()?;
+            Some((digest, master, position, pending))
         };
         let (digest, master, position, pending) =
             parse().ok_or(Error::InvalidArgument("invalid cursor for this store"))?;
@@ -85,7 +89,10 @@ impl Scan {
         command.arg(self.position).arg("MATCH").arg(client.keys().record_pattern()).arg("COUNT").arg(count);
         let [position, keys] = client.run(Call::plain(*bucket, command)).await?.into_array()?;
         self.position = position.text()?.parse().map_err(|_| Error::UnexpectedReply)?;
-        self.master += usize::from(self.position == 0);
+        // SCAN returns the cursor 0 when it has finished this master.
+        if self.position == 0 {
+            self.master += 1;
+        }
         Ok(keys.into_vec()?.into_iter().filter_map(|key| client.keys().record_id(&key.bytes().ok()?)).collect())
     }
 }
@@ -104,12 +111,13 @@ impl Servers {
         let addresses = try_join_all(client.keys().buckets().map(|bucket| stable_master(client, bucket))).await?;
         let (mut masters, mut digest) = (Vec::new(), Sha256::new());
         for (bucket, address) in client.keys().buckets().zip(&addresses) {
-            let first = client.keys().buckets().find(|other| addresses[usize::from(*other)] == *address);
-            if first == Some(bucket) {
+            // A master is represented by the lowest bucket that it owns.
+            let first_bucket = client.keys().buckets().find(|other| addresses[usize::from(*other)] == *address);
+            if first_bucket == Some(bucket) {
                 masters.push(bucket);
                 digest.update(run_id(client, bucket).await?.as_ref().unwrap_or(address));
             }
-            digest.update(first.as_slice());
+            digest.update(first_bucket.as_slice());
         }
         let digest = digest.finalize().first_chunk().copied().map(u64::from_be_bytes).unwrap_or_default();
         Ok(Self { masters, digest: format!("{digest:x}") })

@@ -1,5 +1,5 @@
-//! Marks expired claims as unknown and deletes expired unknown records. Redis expires settled records
-//! by itself.
+//! Marks expired claims as unknown and deletes expired unknown records. Redis expires completed and
+//! failed records by itself.
 //!
 //! A sweep reads all running claims, whose number depends on the load and not on the size of the store.
 
@@ -31,6 +31,7 @@ pub(crate) async fn sweep(client: &RedisClient, now: Timestamp, limit: u32) -> R
     has_more |= more_due;
     let deleted = sweep_each(client, records::read_metadata(client, &ids, Some(now)).await?, delete_expired).await?;
 
+    // The script deletes expired leases and counters, and returns 1 if it stopped at its limit.
     let share = bucket_share(client, limit);
     for reply in client.run_per_bucket(|bucket| client.script_at(&SWEEP, bucket, Some(now)).arg(share)).await? {
         has_more |= reply.count()? > 0;
@@ -64,27 +65,31 @@ async fn find_expired_claims(
     Ok(expired)
 }
 
+/// Returns the write that marks a record as unknown, if its claim has expired.
 fn mark_unknown(reading: &Reading) -> Option<Write<'static>> {
     let found = reading.found.as_ref()?;
-    let unknown = change::on_claim_expiry(&found.value.decode().ok()?.0, found.owner_alive, reading.now)?;
+    let (record, _ticket) = found.value.decode().ok()?;
+    let unknown = change::on_claim_expiry(&record, found.owner_alive, reading.now)?;
     Some(Write::put(Purpose::Takeover, unknown, keep_request(found)))
 }
 
+/// Returns the write that deletes an unknown record, if it has expired.
 fn delete_expired(reading: &Reading) -> Option<Write<'static>> {
     let header = reading.found.as_ref()?.value.header().ok()?;
     (header.state == State::Unknown && header.expires? <= reading.now).then(|| Write::delete(Purpose::Takeover))
 }
 
-/// Applies `step` to each record, and returns the number of records that it changed.
+/// Applies the write that `write_for` returns for each record. Returns the number of changed records.
 async fn sweep_each(
     client: &RedisClient,
     readings: Vec<Reading>,
-    step: fn(&Reading) -> Option<Write<'static>>,
+    write_for: fn(&Reading) -> Option<Write<'static>>,
 ) -> Result<u64, Error> {
     let sweep_one = async |reading: Reading| {
         let (id, now) = (reading.id, Some(reading.now));
         let plan = |reading: &Reading| {
-            Ok(step(reading).map_or(Plan::Return(false), |write| Plan::Write(Write { now, ..write }, true)))
+            let Some(write) = write_for(reading) else { return Ok(Plan::Return(false)) };
+            Ok(Plan::Write(Write { now, ..write }, true))
         };
         let is_changed = update(client, reading, plan).await?;
         if !is_changed {
@@ -118,16 +123,16 @@ pub(crate) async fn find_due(
         Call::plain(bucket, command)
     };
     let mut due = Vec::new();
-    let mut more = false;
+    let mut has_more = false;
     for (bucket, reply) in client.keys().buckets().zip(client.run_per_bucket(call).await?) {
         let members = reply.pairs()?;
-        more |= members.len() == share;
+        has_more |= members.len() == share;
         for (member, score) in members {
             due.push((score.score()?, bucket, member));
         }
     }
     due.sort();
-    more |= due.len() >= limit;
+    has_more |= due.len() >= limit;
     due.truncate(limit);
-    Ok((due, more))
+    Ok((due, has_more))
 }

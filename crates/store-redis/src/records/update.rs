@@ -3,6 +3,8 @@
 //! The caller reads a record and plans a change, usually with `oncekey_store::change`.
 //! `scripts/update.lua` writes it only if the record's metadata is still the same. Otherwise the script
 //! returns the current record, and the caller plans again.
+//!
+//! A "full" server is one that has reached `maxmemory`.
 
 use oncekey_core::{Record, RecordId, Timestamp};
 use oncekey_store::AuditEntry;
@@ -66,7 +68,9 @@ impl<'a> Write<'a> {
 
 /// The next step of an update, and its result.
 pub(crate) enum Plan<'a, T> {
+    /// Returns the value without writing.
     Return(T),
+    /// Writes, and returns the value if the write is applied.
     Write(Write<'a>, T),
 }
 
@@ -85,7 +89,9 @@ pub(crate) async fn update<'a, T>(
         // The client repeats a call whose reply was lost. An earlier attempt may therefore have been
         // applied although the script reported a changed record.
         let reply = client.run(update_call(client, &reading, write)).await;
-        match reply.map_err(|error| if attempt > 0 { error.into_ambiguous() } else { error })?.into_array()? {
+        let reply = reply.map_err(|error| if attempt > 0 { error.into_ambiguous() } else { error })?;
+        // The script returns its time, and then 1 if it wrote or the current record if it did not.
+        match reply.into_array()? {
             [_, Value::Number(_)] => return Ok(result),
             [now, snapshot] => reading = Reading::parse(reading.id, now.stamp()?, snapshot)?,
         }
@@ -124,6 +130,7 @@ fn update_call(client: &RedisClient, reading: &Reading, write: Write<'_>) -> Cal
         Payload::None | Payload::Response(_) => None,
     };
     let changes_queue = ticket != old_ticket || due.is_some() || (purpose == Purpose::Claim && !keeps_payload);
+    // The queue members to remove and to add. Each is empty if there is none.
     let [dequeued, enqueued] = [old_ticket.zip(old_record.as_ref()), ticket.zip(record.as_deref())].map(|queued| {
         queued.filter(|_| changes_queue).map(|(ticket, record)| ticket.member(&record.identity)).unwrap_or_default()
     });
@@ -145,29 +152,29 @@ fn update_call(client: &RedisClient, reading: &Reading, write: Write<'_>) -> Cal
         Purpose::Takeover | Purpose::Progress => true,
         Purpose::Rewrite | Purpose::Import => false,
     };
-    let time = |time: Option<Timestamp>| time.map(|time| time.as_micros().to_string()).unwrap_or_default();
+    let time_arg = |time: Option<Timestamp>| time.map(|time| time.as_micros().to_string()).unwrap_or_default();
     let claimed_at = match purpose {
         Purpose::Claim => "now".to_owned(),
-        Purpose::Import => time(record.map(|record| record.times.started)),
+        Purpose::Import => time_arg(record.map(|record| record.times.started)),
         Purpose::Takeover | Purpose::Progress | Purpose::Rewrite => String::new(),
     };
 
     let bucket = client.keys().bucket(reading.id);
-    let flag = |is_set: bool| if is_set { "1" } else { "" };
+    let flag_arg = |is_set: bool| if is_set { "1" } else { "" };
     let call = client
         .script_at(&UPDATE, bucket, now)
         .arg(&reading.id.as_bytes()[..])
         .arg(found.map(|found| found.value.metadata()).unwrap_or_default())
         .arg(value)
-        .arg(flag(keeps_payload))
-        .arg(flag(owner_must_be_dead))
-        .arg(flag(is_allowed_when_full))
+        .arg(flag_arg(keeps_payload))
+        .arg(flag_arg(owner_must_be_dead))
+        .arg(flag_arg(is_allowed_when_full))
         .arg(claimed_at)
         .arg(dequeued)
         .arg(enqueued)
-        .arg(time(due))
+        .arg(time_arg(due))
         .arg(audit.as_ref().map(|entry| audit_log::encode(bucket, entry)).unwrap_or_default())
-        .arg(time(audit.map(|entry| entry.at)));
+        .arg(time_arg(audit.map(|entry| entry.at)));
     let wait_for_replicas = matches!(purpose, Purpose::Claim | Purpose::Rewrite | Purpose::Import);
     Call { wait_for_replicas, at_most_once: purpose == Purpose::Claim, ..call }
 }

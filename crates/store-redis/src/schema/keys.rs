@@ -111,6 +111,7 @@ impl Keys {
     /// Returns a SCAN pattern for all record keys. It can also match the keys of another prefix, so
     /// check the results with [`record_id`](Self::record_id).
     pub(crate) fn record_pattern(&self) -> String {
+        // A backslash before every character keeps the prefix from containing wildcards.
         let escaped: String = self.prefix.chars().flat_map(|character| ['\\', character]).collect();
         format!("{{{escaped}:*}}:{}r:*", self.infix)
     }
@@ -170,12 +171,15 @@ pub fn slot(keys: &Keys, bucket: u8) -> u16 {
 }
 
 fn crc16(bytes: &[u8]) -> u16 {
-    bytes.iter().fold(0, |crc, byte| {
-        (0..8).fold(
-            crc ^ (u16::from(*byte) << 8),
-            |crc, _| if crc & 0x8000 == 0 { crc << 1 } else { (crc << 1) ^ 0x1021 },
-        )
-    })
+    const POLYNOMIAL: u16 = 0x1021;
+    let mut crc: u16 = 0;
+    for byte in bytes {
+        crc ^= u16::from(*byte) << 8;
+        for _ in 0..8 {
+            crc = if crc & 0x8000 == 0 { crc << 1 } else { (crc << 1) ^ POLYNOMIAL };
+        }
+    }
+    crc
 }
 
 #[cfg(test)]

@@ -41,6 +41,10 @@ const START_TIME_LEN: usize = 8;
 const KIND_OFFSET: usize = 9;
 const METADATA_LEN_OFFSET: usize = 84;
 
+/// The initial capacity of the buffer for a record's metadata.
+const TYPICAL_METADATA_LEN: usize = 320;
+
+// The values of the kind field.
 const FIRST_ATTEMPT: u8 = b'1';
 const HAS_REQUEST: u8 = b'q';
 const ORDINARY: u8 = b'-';
@@ -58,6 +62,7 @@ struct Details<'a> {
     route: &'a str,
     method: &'a str,
     path: &'a str,
+    /// The digest and recipe of the request's fingerprint.
     digest: [u8; 32],
     recipe: &'a str,
     /// `run`, `ttl` and `unknown_ttl`.
@@ -108,11 +113,12 @@ pub(crate) fn is_settled(state: State) -> bool {
     matches!(state, State::Completed | State::Failed)
 }
 
-fn offset(from: Timestamp, to: Timestamp) -> i64 {
+/// Returns the signed number of microseconds between two times.
+fn micros_between(from: Timestamp, to: Timestamp) -> i64 {
     to.as_micros().saturating_sub(from.as_micros())
 }
 
-fn shift(time: Timestamp, micros: i64) -> Timestamp {
+fn add_micros(time: Timestamp, micros: i64) -> Timestamp {
     Timestamp::from_micros(time.as_micros().saturating_add(micros))
 }
 
@@ -131,27 +137,27 @@ pub(crate) fn encode_state(state: State, status: Option<u16>) -> [u8; 4] {
 /// Encodes a record's metadata. The caller appends the payload.
 pub(crate) fn encode(record: &Record, ticket: Option<QueueTicket>) -> Vec<u8> {
     let Record { identity, origin, times, lifetimes, .. } = record;
-    let mut state = encode_state(record.state, record.response_status);
+    let [mut state, mut kind, status_high, status_low] = encode_state(record.state, record.response_status);
     if record.is_queued() {
-        state[0] = b'q';
+        state = b'q';
     }
     if ticket.is_some() {
-        state[1] = HAS_REQUEST;
+        kind = HAS_REQUEST;
     }
     let ended = times.ended.unwrap_or(times.started);
-    let retention = times.expires.map_or(micros(lifetimes.ttl).cast_signed(), |expires| offset(ended, expires));
+    let retention = times.expires.map_or(micros(lifetimes.ttl).cast_signed(), |expires| micros_between(ended, expires));
 
-    let mut value = Vec::with_capacity(320);
+    let mut value = Vec::with_capacity(TYPICAL_METADATA_LEN);
     value.put_i64(times.started.as_micros());
-    value.put_slice(&state);
+    value.put_slice(&[state, kind, status_high, status_low]);
     value.put_i64(if record.state == State::Processing { 0 } else { ended.as_micros() });
     value.put_slice(record.token.as_bytes());
     value.put_slice(record.owner.as_bytes());
     value.put_slice(&keys::scope_digest(identity.namespace(), identity.scope()));
     value.put_i64(retention.min(micros(MAX_DURATION).cast_signed()));
     value.put_u64(record.replays);
-    value.put_i64(offset(times.started, times.deadline));
-    value.put_u32(0);
+    value.put_i64(micros_between(times.started, times.deadline));
+    value.put_u32(0); // The length of the metadata is filled in below.
 
     let (recipe, cause) = (record.fingerprint.recipe().to_string(), record.cause.map(|cause| cause.to_string()));
     let details = Details {
@@ -165,7 +171,7 @@ pub(crate) fn encode(record: &Record, ticket: Option<QueueTicket>) -> Vec<u8> {
         digest: *record.fingerprint.digest(),
         recipe: &recipe,
         lifetimes: [lifetimes.run, lifetimes.ttl, lifetimes.unknown_ttl].map(micros),
-        age: offset(times.created, times.started),
+        age: micros_between(times.created, times.started),
         attempts: record.attempts,
         cause: cause.as_deref(),
         ticket: ticket.map(|ticket| (*ticket.token.as_bytes(), ticket.since.as_micros())),
@@ -257,8 +263,8 @@ impl RecordValue {
         let _scope_digest = header.get_u64();
         let retention = header.get_i64();
         let replays = header.get_u64();
-        let deadline = shift(started, header.get_i64());
-        let expires = ended.map(|ended| shift(ended, retention));
+        let deadline = add_micros(started, header.get_i64());
+        let expires = ended.map(|ended| add_micros(ended, retention));
         Ok(Header { state, token, owner, started, deadline, expires, has_request, ended, status, replays })
     }
 
@@ -281,7 +287,7 @@ impl RecordValue {
             origin: Origin { route: details.route.into(), method: details.method.into(), path: details.path.into() },
             lifetimes: Lifetimes { run, ttl, unknown_ttl },
             times: Times {
-                created: shift(header.started, details.age.saturating_neg()),
+                created: add_micros(header.started, details.age.saturating_neg()),
                 started: header.started,
                 ended: header.ended,
                 deadline: header.deadline,
@@ -320,14 +326,16 @@ impl RecordValue {
         let head_length = payload.try_get_u32().ok().map(|length| length as usize);
         let head_length = head_length.filter(|length| *length < payload.len());
         let head = payload.split_to(head_length.ok_or_else(|| self.corrupt("the response is truncated"))?);
-        let body = (payload.get_u8() != 0).then_some(payload);
+        let has_body = payload.get_u8() != 0;
+        let body = has_body.then_some(payload);
         let response = stored::decode_response(Some(status), Some(&head), body);
         Ok(response.map_err(|reason| self.corrupt(reason))?.map(Arc::new))
     }
 
     /// Decodes the queued request. The value must have been read in full.
     pub(crate) fn request(&self) -> Result<Option<(QueueTicket, QueuedRequest)>, Error> {
-        Ok(self.decode()?.1.map(|ticket| (ticket, QueuedRequest(self.payload()))))
+        let (_record, ticket) = self.decode()?;
+        Ok(ticket.map(|ticket| (ticket, QueuedRequest(self.payload()))))
     }
 
     /// Describes a record that may be corrupt, without validating its fields.

@@ -1,17 +1,25 @@
--- Helpers for the records and indexes of one bucket, prepended after `common.lua`.
+-- Helpers for the records and indexes of one bucket, prepended after `common.lua`. A bucket is a
+-- partition of the store whose keys share a cluster slot.
 --
--- KEYS: 1 prefix of the bucket's keys, 2 prefix of its record keys.
--- ARGV: 1 clock override or '', 2 notification channel. Each script's own arguments follow.
+-- KEYS[1]: prefix of all keys in the bucket
+-- KEYS[2]: prefix of its record keys
+-- ARGV[1]: clock override, or '' for the server's time
+-- ARGV[2]: notification channel
 --
--- `schema/keys.rs` describes the indexes, and `schema/record.rs` the value of a record.
+-- Each script's own arguments follow. `schema/keys.rs` describes the indexes. `schema/record.rs`
+-- describes a record's value: a fixed-size header, further metadata, and then the response or the
+-- queued request.
 
-local prefix, records, channel = KEYS[1], KEYS[2], ARGV[2]
+local prefix, record_prefix, channel = KEYS[1], KEYS[2], ARGV[2]
 
--- Positions in a record's header.
+-- The 1-based positions of the fields in a record's header. TOKEN and OWNER are 16 bytes long, and
+-- SCOPE is 8 bytes long.
 local STATE, KIND, STATUS, ENDED, TOKEN, OWNER, SCOPE = 9, 10, 11, 13, 21, 37, 53
-local RETENTION, REPLAYS, METADATA_LENGTH, HEADER_LENGTH = 61, 69, 85, 88
+local RETENTION, REPLAYS, METADATA_LENGTH = 61, 69, 85
+local HEADER_LENGTH = 88
 
--- The index of each state that has one. The other two states, 'c' and 'f', are the settled ones.
+-- Maps the stored letter of a state to the name of its index. Completed ('c') and failed ('f') records
+-- are called settled. They are in no index, and Redis expires them.
 local INDEXES = { r = 'running', q = 'queued', u = 'unknown' }
 
 -- Returns the letter of a record's state, or nil if the value is missing or has no header.
@@ -19,6 +27,7 @@ local function state_of(value)
   if value and #value >= HEADER_LENGTH then return string.sub(value, STATE, STATE) end
 end
 
+-- Whether a record holds a queued request.
 local function has_request(value)
   return string.sub(value, KIND, KIND) == 'q'
 end
@@ -29,7 +38,7 @@ local function metadata_length(value)
   return math.max(HEADER_LENGTH, (struct.unpack('>I4', value, METADATA_LENGTH)))
 end
 
--- Returns the expiry and the retention of a record that has ended.
+-- For a record that has ended, returns its expiry and its retention (the time from end to expiry).
 local function expiry(value)
   local retention = struct.unpack('>i8', value, RETENTION)
   return struct.unpack('>i8', value, ENDED) + retention, retention
@@ -37,21 +46,25 @@ end
 
 -- Reads a record without its response or request. Returns false if it does not exist.
 local function read_metadata(id)
-  local key = records .. id
+  local key = record_prefix .. id
+  -- The first 512 bytes usually include all metadata.
   local value = redis.call('GETRANGE', key, '0', '511')
+  -- GETRANGE does not distinguish a missing key from an empty, corrupt value.
   if value == '' then return redis.call('EXISTS', key) == 1 and '' end
   local length = metadata_length(value)
-  if length > #value then return redis.call('GETRANGE', key, '0', integer(length - 1)) end
+  if length > #value then return redis.call('GETRANGE', key, '0', format_integer(length - 1)) end
   return string.sub(value, 1, length)
 end
 
 -- Reads a record with its response. Returns false if it does not exist.
 local function read_record(id)
   local value = read_metadata(id)
-  if value and string.sub(value, STATUS, STATUS + 1) ~= '\0\0' then return redis.call('GET', records .. id) end
+  -- A record has a response if its status is not 0.
+  if value and string.sub(value, STATUS, STATUS + 1) ~= '\0\0' then return redis.call('GET', record_prefix .. id) end
   return value
 end
 
+-- Caches the lease expiry of each owner for the duration of this call.
 local leases = {}
 
 -- Whether the node that made a record's claim has a valid lease.
@@ -72,35 +85,43 @@ end
 -- Returns the key TTL of a settled record in milliseconds. The margin keeps rounding from deleting a
 -- record early. A test clock may stand still, so it gets a much larger margin.
 local function key_ttl(expires)
-  return integer(math.max(expires - now, 0) / 1000 + (ARGV[1] == '' and 1000 or 3600000))
+  return format_integer(math.max(expires - now, 0) / 1000 + (ARGV[1] == '' and 1000 or 3600000))
 end
 
--- Adds to a total of settled records: 'c' for completed, 'f' for failed or 'b' for their bytes.
+-- Adds to a total of settled records. `name` is 'c' for completed, 'f' for failed or 'b' for their
+-- bytes. The field in the `totals` hash is that letter followed by the end of a period.
 --
 -- Redis does not report the keys that it expires, so the totals are grouped by expiry time. A period
 -- lasts about 1% of the retention, and its total no longer counts once the period has ended.
 local function add_total(name, amount, expires, retention)
   if amount == 0 then return end
+  -- The period is a power of two near retention / 2^7, and at least 2^20 µs (about a second).
   local _, exponent = math.frexp(retention)
   local period = 2 ^ math.max(exponent - 7, 20)
   local period_end = (math.floor(expires / period) + 1) * period
-  redis.call('HINCRBY', prefix .. 'totals', name .. integer(period_end), integer(amount))
+  redis.call('HINCRBY', prefix .. 'totals', name .. format_integer(period_end), format_integer(amount))
 end
 
 -- Counts a record toward its scope's quota, unless it is counted already. Only call this if the
 -- bucket has the `quota` key. Sweeps stop counting a settled record at its expiry. They check on
 -- other records every hour, in case the server has evicted them.
+--
+-- `scopes` holds the count of each scope. `counted` has one member per counted record: its ID followed
+-- by its scope digest, scored by the time of the next check.
 local function count_in_scope(id, value)
   local scope = string.sub(value, SCOPE, SCOPE + 7)
   local check_at = INDEXES[state_of(value)] and now + 3600 * 1000000 or expiry(value)
-  if redis.call('ZADD', prefix .. 'counted', integer(check_at), id .. scope) == 1 then
+  if redis.call('ZADD', prefix .. 'counted', format_integer(check_at), id .. scope) == 1 then
     redis.call('HINCRBY', prefix .. 'scopes', scope, '1')
   end
 end
 
+-- Reverses `count_in_scope`. Does nothing if the record is not counted.
 local function uncount_in_scope(id, scope)
   if redis.call('ZREM', prefix .. 'counted', id .. scope) == 1 then
-    if redis.call('HINCRBY', prefix .. 'scopes', scope, '-1') <= 0 then redis.call('HDEL', prefix .. 'scopes', scope) end
+    if redis.call('HINCRBY', prefix .. 'scopes', scope, '-1') <= 0 then
+      redis.call('HDEL', prefix .. 'scopes', scope)
+    end
   end
 end
 

@@ -1,7 +1,10 @@
 -- Removes a cache entry and temporarily blocks writes to it.
 --
--- KEYS: 1 cache entry.
--- ARGV: 1 clock override (always ''), 2 duration (ms), 3 channel, 4 message.
+-- KEYS[1]: cache entry
+-- ARGV[1]: clock override (always '')
+-- ARGV[2]: duration of the block (ms)
+-- ARGV[3]: notification channel
+-- ARGV[4]: notification message
 --
 -- The entry is replaced with the marker 'B', which `cache_put.lua` never overwrites. The message is
 -- published on the channel to wake waiting duplicates. `common.lua` is prepended and defines

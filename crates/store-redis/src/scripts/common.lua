@@ -1,10 +1,11 @@
 -- The clock and notifications, prepended to every script.
 --
--- ARGV[1] overrides the clock with 8 big-endian bytes, and '' selects the server's time. `now` is in
--- microseconds since 1970, which Lua's numbers hold exactly until the year 2255. `stamp` is the same
--- time in its stored form.
+-- ARGV[1]: clock override (8 big-endian bytes), or '' for the server's time
+--
+-- `now` is in microseconds since 1970, which Lua's numbers hold exactly until the year 2255. `stamp` is
+-- the same time in its stored form, 8 big-endian bytes.
 
-local time = redis.call('TIME')
+local time = redis.call('TIME') -- {seconds, microseconds}
 local server_time = time[1] * 1000000 + time[2]
 local now, stamp = server_time, ARGV[1]
 if stamp == '' then
@@ -14,7 +15,7 @@ else
 end
 
 -- Formats a command argument. Some servers would write a large number with an exponent.
-local function integer(number)
+local function format_integer(number)
   return string.format('%d', number)
 end
 

@@ -1,6 +1,9 @@
--- Adds a sweep to the audit log (see `admin/audit_log.rs`).
+-- Adds a sweep to the audit log, which is the sorted set `trail` (see `admin/audit_log.rs`).
 --
--- ARGV: 3 encoded entry.
+-- ARGV[3]: encoded entry
+--
+-- `common.lua` and `bucket.lua` are prepended. They define the helpers, KEYS, ARGV[1] and ARGV[2].
 
-redis.call('ZADD', prefix .. 'trail', integer(now), integer(server_time) .. ARGV[3])
+-- Members start with the server's time, so that equal entries remain distinct.
+redis.call('ZADD', prefix .. 'trail', format_integer(now), format_integer(server_time) .. ARGV[3])
 return 'done'

@@ -1,11 +1,13 @@
 -- Runs each required command on temporary keys to check permissions.
 --
--- Returns {time, {rejected commands}}.
+-- Returns {current time, {names of the rejected commands}}.
+--
+-- `common.lua` and `bucket.lua` are prepended. They define the helpers, KEYS, ARGV[1] and ARGV[2].
 
 local rejected = {}
-local function try(...)
-  local reply = redis.pcall(...)
-  if type(reply) == 'table' and reply.err then rejected[#rejected + 1] = (...) end
+local function try(command, ...)
+  local reply = redis.pcall(command, ...)
+  if type(reply) == 'table' and reply.err then rejected[#rejected + 1] = command end
 end
 local hash, index, text = prefix .. 'trial', prefix .. 'trial-index', prefix .. 'trial-text'
 try('EXISTS', hash)

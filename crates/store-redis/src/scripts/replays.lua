@@ -1,11 +1,20 @@
 -- Adds to the replay counts of records, skipping missing ones.
 --
--- ARGV: 3... pairs of record ID and count.
+-- ARGV[3...]: pairs of record ID and number of new replays
+--
+-- `common.lua` and `bucket.lua` are prepended. They define the helpers, KEYS, ARGV[1] and ARGV[2].
 
-local first, last = integer(REPLAYS - 1), integer(REPLAYS + 6)
+-- The count is a big-endian integer in the record's header. GETRANGE and SETRANGE use 0-based offsets.
+local COUNT_LENGTH = 8
+local first_byte = REPLAYS - 1
+local last_byte = first_byte + COUNT_LENGTH - 1
+
 for n = 3, #ARGV, 2 do
-  local key = records .. ARGV[n]
-  local count = redis.call('GETRANGE', key, first, last)
-  if #count == 8 then redis.call('SETRANGE', key, first, struct.pack('>i8', struct.unpack('>i8', count) + ARGV[n + 1])) end
+  local key, new_replays = record_prefix .. ARGV[n], ARGV[n + 1]
+  local stored = redis.call('GETRANGE', key, first_byte, last_byte)
+  if #stored == COUNT_LENGTH then
+    local total = struct.unpack('>i8', stored) + new_replays
+    redis.call('SETRANGE', key, first_byte, struct.pack('>i8', total))
+  end
 end
 return 'done'

@@ -1,25 +1,41 @@
 -- Replaces or deletes a record and updates the indexes, if the record has not changed since it was
 -- read. `records/update.rs` decides what to write.
 --
--- ARGV: see the names below. An argument is '' if it does not apply.
--- Returns {stamp, 1} if the record was written, otherwise {stamp, snapshot}.
+-- The arguments are named below. An argument is '' if it does not apply.
+--
+-- Returns {stamp, 1} if the record was written, where `stamp` is the current time. Otherwise the second
+-- element is the `snapshot` of the current record.
+--
+-- `common.lua` and `bucket.lua` are prepended. They define the helpers, KEYS, ARGV[1] and ARGV[2].
 
-local id, expected, value = ARGV[3], ARGV[4], ARGV[5] -- An empty `value` deletes the record.
-local keeps_payload, owner_must_be_dead, is_allowed_when_full = ARGV[6] ~= '', ARGV[7] ~= '', ARGV[8] ~= ''
+local id = ARGV[3]
+local expected = ARGV[4] -- The metadata that the caller read.
+local value = ARGV[5] -- The new value, or '' to delete the record.
+local keeps_payload = ARGV[6] ~= '' -- Whether to append the stored response or request to `value`.
+local owner_must_be_dead = ARGV[7] ~= '' -- Whether a valid lease of the old owner prevents the write.
+local is_allowed_when_full = ARGV[8] ~= '' -- Whether to write even at `maxmemory`.
 local claimed_at = ARGV[9] -- The time for listings: a number, 'now', or '' to keep the current one.
-local dequeued, enqueued, due = ARGV[10], ARGV[11], ARGV[12] -- Members of the queue; see `queue.lua`.
+local dequeued = ARGV[10] -- The queue member to remove (see `queue.lua`).
+local enqueued = ARGV[11] -- The queue member to add.
+local due = ARGV[12] -- The time until which `enqueued` is delayed.
 local audit_entry, audit_time = ARGV[13], ARGV[14]
 
-local key = records .. id
+local key = record_prefix .. id
 local old = read_metadata(id) or ''
-if old ~= expected or (owner_must_be_dead and is_owner_alive(old)) then return { stamp, snapshot(read_record(id)) } end
+if old ~= expected or (owner_must_be_dead and is_owner_alive(old)) then
+  return { stamp, snapshot(read_record(id)) }
+end
 
+-- The states are 'r' (running), 'q' (queued), 'u' (unknown), 'c' (completed) and 'f' (failed). The last
+-- two are called settled. They have a key TTL and count toward totals instead of being indexed.
 local old_state, state = state_of(old), state_of(value)
 local was_settled = old_state == 'c' or old_state == 'f'
 local old_length = was_settled and redis.call('STRLEN', key)
-if keeps_payload then value = value .. redis.call('GETRANGE', key, integer(#old), '-1') end
-if claimed_at == '' and INDEXES[old_state] then claimed_at = redis.call('ZSCORE', prefix .. INDEXES[old_state], id) end
-if not tonumber(claimed_at) then claimed_at = integer(server_time) end
+if keeps_payload then value = value .. redis.call('GETRANGE', key, format_integer(#old), '-1') end
+if claimed_at == '' and INDEXES[old_state] then
+  claimed_at = redis.call('ZSCORE', prefix .. INDEXES[old_state], id)
+end
+if not tonumber(claimed_at) then claimed_at = format_integer(server_time) end
 
 if is_allowed_when_full then allow_at_maxmemory(prefix) end
 if not state then
@@ -27,7 +43,7 @@ if not state then
 elseif INDEXES[state] then
   redis.call('SET', key, value)
   redis.call('ZADD', prefix .. INDEXES[state], claimed_at, id)
-  if state == 'u' then redis.call('ZADD', prefix .. 'expiring', integer((expiry(value))), id) end
+  if state == 'u' then redis.call('ZADD', prefix .. 'expiring', format_integer((expiry(value))), id) end
 else
   if was_settled and expiry(old) == expiry(value) then
     redis.call('SET', key, value, 'KEEPTTL')
@@ -35,7 +51,7 @@ else
     redis.call('SET', key, value, 'PX', key_ttl(expiry(value)))
   end
   add_total(state, 1, expiry(value))
-  add_total('b', #value, expiry(value))
+  add_total('b', #value, expiry(value)) -- 'b' is the total of bytes.
 end
 unindex_except(id, state)
 if was_settled then
@@ -53,8 +69,16 @@ if dequeued ~= '' then
   redis.call('ZREM', prefix .. 'waiting', dequeued)
   redis.call('ZREM', prefix .. 'later', dequeued)
 end
-if enqueued ~= '' then redis.call('ZADD', prefix .. (due == '' and 'waiting' or 'later'), due == '' and '0' or due, enqueued) end
+if enqueued ~= '' and due == '' then
+  redis.call('ZADD', prefix .. 'waiting', '0', enqueued)
+elseif enqueued ~= '' then
+  redis.call('ZADD', prefix .. 'later', due, enqueued)
+end
 
-if audit_entry ~= '' then redis.call('ZADD', prefix .. 'trail', audit_time, integer(server_time) .. audit_entry) end
+-- `trail` is the audit log (see `admin/audit_log.rs`).
+if audit_entry ~= '' then
+  redis.call('ZADD', prefix .. 'trail', audit_time, format_integer(server_time) .. audit_entry)
+end
+-- Wake the waiters of an operation whose state has changed, unless it has just started running.
 if old_state and state ~= old_state and state ~= 'r' then notify(channel, id) end
 return { stamp, 1 }

@@ -93,31 +93,34 @@ async fn unreadable_after(damage: &str) -> [bool; 2] {
 
 #[tokio::test]
 async fn tampered_records_are_unreadable() {
-    // `a` and `b` are the two values. Bytes 85 to 88 hold the position at which the response starts, and
-    // the encrypted fingerprint is `sealed HEX`.
+    // Replaces the record `one` with a Lua expression over the values of `one` (`own`) and `other`
+    // (`foreign`). Bytes 85 to 88 of a value hold the length of its metadata, which the response
+    // follows (see `src/schema/record.rs`). The encrypted fingerprint is stored as `sealed HEX`.
     let replace_with = |value: &str| {
         format!(
-            "local a, b = redis.call('GET', one), redis.call('GET', other) \
+            "local own, foreign = redis.call('GET', one), redis.call('GET', other) \
              local function length(value) return (struct.unpack('>I4', value, 85)) end \
              local function metadata(value) return value:sub(1, length(value)) end \
              local function response(value) return value:sub(length(value) + 1) end \
-             local function overwrite(at, bytes) return a:sub(1, at - 1) .. bytes .. a:sub(at + #bytes) end \
+             local function overwrite(at, bytes) return own:sub(1, at - 1) .. bytes .. own:sub(at + #bytes) end \
              redis.call('SET', one, ({value}))"
         )
     };
     for damaged in [
-        "metadata(a) .. response(b)",
-        "overwrite((a:find('sealed %x+')), b:match('sealed %x+'))",
-        "a:sub(1, -2)",
-        // The state, the token and the status.
+        "metadata(own) .. response(foreign)",
+        "overwrite((own:find('sealed %x+')), foreign:match('sealed %x+'))",
+        "own:sub(1, -2)",
+        // These header positions hold the state, the token and the status.
         "overwrite(9, 'f')",
         "overwrite(21, string.rep('x', 16))",
         "overwrite(11, struct.pack('>I2', 200))",
-        "metadata(a) .. struct.pack('>I4', 14) .. '1 201 stored\\n\\n\\1x'",
+        // An unencrypted response: the length of its head, the head, and the body "x".
+        "metadata(own) .. struct.pack('>I4', 14) .. '1 201 stored\\n\\n\\1x'",
     ] {
         assert_eq!(unreadable_after(&replace_with(damaged)).await, [true, false], "{damaged}");
     }
-    assert_eq!(unreadable_after(&replace_with("metadata(a) .. response(a)")).await, [false, false]);
+    // Control: changes nothing.
+    assert_eq!(unreadable_after(&replace_with("metadata(own) .. response(own)")).await, [false, false]);
 }
 
 #[tokio::test]

@@ -67,6 +67,7 @@ async fn execute(store: &RedisStore, key: &str, on_error: OnClaimError, executio
 /// Concurrent clients that run until stopped.
 struct Workload {
     clients: JoinSet<()>,
+    /// The number of operations that the clients have finished.
     done: watch::Sender<u32>,
     stop: watch::Sender<bool>,
     executions: Arc<Executions>,
@@ -82,11 +83,11 @@ impl Workload {
             let (store, done, stop, executions) =
                 (Arc::clone(store), done.clone(), stop.subscribe(), Arc::clone(&executions));
             clients.spawn(async move {
-                let mut number = 0;
+                let mut key_index = 0;
                 while !*stop.borrow() {
-                    execute(&store, &format!("{}-{number}", client / CLIENTS_PER_KEY), on_error, &executions).await;
+                    execute(&store, &format!("{}-{key_index}", client / CLIENTS_PER_KEY), on_error, &executions).await;
                     done.send_modify(|done| *done += 1);
-                    number += 1;
+                    key_index += 1;
                 }
             });
         }
@@ -115,7 +116,8 @@ async fn open(options: RedisOptions) -> Arc<RedisStore> {
     .await
 }
 
-/// Migrates slots and kills a master under load. The master then restarts as a replica.
+/// Migrates slots and kills a master under load. The master then restarts as a replica. Returns
+/// [`Executions::summary`].
 async fn run_cluster_failover(release: RedisRelease, on_error: OnClaimError) -> (usize, u32) {
     let cluster = spawn_blocking(move || RedisCluster::start(release, "")).await.expect("join task");
     let cluster = Arc::new(cluster.expect("start cluster"));
@@ -159,20 +161,20 @@ async fn run_cluster_failover(release: RedisRelease, on_error: OnClaimError) -> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn redis_cluster_failover_grants_no_key_twice() {
-    let (keys, max) = run_cluster_failover(RedisRelease::Redis7, OnClaimError::Retry).await;
-    assert!(keys > 100 && max == 1, "{keys} keys, at most {max} executions");
+    let (keys, max_executions) = run_cluster_failover(RedisRelease::Redis7, OnClaimError::Retry).await;
+    assert!(keys > 100 && max_executions == 1, "{keys} keys, at most {max_executions} executions");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn valkey_cluster_failover_grants_no_key_twice() {
-    let (keys, max) = run_cluster_failover(RedisRelease::Valkey9, OnClaimError::Retry).await;
-    assert!(keys > 100 && max == 1, "{keys} keys, at most {max} executions");
+    let (keys, max_executions) = run_cluster_failover(RedisRelease::Valkey9, OnClaimError::Retry).await;
+    assert!(keys > 100 && max_executions == 1, "{keys} keys, at most {max_executions} executions");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn control_assuming_claim_granted_executes_twice() {
-    let (_, max) = run_cluster_failover(RedisRelease::Redis7, OnClaimError::AssumeGranted).await;
-    assert!(max > 1, "nothing was executed twice");
+    let (_, max_executions) = run_cluster_failover(RedisRelease::Redis7, OnClaimError::AssumeGranted).await;
+    assert!(max_executions > 1, "nothing was executed twice");
 }
 
 /// Each claim reaches at least one of two replicas, and Sentinel promotes the more recent one.
@@ -192,8 +194,8 @@ async fn sentinel_failover_preserves_replicated_claims() {
     };
     spawn_blocking(fail_over).await.expect("join task").expect("failed over");
     workload.wait_for_operations(400).await;
-    let (keys, max) = workload.stop().await;
-    assert!(keys > 100 && max == 1, "{keys} keys, at most {max} executions");
+    let (keys, max_executions) = workload.stop().await;
+    assert!(keys > 100 && max_executions == 1, "{keys} keys, at most {max_executions} executions");
     let stats = store.stats().await.expect("stats").records;
     assert!(stats[State::Completed.name()] > 100, "{stats:?}");
 }

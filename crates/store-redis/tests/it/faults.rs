@@ -16,6 +16,7 @@ use tokio::task::spawn_blocking;
 
 use crate::fixture::{drop_record, open, options, server, start_server};
 
+/// Returns how many times the server has run `command`.
 fn call_count(server: &RedisServer, command: &str) -> u32 {
     let stats = server.command(&["INFO", "commandstats"]).expect("stats");
     let entry = stats.lines().find(|entry| entry.starts_with(&format!("cmdstat_{command}:"))).unwrap_or_default();
@@ -148,10 +149,10 @@ async fn full_server_rejects_claims_but_records_outcomes() {
 async fn check_full_server(release: RedisRelease) {
     let server = start_server(release, "maxmemory-policy noeviction").await;
     let store = open(options(&server.url())).await;
-    let running = samples::claim_for("there");
+    let running = samples::claim_for("existing");
     granted(&store.claim(running.clone()).await);
     server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("limit memory");
-    let identity = samples::identity("acc-1", "more");
+    let identity = samples::identity("acc-1", "new");
     let rejected = store.claim(samples::claim(&identity, samples::owner())).await;
     assert!(
         matches!(&rejected, Err(StoreError::NotApplied(error)) if error.to_string().contains("OOM")),
@@ -160,7 +161,7 @@ async fn check_full_server(release: RedisRelease) {
     assert!(store.get(identity.id()).await.expect("read").is_none());
     // A duplicate finds its record even if it shares a batch with a claim that is rejected.
     let (rejected, duplicate) =
-        tokio::join!(store.claim(samples::claim_for("more")), store.claim(samples::claim_for("there")));
+        tokio::join!(store.claim(samples::claim_for("new")), store.claim(samples::claim_for("existing")));
     assert!(rejected.is_err());
     assert_eq!(existing_record(duplicate).record.token, running.token);
     store.heartbeat(running.owner, Duration::from_mins(1)).await.expect("heartbeat");

@@ -35,8 +35,8 @@ pub(crate) async fn start_server(release: RedisRelease, settings: &'static str) 
 /// Runs a Lua script in which `key` is a record's key. The test client cannot send binary arguments.
 pub(crate) fn key_script(server: &Redis, prefix: &str, id: RecordId, script: &str) -> String {
     let key = oncekey_store_redis::keys::Keys::new(prefix).record(id);
-    let text: Vec<String> = key.iter().map(|byte| format!("\\{byte:03}")).collect();
-    server.command(&["EVAL", &format!("local key = '{}' {script}", text.concat()), "0"]).expect("run script")
+    let escaped_bytes: Vec<String> = key.iter().map(|byte| format!("\\{byte:03}")).collect();
+    server.command(&["EVAL", &format!("local key = '{}' {script}", escaped_bytes.concat()), "0"]).expect("run script")
 }
 
 /// Runs a command on a record's key.

@@ -117,9 +117,9 @@ async fn full_server_rejects_enqueue_but_drains_queue() {
     for release in [RedisRelease::Redis7, RedisRelease::Valkey9] {
         let server = start_server(release, "maxmemory-policy noeviction").await;
         let store = open(options(&server.url())).await;
-        let id = enqueue(&store, "there").await.id();
+        let id = enqueue(&store, "existing").await.id();
         server.command(&["CONFIG", "SET", "maxmemory", "1"]).expect("limit memory");
-        let more = samples::claim(&samples::identity("acc-1", "more"), OwnerId::UNASSIGNED);
+        let more = samples::claim(&samples::identity("acc-1", "rejected"), OwnerId::UNASSIGNED);
         let rejected = store.enqueue(more.clone(), request()).await;
         assert!(matches!(&rejected, Err(StoreError::NotApplied(error)) if error.to_string().contains("OOM")));
         assert!(store.get(more.identity.id()).await.expect("read").is_none());
@@ -189,22 +189,22 @@ async fn hung_master_does_not_block_other_queues() {
     let options = options(&cluster.url()).with_prefix(&prefix).with_timeout(TEST_TIMEOUT * 2);
     let store = open(options).await;
     // The first master, which will hang, owns the slots below 5462.
-    let is_first = |id: RecordId| keys::slot(&keys::Keys::new(&prefix), keys::bucket(id)) < 5462;
-    let mut others = 0;
+    let is_on_hung_master = |id: RecordId| keys::slot(&keys::Keys::new(&prefix), keys::bucket(id)) < 5462;
+    let mut reachable = 0;
     for number in 0..30 {
-        others += usize::from(!is_first(enqueue(&store, &number.to_string()).await.id()));
+        reachable += usize::from(!is_on_hung_master(enqueue(&store, &number.to_string()).await.id()));
     }
-    assert!((1..30).contains(&others), "{others}");
+    assert!((1..30).contains(&reachable), "{reachable}");
     cluster.nodes[0].pause(true).expect("pause server");
     let mut due = Vec::new();
     let reserve_all = async {
         // A slow server is skipped until the next call.
-        while due.len() < others {
+        while due.len() < reachable {
             due.extend(store.reserve_due(100, LEASE).await.expect("reserve"));
         }
     };
     timeout(TEST_TIMEOUT, reserve_all).await.expect("the hung master should not block the others");
     cluster.nodes[0].pause(false).expect("resume server");
-    assert!(due.iter().all(|due| !is_first(due.snapshot.record.identity.id())));
-    assert_eq!(due.len(), others);
+    assert!(due.iter().all(|due| !is_on_hung_master(due.snapshot.record.identity.id())));
+    assert_eq!(due.len(), reachable);
 }

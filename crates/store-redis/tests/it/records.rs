@@ -143,6 +143,7 @@ async fn other_layout_version_is_rejected() {
 /// absent, whichever bucket they are in.
 #[tokio::test]
 async fn records_of_earlier_layout_are_rejected_without_marker() {
+    // Each entry is the end of the key `{PREFIX:BUCKET}:claims`, an index that only earlier layouts have.
     for (namespace, index) in [("default", "63}:claims"), ("billing", "7}:n:billing:claims")] {
         let prefix = key_prefix();
         let options = options(&REDIS_7.url()).with_namespace(namespace.parse().expect("valid")).with_prefix(&prefix);

@@ -24,9 +24,10 @@ async fn insert(store: &RedisStore, key: &str, ttl: Duration, outcome: Outcome) 
 async fn key_expires_just_after_its_record() {
     let prefix = key_prefix();
     let store = open(options(&REDIS_7.url()).with_prefix(&prefix)).await;
+    // PEXPIRETIME returns milliseconds since 1970, or -1 for a key that never expires.
     let key_expiry = |id| key_command(&REDIS_7, &prefix, id, "PEXPIRETIME").parse::<i64>().expect("number");
     let completed = insert_completed(&store, "completed", "x").await;
-    // An unknown record has no key TTL, and a late outcome takes another path than a first one.
+    // An unknown record has no key TTL, and a late outcome is written by a different script.
     let late = insert(&store, "late", samples::LIFETIMES.ttl, samples::unknown()).await;
     assert_eq!(key_expiry(late.identity.id()), -1);
     written(&store.record_outcome(late.identity.id(), late.token, samples::failed()).await);
@@ -61,6 +62,7 @@ async fn expired_records_leave_nothing_behind() {
 async fn counts_follow_purges_and_expiry() {
     let clock = Arc::new(ManualClock::at(START));
     let store = open(options(&REDIS_7.url()).with_clock(clock.clone())).await;
+    // Returns the numbers of completed and failed records, and whether they use any space.
     let counts = async || {
         let stats = store.stats().await.expect("stats");
         (stats.records["completed"], stats.records["failed"], stats.bytes > 0)

@@ -23,13 +23,13 @@ async fn old_days_leave_no_keys() {
     }
     assert_eq!(keys(), 10 + 1, "one key per day and the index");
     // The keys must also expire if writes stop.
-    let script = "local n = 0 for _, key in ipairs(redis.call('KEYS', ARGV[1])) do \
-        if redis.call('TTL', key) > tonumber(ARGV[2]) then n = n + 1 end end return n";
+    let script = "local count = 0 for _, key in ipairs(redis.call('KEYS', ARGV[1])) do \
+        if redis.call('TTL', key) > tonumber(ARGV[2]) then count = count + 1 end end return count";
     let retention = (u64::from(SHADOW_RETENTION_DAYS) * 24 * 60 * 60).to_string();
     let with_ttl = REDIS_7.command(&["EVAL", script, "0", &format!("*{prefix}:*"), &retention]).expect("run script");
     assert_eq!((with_ttl, keys()), ("11".to_owned(), 11), "every key should have a TTL above the retention period");
     store.save_shadow_counts(owner, &[count("executed", DAY + 9 + SHADOW_RETENTION_DAYS, 1)]).await.expect("count");
-    assert_eq!(keys(), 2 + 1);
+    assert_eq!(keys(), 2 + 1, "the last two days and the index");
 }
 
 /// Two nodes each save 2,500 counters, which is more than one HSCAN call returns. Saving the same

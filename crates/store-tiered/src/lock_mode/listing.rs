@@ -123,8 +123,8 @@ pub(crate) async fn page<L: Listing>(
     let (durable_times, durable) = peek_times(listing, durable_store, durable, limit).await?;
     let (from_redis, from_durable) = split_limit(&redis_times, &durable_times, limit);
     let (mut items, redis) = read_tier(listing, redis_store, &redis, from_redis).await?;
-    let (more, durable) = read_tier(listing, durable_store, &durable, from_durable).await?;
-    items.extend(more);
+    let (durable_items, durable) = read_tier(listing, durable_store, &durable, from_durable).await?;
+    items.extend(durable_items);
     items.sort_by_key(|item| std::cmp::Reverse(L::timestamp(item)));
     Ok((items, MergedCursor { redis, durable }.encode()))
 }
@@ -136,10 +136,11 @@ async fn peek_times<L: Listing>(
     position: TierCursor,
     limit: u32,
 ) -> Result<(Vec<Timestamp>, TierCursor), StoreError> {
-    let items = read_tier(listing, store, &position, limit).await?.0;
+    let (items, _next) = read_tier(listing, store, &position, limit).await?;
     Ok((items.iter().map(L::timestamp).collect(), if items.is_empty() { TierCursor::End } else { position }))
 }
 
+/// Returns up to `limit` items of a tier, and the position after them.
 async fn read_tier<L: Listing>(
     listing: &L,
     store: &dyn StoreAdmin,

@@ -28,7 +28,7 @@ async fn complete_and_cache(nodes: &Nodes, store: &dyn Store, claim: &Claim) -> 
 }
 
 /// Caches a response that contains a canary, and counts the canaries in Redis.
-async fn canaries(nodes: &Nodes, store: &dyn Store) -> usize {
+async fn count_canaries(nodes: &Nodes, store: &dyn Store) -> usize {
     let cached = complete_and_cache(nodes, store, &samples::claim_for("k")).await;
     assert_eq!(cached.response, Some(samples::response("CANARY")));
     REDIS_7.dump(&format!("*:{}:*", nodes.prefix)).expect("dumped").matches("CANARY").count()
@@ -37,13 +37,13 @@ async fn canaries(nodes: &Nodes, store: &dyn Store) -> usize {
 #[tokio::test]
 async fn cache_entries_are_encrypted() {
     let nodes = Nodes::new().await;
-    assert_eq!(canaries(&nodes, &encrypted(nodes.a.clone(), &[OLD_KEY])).await, 0);
+    assert_eq!(count_canaries(&nodes, &encrypted(nodes.a.clone(), &[OLD_KEY])).await, 0);
 }
 
 #[tokio::test]
 async fn control_unencrypted_entry_contains_plaintext() {
     let nodes = Nodes::new().await;
-    assert_eq!(canaries(&nodes, &*nodes.a).await, 1);
+    assert_eq!(count_canaries(&nodes, &*nodes.a).await, 1);
 }
 
 /// Caches a record under the old key, rekeys through `via`, and reads it with only the new key.

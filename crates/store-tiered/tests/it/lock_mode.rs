@@ -27,6 +27,9 @@ use crate::fixture::{OLD_KEY, encrypted, lock_mode, redis};
 suite!(lock_mode, [store, admin, shadow_stats]);
 oncekey_store_test::namespace_suite!(crate::fixture::lock_mode_in_two_namespaces);
 
+/// The fingerprint digest after reencryption, which shows which store was updated.
+const NEW_DIGEST: [u8; 32] = [9; 32];
+
 /// Redis grants the claims (`fast_mode = "lock"`).
 pub(crate) struct LockMode {
     pub(crate) durable: Arc<FaultyStore>,
@@ -62,9 +65,8 @@ impl LockMode {
     }
 
     /// Reencrypts the claim's record if it is in `state`, and returns whether it was.
-    /// The new fingerprint digest is `[9; 32]`, so that tests can see which store was updated.
     async fn reencrypt(&self, claim: &Claim, state: State) -> bool {
-        let fingerprint = oncekey_core::Fingerprint::from_parts([9; 32], claim.fingerprint.recipe().clone());
+        let fingerprint = oncekey_core::Fingerprint::from_parts(NEW_DIGEST, claim.fingerprint.recipe().clone());
         let update = Reencryption { token: claim.token, state, fingerprint, response: None };
         self.store.reencrypt(claim.identity.id(), update).await.expect("call succeeds")
     }
@@ -81,14 +83,14 @@ async fn reencrypts_in_owning_tier() {
     let lock_mode = LockMode::new().await;
     let claim = lock_mode.claimed("running", None).await;
     assert!(lock_mode.reencrypt(&claim, State::Processing).await);
-    assert_eq!(digest(&*lock_mode.claims, &claim).await, Some([9; 32]));
+    assert_eq!(digest(&*lock_mode.claims, &claim).await, Some(NEW_DIGEST));
     assert_eq!(digest(&*lock_mode.durable, &claim).await, None);
 
     let claim = lock_mode.claimed("completed", None).await;
     written(&lock_mode.store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
     assert!(lock_mode.reencrypt(&claim, State::Completed).await);
     assert_eq!(digest(&*lock_mode.claims, &claim).await, None);
-    assert_eq!(digest(&*lock_mode.durable, &claim).await, Some([9; 32]));
+    assert_eq!(digest(&*lock_mode.durable, &claim).await, Some(NEW_DIGEST));
     assert!(!lock_mode.reencrypt(&claim, State::Processing).await);
 }
 
@@ -104,7 +106,7 @@ async fn defers_reencrypting_running_retry() {
     assert!(!lock_mode.reencrypt(&retry, State::Processing).await);
     written(&lock_mode.store.record_outcome(retry.identity.id(), retry.token, samples::completed("x")).await);
     assert!(lock_mode.reencrypt(&retry, State::Completed).await);
-    assert_eq!(digest(&*lock_mode.store, &retry).await, Some([9; 32]));
+    assert_eq!(digest(&*lock_mode.store, &retry).await, Some(NEW_DIGEST));
 }
 
 /// A finishing record moves from Redis to the durable tier. If the durable tier were read first, both
@@ -193,7 +195,7 @@ async fn takeover_keeps_uncertainty_when_durable_tier_fails() {
     let retry = Claim { token: samples::token(), replaces, cause: Some(Cause::OwnerLost), ..lost };
     // A retry reads the durable tier before and after it claims in Redis. Only the second read must
     // fail, so an open gate lets the first one through.
-    lock_mode.durable.hold_before(Op::Get).open(); // This read precedes the claim in Redis.
+    lock_mode.durable.hold_before(Op::Get).open();
     lock_mode.durable.fail_next(Op::Get, Fault::NotApplied);
     let result = lock_mode.store.claim(retry.clone()).await;
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");

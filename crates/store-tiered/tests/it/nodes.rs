@@ -1,4 +1,4 @@
-//! Two nodes that share one Redis and a fault-injecting durable store.
+//! Two nodes, `a` and `b`, that share a Redis cache and the fault-injecting durable store behind it.
 
 use std::sync::Arc;
 
@@ -74,7 +74,8 @@ impl Nodes {
 
     /// Sends a duplicate to node `b` and returns whether Redis alone served it.
     pub(crate) async fn is_cache_hit(&self, claim: &Claim) -> bool {
-        !self.hits_durable(self.send_duplicate(claim)).await.0
+        let (hit_durable, _) = self.hits_durable(self.send_duplicate(claim)).await;
+        !hit_durable
     }
 
     pub(crate) async fn complete(&self, claim: &Claim) {
@@ -102,6 +103,7 @@ impl Nodes {
         (count() != before, result)
     }
 
+    /// Returns the kind of a record's cache entry, or `None` if it is not cached.
     pub(crate) async fn kind(&self, id: RecordId) -> Option<CacheEntryKind> {
         self.cache.get(id).await.expect("Redis responds").entry.map(|entry| entry.kind)
     }
@@ -109,7 +111,7 @@ impl Nodes {
     /// Runs a Lua snippet on each Redis `key` of this test and returns the key count.
     pub(crate) fn for_each_key(&self, lua: &str) -> String {
         let script =
-            format!("local n = 0 for _, key in ipairs(redis.call('KEYS', ARGV[1])) do n = n + 1 {lua} end return n");
+            format!("local keys = redis.call('KEYS', ARGV[1]) for _, key in ipairs(keys) do {lua} end return #keys");
         REDIS_7.command(&["EVAL", &script, "0", &format!("*:{}:*", self.prefix)]).expect("the script runs")
     }
 }
