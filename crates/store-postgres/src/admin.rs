@@ -40,7 +40,8 @@ static HAS_VALID_CLAIM: Statement = Statement::new(|| {
 static LOCK_TARGETS: Statement = Statement::new(|| {
     format!(
         "WITH expected AS MATERIALIZED (
-             SELECT * FROM unnest($2::uuid[], $3::bytea[], $4::text[]) WITH ORDINALITY AS expected (id, token, status, ordinal)
+             SELECT * FROM unnest($2::uuid[], $3::bytea[], $4::text[])
+                 WITH ORDINALITY AS expected (id, token, status, ordinal)
              WHERE {FEW_ROWS_HINT}
          )
          SELECT k.id, ordinal, CASE
@@ -49,7 +50,9 @@ static LOCK_TARGETS: Statement = Statement::new(|| {
          FROM expected JOIN idempotency_keys AS k USING (id)
          WHERE (expected.token IS NULL OR k.token = expected.token AND k.status = expected.status)
              AND NOT {has_valid_claim} AND {is_not_held}
-         ORDER BY k.id FOR UPDATE OF k", has_valid_claim = *HAS_VALID_CLAIM, is_not_held = is_not_held("expected.id")
+         ORDER BY k.id FOR UPDATE OF k",
+        has_valid_claim = *HAS_VALID_CLAIM,
+        is_not_held = is_not_held("expected.id")
     )
 });
 

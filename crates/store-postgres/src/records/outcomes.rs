@@ -102,7 +102,8 @@ static FINISH: Statement = Statement::new(|| {
              DELETE FROM idempotency_accepted AS queued USING finished
              WHERE queued.id = finished.id AND finished.status <> 'unknown'
          )
-         SELECT id, NULL::integer, completed_at, expires_at FROM finished", accepts_outcome = accepts_outcome()
+         SELECT id, NULL::integer, completed_at, expires_at FROM finished",
+        accepts_outcome = accepts_outcome()
     )
 });
 
@@ -113,7 +114,8 @@ static RELEASE: Statement = Statement::new(|| {
     format!(
         "WITH released AS (
              DELETE FROM idempotency_keys AS k
-             USING unnest($3::uuid[], $4::bytea[], $5::text[]) WITH ORDINALITY AS outcome (id, token, from_states, ordinal)
+             USING unnest($3::uuid[], $4::bytea[], $5::text[])
+                 WITH ORDINALITY AS outcome (id, token, from_states, ordinal)
              WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT} AND {accepts_outcome} AND NOT EXISTS (
                  SELECT FROM idempotency_steps AS step WHERE step.id = k.id AND step.record_created_at = k.created_at)
              RETURNING k.id
@@ -122,7 +124,8 @@ static RELEASE: Statement = Statement::new(|| {
          ), deleted_requests AS (
              DELETE FROM idempotency_accepted AS queued USING released WHERE queued.id = released.id
          )
-         SELECT id, NULL::integer, {NOW}, {NOW} FROM released", accepts_outcome = accepts_outcome()
+         SELECT id, NULL::integer, {NOW}, {NOW} FROM released",
+        accepts_outcome = accepts_outcome()
     )
 });
 

@@ -113,7 +113,10 @@ static REPLACE: Statement = Statement::new(|| {
          ), deleted_request AS (
              DELETE FROM idempotency_accepted WHERE id = {ID} AND $18 <> 'unknown' AND EXISTS (SELECT FROM written)
          )
-         SELECT {expires_at}, {completed_at}, 1 / count(*) FROM written", times = times_sql("clock_timestamp()"), expires_at = as_micros("max(expires_at)"), completed_at = as_micros("max(completed_at)")
+         SELECT {expires_at}, {completed_at}, 1 / count(*) FROM written",
+        times = times_sql("clock_timestamp()"),
+        expires_at = as_micros("max(expires_at)"),
+        completed_at = as_micros("max(completed_at)")
     )
 });
 

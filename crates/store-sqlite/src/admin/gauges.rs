@@ -89,12 +89,14 @@ fn count_running(
 ) -> Result<(i64, i64, Option<Duration>), Error> {
     static COUNT: Statement = Statement::new(|| {
         format!(
-            "SELECT count(*) FILTER (WHERE is_live), count(*) FILTER (WHERE NOT is_live), min(started) FILTER (WHERE is_live)
+            "SELECT count(*) FILTER (WHERE is_live), count(*) FILTER (WHERE NOT is_live),
+                 min(started) FILTER (WHERE is_live)
              FROM (
                  SELECT started, deadline > ?1 AND ifnull(alive_until > ?1, FALSE) AS is_live
                  FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner)
                  WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 0 AND {in_namespace} LIMIT ?2
-             )", in_namespace = in_namespace("?3")
+             )",
+            in_namespace = in_namespace("?3")
         )
     });
     let mut select = connection.prepare_cached(&COUNT)?;
