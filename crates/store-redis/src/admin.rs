@@ -6,6 +6,8 @@ pub(crate) mod gauges;
 mod index_scan;
 pub(crate) mod listing;
 
+use std::sync::OnceLock;
+
 use futures_util::future::join_all;
 use oncekey_core::{RecordId, State};
 use oncekey_store::change::{self, CommandChange};
@@ -26,8 +28,24 @@ pub(crate) async fn apply(
     if ids.len() > MAX_ADMIN_BATCH {
         return Err(Error::InvalidArgument("too many records for one admin command"));
     }
-    let apply_one = |id| update_existing(client, id, ActionResult::NotFound, |found| plan(found, command));
-    join_all(ids.iter().copied().map(apply_one)).await.into_iter().collect()
+    join_all(ids.iter().map(|id| apply_one(client, *id, command))).await.into_iter().collect()
+}
+
+/// Applies `command` to the attempt that it reads first, and never to a later one.
+///
+/// A write whose reply is lost is sent again. If the first copy purged the record and its key has been
+/// reused, planning again would purge the new record too, and its operation could run a second time.
+async fn apply_one(client: &RedisClient, id: RecordId, command: &AdminCommand) -> Result<ActionResult, Error> {
+    let first_token = OnceLock::new();
+    update_existing(client, id, ActionResult::NotFound, |found| {
+        let token = found.value.header().ok().map(|header| header.token);
+        if *first_token.get_or_init(|| token) == token {
+            plan(found, command)
+        } else {
+            Ok(Plan::Return(ActionResult::Live))
+        }
+    })
+    .await
 }
 
 /// Decides how `command` changes a record.

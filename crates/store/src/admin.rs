@@ -230,7 +230,7 @@ pub enum PurgeResult {
     Done,
     /// There is no such record.
     NotFound,
-    /// The record is `processing` under a live claim.
+    /// The record is `processing` under a live claim, or was claimed while the command ran.
     Live,
 }
 

@@ -22,6 +22,9 @@ use crate::sql::{IS_RUNNING, IS_SAFE_TO_RETRY, MICROSECOND, Statement};
 /// `unknown`. A claim past its deadline ends as of that deadline, so the result does not depend on when
 /// the sweep ran.
 ///
+/// Claims that started after `$1` are left for the next sweep. PostgreSQL checks a concurrently replaced
+/// row against this statement's snapshot of the leases, in which the new owner may be missing.
+///
 /// If the application's writes can only commit together with the record, through `oncekey_complete`,
 /// an unfinished record proves that the attempt had no effect. Unless an earlier attempt has an
 /// unknown outcome, such a claim is safe to retry and becomes `failed` instead. If it also has a queued
@@ -33,7 +36,8 @@ static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
              FROM idempotency_keys AS k
              WHERE {IS_RUNNING}
                  AND (k.deadline <= $1
-                     OR k.owner <> ALL (ARRAY(SELECT owner FROM idempotency_nodes WHERE alive_until > $1)))
+                     OR k.started_at <= $1
+                         AND k.owner <> ALL (ARRAY(SELECT owner FROM idempotency_nodes WHERE alive_until > $1)))
                  AND (NOT {IS_SAFE_TO_RETRY}
                      OR (SELECT queued.id FROM idempotency_accepted AS queued WHERE queued.id = k.id) IS NULL)
              ORDER BY k.deadline LIMIT (SELECT $2) FOR NO KEY UPDATE OF k SKIP LOCKED

@@ -107,11 +107,16 @@ async fn send(
         }
         values.push(replies.next().ok_or(Error::UnexpectedReply).and_then(decode_reply));
     }
-    let acknowledged = replies.next().ok_or(Error::UnexpectedReply).and_then(decode_reply)?.number()?;
-    if acknowledged < i64::from(required) {
-        for value in values.iter_mut().filter(|value| value.is_ok()) {
-            *value = Err(Error::NotReplicated { acknowledged, required });
-        }
+    let wait_reply = replies.next().ok_or(Error::UnexpectedReply).and_then(decode_reply);
+    let unconfirmed = match wait_reply.and_then(|reply| reply.number()) {
+        Ok(acknowledged) if acknowledged >= i64::from(required) => return Ok(values),
+        Ok(acknowledged) => Error::NotReplicated { acknowledged, required },
+        // The claims were written although WAIT failed.
+        Err(error) => error.into_ambiguous(),
+    };
+    // A rejected claim keeps its own error, which may redirect it to another server.
+    for value in values.iter_mut().filter(|value| value.is_ok()) {
+        *value = Err(unconfirmed.clone());
     }
     Ok(values)
 }

@@ -33,8 +33,12 @@ local function pop()
   return member
 end
 
+-- After a mass eviction, removing every stale member at once would block the server.
+local MAX_STALE_MEMBERS = 1000
+
 local reply = { stamp, 0 } -- The ready count is filled in at the end.
-while remaining > 0 do
+local stale_members = 0
+while remaining > 0 and stale_members < MAX_STALE_MEMBERS do
   local member = pop()
   if not member then break end
   local id = member_id(member)
@@ -46,6 +50,7 @@ while remaining > 0 do
   else
     -- The server has evicted the record, so there is no request to run.
     unindex_except(id, state_of(value))
+    stale_members = stale_members + 1
   end
 end
 reply[2] = count_ready(skipped_scope)

@@ -7,7 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{State, Timestamp};
-use oncekey_store::{Claim, ClaimResult, Clock as _, Filter, ManualClock, Store, StoreAdmin, StoreError, SweepStats};
+use oncekey_store::{
+    Claim, ClaimResult, Clock as _, Filter, ManualClock, PurgeResult, Store, StoreAdmin, StoreError, SweepStats,
+};
 use oncekey_store_redis::RedisStore;
 use oncekey_store_test::{existing_record, granted, samples, written};
 use oncekey_testkit::shared::key_prefix;
@@ -67,6 +69,48 @@ async fn claim_recovers_from_lost_reply() {
     let competing = samples::claim(&claim.identity, owner);
     assert_eq!(existing_record(claim_until_acknowledged(&store, &competing).await).record.token, claim.token);
     written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+}
+
+/// The key is purged and reused between a purge's read and its write.
+#[tokio::test]
+async fn delayed_purge_keeps_newer_record() {
+    let server = server("").await;
+    let proxy = FaultProxy::start(server.address()).await;
+    let direct = open(options(&server.url()).with_prefix("delayed")).await;
+    let delayed = open(options(&format!("redis://{}", proxy.address())).with_prefix("delayed")).await;
+    let execute = async |key| {
+        let claim = samples::claim_for(key);
+        granted(&direct.claim(claim.clone()).await);
+        written(&direct.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+        claim.identity.id()
+    };
+    // Load the scripts and open both pooled connections, so that the reply held below is that of the read.
+    for key in ["one", "two", "three"] {
+        assert_eq!(delayed.purge(execute(key).await).await.expect("purge"), PurgeResult::Done);
+    }
+    let id = execute("k").await;
+
+    let holds = proxy.holds(Direction::Down);
+    proxy.hold_responses();
+    let reuse_key = async {
+        proxy.wait_for_holds(Direction::Down, holds + 1).await;
+        assert_eq!(direct.purge(id).await.expect("purge"), PurgeResult::Done);
+        execute("k").await;
+        proxy.release();
+    };
+    let (result, ()) = tokio::join!(delayed.purge(id), reuse_key);
+
+    assert_eq!(result.expect("purge"), PurgeResult::Live);
+    assert!(direct.get(id).await.expect("read").is_some());
+}
+
+#[tokio::test]
+async fn claim_may_have_been_applied_if_wait_is_rejected() {
+    let server = server("").await;
+    let store = open(options(&server.url()).with_wait_replicas(1)).await;
+    server.command(&["ACL", "SETUSER", "default", "-wait"]).expect("revoke the command");
+    let result = store.claim(samples::claim_for("k")).await;
+    assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
 }
 
 #[tokio::test]
