@@ -51,15 +51,17 @@ async fn claim_until_rejected(fixture: &Fixture, gateway: &Gateway) -> Result<Ve
     Err(format!("all {MAX_CLAIMS} claims succeeded"))
 }
 
-async fn run_with_full_disk(release: Release, broken_rules: &str) -> Result<Stats, String> {
+/// Gateway A is running operations when the disk fills, and gateway B receives new ones afterwards.
+async fn run_with_full_disk(release: Release, broken_in_a: &str, broken_in_b: &str) -> Result<Stats, String> {
     let server = spawn_blocking(move || PostgresServer::start_on_small_disk(release, DISK_BYTES));
     let server = server.await.expect("join task").expect("start server");
     let fixture = Fixture::on_store(server.url(&server.database_on_small_disk().await.expect("create database"))).await;
-    // A lost outcome shows only when its claim expires, so the controls use a short lease. The short
+    // A lost outcome shows only when its claim expires, so that control uses a short lease. The short
     // `record_timeout` lets the gateway respond while it cannot record the outcome.
-    let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
-    let builder = fixture.gateway().set("lease", lease).set("record_timeout", "300ms").break_rules(broken_rules);
-    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
+    let lease = if broken_in_a.is_empty() { "1m" } else { "5s" };
+    let builder = fixture.gateway().set("lease", lease).set("record_timeout", "300ms");
+    let gateway_a = builder.clone().break_rules(broken_in_a).start().await;
+    let gateway_b = builder.break_rules(broken_in_b).start().await;
 
     let mut keys: Vec<_> = (0..RUNNING).map(|number| format!("running-{number}")).collect();
     let requests = join_all(keys.iter().map(|key| fixture.send(gateway_a.address, key, LARGE_RESPONSE)));
@@ -78,7 +80,7 @@ async fn run_with_full_disk(release: Release, broken_rules: &str) -> Result<Stat
     assert_eq!(pending, RUNNING as usize, "no outcome should be recorded yet");
 
     server.fill_disk(false).await.expect("free disk space");
-    if !broken_rules.is_empty() {
+    if !broken_in_a.is_empty() {
         // Stop the owner so that its unrecorded claims expire.
         drop(gateway_a);
     }
@@ -101,17 +103,24 @@ async fn run_with_full_disk(release: Release, broken_rules: &str) -> Result<Stat
 #[tokio::test]
 async fn full_disk_rejects_claims_and_preserves_outcomes() {
     for release in Release::for_tier() {
-        let stats = run_with_full_disk(release, NO_BROKEN_RULES).await.expect("history should be consistent");
+        let stats =
+            run_with_full_disk(release, NO_BROKEN_RULES, NO_BROKEN_RULES).await.expect("history should be consistent");
         assert_eq!(stats.executions as usize, stats.keys, "{release:?}");
     }
 }
 
 #[tokio::test]
 async fn control_dropping_unrecorded_outcome() {
-    assert_caught(run_with_full_disk(Release::V15, "forget_outcomes").await, "unknown after a response was sent");
+    assert_caught(
+        run_with_full_disk(Release::V15, "forget_outcomes", NO_BROKEN_RULES).await,
+        "unknown after a response was sent",
+    );
 }
 
 #[tokio::test]
 async fn control_executing_without_claim() {
-    assert_caught(run_with_full_disk(Release::V15, "execute_unclaimed").await, "executed without a claim");
+    assert_caught(
+        run_with_full_disk(Release::V15, NO_BROKEN_RULES, "execute_unclaimed").await,
+        "executed without a claim",
+    );
 }
