@@ -14,6 +14,7 @@ use tracing::{Instrument as _, Span};
 use crate::call::{Call, CallOutcome, ExecutionMode, SharedOutcome};
 use crate::leader::Leader;
 use crate::node::Node;
+use crate::replay_cache::CachedRecord;
 use crate::single_flight::{Flight, LeaderGuard, Phase, Role, SingleFlight};
 use crate::spans;
 
@@ -82,8 +83,18 @@ impl<A: Send + 'static> Dispatcher<A> {
         if !call.matcher().matches(&cached.fingerprint) {
             return Some(SharedOutcome::Mismatch.into());
         }
+        Some(self.replay(id, &cached).into())
+    }
+
+    /// See [`crate::Engine::cached_replay`].
+    pub(crate) fn cached_replay(&self, id: RecordId, fingerprint: &Fingerprint) -> Option<SharedOutcome> {
+        let cached = self.node.cache.get(id, self.node.clock.elapsed())?;
+        (cached.fingerprint == *fingerprint).then(|| self.replay(id, &cached))
+    }
+
+    fn replay(&self, id: RecordId, cached: &CachedRecord) -> SharedOutcome {
         self.node.replays.count(id);
-        Some(SharedOutcome::Replayed { response: Arc::clone(&cached.response), waited: false, retryable: false }.into())
+        SharedOutcome::Replayed { response: Arc::clone(&cached.response), waited: false, retryable: false }
     }
 
     /// Returns the response that an application has committed in SQL (protocol rule X3). The leader

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use oncekey_core::{OwnerId, RecordId, Timestamp};
+use oncekey_core::{Fingerprint, OwnerId, RecordId, Timestamp};
 use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use crate::call::{Call, CallOutcome};
+use crate::call::{Call, CallOutcome, SharedOutcome};
 use crate::dispatcher::Dispatcher;
 use crate::jobs::Jobs;
 use crate::node::Node;
@@ -51,6 +51,13 @@ impl<A: Send + 'static> Engine<A> {
     /// `answer_timeout`. A call that fails open returns when its handler finishes.
     pub fn run(&self, call: Call<A>) -> impl Future<Output = CallOutcome<A>> + Send {
         self.dispatcher.run(Box::new(call))
+    }
+
+    /// Returns a replay if this node has cached the record and its fingerprint equals `fingerprint`.
+    ///
+    /// [`run`](Self::run) would return the same replay. Checking first only saves building a [`Call`].
+    pub fn cached_replay(&self, id: RecordId, fingerprint: &Fingerprint) -> Option<SharedOutcome> {
+        self.dispatcher.cached_replay(id, fingerprint)
     }
 
     /// Returns a handle for running jobs on this node. Jobs share its store, lease and limits, and

@@ -29,6 +29,7 @@ impl ShutdownSignal {
     }
 
     /// Returns whether [`cancel`](Self::cancel) has been called.
+    #[inline]
     pub fn is_cancelled(&self) -> bool {
         self.0.is_cancelled.load(Ordering::SeqCst)
     }

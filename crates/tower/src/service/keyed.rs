@@ -4,6 +4,7 @@
 //! request head is boxed, and steps that never wait are synchronous functions.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use http::{Request, Response, request};
 use oncekey_core::fingerprint::decode_buffer_size;
@@ -61,7 +62,6 @@ struct ResponseInputs<'a> {
     /// Whether an outer router has changed the path. See [`outer_uri`].
     is_nested: bool,
     prefers_async: bool,
-    announce_trailers: bool,
     sent_key: &'a SentKey,
 }
 
@@ -217,10 +217,6 @@ impl RequestContext {
             return self.problem(&problem, Some(sent_key));
         }
         let started = Instant::now();
-        let (wait_timer, execution_timer) = self.metrics().stopwatches();
-        if let Some(event) = self.span.event() {
-            event.set_stopwatches(&wait_timer, &execution_timer);
-        }
         let forwarded = forwarded_key_headers(&route.forward_key_as, &identity);
         // While the guard is alive, concurrent duplicates can share this body instead of keeping a copy.
         let (request, _sharing_guard) =
@@ -230,37 +226,50 @@ impl RequestContext {
         else {
             return self.problem(&Problem::decoded_too_large(max), Some(sent_key));
         };
+        self.span.record_operation(identity.id());
+        let announce_trailers = trailers::needs_announcement(&request.head);
+        if let Some(replay) = self.shared.engine.cached_replay(identity.id(), &fingerprint) {
+            let (outcome, response) = self.build_response(replay.into(), sent_key, identity.id(), identity.scope());
+            metrics_guard.outcome = outcome;
+            self.metrics().record_overhead(started.elapsed(), Duration::ZERO, Duration::ZERO);
+            return self.finish_response(response, announce_trailers);
+        }
         // If the client disconnects while the engine runs, the request is counted with this label.
         metrics_guard.outcome = OutcomeLabel::InProgress;
-        self.span.record_operation(identity.id());
+        let (wait_timer, execution_timer) = self.metrics().stopwatches();
+        if let Some(event) = self.span.event() {
+            event.set_stopwatches(&wait_timer, &execution_timer);
+        }
         // The block drops its variables before the next `await`, which keeps this future small.
         let (inputs, engine_future) = {
             let is_nested = outer_uri(&request.head).is_some();
-            let announce_trailers = trailers::needs_announcement(&request.head);
             let prefers_async = self.can_enqueue() && preference(&request.head.headers, RESPOND_ASYNC).is_some();
             let mode = self.execution_mode(&request, prefers_async);
             let fingerprint_digest = *fingerprint.digest();
             let timers = (Arc::clone(&wait_timer), Arc::clone(&execution_timer));
             let call = self.build_call(inner, request, identity.clone(), fingerprint, timers);
             let path = Arc::clone(&call.origin.path);
-            let inputs = ResponseInputs {
-                identity,
-                fingerprint_digest,
-                path,
-                is_nested,
-                prefers_async,
-                announce_trailers,
-                sent_key,
-            };
+            let inputs = ResponseInputs { identity, fingerprint_digest, path, is_nested, prefers_async, sent_key };
             (inputs, self.shared.engine.run(Call { mode, ..call }))
         };
         let (outcome, response) = self.respond(engine_future.await, &inputs);
         metrics_guard.outcome = outcome;
         self.metrics().record_overhead(started.elapsed(), execution_timer.elapsed(), wait_timer.elapsed());
+        self.finish_response(response, announce_trailers)
+    }
+
+    /// Reports the status to taps, and names the trailers for a client that needs that.
+    fn finish_response(&self, mut response: Response<ResponseBody>, announce_trailers: bool) -> Response<ResponseBody> {
+        if let Some(event) = self.span.event() {
+            event.set_status(response.status());
+        }
+        if announce_trailers {
+            trailers::announce(&mut response);
+        }
         response
     }
 
-    /// Builds the response to a call, and reports it to the observers.
+    /// Builds the response to a call that the engine has run.
     fn respond(
         &self,
         mut result: CallOutcome<Response<ResponseBody>>,
@@ -283,7 +292,7 @@ impl RequestContext {
             }
             _ => {}
         }
-        let (outcome, mut response) = match result {
+        let (outcome, response) = match result {
             CallOutcome::Shared(SharedOutcome::Accepted { newly_queued }) => {
                 let location = self.shared.status_url(inputs.is_nested.then_some(path), id);
                 let mut response = accepted_response(route, &location, id, inputs.prefers_async);
@@ -293,14 +302,8 @@ impl RequestContext {
             }
             result => self.build_response(result, sent_key, id, identity.scope()),
         };
-        if let Some(event) = self.span.event() {
-            event.set_status(response.status());
-        }
         if outcome == OutcomeLabel::Mismatch {
             self.shared.observers.mismatches.record(identity.scope());
-        }
-        if inputs.announce_trailers {
-            trailers::announce(&mut response);
         }
         (outcome, response)
     }
