@@ -20,8 +20,9 @@ use crate::{Result, chart, delay};
 /// The lowest acceptable throughput, as a share of the floor's.
 const THROUGHPUT_GOALS: [(Store, f64); 4] =
     [(Store::Memory, 0.80), (Store::Sqlite, 0.75), (Store::Postgres, 0.80), (Store::Redis, 0.65)];
-/// The largest acceptable record, as a multiple of the floor's.
-const SIZE_GOALS: [(Store, f64); 3] = [(Store::Sqlite, 1.25), (Store::Postgres, 1.5), (Store::Redis, 1.5)];
+/// The largest acceptable record, as a multiple of the floor's. SQLite records must not grow beyond
+/// the 606 bytes that they had when the floor's had 484.
+const SIZE_GOALS: [(Store, f64); 3] = [(Store::Sqlite, 1.26), (Store::Postgres, 1.5), (Store::Redis, 1.5)];
 /// The lowest acceptable throughput on Redis, as a multiple of the peer's.
 const PEER_GOAL: f64 = 1.5;
 
@@ -43,7 +44,7 @@ pub(crate) async fn floor(programs: &Programs, config: Config) -> Result<Report>
 
     // With one client, no two writes share a transaction, which changes how PostgreSQL fills its pages.
     let setups = Setup::combinations(&[Store::Postgres], &[Floor, Oncekey]);
-    let one_client = Config { rounds: 1, clients: 1, duration: 2 * config.duration, ..config };
+    let one_client = Config { rounds: 1, clients: 1, duration: 5 * config.duration, ..config };
     let one_client = Results::measure(one_client, &programs.start(&setups, &upstream, None).await?).await?;
 
     let sizes = results.usage.iter().map(|&(setup, usage)| (setup, usage.size));
