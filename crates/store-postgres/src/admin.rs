@@ -67,12 +67,13 @@ static PURGE: Statement = Statement::new(|| {
          purged AS (
              DELETE FROM idempotency_keys AS k USING targets WHERE k.id = targets.id RETURNING k.id, {AUDITED_COLUMNS}
          ), audit_entries AS (
-             INSERT INTO idempotency_audit (at, action, id, {AUDITED_COLUMNS}, who, via, origin, reason, call)
+             INSERT INTO idempotency_audit (
+                 created_at, action, id, {AUDITED_COLUMNS}, operator_name, interface, source_address, reason, call_id)
              SELECT {NOW}, 'purge', id, {AUDITED_COLUMNS}, $5, $6, $7, $8, $9 FROM purged WHERE $5 IS NOT NULL
          ), deleted_steps AS (
              DELETE FROM idempotency_steps AS step USING purged WHERE step.id = purged.id
          ), deleted_requests AS (
-             DELETE FROM idempotency_accepted AS queued USING purged WHERE queued.id = purged.id
+             DELETE FROM idempotency_queue AS queued USING purged WHERE queued.id = purged.id
          )
          SELECT id FROM purged",
         lock_targets = *LOCK_TARGETS
@@ -95,11 +96,12 @@ static RESOLVE: Statement = Statement::new(|| {
              RETURNING k.id, {AUDITED_COLUMNS}
          ), audit_entries AS (
              INSERT INTO idempotency_audit (
-                 at, action, id, {AUDITED_COLUMNS}, after, response_status, who, via, origin, reason, call)
+                 created_at, action, id, {AUDITED_COLUMNS}, after, response_status,
+                 operator_name, interface, source_address, reason, call_id)
              SELECT {NOW}, 'resolve', id, {AUDITED_COLUMNS}, $12, $14, $5, $6, $7, $8, $9
              FROM resolved WHERE $5 IS NOT NULL
          ), deleted_requests AS (
-             DELETE FROM idempotency_accepted AS queued USING resolved WHERE queued.id = resolved.id
+             DELETE FROM idempotency_queue AS queued USING resolved WHERE queued.id = resolved.id
          )
          SELECT id FROM resolved",
         lock_targets = *LOCK_TARGETS
@@ -271,7 +273,8 @@ async fn execute(session: &Session, targets: &[Target], command: &AdminCommand) 
     rows.iter().map(row::first_id).collect()
 }
 
-/// The `who`, `via`, `origin`, `reason` and `call` columns of an audit entry. All are NULL without an operator.
+/// The `operator_name`, `interface`, `source_address`, `reason` and `call_id` columns of an audit entry.
+/// All are NULL without an operator.
 struct OperatorColumns<'a>([Option<&'a str>; 5]);
 
 impl<'a> OperatorColumns<'a> {

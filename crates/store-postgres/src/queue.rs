@@ -8,9 +8,8 @@
 //! operation, for example when an expired key is reused. Reserving therefore checks each request's
 //! record, and deletes such *orphans* instead of running them.
 //!
-//! Requests are stored in `idempotency_accepted`, with their enqueue time in `since`. Reserving moves
-//! the sequence `idempotency_turns` past the last reserved turn, so that a scope with nothing queued
-//! joins at this *next turn*.
+//! Requests are stored in `idempotency_queue`. Reserving moves the sequence `idempotency_turns` past
+//! the last reserved turn, so that a scope with nothing queued joins at this *next turn*.
 
 pub(crate) mod enqueue;
 pub(crate) mod scan_cursor;
@@ -34,7 +33,7 @@ use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NO_OWNER, NOW, QUEUED_LIFETIME, Sta
 /// Whether record `k` is the unfinished record of the request `queued`. A record that is newer than
 /// the request belongs to a later operation that reuses the key.
 pub(crate) const OWNS_REQUEST: &str =
-    "k.id = queued.id AND k.status IN ('processing', 'unknown') AND k.created_at <= queued.since";
+    "k.id = queued.id AND k.status IN ('processing', 'unknown') AND k.created_at <= queued.enqueued_at";
 
 /// Maximum operations per reservation.
 const MAX_RESERVED: u32 = 1000;
@@ -55,22 +54,22 @@ const MAX_RESERVED: u32 = 1000;
 static RESERVE: Statement = Statement::new(|| {
     format!(
         "WITH due_again AS MATERIALIZED (
-             SELECT id, turn, since, due_at FROM idempotency_accepted
+             SELECT id, turn, enqueued_at, due_at FROM idempotency_queue
              WHERE namespace = $7 AND due_at >= $4 AND due_at <= {NOW}
              ORDER BY due_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
          ), never_reserved AS MATERIALIZED (
-             SELECT id, turn, since, due_at FROM idempotency_accepted
-             WHERE namespace = $7 AND turn IS NOT NULL AND (turn, since) >= ($5, $6)
-             ORDER BY turn, since LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
+             SELECT id, turn, enqueued_at, due_at FROM idempotency_queue
+             WHERE namespace = $7 AND turn IS NOT NULL AND (turn, enqueued_at) >= ($5, $6)
+             ORDER BY turn, enqueued_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
          ), chosen AS MATERIALIZED (
              SELECT * FROM due_again UNION ALL SELECT * FROM never_reserved LIMIT $2
          ), reserved AS (
-             UPDATE idempotency_accepted SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
+             UPDATE idempotency_queue SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
              WHERE id = ANY (ARRAY(SELECT id FROM chosen))
              RETURNING id, token, request
          )
          SELECT {RECORD_COLUMNS}, last_value AS next_turn, queued.id AS queue_id, queued.token AS queue_token,
-             queued.request, queued.due_at, queued.turn, queued.since,
+             queued.request, queued.due_at, queued.turn, queued.enqueued_at,
              (SELECT setval('idempotency_turns', max(turn) + 1) FROM chosen
               HAVING max(turn) >= (SELECT last_value FROM idempotency_turns))
          FROM idempotency_turns
@@ -89,22 +88,22 @@ static RESERVE: Statement = Statement::new(|| {
 static RESERVE_EXCEPT: Statement = Statement::new(|| {
     format!(
         "WITH ready AS NOT MATERIALIZED (
-             SELECT id, namespace, scope, turn, since FROM idempotency_accepted WHERE turn IS NOT NULL
+             SELECT id, namespace, scope, turn, enqueued_at FROM idempotency_queue WHERE turn IS NOT NULL
          ), candidates AS MATERIALIZED (
              (SELECT * FROM ready WHERE (namespace, turn) >= ($6, $5) AND namespace <= $6
-              ORDER BY namespace, turn, since LIMIT (SELECT 64))
+              ORDER BY namespace, turn, enqueued_at LIMIT (SELECT 64))
              UNION (SELECT * FROM ready WHERE scope < hashtextextended($4, 0) ORDER BY scope, turn LIMIT (SELECT 64))
              UNION (SELECT * FROM ready WHERE scope > hashtextextended($4, 0) ORDER BY scope, turn LIMIT (SELECT 64))
          ), chosen AS MATERIALIZED (
-             SELECT id, turn FROM idempotency_accepted
+             SELECT id, turn FROM idempotency_queue
              WHERE id = ANY (ARRAY(
                  SELECT id FROM candidates WHERE namespace = $6 AND scope <> hashtextextended($4, 0)
-                 ORDER BY turn, since LIMIT $2))
+                 ORDER BY turn, enqueued_at LIMIT $2))
              FOR UPDATE SKIP LOCKED
          ), reserved AS (
-             UPDATE idempotency_accepted SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
+             UPDATE idempotency_queue SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
              WHERE id = ANY (ARRAY(SELECT id FROM chosen WHERE turn IS NOT NULL))
-             RETURNING id, token, request, since
+             RETURNING id, token, request, enqueued_at
          )
          SELECT {RECORD_COLUMNS}, queued.token AS queue_token, queued.request
          FROM reserved AS queued
@@ -116,15 +115,15 @@ static RESERVE_EXCEPT: Statement = Statement::new(|| {
 /// Sums the request sizes of the namespace `$1`, or of its scope `$2`, without reading large
 /// requests. A table of more than 500 pages is sampled.
 const QUEUED_BYTES: &str = "WITH scale AS MATERIALIZED ( \
-        SELECT greatest(1, pg_relation_size('idempotency_accepted') / (current_setting('block_size')::bigint * 500.0))) \
+        SELECT greatest(1, pg_relation_size('idempotency_queue') / (current_setting('block_size')::bigint * 500.0))) \
     SELECT (coalesce(sum(octet_length(request)), 0) * (TABLE scale))::bigint \
-    FROM idempotency_accepted TABLESAMPLE SYSTEM (100 / (TABLE scale)) \
+    FROM idempotency_queue TABLESAMPLE SYSTEM (100 / (TABLE scale)) \
     WHERE namespace = $1 AND ($2 IS NULL OR scope = hashtextextended($2, 0))";
 
 /// Deletes requests that have no unfinished record, unless they were enqueued again meanwhile.
 static DELETE_ORPHANS: Statement = Statement::new(|| {
     format!(
-        "DELETE FROM idempotency_accepted AS queued
+        "DELETE FROM idempotency_queue AS queued
          USING unnest($1::uuid[], $2::bytea[]) WITH ORDINALITY AS orphan (id, token, ordinal)
          WHERE {FEW_ROWS_HINT} AND queued.id = orphan.id AND queued.token = orphan.token
              AND NOT EXISTS (SELECT FROM idempotency_keys AS k WHERE {OWNS_REQUEST})"
@@ -143,10 +142,10 @@ static RESCHEDULE: Statement = Statement::new(|| {
              SET owner = {NO_OWNER}, transactional = false, attempts = $4,
                  started_at = {NOW}, deadline = {NOW} + {QUEUED_LIFETIME}
              WHERE k.id = $2 AND k.token = $3 AND k.status = 'processing' AND {is_not_held}
-                 AND EXISTS (SELECT FROM idempotency_accepted WHERE id = $2)
+                 AND EXISTS (SELECT FROM idempotency_queue WHERE id = $2)
              RETURNING k.id
          ), delayed AS (
-             UPDATE idempotency_accepted AS queued SET turn = NULL, due_at = {NOW} + $5 * {MICROSECOND}
+             UPDATE idempotency_queue AS queued SET turn = NULL, due_at = {NOW} + $5 * {MICROSECOND}
              FROM requeued WHERE queued.id = requeued.id
          )
          SELECT FROM requeued",
@@ -156,7 +155,7 @@ static RESCHEDULE: Statement = Statement::new(|| {
 
 /// Deletes a request if its record is `unknown`. The lock stops a retry from claiming the record
 /// between the check and the deletion.
-const DISCARD: &str = "DELETE FROM idempotency_accepted WHERE id = $1 AND token = $2 \
+const DISCARD: &str = "DELETE FROM idempotency_queue WHERE id = $1 AND token = $2 \
     AND EXISTS (SELECT FROM idempotency_keys WHERE id = $1 AND status = 'unknown' FOR SHARE)";
 
 /// The operation queue. Every call commits, so the queue uses its own lazily opened connection to
@@ -211,14 +210,14 @@ impl Queue {
         let from = self.cursor.lock().start_scan();
         let now = self.session.server().clock_override();
         let reserve_for = micros(reserve_for).max(1);
-        let (turn, since) = from.turn;
+        let (turn, enqueued_at) = from.turn;
         let params: [Param<'_>; 7] = [
             (&now, Type::TIMESTAMPTZ),
             (&i64::try_from(limit).unwrap_or(i64::MAX), Type::INT8),
             (&reserve_for, Type::INT8),
             (&PgTimestamp(from.due_at), Type::TIMESTAMPTZ),
             (&turn, Type::INT8),
-            (&PgTimestamp(since), Type::TIMESTAMPTZ),
+            (&PgTimestamp(enqueued_at), Type::TIMESTAMPTZ),
             (&self.session.server().namespace().as_str(), Type::TEXT),
         ];
         let rows = self.session.query_cached(&RESERVE, &params).await?;
@@ -296,7 +295,7 @@ impl Queue {
     /// See [`oncekey_store::OperationQueue::load_request`].
     pub(crate) async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, PgError> {
         const SELECT: &str =
-            "SELECT token AS queue_token, request FROM idempotency_accepted WHERE id = $1 AND namespace = $2";
+            "SELECT token AS queue_token, request FROM idempotency_queue WHERE id = $1 AND namespace = $2";
         let namespace = self.session.server().namespace().as_str();
         let rows = self.session.read(SELECT, &[(&PgId(id), Type::UUID), (&namespace, Type::TEXT)]).await?;
         rows.first().map(decode_request).transpose()
@@ -309,7 +308,7 @@ impl Queue {
         queue_token: Token,
         request: &QueuedRequest,
     ) -> Result<bool, PgError> {
-        const UPDATE: &str = "UPDATE idempotency_accepted SET request = $3 WHERE id = $1 AND token = $2 RETURNING 1";
+        const UPDATE: &str = "UPDATE idempotency_queue SET request = $3 WHERE id = $1 AND token = $2 RETURNING 1";
         let params: [Param<'_>; 3] =
             [(&PgId(id), Type::UUID), (&&queue_token.as_bytes()[..], Type::BYTEA), (&&request.0[..], Type::BYTEA)];
         Ok(!self.session.query(UPDATE, &params).await?.is_empty())
@@ -369,7 +368,7 @@ fn next_position(rows: &[Row], limit: usize, from: ScanPosition) -> Result<(Scan
         reserved += usize::from(row.try_get::<_, Option<PgId>>("queue_id")?.is_some());
         due_times.extend(row.try_get::<_, Option<PgTimestamp>>("due_at")?.map(|at| at.0));
         if let Some(turn) = row.try_get::<_, Option<i64>>("turn")? {
-            turns.push((turn, row.try_get::<_, PgTimestamp>("since")?.0));
+            turns.push((turn, row.try_get::<_, PgTimestamp>("enqueued_at")?.0));
         }
     }
     let position = match turns.into_iter().min() {

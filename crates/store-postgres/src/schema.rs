@@ -32,7 +32,7 @@ pub(crate) const MIGRATION_LOCK: i64 = 0x006f_6e63_656b_6579;
 
 /// The tables of `schema/tables.sql`.
 const TABLES: [&str; 5] =
-    ["idempotency_keys", "idempotency_nodes", "idempotency_audit", "idempotency_steps", "idempotency_accepted"];
+    ["idempotency_keys", "idempotency_nodes", "idempotency_audit", "idempotency_steps", "idempotency_queue"];
 
 /// Finds the first schema in the search path that contains the tables, if the role lacks `USAGE` on
 /// it. PostgreSQL silently skips such a schema, which would make the store look empty. A legacy table

@@ -93,7 +93,7 @@ static EXPORT: Statement = Statement::new(|| {
              FROM (SELECT * FROM candidates ORDER BY claim_no LIMIT $4) AS k
                  LEFT JOIN idempotency_nodes AS lease USING (owner)
                  LEFT JOIN LATERAL (
-                     SELECT request, token AS queue_token, since, due_at FROM idempotency_accepted AS queued
+                     SELECT request, token AS queue_token, enqueued_at, due_at FROM idempotency_queue AS queued
                      WHERE {OWNS_REQUEST} OFFSET 0
                  ) AS queue_entry ON true
          )
@@ -125,7 +125,7 @@ fn decode(row: &Row) -> Result<ExportedRecord, PgError> {
         let due = row.try_get::<_, Option<PgTimestamp>>("due_at")?.map(|due| due.0);
         Ok::<_, PgError>(QueueEntry { request, token, since, due })
     };
-    let queued = row.try_get::<_, Option<_>>("since")?.map(queue_entry).transpose()?;
+    let queued = row.try_get::<_, Option<_>>("enqueued_at")?.map(queue_entry).transpose()?;
     Ok(ExportedRecord { record, response, queued, recovery_points: row.try_get("steps")? })
 }
 
@@ -146,7 +146,7 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
     input.add("route", Type::TEXT_ARRAY, |row| &*row.record.origin.route);
     input.add("method", Type::TEXT_ARRAY, |row| &*row.record.origin.method);
     input.add("path", Type::TEXT_ARRAY, |row| &*row.record.origin.path);
-    input.add("run_micros", Type::INT8_ARRAY, |row| micros(row.record.lifetimes.run));
+    input.add("claim_ttl_micros", Type::INT8_ARRAY, |row| micros(row.record.lifetimes.run));
     input.add("ttl_micros", Type::INT8_ARRAY, |row| micros(row.record.lifetimes.ttl));
     input.add("unknown_ttl_micros", Type::INT8_ARRAY, |row| micros(row.record.lifetimes.unknown_ttl));
     input.add("created_at", Type::TIMESTAMPTZ_ARRAY, |row| PgTimestamp(row.record.times.created));
@@ -165,7 +165,7 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
     let columns = input.names.join(", ");
     input.add("request", Type::BYTEA_ARRAY, |row| Some(&row.queued.as_ref()?.request.0[..]));
     input.add("queue_token", Type::BYTEA_ARRAY, |row| Some(&row.queued.as_ref()?.token.as_bytes()[..]));
-    input.add("since", Type::TIMESTAMPTZ_ARRAY, |row| Some(PgTimestamp(row.queued.as_ref()?.since)));
+    input.add("enqueued_at", Type::TIMESTAMPTZ_ARRAY, |row| Some(PgTimestamp(row.queued.as_ref()?.since)));
     input.add("due_at", Type::TIMESTAMPTZ_ARRAY, |row| row.queued.as_ref()?.due.map(PgTimestamp));
     input.add("steps", Type::TEXT_ARRAY, |row| row.recovery_points.as_deref());
 
@@ -180,15 +180,15 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
              SELECT *, hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0) AS scope FROM input
              WHERE (request IS NOT NULL OR steps IS NOT NULL) AND (id IN (SELECT id FROM inserted)) IS TRUE
          ), stored_requests AS (
-             INSERT INTO idempotency_accepted (namespace, id, token, request, since, scope, due_at, turn)
-             SELECT namespace, id, queue_token, request, greatest(since, created_at), scope, due_at,
+             INSERT INTO idempotency_queue (namespace, id, token, request, enqueued_at, scope, due_at, turn)
+             SELECT namespace, id, queue_token, request, greatest(enqueued_at, created_at), scope, due_at,
                  CASE WHEN due_at IS NULL THEN row_number() OVER (PARTITION BY scope ORDER BY ordinal) + greatest(
                      last_value - 1,
-                     (SELECT max(queued.turn) FROM idempotency_accepted AS queued WHERE queued.scope = added.scope)
+                     (SELECT max(queued.turn) FROM idempotency_queue AS queued WHERE queued.scope = added.scope)
                  ) END
              FROM added, idempotency_turns WHERE request IS NOT NULL
              ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request,
-                 since = excluded.since, turn = excluded.turn, due_at = excluded.due_at
+                 enqueued_at = excluded.enqueued_at, turn = excluded.turn, due_at = excluded.due_at
          ), stored_steps AS (
              INSERT INTO idempotency_steps
              SELECT step.* FROM added, json_populate_recordset(NULL::idempotency_steps, steps::json) AS step
@@ -204,12 +204,12 @@ async fn import_audit_log(session: &Session, entries: &[AuditEntry]) -> Result<(
     let rows: Vec<_> = entries.iter().map(|entry| (entry, ChangeColumns::new(&entry.change))).collect();
     let namespace = session.server().namespace().as_str();
     let mut input = Input::new(&rows);
-    input.add("at", Type::TIMESTAMPTZ_ARRAY, |(entry, _)| PgTimestamp(entry.at));
-    input.add("who", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.name);
-    input.add("via", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.via);
-    input.add("origin", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.address);
+    input.add("created_at", Type::TIMESTAMPTZ_ARRAY, |(entry, _)| PgTimestamp(entry.at));
+    input.add("operator_name", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.name);
+    input.add("interface", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.via);
+    input.add("source_address", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.address);
     input.add("reason", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.reason);
-    input.add("call", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.call_id);
+    input.add("call_id", Type::TEXT_ARRAY, |(entry, _)| &entry.operator.call_id);
     input.add("action", Type::TEXT_ARRAY, |(_, change)| change.action);
     input.add("id", Type::UUID_ARRAY, |(_, change)| Some(PgId(change.subject?.id)));
     input.add("namespace", Type::TEXT_ARRAY, |(_, change)| {
@@ -230,8 +230,9 @@ async fn import_audit_log(session: &Session, entries: &[AuditEntry]) -> Result<(
     // so that the lookup for all other entries can use that index.
     let sql = format!(
         "INSERT INTO idempotency_audit ({columns}) SELECT {columns} FROM input AS i WHERE CASE WHEN id IS NULL \
-            THEN (at, call) NOT IN (SELECT at, call FROM idempotency_audit WHERE id IS NULL) \
-            ELSE (at, call) NOT IN (SELECT at, call FROM idempotency_audit WHERE id = i.id) END ORDER BY ordinal"
+            THEN (created_at, call_id) NOT IN (SELECT created_at, call_id FROM idempotency_audit WHERE id IS NULL) \
+            ELSE (created_at, call_id) NOT IN (SELECT created_at, call_id FROM idempotency_audit WHERE id = i.id) \
+         END ORDER BY ordinal"
     );
     input.query(session, &sql).await.map(drop)
 }

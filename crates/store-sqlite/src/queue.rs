@@ -1,7 +1,7 @@
 //! Enqueues, reschedules and discards requests. The `reserve` module hands them to workers.
 //!
-//! Each operation has a small row in `accepted`, which is the queue, and its request in
-//! `accepted_requests` under the same row number, `no`. Workers take rows in order of `turn`.
+//! Each operation has a small row in `queue`, and its request in `queued_requests`
+//! under the same row number, `seq`. Workers take rows in order of `turn`.
 //! Reserving or rescheduling an operation replaces its `turn` with a `not_before` time.
 //!
 //! The row also keeps the token of the claim that queued it (`queue_token`). Discarding or replacing
@@ -26,28 +26,28 @@ pub(crate) fn enqueue(
     connection: &Connection,
     identity: &Identity,
     queue_token: Token,
-    since: Timestamp,
+    enqueued_at: Timestamp,
     request: &QueuedRequest,
 ) -> Result<(), Error> {
     let id = identity.id();
-    delete(connection, "SELECT no FROM accepted WHERE id = ?1", [id.as_bytes()])?;
+    delete(connection, "SELECT seq FROM queue WHERE id = ?1", [id.as_bytes()])?;
     let mut insert = connection.prepare_cached(
-        "INSERT INTO accepted (id, token, since, namespace, scope_source, scope, turn) \
+        "INSERT INTO queue (id, token, enqueued_at, namespace, scope_source, scope, turn) \
          VALUES (?1, ?2, ?3, ?4, ?5, ?6, max( \
-             ifnull((SELECT min(turn) FROM accepted INDEXED BY accepted_turn WHERE namespace = ?4 AND turn IS NOT NULL), 0), \
-             ifnull((SELECT max(turn) + 1 FROM accepted INDEXED BY accepted_scope \
+             ifnull((SELECT min(turn) FROM queue INDEXED BY queue_turn WHERE namespace = ?4 AND turn IS NOT NULL), 0), \
+             ifnull((SELECT max(turn) + 1 FROM queue INDEXED BY queue_scope \
                  WHERE turn IS NOT NULL AND scope = ?6 AND scope_source = ?5 AND namespace = ?4), 0)))",
     )?;
     insert.execute(params![
         id.as_bytes(),
         queue_token.as_bytes(),
-        since.as_micros(),
+        enqueued_at.as_micros(),
         identity.namespace().as_str(),
         identity.scope().source(),
         identity.scope().value(),
     ])?;
     connection
-        .prepare_cached("INSERT INTO accepted_requests (no, request) VALUES (?1, ?2)")?
+        .prepare_cached("INSERT INTO queued_requests (seq, request) VALUES (?1, ?2)")?
         .execute(params![connection.last_insert_rowid(), &request.0[..]])?;
     Ok(())
 }
@@ -55,12 +55,12 @@ pub(crate) fn enqueue(
 /// Discards the queued request of a finished or deleted record. Most records have none, which costs
 /// one index lookup.
 pub(crate) fn discard_for_row(connection: &Connection, seq: i64) -> Result<(), Error> {
-    delete(connection, "SELECT no FROM accepted WHERE id = (SELECT id FROM records WHERE seq = ?1)", [seq])
+    delete(connection, "SELECT seq FROM queue WHERE id = (SELECT id FROM records WHERE records.seq = ?1)", [seq])
 }
 
 /// Discards the request enqueued under `queue_token`, if it still exists.
 pub(crate) fn discard(connection: &Connection, id: RecordId, queue_token: Token) -> Result<(), Error> {
-    delete(connection, "SELECT no FROM accepted WHERE id = ?1 AND token = ?2", [id.as_bytes(), queue_token.as_bytes()])
+    delete(connection, "SELECT seq FROM queue WHERE id = ?1 AND token = ?2", [id.as_bytes(), queue_token.as_bytes()])
 }
 
 /// Deletes and erases the request whose row number `select` returns, if any.
@@ -68,7 +68,7 @@ fn delete(connection: &Connection, select: &str, params: impl Params) -> Result<
     let number: Option<i64> = connection.prepare_cached(select)?.query_row(params, |row| row.get(0)).optional()?;
     if let Some(number) = number {
         erase::enable(connection)?;
-        connection.prepare_cached("DELETE FROM accepted WHERE no = ?1")?.execute([number])?;
+        connection.prepare_cached("DELETE FROM queue WHERE seq = ?1")?.execute([number])?;
     }
     Ok(())
 }
@@ -80,7 +80,7 @@ pub(crate) fn load_request(
     id: RecordId,
 ) -> Result<Option<(Token, QueuedRequest)>, Error> {
     let mut select = connection.prepare_cached(
-        "SELECT token, request FROM accepted JOIN accepted_requests USING (no) WHERE id = ?1 AND namespace = ?2",
+        "SELECT token, request FROM queue JOIN queued_requests USING (seq) WHERE id = ?1 AND namespace = ?2",
     )?;
     let found = select.query_row(params![id.as_bytes(), namespace.as_str()], |row| {
         Ok((Token::from_bytes(row.get(0)?), QueuedRequest(row.get::<_, Vec<u8>>(1)?.into())))
@@ -94,10 +94,10 @@ pub(crate) fn queued_bytes(
     namespace: &Namespace,
     scope: Option<&Scope>,
 ) -> Result<u64, Error> {
-    // Triggers keep a total per scope in `accepted_bytes`, and the namespace's total under the empty
+    // Triggers keep a total per scope in `queued_bytes`, and the namespace's total under the empty
     // scope.
     let (source, value) = scope.map_or(("", ""), |scope| (scope.source(), scope.value()));
-    let select = "SELECT bytes FROM accepted_bytes WHERE namespace = ?1 AND scope_source = ?2 AND scope = ?3";
+    let select = "SELECT bytes FROM queued_bytes WHERE namespace = ?1 AND scope_source = ?2 AND scope = ?3";
     let bytes =
         connection.prepare_cached(select)?.query_row([namespace.as_str(), source, value], |row| row.get::<_, i64>(0));
     Ok(bytes.optional()?.and_then(|bytes| u64::try_from(bytes).ok()).unwrap_or(0))
@@ -105,7 +105,7 @@ pub(crate) fn queued_bytes(
 
 /// Prevents an operation from being reserved before `until`. Returns `false` if it is not queued.
 pub(crate) fn defer(connection: &Connection, id: RecordId, until: Timestamp) -> Result<bool, Error> {
-    let update = "UPDATE accepted SET turn = NULL, not_before = ?2 WHERE id = ?1";
+    let update = "UPDATE queue SET turn = NULL, not_before = ?2 WHERE id = ?1";
     Ok(connection.prepare_cached(update)?.execute(params![id.as_bytes(), until.as_micros()])? > 0)
 }
 
@@ -195,8 +195,8 @@ impl Operation for ReplaceRequest {
         transaction.write(Some(self.id), |connection| {
             erase::enable(connection)?;
             let mut update = connection.prepare_cached(
-                "UPDATE accepted_requests SET request = ?3 \
-                 WHERE no = (SELECT no FROM accepted WHERE id = ?1 AND token = ?2)",
+                "UPDATE queued_requests SET request = ?3 \
+                 WHERE seq = (SELECT seq FROM queue WHERE id = ?1 AND token = ?2)",
             )?;
             Ok(update.execute(params![self.id.as_bytes(), self.queue_token.as_bytes(), &self.request.0[..]])? > 0)
         })

@@ -19,7 +19,7 @@ pub(crate) const VERSION: u32 = 8;
 
 /// The tables of `schema/tables.sql`.
 const TABLES: [&str; 8] =
-    ["accepted", "accepted_bytes", "accepted_requests", "audit", "copy_marker", "nodes", "records", "responses"];
+    ["audit", "copy_marker", "nodes", "queue", "queued_bytes", "queued_requests", "records", "responses"];
 
 /// The table of shadow mode counts, which is created on first use.
 const SHADOW_COUNTS: &str = "shadow_counts";

@@ -117,7 +117,7 @@ fn export(connection: &Connection, namespace: &Namespace, cursor: Option<&Cursor
 
 fn read_queue_entry(connection: &Connection, id: RecordId) -> Result<Option<QueueEntry>, Error> {
     let select =
-        "SELECT request, token, since, not_before FROM accepted JOIN accepted_requests USING (no) WHERE id = ?1";
+        "SELECT request, token, enqueued_at, not_before FROM queue JOIN queued_requests USING (seq) WHERE id = ?1";
     let decode = |row: &Row<'_>| {
         Ok(QueueEntry {
             request: QueuedRequest(row.get::<_, Vec<u8>>(0)?.into()),
@@ -181,10 +181,13 @@ impl Operation for ImportAuditLog {
                 // which only `IS` matches. Record entries use `=`, because SQLite cannot otherwise
                 // use the index on `id`, which omits NULLs.
                 let (select, id) = match &entry.change {
-                    AuditChange::Record { subject, .. } => {
-                        ("SELECT 1 FROM audit WHERE id = ?1 AND at = ?2 AND call = ?3", Some(subject.id.as_bytes()))
+                    AuditChange::Record { subject, .. } => (
+                        "SELECT 1 FROM audit WHERE id = ?1 AND created_at = ?2 AND call_id = ?3",
+                        Some(subject.id.as_bytes()),
+                    ),
+                    AuditChange::Sweep { .. } => {
+                        ("SELECT 1 FROM audit WHERE id IS ?1 AND created_at = ?2 AND call_id = ?3", None)
                     }
-                    AuditChange::Sweep { .. } => ("SELECT 1 FROM audit WHERE id IS ?1 AND at = ?2 AND call = ?3", None),
                 };
                 if !connection.prepare_cached(select)?.exists(params![
                     id,

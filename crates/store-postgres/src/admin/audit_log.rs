@@ -1,8 +1,7 @@
 //! Lists and trims the audit log, and logs manual sweeps.
 //!
-//! In `idempotency_audit`, `no` is the sequence number and serves as the page cursor. An entry
-//! without a record `id` is a sweep. `who`, `via`, `origin`, `reason` and `call` hold the fields of
-//! `Operator`.
+//! In `idempotency_audit`, `seq` is the sequence number and serves as the page cursor. An entry
+//! without a record `id` is a sweep.
 
 use oncekey_core::{State, Timestamp};
 use oncekey_store::{
@@ -22,7 +21,8 @@ use crate::sql::{MICROSECOND, Statement, in_namespace};
 /// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) async fn log_sweep(session: &Session, stats: SweepStats, operator: &Operator) -> Result<(), PgError> {
     const INSERT: &str = "\
-        INSERT INTO idempotency_audit (at, action, deleted, marked_unknown, who, via, origin, reason, call, namespace) \
+        INSERT INTO idempotency_audit (created_at, action, deleted, marked_unknown, \
+            operator_name, interface, source_address, reason, call_id, namespace) \
         VALUES (coalesce($1, statement_timestamp()), 'sweep', $2, $3, $4, $5, $6, $7, $8, $9)";
     let now = session.server().clock_override();
     let count = |count: u64| i64::try_from(count).unwrap_or(i64::MAX);
@@ -45,15 +45,15 @@ pub(crate) async fn list(
 ) -> Result<AuditPage, PgError> {
     static LIST: Statement = Statement::new(|| {
         format!(
-            "SELECT no, at, id, namespace, scope_source, account_id, idempotency_key, route, before, after,
-                 response_status, deleted, marked_unknown, who, via, origin, reason, call
+            "SELECT seq, created_at, id, namespace, scope_source, account_id, idempotency_key, route, before, after,
+                 response_status, deleted, marked_unknown, operator_name, interface, source_address, reason, call_id
              FROM idempotency_audit
-             WHERE no < $1 AND {in_namespace}
+             WHERE seq < $1 AND {in_namespace}
                  AND ($2 IS NULL OR id = $2)
                  AND ($3 IS NULL OR namespace = $3 AND id IS NOT NULL)
                  AND ($4 IS NULL OR account_id = $4)
                  AND ($5 IS NULL OR idempotency_key = $5)
-             ORDER BY no DESC LIMIT $6",
+             ORDER BY seq DESC LIMIT $6",
             in_namespace = in_namespace("$7")
         )
     });
@@ -107,13 +107,13 @@ fn decode(row: &Row) -> Result<AuditEntry, PgError> {
         None => AuditChange::Sweep { deleted: count("deleted")?, marked_unknown: count("marked_unknown")? },
     };
     let operator = Operator {
-        name: row.try_get("who")?,
-        via: row.try_get("via")?,
-        address: row.try_get("origin")?,
+        name: row.try_get("operator_name")?,
+        via: row.try_get("interface")?,
+        address: row.try_get("source_address")?,
         reason: row.try_get("reason")?,
-        call_id: row.try_get("call")?,
+        call_id: row.try_get("call_id")?,
     };
-    Ok(AuditEntry { at: row.try_get::<_, PgTimestamp>("at")?.0, operator, change })
+    Ok(AuditEntry { at: row.try_get::<_, PgTimestamp>("created_at")?.0, operator, change })
 }
 
 /// Deletes up to `limit` entries that are too old or exceed the namespace's size limit.
@@ -124,19 +124,19 @@ pub(crate) async fn trim(session: &Session, now: Timestamp, limit: i64) -> Resul
     static TRIM: Statement = Statement::new(|| {
         format!(
             "WITH oldest AS MATERIALIZED (
-                 SELECT no, at FROM idempotency_audit ORDER BY no LIMIT $2
+                 SELECT seq, created_at FROM idempotency_audit ORDER BY seq LIMIT $2
              ), too_old AS (
-                 SELECT no FROM oldest WHERE at <= $1 - $3 * {MICROSECOND}
+                 SELECT seq FROM oldest WHERE created_at <= $1 - $3 * {MICROSECOND}
              ), over_limit AS (
-                 SELECT no FROM idempotency_audit
-                 WHERE (SELECT max(no) - min(no) FROM idempotency_audit) >= $4 AND {in_namespace}
-                 ORDER BY no DESC LIMIT $2 OFFSET $4
+                 SELECT seq FROM idempotency_audit
+                 WHERE (SELECT max(seq) - min(seq) FROM idempotency_audit) >= $4 AND {in_namespace}
+                 ORDER BY seq DESC LIMIT $2 OFFSET $4
              ), locked AS MATERIALIZED (
-                 SELECT no FROM idempotency_audit AS entry
-                     JOIN (SELECT no FROM too_old UNION SELECT no FROM over_limit) AS excess USING (no)
+                 SELECT seq FROM idempotency_audit AS entry
+                     JOIN (SELECT seq FROM too_old UNION SELECT seq FROM over_limit) AS excess USING (seq)
                  LIMIT $2 FOR UPDATE OF entry SKIP LOCKED
              )
-             DELETE FROM idempotency_audit AS entry USING locked WHERE entry.no = locked.no RETURNING 1",
+             DELETE FROM idempotency_audit AS entry USING locked WHERE entry.seq = locked.seq RETURNING 1",
             in_namespace = in_namespace("$5")
         )
     });

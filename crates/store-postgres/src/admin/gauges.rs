@@ -84,19 +84,21 @@ fn expired_sql(now: &str, visible: &str) -> String {
 /// the queue, searching from `first_turn`, and the retries that are due next.
 fn backlog_sql(now: &str, namespace: &str, first_turn: i64) -> String {
     let scale = format!(
-        "greatest(1, pg_relation_size('idempotency_accepted') / (current_setting('block_size')::bigint * {SAMPLE_PAGES:.1}))"
+        "greatest(1, pg_relation_size('idempotency_queue') / (current_setting('block_size')::bigint * {SAMPLE_PAGES:.1}))"
     );
     format!(
         "WITH next_retries AS (
-             SELECT since FROM idempotency_accepted WHERE namespace = {namespace} AND due_at IS NOT NULL
+             SELECT enqueued_at FROM idempotency_queue WHERE namespace = {namespace} AND due_at IS NOT NULL
              ORDER BY due_at LIMIT (SELECT {MAX_RETRIES})
          ), head AS (
-             SELECT since FROM idempotency_accepted WHERE namespace = {namespace} AND turn >= {first_turn}
-             ORDER BY turn, since LIMIT 1
+             SELECT enqueued_at FROM idempotency_queue WHERE namespace = {namespace} AND turn >= {first_turn}
+             ORDER BY turn, enqueued_at LIMIT 1
          )
          SELECT (count(*) * {scale})::bigint, (count(turn) * {scale})::bigint, (extract(epoch FROM
-             {now} - least(min(since), (SELECT min(since) FROM next_retries), (SELECT since FROM head))) * 1000000)::bigint
-         FROM idempotency_accepted TABLESAMPLE SYSTEM (100 / {scale}) WHERE namespace = {namespace}"
+             {now} - least(
+                 min(enqueued_at), (SELECT min(enqueued_at) FROM next_retries), (SELECT enqueued_at FROM head)
+             )) * 1000000)::bigint
+         FROM idempotency_queue TABLESAMPLE SYSTEM (100 / {scale}) WHERE namespace = {namespace}"
     )
 }
 

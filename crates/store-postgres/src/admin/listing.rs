@@ -65,7 +65,7 @@ static LIST_PROCESSING_OR_UNKNOWN: Statement = Statement::new(|| {
         "WITH candidates AS MATERIALIZED (
              ({running_ids})
              UNION SELECT id FROM idempotency_keys WHERE $8 = 'unknown' AND status = 'unknown'
-             UNION SELECT id FROM idempotency_accepted WHERE $8 = 'processing'
+             UNION SELECT id FROM idempotency_queue WHERE $8 = 'processing'
          )
          SELECT {RECORD_COLUMNS}
          FROM idempotency_keys AS k LEFT JOIN idempotency_nodes AS lease USING (owner)
@@ -150,7 +150,7 @@ pub(crate) async fn count(session: &Session, max_pages: f64) -> Result<(Stats, b
     const SIZE: &str = "\
         SELECT pg_relation_size('idempotency_keys') / current_setting('block_size')::bigint, \
                pg_total_relation_size('idempotency_keys') + pg_total_relation_size('idempotency_nodes') \
-               + pg_total_relation_size('idempotency_audit') + pg_total_relation_size('idempotency_accepted')";
+               + pg_total_relation_size('idempotency_audit') + pg_total_relation_size('idempotency_queue')";
     static COUNT: Statement = Statement::new(|| {
         format!(
             "SELECT CASE

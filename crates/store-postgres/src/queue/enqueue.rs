@@ -3,9 +3,8 @@
 //! Enqueueing has its own writer, so large or numerous requests do not delay immediate claims. The
 //! statements are variants of those in `claims`.
 //!
-//! The queue is the table `idempotency_accepted`. A *turn* is an operation's position in the queue's
-//! round-robin order across scopes. Lower turns run first, and `since`, the enqueue time, breaks
-//! ties.
+//! The queue is the table `idempotency_queue`. A *turn* is an operation's position in the queue's
+//! round-robin order across scopes. Lower turns run first, and `enqueued_at` breaks ties.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -42,7 +41,7 @@ impl Enqueue {
 /// granted claims, replacing leftover requests, and selects those claims.
 ///
 /// The parameters from number `first_param` are the requests, the namespace and the turn before which
-/// the queue is known to be empty. `since` is the SQL for the enqueue time.
+/// the queue is known to be empty. `enqueued_at` is the SQL for the enqueue time.
 ///
 /// An operation gets the turn after the last one of its scope, or the queue's next turn if that is
 /// later. A scope with nothing queued therefore does not wait for the backlog of other scopes
@@ -53,7 +52,7 @@ impl Enqueue {
 /// therefore capped at one past the lowest turn queued in this namespace.
 ///
 /// `IS TRUE` makes PostgreSQL look up `granted` in a hash table. A join would take quadratic time.
-fn store_requests_sql(first_param: usize, since: &str) -> String {
+fn store_requests_sql(first_param: usize, enqueued_at: &str) -> String {
     let [requests, namespace, first_turn] = std::array::from_fn(|offset| first_param + offset);
     format!(
         "added AS MATERIALIZED (
@@ -61,21 +60,21 @@ fn store_requests_sql(first_param: usize, since: &str) -> String {
              FROM claims WHERE (id IN (SELECT id FROM granted)) IS TRUE
          ), queue AS MATERIALIZED (
              SELECT least(last_value, (
-                 SELECT turn + 1 FROM idempotency_accepted WHERE namespace = ${namespace} AND turn >= ${first_turn}
-                 ORDER BY turn, since LIMIT 1
+                 SELECT turn + 1 FROM idempotency_queue WHERE namespace = ${namespace} AND turn >= ${first_turn}
+                 ORDER BY turn, enqueued_at LIMIT 1
              )) AS next_turn
              FROM idempotency_turns
          ), stored_requests AS (
-             INSERT INTO idempotency_accepted (namespace, id, token, request, since, scope, turn)
-             SELECT ${namespace}, id, token, (${requests}::bytea[])[ordinal], {since}, scope,
+             INSERT INTO idempotency_queue (namespace, id, token, request, enqueued_at, scope, turn)
+             SELECT ${namespace}, id, token, (${requests}::bytea[])[ordinal], {enqueued_at}, scope,
                  greatest(next_turn, (
-                     SELECT queued.turn + 1 FROM idempotency_accepted AS queued
+                     SELECT queued.turn + 1 FROM idempotency_queue AS queued
                      WHERE queued.scope = added.scope AND queued.turn >= next_turn
                      ORDER BY queued.scope DESC, queued.turn DESC LIMIT 1
                  )) + row_number() OVER (PARTITION BY scope ORDER BY ordinal) - 1
              FROM added, queue
              ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request,
-                 since = excluded.since, scope = excluded.scope, turn = excluded.turn, due_at = NULL
+                 enqueued_at = excluded.enqueued_at, scope = excluded.scope, turn = excluded.turn, due_at = NULL
          )
          SELECT id, attempts, started_at FROM granted"
     )
@@ -98,11 +97,11 @@ static ENQUEUE: Statement = Statement::new(|| {
 /// enqueue time is raised to match, because a request that is older than its record is deleted as an
 /// orphan.
 static REENQUEUE: Statement = Statement::new(|| {
-    let since = "(SELECT greatest(created_at, started_at) FROM granted WHERE granted.id = added.id)";
+    let enqueued_at = "(SELECT greatest(created_at, started_at) FROM granted WHERE granted.id = added.id)";
     format!(
         "WITH {}, {}",
         replace_ctes(Purpose::Enqueue),
-        store_requests_sql(CLAIM_PARAMS + EXPECTED_PARAMS + 1, since)
+        store_requests_sql(CLAIM_PARAMS + EXPECTED_PARAMS + 1, enqueued_at)
     )
 });
 

@@ -73,7 +73,7 @@ pub(crate) const CLAIMS: &str = "\
         unnest($8::bytea[]) AS token, unnest($9::bytea[]) AS owner,
         unnest($10::bytea[]) AS request_hash, unnest($11::text[]) AS recipe,
         unnest($12::text[]) AS route, unnest($13::text[]) AS method, unnest($14::text[]) AS path,
-        unnest($15::bigint[]) AS run_micros, unnest($16::bigint[]) AS ttl_micros,
+        unnest($15::bigint[]) AS claim_ttl_micros, unnest($16::bigint[]) AS ttl_micros,
         unnest($17::bigint[]) AS unknown_ttl_micros, unnest($18::boolean[]) AS transactional,
         generate_series(1, cardinality($3)) AS ordinal";
 
@@ -96,7 +96,7 @@ impl Purpose {
     /// Returns the SQL for the time until the claim's deadline.
     fn lifetime(self) -> String {
         match self {
-            Self::Execute => format!("claim.run_micros * {MICROSECOND}"),
+            Self::Execute => format!("claim.claim_ttl_micros * {MICROSECOND}"),
             Self::Enqueue => QUEUED_LIFETIME.to_owned(),
         }
     }
@@ -122,10 +122,10 @@ pub(crate) fn insert_sql(source: &str, purpose: Purpose) -> String {
     format!(
         "INSERT INTO idempotency_keys (
              id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe,
-             route, method, path, run_micros, ttl_micros, unknown_ttl_micros, transactional,
+             route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, transactional,
              status, created_at, started_at, deadline, claim_no, attempts)
          SELECT id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe,
-             route, method, path, run_micros, ttl_micros, unknown_ttl_micros, transactional,
+             route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, transactional,
              'processing', {NOW}, {NOW}, {NOW} + {lifetime}, nextval('idempotency_claims'), {attempts}
          FROM {source} AS claim
          WHERE {SET_LOCK_TIMEOUT}
@@ -166,7 +166,8 @@ pub(crate) fn replace_ctes(purpose: Purpose) -> String {
              UPDATE idempotency_keys AS k
              SET status = 'processing', token = claim.token, owner = claim.owner, cause = expected.cause,
                  transactional = claim.transactional, claim_no = nextval('idempotency_claims'),
-                 route = claim.route, method = claim.method, path = claim.path, run_micros = claim.run_micros,
+                 route = claim.route, method = claim.method, path = claim.path,
+                 claim_ttl_micros = claim.claim_ttl_micros,
                  ttl_micros = claim.ttl_micros, unknown_ttl_micros = claim.unknown_ttl_micros,
                  started_at = clock.now, deadline = clock.now + {lifetime}, completed_at = NULL, expires_at = NULL,
                  response_status = NULL, response_headers = NULL, response_body = NULL,

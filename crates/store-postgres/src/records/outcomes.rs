@@ -103,7 +103,7 @@ static FINISH: Statement = Statement::new(|| {
              WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT} AND {accepts_outcome}
              RETURNING k.id, k.completed_at, k.expires_at, k.status
          ), deleted_requests AS (
-             DELETE FROM idempotency_accepted AS queued USING finished
+             DELETE FROM idempotency_queue AS queued USING finished
              WHERE queued.id = finished.id AND finished.status <> 'unknown'
          )
          SELECT id, NULL::integer, completed_at, expires_at FROM finished",
@@ -126,7 +126,7 @@ static RELEASE: Statement = Statement::new(|| {
          ), deleted_steps AS (
              DELETE FROM idempotency_steps AS step USING released WHERE step.id = released.id
          ), deleted_requests AS (
-             DELETE FROM idempotency_accepted AS queued USING released WHERE queued.id = released.id
+             DELETE FROM idempotency_queue AS queued USING released WHERE queued.id = released.id
          )
          SELECT id, NULL::integer, {NOW}, {NOW} FROM released",
         accepts_outcome = accepts_outcome()

@@ -39,7 +39,7 @@ static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
                      OR k.started_at <= $1
                          AND k.owner <> ALL (ARRAY(SELECT owner FROM idempotency_nodes WHERE alive_until > $1)))
                  AND (NOT {IS_SAFE_TO_RETRY}
-                     OR (SELECT queued.id FROM idempotency_accepted AS queued WHERE queued.id = k.id) IS NULL)
+                     OR (SELECT queued.id FROM idempotency_queue AS queued WHERE queued.id = k.id) IS NULL)
              ORDER BY k.deadline LIMIT (SELECT $2) FOR NO KEY UPDATE OF k SKIP LOCKED
          )
          UPDATE idempotency_keys AS k
@@ -71,7 +71,7 @@ static DELETE_EXPIRED_RECORDS: Statement = Statement::new(|| {
          ), deleted_steps AS (
              DELETE FROM idempotency_steps WHERE id = ANY (ARRAY(SELECT id FROM expired))
          ), deleted_requests AS (
-             DELETE FROM idempotency_accepted WHERE id = ANY (ARRAY(SELECT id FROM expired))
+             DELETE FROM idempotency_queue WHERE id = ANY (ARRAY(SELECT id FROM expired))
          ), deleted_records AS (
              DELETE FROM idempotency_keys WHERE id = ANY (ARRAY(SELECT id FROM expired))
          )

@@ -15,7 +15,7 @@ const MISSING_PRIVILEGES: &str = "SELECT wanted || ' on ' || name \
     FROM (VALUES ('idempotency_keys', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
                  ('idempotency_nodes', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
                  ('idempotency_audit', ARRAY['SELECT', 'INSERT', 'DELETE']), \
-                 ('idempotency_accepted', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
+                 ('idempotency_queue', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
                  ('idempotency_steps', ARRAY['SELECT', 'DELETE']), \
                  ('oncekey_schema', ARRAY['SELECT'])) AS tables (name, rights), unnest(rights) AS wanted \
     WHERE NOT has_table_privilege(to_regclass(name), wanted) \

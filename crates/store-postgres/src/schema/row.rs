@@ -24,7 +24,7 @@ use crate::error::PgError;
 /// appear expired.
 pub(crate) const RECORD_COLUMNS: &str = "\
     k.claim_no, k.id, k.namespace, k.scope_source, k.account_id, k.idempotency_key, k.status, k.token, k.owner,
-    k.request_hash, k.recipe, k.route, k.method, k.path, k.run_micros, k.ttl_micros, k.unknown_ttl_micros,
+    k.request_hash, k.recipe, k.route, k.method, k.path, k.claim_ttl_micros, k.ttl_micros, k.unknown_ttl_micros,
     k.created_at, k.started_at, k.completed_at, k.deadline, k.expires_at, k.response_status, k.attempts,
     coalesce(k.replays, 0), lease.alive_until, k.cause, k.transactional, coalesce($1, statement_timestamp())";
 
@@ -47,7 +47,7 @@ pub(crate) mod column {
     pub(super) const ROUTE: usize = 11;
     pub(super) const METHOD: usize = 12;
     pub(super) const PATH: usize = 13;
-    pub(super) const RUN_MICROS: usize = 14;
+    pub(super) const CLAIM_TTL_MICROS: usize = 14;
     pub(super) const TTL_MICROS: usize = 15;
     pub(super) const UNKNOWN_TTL_MICROS: usize = 16;
     pub(super) const CREATED_AT: usize = 17;
@@ -96,7 +96,7 @@ pub(crate) fn decode(row: &Row) -> Result<RecordRow, PgError> {
             path: columns.text(column::PATH)?.into(),
         },
         lifetimes: Lifetimes {
-            run: columns.duration(column::RUN_MICROS)?,
+            run: columns.duration(column::CLAIM_TTL_MICROS)?,
             ttl: columns.duration(column::TTL_MICROS)?,
             unknown_ttl: columns.duration(column::UNKNOWN_TTL_MICROS)?,
         },

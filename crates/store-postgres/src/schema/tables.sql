@@ -19,7 +19,7 @@ CREATE TABLE idempotency_keys (
     completed_at TIMESTAMPTZ,
     expires_at TIMESTAMPTZ,
     -- The route's lifetimes, so that any process can expire the record without knowing its route.
-    run_micros BIGINT NOT NULL,
+    claim_ttl_micros BIGINT NOT NULL,
     ttl_micros BIGINT NOT NULL,
     unknown_ttl_micros BIGINT NOT NULL,
 
@@ -95,32 +95,46 @@ CREATE TABLE idempotency_nodes (
 -- record's identity because the record may be deleted.
 CREATE TABLE idempotency_audit (
     -- The sequence number, which orders listings.
-    no BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-    at TIMESTAMPTZ NOT NULL,
+    seq BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+    -- When the change was made.
+    created_at TIMESTAMPTZ NOT NULL,
+    -- The kind of change.
     action TEXT COLLATE "C" NOT NULL CHECK (action IN ('resolve', 'purge', 'sweep')),
 
-    -- The affected record. A sweep has only a namespace, that of the operator who started it.
+    -- The operation ID of the affected record. NULL for a sweep, as are the other record columns.
     id UUID,
+    -- The record's namespace. For a sweep, the namespace of the operator who started it.
     namespace TEXT COLLATE "C",
+    -- Where the record's scope came from, such as a header.
     scope_source TEXT COLLATE "C",
+    -- The record's scope.
     account_id TEXT COLLATE "C",
+    -- The record's idempotency key.
     idempotency_key TEXT COLLATE "C",
+    -- The record's route.
     route TEXT,
-    -- The effective state before, the state after (NULL if purged), and the status to replay.
+    -- The effective state before the change.
     before TEXT COLLATE "C",
+    -- The state after the change. NULL if the record was purged.
     after TEXT COLLATE "C",
+    -- The status of the response to replay, if the change stored one.
     response_status SMALLINT,
 
-    -- The number of records that a sweep deleted, and of claims that it marked unknown.
+    -- The number of records that a sweep deleted.
     deleted BIGINT,
+    -- The number of claims that a sweep marked unknown.
     marked_unknown BIGINT,
 
-    -- The operator, interface, source address and reason, and the ID of the call.
-    who TEXT NOT NULL,
-    via TEXT NOT NULL,
-    origin TEXT,
+    -- The role of the API token, or the operating system user who ran the command.
+    operator_name TEXT NOT NULL,
+    -- How the change was made: `api` or `cli`.
+    interface TEXT NOT NULL,
+    -- The caller's network address, if known.
+    source_address TEXT,
+    -- The reason that the operator gave, if any.
     reason TEXT,
-    call TEXT NOT NULL,
+    -- An ID shared by all entries from one API call or command.
+    call_id TEXT NOT NULL,
     CHECK ((action = 'sweep') = (id IS NULL))
 );
 
@@ -145,18 +159,21 @@ CREATE TABLE idempotency_steps (
 
 -- The queue: the requests and schedule of unfinished queued operations. Each namespace has its own
 -- queue. The record, not this table, determines who owns an operation.
-CREATE TABLE idempotency_accepted (
+CREATE TABLE idempotency_queue (
     -- The operation ID and the token of the claim that enqueued it.
     id UUID NOT NULL PRIMARY KEY,
     token BYTEA NOT NULL CHECK (octet_length(token) = 16),
     -- Includes credentials. Encrypted if encryption is configured.
     request BYTEA NOT NULL,
     -- Never before the record's `created_at`. A newer record means that the key was reused.
-    since TIMESTAMPTZ NOT NULL,
+    enqueued_at TIMESTAMPTZ NOT NULL,
     -- A hash of namespace and scope. Colliding scopes share their turns.
     scope BIGINT NOT NULL,
-    -- A new operation has a turn. A reserved or rescheduled one has a due time.
+    -- The position in the round-robin order across scopes. Workers take the lowest turn first. Each
+    -- operation of a scope gets a later turn than the one before, so one scope's backlog cannot
+    -- starve the others. NULL once the operation has been reserved or rescheduled.
     turn BIGINT,
+    -- When a worker may take a reserved or rescheduled operation again.
     due_at TIMESTAMPTZ,
     namespace TEXT COLLATE "C" NOT NULL,
     CHECK ((turn IS NULL) <> (due_at IS NULL))
@@ -172,18 +189,18 @@ CREATE TABLE idempotency_accepted (
 );
 
 -- Requests are often compressed or encrypted, and are read once.
-ALTER TABLE idempotency_accepted ALTER COLUMN request SET STORAGE EXTERNAL;
+ALTER TABLE idempotency_queue ALTER COLUMN request SET STORAGE EXTERNAL;
 
 -- Queue order: by turn, then by age. Deduplication is off because scans reread a posting list until
 -- all its entries are dead, and here they die one at a time.
-CREATE INDEX idempotency_accepted_turn ON idempotency_accepted (namespace, turn, since)
+CREATE INDEX idempotency_queue_turn ON idempotency_queue (namespace, turn, enqueued_at)
     WITH (deduplicate_items = off) WHERE turn IS NOT NULL;
 -- The last turn of a scope.
-CREATE INDEX idempotency_accepted_scope ON idempotency_accepted (scope, turn) WHERE turn IS NOT NULL;
+CREATE INDEX idempotency_queue_scope ON idempotency_queue (scope, turn) WHERE turn IS NOT NULL;
 -- Reserved and rescheduled operations.
-CREATE INDEX idempotency_accepted_due ON idempotency_accepted (namespace, due_at)
+CREATE INDEX idempotency_queue_due ON idempotency_queue (namespace, due_at)
     WITH (deduplicate_items = off) WHERE due_at IS NOT NULL;
 
 -- The turn for a scope with nothing queued: one after the last reserved turn. It is a sequence
 -- because it changes constantly and small errors affect only fairness.
-CREATE SEQUENCE idempotency_turns MINVALUE 0 OWNED BY idempotency_accepted.turn;
+CREATE SEQUENCE idempotency_turns MINVALUE 0 OWNED BY idempotency_queue.turn;

@@ -24,7 +24,7 @@ use crate::error::PgError;
 use crate::records::reader::Reader;
 use crate::store::PostgresStore;
 
-/// Attempts to get a working connection, since idle ones may be broken.
+/// How many times to try for a working connection, since idle ones may be broken.
 const MAX_ATTEMPTS: u32 = 5;
 
 /// State shared by all transactions of one pool.
@@ -75,8 +75,8 @@ impl TransactionContext {
                  (has_table_privilege('idempotency_keys', 'SELECT') AND has_table_privilege('idempotency_keys', 'INSERT') \
                      AND has_table_privilege('idempotency_keys', 'UPDATE') \
                      AND has_table_privilege('idempotency_nodes', 'UPDATE') \
-                     AND has_table_privilege('idempotency_accepted', 'SELECT') \
-                     AND has_table_privilege('idempotency_accepted', 'DELETE') \
+                     AND has_table_privilege('idempotency_queue', 'SELECT') \
+                     AND has_table_privilege('idempotency_queue', 'DELETE') \
                      AND has_sequence_privilege('idempotency_claims', 'USAGE'))::text"
         );
         let result = self.with_pool_timeout(pool.query_text(check)).await;
@@ -88,7 +88,7 @@ impl TransactionContext {
                 Some([Some(visible), ..]) if visible == "true" => misconfigured(
                     "the pool's role cannot write oncekey's tables; grant SELECT, INSERT and UPDATE on \
                      idempotency_keys, SELECT and UPDATE on idempotency_nodes, SELECT and DELETE on \
-                     idempotency_accepted, and USAGE on the sequence idempotency_claims",
+                     idempotency_queue, and USAGE on the sequence idempotency_claims",
                 ),
                 _ => misconfigured(
                     "the pool and the store see different tables; use the same database, with the same schema \

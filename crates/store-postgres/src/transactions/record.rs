@@ -25,8 +25,8 @@ use crate::sql::{MICROSECOND, Statement};
 /// The columns of a new record, apart from its ID.
 const COLUMNS: &str = "\
     namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe, route, method, path,
-    run_micros, ttl_micros, unknown_ttl_micros, status, created_at, started_at, completed_at, deadline, expires_at,
-    claim_no, attempts, response_status, response_headers, response_body, cause";
+    claim_ttl_micros, ttl_micros, unknown_ttl_micros, status, created_at, started_at, completed_at, deadline,
+    expires_at, claim_no, attempts, response_status, response_headers, response_body, cause";
 
 /// The values for [`COLUMNS`], selected from [`times_sql`]. The cause of an unknown outcome is always
 /// `handler failed`, because it arises only when the handler ends the transaction itself.
@@ -90,7 +90,8 @@ static REPLACE: Statement = Statement::new(|| {
          ), replaced AS (
              UPDATE idempotency_keys AS k
              SET status = $18, token = $8, owner = $9, transactional = false, claim_no = nextval('idempotency_claims'),
-                 route = $12, method = $13, path = $14, run_micros = $15, ttl_micros = $16, unknown_ttl_micros = $17,
+                 route = $12, method = $13, path = $14,
+                 claim_ttl_micros = $15, ttl_micros = $16, unknown_ttl_micros = $17,
                  started_at = started, completed_at = now, deadline = times.deadline, expires_at = expires,
                  response_status = $21, response_headers = $22, response_body = $23,
                  cause = CASE $18 WHEN 'unknown' THEN 'handler failed' END,
@@ -111,7 +112,7 @@ static REPLACE: Statement = Statement::new(|| {
          ), written AS (
              SELECT * FROM replaced UNION ALL SELECT * FROM inserted
          ), deleted_request AS (
-             DELETE FROM idempotency_accepted WHERE id = {ID} AND $18 <> 'unknown' AND EXISTS (SELECT FROM written)
+             DELETE FROM idempotency_queue WHERE id = {ID} AND $18 <> 'unknown' AND EXISTS (SELECT FROM written)
          )
          SELECT {expires_at}, {completed_at}, 1 / count(*) FROM written",
         times = times_sql("clock_timestamp()"),

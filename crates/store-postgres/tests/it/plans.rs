@@ -24,7 +24,7 @@ const ROWS_FETCHED: &str =
 
 /// Inserts 5,000 completed records with placeholder values.
 const FILL: &str = "INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, status, \
-        token, owner, claim_no, request_hash, recipe, route, method, path, run_micros, ttl_micros, unknown_ttl_micros, \
+        token, owner, claim_no, request_hash, recipe, route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, \
         created_at, started_at, deadline, completed_at, expires_at, attempts) \
     SELECT md5(n::text)::uuid, 'default', 'static', 'filler', n::text, 'completed', \
         'token of 16 byte', 'owner of 16 byte', nextval('idempotency_claims'), sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, \

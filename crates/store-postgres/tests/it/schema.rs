@@ -109,7 +109,7 @@ async fn role_without_ddl_can_serve() {
     let role = format!(
         "CREATE ROLE {database}_app LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC; \
          GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, \
-         idempotency_audit, idempotency_steps, idempotency_accepted TO {database}_app; \
+         idempotency_audit, idempotency_steps, idempotency_queue TO {database}_app; \
          GRANT SELECT ON oncekey_schema TO {database}_app; \
          GRANT USAGE ON SEQUENCE idempotency_claims TO {database}_app; \
          GRANT SELECT, UPDATE ON SEQUENCE idempotency_turns TO {database}_app"
@@ -171,14 +171,14 @@ async fn audit_log_size_limit_applies_per_namespace() {
     // Move `first` to another namespace and fill this one to one entry over the limit. The sweep must
     // then delete only `second`, which is this namespace's oldest entry.
     let fill = format!(
-        "UPDATE idempotency_audit SET namespace = 'other' WHERE call = 'first'; \
+        "UPDATE idempotency_audit SET namespace = 'other' WHERE call_id = 'first'; \
          WITH RECURSIVE series (n) AS (SELECT 2 UNION ALL SELECT n + 1 FROM series WHERE n < {MAX_AUDIT_ENTRIES}) \
-         INSERT INTO idempotency_audit (at, action, namespace, who, via, call) \
-         SELECT at, action, namespace, '', '', '' FROM idempotency_audit, series WHERE call = 'third'"
+         INSERT INTO idempotency_audit (created_at, action, namespace, operator_name, interface, call_id) \
+         SELECT created_at, action, namespace, '', '', '' FROM idempotency_audit, series WHERE call_id = 'third'"
     );
     db.execute(&fill).await;
     while store.sweep(START, 1).await.expect("sweep").has_more {}
-    assert_eq!(db.count("SELECT count(*) FROM idempotency_audit WHERE call = 'second'").await, 0);
+    assert_eq!(db.count("SELECT count(*) FROM idempotency_audit WHERE call_id = 'second'").await, 0);
     assert_eq!(db.count("SELECT count(*) FROM idempotency_audit").await.cast_unsigned(), MAX_AUDIT_ENTRIES + 1);
 }
 

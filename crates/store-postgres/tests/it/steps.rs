@@ -334,7 +334,7 @@ async fn role_without_step_privileges_is_rejected() {
     let database = migrated(&POSTGRES_15).await;
     let role = format!(
         "CREATE ROLE {database}_app LOGIN; \
-         GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, idempotency_accepted TO {database}_app; \
+         GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, idempotency_queue TO {database}_app; \
          GRANT SELECT ON oncekey_schema, idempotency_steps TO {database}_app; \
          GRANT USAGE ON SEQUENCE idempotency_claims TO {database}_app"
     );

@@ -1,7 +1,7 @@
 //! Appends to, lists and trims the audit log.
 //!
 //! An entry describes either an operator's change to one record or a manual sweep. Both kinds share
-//! the `audit` table, where a sweep has no record `id`. Entries are numbered in order (`no`), and a
+//! the `audit` table, where a sweep has no record `id`. Entries are numbered in order (`seq`), and a
 //! page's cursor is the number of its last entry.
 
 use oncekey_core::{Namespace, RecordId, State, Timestamp};
@@ -37,13 +37,12 @@ impl Operation for LogSweep {
 /// Appends an entry to the log of `namespace`. Call this in the transaction of the change that it describes.
 pub(crate) fn append(connection: &Connection, namespace: &Namespace, entry: &AuditEntry) -> Result<(), Error> {
     let AuditEntry { at, operator, change } = entry;
-    // The columns `who` and `origin` store `name` and `address`.
     let Operator { name, via, address, reason, call_id } = operator;
     match change {
         AuditChange::Record { subject, before, after, response_status } => connection
             .prepare_cached(
-                "INSERT INTO audit (at, action, id, namespace, scope_source, scope, key, route, before, after, \
-                 response_status, who, via, origin, reason, call) \
+                "INSERT INTO audit (created_at, action, id, namespace, scope_source, scope, key, route, before, after, \
+                 response_status, operator_name, interface, source_address, reason, call_id) \
                  VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16)",
             )?
             .execute(params![
@@ -66,7 +65,8 @@ pub(crate) fn append(connection: &Connection, namespace: &Namespace, entry: &Aud
             ])?,
         AuditChange::Sweep { deleted, marked_unknown } => connection
             .prepare_cached(
-                "INSERT INTO audit (at, action, deleted, marked_unknown, who, via, origin, reason, call, namespace) \
+                "INSERT INTO audit (created_at, action, deleted, marked_unknown, \
+                 operator_name, interface, source_address, reason, call_id, namespace) \
                  VALUES (?1, 'sweep', ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9)",
             )?
             .execute(params![
@@ -123,14 +123,14 @@ pub(crate) fn list(
 /// Returns the query for a page of entries whose record ID satisfies `id_condition`.
 fn list_sql(id_condition: &str) -> String {
     format!(
-        "SELECT no, at, id, namespace, scope_source, scope, key, route, before, after, response_status,
-             deleted, marked_unknown, who, via, origin, reason, call
+        "SELECT seq, created_at, id, namespace, scope_source, scope, key, route, before, after, response_status,
+             deleted, marked_unknown, operator_name, interface, source_address, reason, call_id
          FROM audit
-         WHERE no < ?1 AND {id_condition} AND {in_namespace}
+         WHERE seq < ?1 AND {id_condition} AND {in_namespace}
              AND (?3 IS NULL OR namespace = ?3 AND id IS NOT NULL)
              AND (?4 IS NULL OR scope = ?4)
              AND (?5 IS NULL OR key = ?5)
-         ORDER BY no DESC LIMIT ?6",
+         ORDER BY seq DESC LIMIT ?6",
         in_namespace = in_namespace("?7")
     )
 }
@@ -164,13 +164,13 @@ fn decode(row: &Row<'_>) -> Result<AuditEntry, Error> {
         None => AuditChange::Sweep { deleted: count("deleted")?, marked_unknown: count("marked_unknown")? },
     };
     let operator = Operator {
-        name: row.get("who")?,
-        via: row.get("via")?,
-        address: row.get("origin")?,
+        name: row.get("operator_name")?,
+        via: row.get("interface")?,
+        address: row.get("source_address")?,
         reason: row.get("reason")?,
-        call_id: row.get("call")?,
+        call_id: row.get("call_id")?,
     };
-    Ok(AuditEntry { at: Timestamp::from_micros(row.get("at")?), operator, change })
+    Ok(AuditEntry { at: Timestamp::from_micros(row.get("created_at")?), operator, change })
 }
 
 /// Deletes up to `limit` entries that are too old or exceed the size limit of `namespace`. Returns
@@ -187,12 +187,12 @@ pub(crate) fn trim(
     static EXCESS: Statement = Statement::new(|| {
         format!(
             "WITH oldest AS (
-                 SELECT no, at FROM audit ORDER BY no LIMIT ?2
+                 SELECT seq, created_at FROM audit ORDER BY seq LIMIT ?2
              ), over_limit AS (
-                 SELECT no FROM audit WHERE {in_namespace} ORDER BY no DESC
-                 LIMIT iif((SELECT max(no) FROM audit) - (SELECT min(no) FROM audit) >= ?3, ?2, 0) OFFSET ?3
+                 SELECT seq FROM audit WHERE {in_namespace} ORDER BY seq DESC
+                 LIMIT iif((SELECT max(seq) FROM audit) - (SELECT min(seq) FROM audit) >= ?3, ?2, 0) OFFSET ?3
              )
-             SELECT no FROM oldest WHERE at <= ?1 UNION SELECT no FROM over_limit LIMIT ?2",
+             SELECT seq FROM oldest WHERE created_at <= ?1 UNION SELECT seq FROM over_limit LIMIT ?2",
             in_namespace = in_namespace("?4")
         )
     });
@@ -205,7 +205,7 @@ pub(crate) fn trim(
         .collect::<Result<_, _>>()?;
     for number in &excess {
         transaction.write(None, |connection| {
-            Ok(connection.prepare_cached("DELETE FROM audit WHERE no = ?1")?.execute([number])?)
+            Ok(connection.prepare_cached("DELETE FROM audit WHERE seq = ?1")?.execute([number])?)
         })?;
     }
     Ok(excess.len() as u64)

@@ -69,7 +69,7 @@ fn gauges_with_limit(
         Ok::<_, Error>(time.map(Timestamp::from_micros))
     };
     let first_expiry = time(&FIRST_EXPIRY)?;
-    let queued_since = time("SELECT min(since) FROM accepted INDEXED BY accepted_age WHERE namespace = ?1")?;
+    let queued_since = time("SELECT min(enqueued_at) FROM queue INDEXED BY queue_age WHERE namespace = ?1")?;
     Ok(Gauges {
         stats: Stats { records, bytes: listing::size(connection, database)? },
         oldest_processing: oldest,
@@ -127,15 +127,15 @@ fn count_inactive(connection: &Connection, namespace: &Namespace, limit: i64) ->
     Ok((ended, [queued, backlog]))
 }
 
-/// Returns `[queued, backlog]`, each capped at `limit`. The backlog is every row of the queue table,
-/// `accepted`. A row with a `turn` has not been reserved, so it is queued. A row with `not_before`
+/// Returns `[queued, backlog]`, each capped at `limit`. The backlog is every row of the `queue`
+/// table. A row with a `turn` has not been reserved, so it is queued. A row with `not_before`
 /// may be running or waiting for a retry, and only its record tells which.
 fn count_queued(connection: &Connection, namespace: &Namespace, limit: i64) -> Result<[i64; 2], Error> {
     let mut count = connection.prepare_cached(
         "SELECT count(*) FILTER (WHERE is_queued), count(*) FROM ( \
-             SELECT 1 AS is_queued FROM accepted INDEXED BY accepted_turn WHERE namespace = ?2 AND turn IS NOT NULL \
-             UNION ALL SELECT is_queued FROM accepted INDEXED BY accepted_delayed CROSS JOIN records USING (id) \
-             WHERE accepted.namespace = ?2 AND not_before IS NOT NULL LIMIT ?1)",
+             SELECT 1 AS is_queued FROM queue INDEXED BY queue_turn WHERE namespace = ?2 AND turn IS NOT NULL \
+             UNION ALL SELECT is_queued FROM queue INDEXED BY queue_delayed CROSS JOIN records USING (id) \
+             WHERE queue.namespace = ?2 AND not_before IS NOT NULL LIMIT ?1)",
     )?;
     Ok(count.query_row(params![limit, namespace.as_str()], |row| Ok([row.get(0)?, row.get(1)?]))?)
 }
@@ -246,7 +246,7 @@ mod tests {
             .execute_batch(
                 "UPDATE records SET state = 'processing', ended = NULL, expires = NULL, \
                      owner = CAST('accepted, queued' AS BLOB) WHERE seq % 6 = 1;
-                 INSERT INTO accepted SELECT seq, id, token, 1, 'default', 's', 's', seq, NULL FROM records WHERE is_queued",
+                 INSERT INTO queue SELECT seq, id, token, 1, 'default', 's', 's', seq, NULL FROM records WHERE is_queued",
             )
             .expect("enqueue");
         let gauges = gauges_with_limit(&connection, &Namespace::default(), &path, Timestamp::from_micros(0), 10_000)

@@ -3,7 +3,7 @@
 //! The writer only updates the small queue rows. Requests can be large, so a reader thread loads
 //! them afterwards.
 //!
-//! The queue is the `accepted` table, where ready operations are ordered by `turn`. Reserving one
+//! In the `queue` table, ready operations are ordered by `turn`. Reserving one
 //! replaces its `turn` with a `not_before` time. Other workers skip it until then, and can take it
 //! afterwards if the first worker has died.
 
@@ -19,11 +19,11 @@ use crate::queue::{defer, discard};
 
 /// Reserved or rescheduled operations that are due again. They take priority over [`READY`]. In all
 /// three queries, `?1` is the current time, `?2` the limit and `?3` the namespace.
-const DELAYED: &str = "SELECT id, token FROM accepted INDEXED BY accepted_delayed \
+const DELAYED: &str = "SELECT id, token FROM queue INDEXED BY queue_delayed \
     WHERE namespace = ?3 AND not_before <= ?1 ORDER BY not_before LIMIT ?2";
 
 /// New operations, in queue order.
-const READY: &str = "SELECT id, token FROM accepted INDEXED BY accepted_turn \
+const READY: &str = "SELECT id, token FROM queue INDEXED BY queue_turn \
     WHERE namespace = ?3 AND turn IS NOT NULL ORDER BY turn LIMIT ?2";
 
 /// Like [`READY`], but skips the scope with value `?4` and source `?5`.
@@ -32,13 +32,13 @@ const READY: &str = "SELECT id, token FROM accepted INDEXED BY accepted_turn \
 /// match. The first branch of the union therefore stops after 64 rows. The other two find operations
 /// further back by reading the scope index on either side of the skipped scope.
 const READY_EXCEPT: &str = "WITH by_scope AS NOT MATERIALIZED ( \
-        SELECT * FROM accepted INDEXED BY accepted_scope WHERE namespace = ?3 AND turn IS NOT NULL) \
+        SELECT * FROM queue INDEXED BY queue_scope WHERE namespace = ?3 AND turn IS NOT NULL) \
     SELECT id, token FROM ( \
-        SELECT * FROM (SELECT * FROM accepted INDEXED BY accepted_turn \
+        SELECT * FROM (SELECT * FROM queue INDEXED BY queue_turn \
             WHERE namespace = ?3 AND turn IS NOT NULL ORDER BY turn LIMIT 64) WHERE (scope, scope_source) <> (?4, ?5) \
         UNION SELECT * FROM (SELECT * FROM by_scope WHERE scope < ?4 ORDER BY scope, scope_source, turn LIMIT ?2) \
         UNION SELECT * FROM (SELECT * FROM by_scope WHERE scope > ?4 ORDER BY scope, scope_source, turn LIMIT ?2)) \
-    ORDER BY turn, no LIMIT ?2";
+    ORDER BY turn, seq LIMIT ?2";
 
 /// The first step of [`oncekey_store::OperationQueue::reserve_due`]: hides operations from other workers for
 /// `reserve_for`.
@@ -133,7 +133,7 @@ fn reserve_one(
 /// finished operation, so selecting by row ID could load another operation's request.
 pub(crate) fn load_requests(connection: &Connection, reserved: Vec<Reserved>) -> Result<Vec<ReservedOperation>, Error> {
     let mut select = connection.prepare_cached(
-        "SELECT request FROM accepted JOIN accepted_requests USING (no) WHERE accepted.id = ?1 AND accepted.token = ?2",
+        "SELECT request FROM queue JOIN queued_requests USING (seq) WHERE queue.id = ?1 AND queue.token = ?2",
     )?;
     let mut due = Vec::with_capacity(reserved.len());
     for Reserved { snapshot, queue_token } in reserved {
@@ -221,7 +221,7 @@ mod tests {
              INSERT INTO records SELECT n, randomblob(16), 'n', 's', 's', n, 'processing', zeroblob(16), \
                  CAST('accepted, queued' AS BLOB), zeroblob(32), 'v1', '/', 'POST', '/', 1, 1, 1, 1, 1, NULL, {far}, \
                  NULL, NULL, 0, 0, NULL FROM n;
-             INSERT INTO accepted SELECT seq, id, token, 1, iif(seq % 3, 'default', 'n'), 's', seq % 100, \
+             INSERT INTO queue SELECT seq, id, token, 1, iif(seq % 3, 'default', 'n'), 's', seq % 100, \
                  iif(seq % 2, seq, NULL), iif(seq % 2, NULL, {far} + seq) FROM records WHERE seq >= 1000;",
             far = START.after(FOREVER).as_micros(),
         );
@@ -258,7 +258,7 @@ mod tests {
             let first = &reserved[0];
             discard(transaction.connection(), first.snapshot.record.identity.id(), first.queue_token).expect("discard");
             enqueue("second").run(transaction).expect("enqueue");
-            let row_id = transaction.connection().query_row("SELECT no FROM accepted", [], |row| row.get(0));
+            let row_id = transaction.connection().query_row("SELECT seq FROM queue", [], |row| row.get(0));
             assert_eq!(row_id, Ok(1), "the row ID should be reused");
             assert!(load_requests(transaction.connection(), reserved).expect("read").is_empty());
         });

@@ -101,7 +101,7 @@ pub(crate) fn insert_record(
     }
     let mut insert = connection.prepare_cached(
         "INSERT INTO records (id, namespace, scope_source, scope, key, state, token, owner, fingerprint, recipe, \
-         route, method, path, run, ttl, unknown_ttl, created, started, deadline, attempts, replays, cause, \
+         route, method, path, claim_ttl, ttl, unknown_ttl, created, started, deadline, attempts, replays, cause, \
          ended, expires, response_status) \
          VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?21, ?22, \
          ?23, ?24, ?25)",

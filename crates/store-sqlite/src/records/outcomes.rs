@@ -30,7 +30,7 @@ impl RecordOutcome {
         const SELECT: &str = "\
             SELECT seq, ttl FROM records
             WHERE id = ?1 AND token = ?2 AND state = 'processing' AND ttl >= 0
-                AND NOT EXISTS (SELECT 1 FROM accepted WHERE id = ?1)";
+                AND NOT EXISTS (SELECT 1 FROM queue WHERE id = ?1)";
         const UPDATE: &str = "\
             UPDATE records SET state = 'completed', ended = ?2, expires = ?3, response_status = ?4, cause = NULL
             WHERE seq = ?1";

@@ -23,7 +23,7 @@ use crate::sql::Statement;
 /// The columns of a record and its owner's lease, in the order that [`decode`] expects.
 pub(crate) const RECORD_COLUMNS: &str = "\
     records.seq, records.id, namespace, scope_source, scope, key, state, token, records.owner, fingerprint, recipe,
-    route, method, path, run, ttl, unknown_ttl, created, started, ended, deadline, expires, response_status,
+    route, method, path, claim_ttl, ttl, unknown_ttl, created, started, ended, deadline, expires, response_status,
     attempts, replays, alive_until, cause";
 
 /// The length of [`RECORD_COLUMNS`], and so the index of the first additional column in a query.
@@ -45,7 +45,7 @@ mod column {
     pub(super) const ROUTE: usize = 11;
     pub(super) const METHOD: usize = 12;
     pub(super) const PATH: usize = 13;
-    pub(super) const RUN: usize = 14;
+    pub(super) const CLAIM_TTL: usize = 14;
     pub(super) const TTL: usize = 15;
     pub(super) const UNKNOWN_TTL: usize = 16;
     pub(super) const CREATED: usize = 17;
@@ -102,7 +102,7 @@ pub(crate) fn decode(row: &Row<'_>) -> Result<StoredRecord, Error> {
             path: columns.text(column::PATH)?.into(),
         },
         lifetimes: Lifetimes {
-            run: columns.duration(column::RUN)?,
+            run: columns.duration(column::CLAIM_TTL)?,
             ttl: columns.duration(column::TTL)?,
             unknown_ttl: columns.duration(column::UNKNOWN_TTL)?,
         },

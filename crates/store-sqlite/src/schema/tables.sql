@@ -27,8 +27,9 @@ CREATE TABLE records (
     method TEXT NOT NULL,
     path TEXT NOT NULL,
 
-    -- Fixed at claim time, so that any process can expire the record without knowing its route.
-    run INTEGER NOT NULL,
+    -- The lifetimes of a claim, a finished record and an unknown record. They are fixed at claim time,
+    -- so that any process can expire the record without knowing its route.
+    claim_ttl INTEGER NOT NULL,
     ttl INTEGER NOT NULL,
     unknown_ttl INTEGER NOT NULL,
     -- When the first claim was made, when the current one was made, when processing ended, when the
@@ -76,32 +77,46 @@ CREATE TABLE nodes (
 -- identity because the record may be deleted.
 CREATE TABLE audit (
     -- Entry number, which orders listings.
-    no INTEGER PRIMARY KEY,
-    at INTEGER NOT NULL,
+    seq INTEGER PRIMARY KEY,
+    -- When the change was made.
+    created_at INTEGER NOT NULL,
+    -- The kind of change.
     action TEXT NOT NULL CHECK (action IN ('resolve', 'purge', 'sweep')),
 
-    -- The affected record. A sweep has only a namespace, that of the operator who started it.
+    -- The operation ID of the affected record. NULL for a sweep, as are the other record columns.
     id BLOB CHECK (length(id) = 16),
+    -- The record's namespace. For a sweep, the namespace of the operator who started it.
     namespace TEXT,
+    -- Where the record's scope came from, such as a header.
     scope_source TEXT,
+    -- The record's scope.
     scope TEXT,
+    -- The record's idempotency key.
     key TEXT,
+    -- The record's route.
     route TEXT,
-    -- The previous effective state, the new state (NULL if purged) and the status to replay.
+    -- The effective state before the change.
     before TEXT,
+    -- The state after the change. NULL if the record was purged.
     after TEXT,
+    -- The status of the response to replay, if the change stored one.
     response_status INTEGER,
 
-    -- Records that a sweep deleted or marked unknown.
+    -- The number of records that a sweep deleted.
     deleted INTEGER,
+    -- The number of claims that a sweep marked unknown.
     marked_unknown INTEGER,
 
-    -- The operator, interface, source address, reason and an ID shared by the entries of one call.
-    who TEXT NOT NULL,
-    via TEXT NOT NULL,
-    origin TEXT,
+    -- The role of the API token, or the operating system user who ran the command.
+    operator_name TEXT NOT NULL,
+    -- How the change was made: `api` or `cli`.
+    interface TEXT NOT NULL,
+    -- The caller's network address, if known.
+    source_address TEXT,
+    -- The reason that the operator gave, if any.
     reason TEXT,
-    call TEXT NOT NULL,
+    -- An ID shared by all entries from one API call or command.
+    call_id TEXT NOT NULL,
     CHECK ((action = 'sweep') = (id IS NULL))
 ) STRICT;
 
@@ -110,36 +125,40 @@ CREATE INDEX audit_record ON audit (id) WHERE id IS NOT NULL;
 
 -- The schedule of each unfinished queued operation. A reservation is only a hint: a worker must
 -- still claim the record with the same ID before it executes the operation.
-CREATE TABLE accepted (
-    no INTEGER PRIMARY KEY,
+CREATE TABLE queue (
+    -- The row number, which is unrelated to `records.seq`.
+    seq INTEGER PRIMARY KEY,
     id BLOB NOT NULL UNIQUE CHECK (length(id) = 16),
     -- The token of the claim that enqueued the operation.
     token BLOB NOT NULL CHECK (length(token) = 16),
-    since INTEGER NOT NULL,
+    enqueued_at INTEGER NOT NULL,
     namespace TEXT NOT NULL,
     scope_source TEXT NOT NULL,
     scope TEXT NOT NULL,
-    -- Ready operations have a `turn`. Reserved or rescheduled ones have `not_before`.
+    -- The position in the round-robin order across scopes. Workers take the lowest turn first. Each
+    -- operation of a scope gets a later turn than the one before, so one scope's backlog cannot
+    -- starve the others. NULL once the operation has been reserved or rescheduled.
     turn INTEGER,
+    -- When a worker may take a reserved or rescheduled operation again.
     not_before INTEGER,
     CHECK ((turn IS NULL) <> (not_before IS NULL))
 ) STRICT;
 
 -- These find the next operation, the last turn of a scope, delayed operations that are due, and the
 -- oldest operation.
-CREATE INDEX accepted_turn ON accepted (namespace, turn) WHERE turn IS NOT NULL;
-CREATE INDEX accepted_scope ON accepted (namespace, scope, scope_source, turn) WHERE turn IS NOT NULL;
-CREATE INDEX accepted_delayed ON accepted (namespace, not_before) WHERE not_before IS NOT NULL;
-CREATE INDEX accepted_age ON accepted (namespace, since);
+CREATE INDEX queue_turn ON queue (namespace, turn) WHERE turn IS NOT NULL;
+CREATE INDEX queue_scope ON queue (namespace, scope, scope_source, turn) WHERE turn IS NOT NULL;
+CREATE INDEX queue_delayed ON queue (namespace, not_before) WHERE not_before IS NOT NULL;
+CREATE INDEX queue_age ON queue (namespace, enqueued_at);
 
--- A separate table, because SQLite rewrites whole rows and every reservation updates `accepted`.
-CREATE TABLE accepted_requests (
-    no INTEGER PRIMARY KEY REFERENCES accepted (no) ON DELETE CASCADE,
+-- A separate table, because SQLite rewrites whole rows and every reservation updates `queue`.
+CREATE TABLE queued_requests (
+    seq INTEGER PRIMARY KEY REFERENCES queue (seq) ON DELETE CASCADE,
     request BLOB NOT NULL
 ) STRICT;
 
 -- The size of each scope's queued requests. The row with an empty scope is the namespace's total.
-CREATE TABLE accepted_bytes (
+CREATE TABLE queued_bytes (
     namespace TEXT NOT NULL,
     scope_source TEXT NOT NULL,
     scope TEXT NOT NULL,
@@ -148,27 +167,38 @@ CREATE TABLE accepted_bytes (
 ) STRICT, WITHOUT ROWID;
 
 -- Each trigger updates two rows: the scope's and the namespace's.
-CREATE TRIGGER accepted_bytes_insert AFTER INSERT ON accepted_requests BEGIN
-    INSERT INTO accepted_bytes
-        SELECT namespace, iif(total, '', scope_source), iif(total, '', scope), length(new.request)
-        FROM accepted, (SELECT TRUE AS total UNION ALL SELECT FALSE) WHERE no = new.no
+CREATE TRIGGER queued_bytes_insert AFTER INSERT ON queued_requests BEGIN
+    INSERT INTO queued_bytes
+        SELECT namespace, scope_source, scope, length(new.request)
+        FROM queue WHERE seq = new.seq
+        ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
+    INSERT INTO queued_bytes
+        SELECT namespace, '', '', length(new.request)
+        FROM queue WHERE seq = new.seq
         ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
 END;
 
-CREATE TRIGGER accepted_bytes_update AFTER UPDATE ON accepted_requests BEGIN
-    INSERT INTO accepted_bytes
-        SELECT namespace, iif(total, '', scope_source), iif(total, '', scope), length(new.request) - length(old.request)
-        FROM accepted, (SELECT TRUE AS total UNION ALL SELECT FALSE) WHERE no = new.no
+CREATE TRIGGER queued_bytes_update AFTER UPDATE ON queued_requests BEGIN
+    INSERT INTO queued_bytes
+        SELECT namespace, scope_source, scope, length(new.request) - length(old.request)
+        FROM queue WHERE seq = new.seq
+        ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
+    INSERT INTO queued_bytes
+        SELECT namespace, '', '', length(new.request) - length(old.request)
+        FROM queue WHERE seq = new.seq
         ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
 END;
 
-CREATE TRIGGER accepted_bytes_delete BEFORE DELETE ON accepted BEGIN
-    INSERT INTO accepted_bytes
-        SELECT namespace, iif(total, '', scope_source), iif(total, '', scope),
-            -ifnull((SELECT length(request) FROM accepted_requests WHERE no = old.no), 0)
-        FROM accepted, (SELECT TRUE AS total UNION ALL SELECT FALSE) WHERE no = old.no
+CREATE TRIGGER queued_bytes_delete BEFORE DELETE ON queue BEGIN
+    INSERT INTO queued_bytes
+        VALUES (old.namespace, old.scope_source, old.scope,
+            -ifnull((SELECT length(request) FROM queued_requests WHERE seq = old.seq), 0))
         ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
-    DELETE FROM accepted_bytes
+    INSERT INTO queued_bytes
+        VALUES (old.namespace, '', '',
+            -ifnull((SELECT length(request) FROM queued_requests WHERE seq = old.seq), 0))
+        ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
+    DELETE FROM queued_bytes
         WHERE namespace = old.namespace AND scope_source = old.scope_source AND scope = old.scope AND bytes = 0;
 END;
 

@@ -16,8 +16,8 @@ impl SqliteStore {
     ///
     /// Call this at startup, since it blocks all other writes. The statements should be idempotent
     /// (`CREATE TABLE IF NOT EXISTS …`). They must not begin or end a transaction, change a setting
-    /// or attach a file. The table names `accepted`, `accepted_bytes`, `accepted_requests`,
-    /// `audit`, `copy_marker`, `nodes`, `records`, `responses` and `shadow_counts` are reserved.
+    /// or attach a file. The table names `audit`, `copy_marker`, `nodes`, `queue`,
+    /// `queued_bytes`, `queued_requests`, `records`, `responses` and `shadow_counts` are reserved.
     ///
     /// Returns `NotApplied`, with SQLite's error as the source, if a statement fails or is
     /// rejected. Dropping the future does not cancel the statements.

@@ -20,7 +20,7 @@ async fn enqueue(store: &SqliteStore, key: &str) -> Claim {
 
 /// Returns the number of queue rows and of request rows.
 fn row_counts(database: &TestDatabase) -> (i64, i64) {
-    let count = "SELECT (SELECT count(*) FROM accepted), (SELECT count(*) FROM accepted_requests)";
+    let count = "SELECT (SELECT count(*) FROM queue), (SELECT count(*) FROM queued_requests)";
     database.raw().query_row(count, [], |row| Ok((row.get(0)?, row.get(1)?))).expect("count")
 }
 

@@ -319,7 +319,7 @@ async fn create_tables_is_atomic_and_sandboxed() {
         "CREATE TRIGGER mine AFTER INSERT ON records BEGIN DELETE FROM orders; END",
         "DROP INDEX records_open",
         "DROP TABLE audit",
-        "SELECT request FROM accepted_requests",
+        "SELECT request FROM queued_requests",
         "DELETE FROM nodes",
         "PRAGMA user_version = 7",
         "BEGIN; CREATE TABLE elsewhere (id); COMMIT",

@@ -255,7 +255,7 @@ async fn queued_operation_runs_until_it_commits() {
 
     let location = format!("{}/response", accepted.header("location").expect("Location"));
     assert_committed(&fixture.gateway.send(&TestRequest::get(location).scope("acc-1")).await);
-    let is_deleted = async || (fixture.sql.count("idempotency_accepted").await == 0).then_some(());
+    let is_deleted = async || (fixture.sql.count("idempotency_queue").await == 0).then_some(());
     wait_until("the queued request to be deleted", is_deleted).await;
 }
 

@@ -15,7 +15,8 @@ BEGIN
         RAISE NOTICE 'skipped % rows with an invalid key or account', skipped;
     END IF;
     INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, token, owner, claim_no,
-        request_hash, recipe, route, method, path, run_micros, ttl_micros, unknown_ttl_micros, created_at, started_at, deadline,
+        request_hash, recipe, route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros,
+        created_at, started_at, deadline,
         attempts, status, completed_at, expires_at, response_status, response_headers, response_body)
     -- The `set_byte` calls set the version and variant bits of the UUID.
     SELECT encode(set_byte(set_byte(name, 6, get_byte(name, 6) & 15 | 128), 8, get_byte(name, 8) & 63 | 128), 'hex')::uuid,
