@@ -22,8 +22,8 @@ pub enum Event {
     Release,
     /// The owner records that the outcome is unknown.
     MarkUnknown(Cause),
-    /// The owner took over an unknown outcome but sent nothing. The record becomes unknown again,
-    /// and the attempt is not counted.
+    /// The owner claimed a record whose outcome was unknown, but never sent the request. The record
+    /// becomes unknown again, and the attempt is not counted.
     Revert(Cause),
     /// Any node detects that the owner is dead or that the claim's deadline has passed.
     ExpireClaim,
@@ -77,8 +77,9 @@ pub fn transition(from: Option<State>, event: Event, token_matches: bool) -> Res
         return Err(TransitionError::Fenced);
     }
     match (event, from) {
-        // The claimant has already decided that the record may be replaced, and the match proves
-        // that it has not changed since. `Processing` is replaced only after its claim has expired.
+        // The claimant has already decided that the record may be replaced, and the matching token
+        // and state prove that it has not changed since. `Processing` is replaced only after its claim
+        // has expired.
         (Event::Claim, Completed | Failed | Unknown | Processing) => Ok(Processing),
         // A late outcome is accepted until the record is reclaimed, even if an operator resolved it
         // as `failed`.

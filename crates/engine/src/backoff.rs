@@ -23,7 +23,7 @@ pub(crate) fn contention(tries: u32) -> Duration {
 }
 
 /// Returns the delay for a queued operation whose attempt never reached the upstream.
-pub(crate) fn unreachable() -> Duration {
+pub(crate) fn after_unreachable() -> Duration {
     jitter(UNREACHABLE_DELAY)
 }
 

@@ -146,7 +146,7 @@ impl<A: Send + 'static> Dispatcher<A> {
         match &result {
             FollowResult::Finished(outcome) => spans::on_wait(&span, Some(outcome)),
             FollowResult::Restart(_) => spans::on_wait(&span, None),
-            FollowResult::Promoted(..) => spans::set_outcome(&span, "inherited"),
+            FollowResult::Promoted(..) => spans::set_outcome(&span, "promoted"),
         }
         result
     }

@@ -286,7 +286,7 @@ impl<A: Send + 'static> Leader<A> {
     async fn execute(&mut self, retry: &RetryState) -> Next<A> {
         let is_dequeued = matches!(self.call().mode, ExecutionMode::Dequeued);
         let purpose = if is_dequeued {
-            ClaimPurpose::Dequeue(RetrySchedule { delay: backoff::unreachable(), attempts: retry.attempts })
+            ClaimPurpose::Dequeue(RetrySchedule { delay: backoff::after_unreachable(), attempts: retry.attempts })
         } else {
             ClaimPurpose::Execute
         };

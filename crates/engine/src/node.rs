@@ -235,7 +235,7 @@ impl Node {
             match sweep(&*self.store, now, batch).await {
                 Ok(stats) => {
                     if stats.marked_unknown > 0 {
-                        tracing::warn!(lapsed = stats.marked_unknown, cause = %Cause::OwnerLost, "marked expired claims unknown");
+                        tracing::warn!(count = stats.marked_unknown, cause = %Cause::OwnerLost, "marked expired claims unknown");
                     }
                     if stats.deleted > 0 {
                         tracing::info!(deleted = stats.deleted, "swept");

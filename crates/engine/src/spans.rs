@@ -3,16 +3,9 @@
 //! Attributes are limited to operation IDs, configured routes, numbers and fixed labels. They must
 //! never contain keys, scopes or body data.
 //!
-//! Each span reports its result in `oncekey.outcome`. These labels need an explanation:
-//!
-//! - `held`: a record already exists.
-//! - `busy`: another open transaction holds the claim.
-//! - `lost`: the claim expired before the store's acknowledgement arrived.
-//! - `again`: the call will try to claim again.
-//! - `inherited`: a waiting call has become the leader.
-//! - `answered`, `unanswered`: a wait ended with or without a response to replay.
-//! - `declined`: the response is recorded, but the handler's writes are rolled back.
-//! - `released`: the response frees the key.
+//! Each span reports its result in `oncekey.outcome`. Two of the values need an explanation: `busy`
+//! means that another open transaction holds the claim, and `declined` means that the response is
+//! recorded but the handler's writes are rolled back.
 
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Event, RecordId};
@@ -60,7 +53,7 @@ pub(crate) fn execute(parent: &Span, id: RecordId, route: &str, attempt: u32) ->
 
 /// Covers a handler that runs without a claim because the store is unavailable.
 pub(crate) fn fail_open(parent: &Span, id: RecordId, route: &str) -> Span {
-    step_span!(parent, "pass", id, oncekey.route = route)
+    step_span!(parent, "fail_open", id, oncekey.route = route)
 }
 
 /// Covers the write of an outcome. `oncekey.event` names the requested change to the record.
@@ -70,7 +63,7 @@ pub(crate) fn record(parent: &Span, id: RecordId, event: Event) -> Span {
         Event::Fail => "fail",
         Event::Release => "release",
         // The other outcome events leave the record unknown.
-        _ => "write_off",
+        _ => "mark_unknown",
     };
     step_span!(parent, "record", id, oncekey.event = event)
 }
@@ -92,7 +85,7 @@ pub(crate) fn set_error(span: &Span, outcome: &'static str) {
 pub(crate) fn on_claim(span: &Span, result: Result<&ClaimResult, &ClaimError>) {
     match result {
         Ok(ClaimResult::Granted { attempt, .. }) => set_outcome(span.record("oncekey.attempt", attempt), "granted"),
-        Ok(ClaimResult::Exists(_)) => set_outcome(span, "held"),
+        Ok(ClaimResult::Exists(_)) => set_outcome(span, "exists"),
         Err(error) => on_claim_error(span, *error),
     }
 }
@@ -101,7 +94,7 @@ pub(crate) fn on_claim(span: &Span, result: Result<&ClaimResult, &ClaimError>) {
 pub(crate) fn on_begin(span: &Span, result: &Result<BeginResult, ClaimError>) {
     match result {
         Ok(BeginResult::Open { attempt, .. }) => set_outcome(span.record("oncekey.attempt", attempt), "granted"),
-        Ok(BeginResult::Exists(_)) => set_outcome(span, "held"),
+        Ok(BeginResult::Exists(_)) => set_outcome(span, "exists"),
         Ok(BeginResult::Busy) => set_outcome(span, "busy"),
         Err(error) => on_claim_error(span, *error),
     }
@@ -111,7 +104,7 @@ fn on_claim_error(span: &Span, error: ClaimError) {
     match error {
         ClaimError::Unavailable => set_error(span, "unavailable"),
         ClaimError::Cancelled => set_outcome(span, "cancelled"),
-        ClaimError::Expired => set_error(span, "lost"),
+        ClaimError::Expired => set_error(span, "expired"),
         ClaimError::Unreadable => set_error(span, "unreadable"),
     }
 }
@@ -119,11 +112,11 @@ fn on_claim_error(span: &Span, error: ClaimError) {
 /// Records the end of a wait. `None` means that the call will try to claim again.
 pub(crate) fn on_wait(span: &Span, shared: Option<&SharedOutcome>) {
     let outcome = match shared {
-        None => "again",
-        Some(SharedOutcome::Replayed { .. }) => "answered",
+        None => "retry",
+        Some(SharedOutcome::Replayed { .. }) => "replayed",
         Some(SharedOutcome::InProgress | SharedOutcome::Accepted { .. }) => "in_progress",
         Some(SharedOutcome::Mismatch) => "mismatch",
-        Some(_) => "unanswered",
+        Some(_) => "not_replayed",
     };
     set_outcome(span, outcome);
 }
@@ -150,22 +143,45 @@ pub(crate) fn on_response(span: &Span, class: ResponseClass) {
     }
 }
 
-/// `commits` is whether a commit was requested, or `None` if the deferred handler never ran.
+/// How the handler asked for its transaction to end.
+#[derive(Clone, Copy)]
+pub(crate) enum RequestedAction {
+    Commit,
+    RollBack,
+    /// The store has not run the deferred handler, so the transaction may still commit.
+    Undecided,
+}
+
+/// Records the requested action and the result of a transaction.
+///
+/// The span is an error if the result differs from the requested action. A conflict or an existing
+/// record is never an error, because the call then retries or uses that record.
 pub(crate) fn on_transaction_finish(
     span: &Span,
     result: &Result<Result<TransactionResult, StoreError>, Elapsed>,
-    commits: Option<bool>,
+    requested: RequestedAction,
 ) {
-    span.record("oncekey.event", commits.map(|commits| if commits { "complete" } else { "roll_back" }));
-    let rolls_back = commits == Some(false);
-    match result {
-        Ok(Ok(TransactionResult::Recorded { .. })) if rolls_back => set_error(span, "written"),
-        Ok(Ok(TransactionResult::Recorded { .. })) => set_outcome(span, "written"),
-        Ok(Ok(TransactionResult::RecordExists(_))) => set_outcome(span, "held"),
-        Ok(Ok(TransactionResult::RetryableConflict)) => set_outcome(span, "again"),
-        Ok(_) | Err(_) if rolls_back => set_outcome(span, "rolled_back"),
-        Ok(Ok(TransactionResult::RolledBack)) => set_error(span, "rolled_back"),
-        Ok(Err(StoreError::MayHaveBeenApplied(_))) | Err(_) => set_error(span, "unknown"),
-        Ok(Err(_)) => set_error(span, "unavailable"),
+    let event = match requested {
+        RequestedAction::Commit => Some("complete"),
+        RequestedAction::RollBack => Some("roll_back"),
+        RequestedAction::Undecided => None,
+    };
+    span.record("oncekey.event", event);
+
+    let wants_rollback = matches!(requested, RequestedAction::RollBack);
+    let (outcome, is_error) = match result {
+        Ok(Ok(TransactionResult::Recorded { .. })) => ("written", wants_rollback),
+        Ok(Ok(TransactionResult::RolledBack)) => ("rolled_back", !wants_rollback),
+        Ok(Ok(TransactionResult::RecordExists(_))) => ("exists", false),
+        Ok(Ok(TransactionResult::RetryableConflict)) => ("retry", false),
+        // A rollback needs no acknowledgement, because losing the connection also rolls back.
+        Ok(Err(_)) | Err(_) if wants_rollback => ("rolled_back", false),
+        Ok(Err(StoreError::MayHaveBeenApplied(_))) | Err(_) => ("unknown", true),
+        Ok(Err(_)) => ("unavailable", true),
+    };
+    if is_error {
+        set_error(span, outcome);
+    } else {
+        set_outcome(span, outcome);
     }
 }

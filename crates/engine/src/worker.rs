@@ -205,7 +205,7 @@ async fn process<A: Send + 'static>(
     }
     if let Ok(CallOutcome::Shared(SharedOutcome::NotExecuted)) = outcome {
         // Keep the worker busy so that the backlog does not flood an unavailable upstream.
-        node.draining.run_until_cancelled(sleep(backoff::unreachable())).await;
+        node.draining.run_until_cancelled(sleep(backoff::after_unreachable())).await;
     }
 }
 

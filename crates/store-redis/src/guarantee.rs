@@ -4,7 +4,7 @@
 //! these are possible. Managed servers often hide settings, so the operator can declare their values in
 //! oncekey's configuration.
 //!
-//! The result must never promise too much. An unreadable setting counts as its weakest value unless it
+//! The result must never overstate the guarantee. An unreadable setting counts as its weakest value unless it
 //! is declared. If it is both readable and declared, the weaker value applies. In a cluster, the
 //! weakest master determines the level.
 

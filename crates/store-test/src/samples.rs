@@ -13,7 +13,7 @@ use oncekey_core::{
 };
 use oncekey_store::{AdminAction, AdminCommand, Claim, ExpectedRecord, Operator, Outcome};
 
-/// The lifetimes used by [`claim`]. The run time is ten minutes plus one lease.
+/// The lifetimes used by [`claim`]. `run` is a ten-minute upstream timeout plus a 30-second lease.
 pub const LIFETIMES: Lifetimes = Lifetimes {
     run: Duration::from_secs(630),
     ttl: Duration::from_hours(48),

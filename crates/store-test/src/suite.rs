@@ -226,7 +226,7 @@ macro_rules! transaction_suite {
                 cancelled_begin_releases_record;
             transaction_finish:
                 commit_writes_row_and_record
-                commit_record_discards_rows
+                record_only_commit_discards_rows
                 rollback_discards_row_and_record
                 dropped_transaction_rolls_back
                 rollback_preserves_previous_record

@@ -1,7 +1,7 @@
 //! Encodes records as cache entries. A corrupt or misplaced entry is treated as a cache miss.
 //!
-//! Entries are kept in Redis and copy records of the durable tier, the authoritative store behind it.
-//! A misplaced entry is one that is stored under the key of another record.
+//! Entries are kept in Redis. Each is a copy of a record in the durable tier, which is the authoritative
+//! store. A misplaced entry is one that is stored under the key of another record.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,8 +40,8 @@ pub(crate) fn ttl(kind: CacheEntryKind) -> Duration {
 }
 
 /// Builds a cache entry for a completed or running record, unless it exceeds `MAX_BYTES`. Failed and
-/// unknown records and expired claims are not cached. A retry may replace them, and must decide that
-/// from the current record in the durable tier.
+/// unknown records and expired claims are not cached. A retry may replace them, so it must read the
+/// current record from the durable tier.
 pub(crate) fn from_snapshot(found: &RecordSnapshot) -> Option<CacheEntry> {
     let record = &found.record;
     let response = found.response.as_deref();

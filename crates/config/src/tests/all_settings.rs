@@ -14,7 +14,7 @@ use crate::overrides::variables;
 use crate::{ConfigSource, Environment, LoadedConfig, Purpose, Sources, is_redis_setting, resolve};
 
 /// Loads settings without validating combinations.
-fn load_isolated(file: &str, environment: Environment) -> LoadedConfig {
+fn load_without_cross_checks(file: &str, environment: Environment) -> LoadedConfig {
     let sources = Sources { environment, purpose: Purpose::Operate, ..Sources::default() };
     resolve(Some(("oncekey.toml", file)), &sources).expect(file)
 }
@@ -68,7 +68,7 @@ fn every_setting_is_read_from_the_environment() {
     for (variable, setting) in variables() {
         let environment = |text: &str| Environment::from([(variable.as_str(), text)]);
         let text = setting.example.as_str().map_or_else(|| setting.example.to_string(), str::to_owned);
-        let merged = load_isolated("", environment(&text)).merged;
+        let merged = load_without_cross_checks("", environment(&text)).merged;
         let layer = if setting.level == Level::Top { merged.top } else { merged.defaults };
         assert_eq!(layer.entries[setting.name].value, setting.example, "{variable}");
         assert_eq!(layer.entries[setting.name].source, ConfigSource::Environment(variable.clone()));
@@ -76,6 +76,7 @@ fn every_setting_is_read_from_the_environment() {
         let invalid = if setting.example.is_str() { "" } else { "[1.5]" };
         let error = load_with("", environment(invalid), Vec::new()).expect_err(&variable);
         assert!(error.starts_with(&format!("environment {variable}: {}: ", setting.name)), "{error}");
+        // An `env:` example marks a secret. The error for a secret does not have to list allowed values.
         assert!(error.ends_with(&allowed_values(setting)) || text.starts_with("env:"), "{error}");
     }
 }
@@ -86,7 +87,8 @@ fn every_setting_is_read_from_the_file() {
         for setting @ Setting { name, example, .. } in level.settings() {
             // The value is on line 2, after the name and " = ". Columns start at 1.
             let position = format!("oncekey.toml:2:{}", name.len() + 4);
-            let merged = load_isolated(&format!("{heading}\n{name} = {example}"), Environment::default()).merged;
+            let merged =
+                load_without_cross_checks(&format!("{heading}\n{name} = {example}"), Environment::default()).merged;
             let layer = match level {
                 Level::Top => &merged.top,
                 Level::Defaults => &merged.defaults,
@@ -120,10 +122,10 @@ fn ranges_are_inclusive_and_enforced() {
 }
 
 #[test]
-fn every_quantity_changes_the_config() {
+fn every_numeric_setting_changes_the_config() {
     let load = |line: &str| {
         let file = format!("auth.url = 'http://auth'\njwt.jwks = 'file:keys'\ndefaults.on_unknown = 'probe'\n{line}");
-        format!("{:?}", load_isolated(&file, Environment::default()).config)
+        format!("{:?}", load_without_cross_checks(&file, Environment::default()).config)
     };
     let unchanged = load("");
     for setting in SETTINGS.iter() {
@@ -138,7 +140,8 @@ fn declared_values_reach_the_matching_store() {
     for setting in SETTINGS.iter() {
         let Some(name) = setting.name.strip_prefix("declare.") else { continue };
         for word in allowed_values(setting).split(", ") {
-            let config = load_isolated(&format!("declare.{name} = '{word}'"), Environment::default()).config;
+            let config =
+                load_without_cross_checks(&format!("declare.{name} = '{word}'"), Environment::default()).config;
             let value = config.store.declared[name];
             assert_eq!(value, word);
             let postgres = oncekey_store_postgres::PostgresOptions::from_url("postgres://host")

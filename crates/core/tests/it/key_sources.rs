@@ -50,11 +50,15 @@ fn json_strings_and_integers_are_read_exactly() {
 }
 
 #[test]
-fn unreadable_body_is_not_treated_as_keyless() {
+fn missing_member_yields_no_key() {
     for body in ["", "{}", "[]", "1", r#"{"a":null}"#] {
         check("json:/a/id", &[JSON], body, Ok(None));
     }
     check("json:/id", &[], "plain text", Ok(None));
+}
+
+#[test]
+fn unreadable_body_is_not_treated_as_keyless() {
     check("json:/id", &[], "\u{feff}{\"id\":1}", Ok(Some("1")));
     check("json:/a/id", &[JSON], r#"{"a":{"id":1},"a":{}}"#, Err(KeyError::Repeated));
     for body in ["plain text", r#"{"id":1} x"#, &"[".repeat(10_000)] {

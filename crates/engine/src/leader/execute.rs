@@ -160,7 +160,9 @@ impl<A> Completion<A> {
     pub(super) fn retry_schedule(&self, number: u32, policy: &Policy) -> Option<RetrySchedule> {
         match &self.waiters {
             SharedOutcome::Replayed { response, .. } if self.caller.is_final_rejection(response) => None,
-            SharedOutcome::NotExecuted => Some(RetrySchedule { delay: backoff::unreachable(), attempts: number - 1 }),
+            SharedOutcome::NotExecuted => {
+                Some(RetrySchedule { delay: backoff::after_unreachable(), attempts: number - 1 })
+            }
             SharedOutcome::Replayed { response, retryable: true, .. } if number < policy.max_attempts => {
                 Some(RetrySchedule { delay: backoff::after_response(number, response), attempts: number })
             }

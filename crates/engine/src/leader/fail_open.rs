@@ -39,7 +39,7 @@ pub(super) async fn run_if_allowed<A>(cx: &Context<A>, call: &Call<A>) -> Replie
         execution.instrument(span.clone()).await.unwrap_or_else(|(_, reason)| FailOpenResult::Ambiguous(reason))
     };
     match &result {
-        FailOpenResult::Responded(_) => spans::set_outcome(&span, "answered"),
+        FailOpenResult::Responded(_) => spans::set_outcome(&span, "responded"),
         FailOpenResult::NotExecuted(proof) => {
             spans::set_error(&span, "not_executed");
             tracing::warn!(parent: &cx.span, operation = %id, %proof, "fail-open request was not executed");

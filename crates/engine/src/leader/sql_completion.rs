@@ -152,7 +152,7 @@ pub(super) async fn run<A>(
         ExecutionResult::NotExecuted(proof) => {
             tracing::warn!(operation = %cx.id(), reason = %proof, "nothing was executed");
             // Nothing ran, so this attempt does not count toward `max_attempts`.
-            let uncounted = RetrySchedule { delay: backoff::unreachable(), attempts: granted.number - 1 };
+            let uncounted = RetrySchedule { delay: backoff::after_unreachable(), attempts: granted.number - 1 };
             let requeue = granted.is_dequeued.then_some(uncounted);
             UncommittedOutcome {
                 requeue,
@@ -315,7 +315,7 @@ fn conclude<A>(
         }
         None if is_written => uncommitted.into_replies(),
         // The claim was lost before this response was recorded. Another attempt may still commit a
-        // different one, so delivering this one could give the client two answers for one key.
+        // different one, so delivering this one could give the client two responses for one key.
         None if uncommitted.outcome.event == Event::Complete => Replies::hand_over(SharedOutcome::NotCommitted),
         None => Replies { hand_over: true, ..uncommitted.into_replies() },
     }

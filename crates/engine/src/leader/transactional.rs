@@ -230,7 +230,12 @@ pub(super) async fn run<A: Send + 'static>(
     let result = timeout(time_limit, transaction.finish(action)).instrument(span.clone()).await;
     let outcome = slot.lock().take();
     let commits = outcome.as_ref().map(HandlerOutcome::commits);
-    spans::on_transaction_finish(&span, &result, commits);
+    let requested = match commits {
+        Some(true) => spans::RequestedAction::Commit,
+        Some(false) => spans::RequestedAction::RollBack,
+        None => spans::RequestedAction::Undecided,
+    };
+    spans::on_transaction_finish(&span, &result, requested);
     drop(span);
     fault::point("before_reply").await;
 

@@ -231,7 +231,7 @@ impl<'a> Cluster<'a> {
         self.check_changed_records();
     }
 
-    /// Ends all faults, and checks that the accepted operations run and that no key is stuck.
+    /// Ends all faults, and checks that the queued operations run and that no key is stuck.
     pub(crate) fn finish(mut self) {
         self.active = ALL_NODES;
         {

@@ -48,7 +48,7 @@ pub(crate) struct KeyModel {
     /// Every response for this key, with the body of its request. An operator's response has none.
     responses: Vec<(RecordedResponse, Option<u8>)>,
     /// The only request that a worker may send.
-    accepted: Option<QueuedRequest>,
+    queued_request: Option<QueuedRequest>,
     /// Whether a worker still has to send it.
     must_run: bool,
     /// The claim that has neither ended nor been lost.
@@ -93,7 +93,7 @@ impl KeyModel {
         upstream: Upstream,
         now: Timestamp,
     ) -> CheckResult {
-        ensure(request.queued.is_none() || request.queued == self.accepted, "a cancelled operation ran")?;
+        ensure(request.queued.is_none() || request.queued == self.queued_request, "a cancelled operation ran")?;
         ensure(self.recorded(now).is_none(), "a completed operation ran again")?;
         ensure(!self.is_sent, "an operation ran twice at once")?;
         if let Some(effect) = self.effect(now) {
@@ -130,7 +130,7 @@ impl KeyModel {
     /// Notes a queued request. A retry of an unknown outcome is not required to run, because it may
     /// expire together with the unknown record.
     pub(crate) fn on_enqueued(&mut self, request: QueuedRequest, retries_unknown: bool) {
-        self.accepted = Some(request);
+        self.queued_request = Some(request);
         self.must_run = !retries_unknown;
     }
 
@@ -184,7 +184,7 @@ impl KeyModel {
     /// Forgets the pending side effect and any queued request.
     fn clear_pending(&mut self) {
         self.effect = None;
-        self.accepted = None;
+        self.queued_request = None;
         self.must_run = false;
     }
 
@@ -212,13 +212,13 @@ impl KeyModel {
         let is_free = matches!(state, EffectiveState::Absent | EffectiveState::Failed);
         ensure(!is_free || self.effect(now).is_none(), "a possible effect was forgotten")?;
         ensure(state != EffectiveState::Unknown || self.may_be_unknown, "an outcome is unknown without a reason")?;
-        ensure(!self.must_run || request == self.accepted.as_ref(), "an accepted request is lost or unreadable")
+        ensure(!self.must_run || request == self.queued_request.as_ref(), "a queued request is lost or unreadable")
     }
 
     /// Checks that nothing is left to do once all faults have ended and the workers have had their turn.
     pub(crate) fn check_finished(&self, found: Option<&RecordSnapshot>) -> CheckResult {
         let state = state_of(found);
-        ensure(!self.must_run && state != EffectiveState::Queued, "an accepted operation never ran")?;
+        ensure(!self.must_run && state != EffectiveState::Queued, "a queued operation never ran")?;
         ensure(state != EffectiveState::Processing, "a key is stuck although nothing is running")
     }
 }

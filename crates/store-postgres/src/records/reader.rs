@@ -17,7 +17,8 @@ use crate::records::{self, MAX_BATCH};
 /// A pending lookup.
 struct Job {
     id: RecordId,
-    /// Whether the lookup may wait briefly for others to join its batch (see `pacing`).
+    /// Whether the lookup may wait briefly for others to join its batch (see
+    /// [`Pacing`](crate::connection::pacing::Pacing)).
     can_wait: bool,
     reply: oneshot::Sender<Result<Option<RecordSnapshot>, PgError>>,
 }
@@ -51,7 +52,7 @@ impl Reader {
     }
 }
 
-/// Answers lookups in batches until the queue closes.
+/// Runs lookups in batches until the queue closes.
 async fn run(session: Arc<Session>, mut queue: mpsc::Receiver<Job>) {
     let mut jobs = Vec::with_capacity(MAX_BATCH);
     let pacing = session.server().pacing();
@@ -76,9 +77,15 @@ async fn run(session: Arc<Session>, mut queue: mpsc::Receiver<Job>) {
             Ok(found) => {
                 let snapshots = found.iter().filter_map(|result| result.as_ref().ok()?.as_ref());
                 pacing.update(snapshots);
-                jobs.drain(..).zip(found).for_each(|(job, found)| _ = job.reply.send(found));
+                for (job, result) in jobs.drain(..).zip(found) {
+                    _ = job.reply.send(result);
+                }
             }
-            Err(failure) => jobs.drain(..).for_each(|job| _ = job.reply.send(Err(failure.clone()))),
+            Err(failure) => {
+                for job in jobs.drain(..) {
+                    _ = job.reply.send(Err(failure.clone()));
+                }
+            }
         }
     }
 }

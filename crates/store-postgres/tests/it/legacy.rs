@@ -35,7 +35,7 @@ fn rows() -> String {
          ('acc-2', 'done', '{hash}', 'completed', 409, 'null', 24),
          ('acc-1', 'empty', '{hash}', 'completed', 204, NULL, 24),
          ('acc-1', 'bodiless', '{hash}', 'completed', 200, NULL, 24),
-         ('acc-1', 'answerless', '{hash}', 'completed', NULL, NULL, 24),
+         ('acc-1', 'no-response', '{hash}', 'completed', NULL, NULL, 24),
          ('acc-1', 'running', '{hash}', 'processing', NULL, NULL, -2),
          ('acc-1', 'broken', '{hash}', 'failed', NULL, NULL, 24),
          ('acc-1', 'odd', 'md5', 'canceled', 500, '{{}}', 24),
@@ -88,7 +88,7 @@ async fn assert_records(store: &PostgresStore) {
         (Some(&b""[..]), Some(0))
     );
     assert_eq!(body(&get(store, "acc-1", "bodiless").await), None);
-    for key in ["answerless", "running", "odd"] {
+    for key in ["no-response", "running", "odd"] {
         let unknown = get(store, "acc-1", key).await;
         assert_eq!((unknown.record.state, &unknown.response), (State::Unknown, &None), "{key}");
         let remaining = unknown.record.times.expires.expect("expiry should exist").since(unknown.now);

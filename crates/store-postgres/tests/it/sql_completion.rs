@@ -42,7 +42,7 @@ async fn setup(target: Target) -> (PostgresStore, SqlClient) {
 }
 
 /// Grants a transactional claim. Its owner has no lease, so another claim can replace it at once.
-async fn grant(store: &PostgresStore, key: &str) -> Claim {
+async fn grant_transactional(store: &PostgresStore, key: &str) -> Claim {
     let claim = Claim { transactional: true, ..samples::claim_for(key) };
     granted(&store.claim(claim.clone()).await);
     claim
@@ -78,7 +78,7 @@ async fn either_the_application_or_the_gateway_ends_an_attempt() {
         for outcome in [samples::completed("other"), samples::failed(), samples::unknown(), release.clone()] {
             let key = format!("{isolation}-{:?}", outcome.event).replace(' ', "-");
             // The application finishes first, so the gateway's outcome is rejected.
-            let committed = grant(&store, &key).await;
+            let committed = grant_transactional(&store, &key).await;
             db.execute(&begin).await;
             complete(&db, &committed).await.unwrap();
             db.execute("COMMIT").await;
@@ -87,10 +87,11 @@ async fn either_the_application_or_the_gateway_ends_an_attempt() {
             assert_eq!(complete(&db, &committed).await.unwrap_err(), STALE_CLAIM);
 
             // The gateway finishes first, so the application's call fails.
-            let late = grant(&store, &format!("late-{key}")).await;
+            let late = grant_transactional(&store, &format!("late-{key}")).await;
             db.execute(&begin).await;
             written(&store.finish(&late, outcome).await);
-            assert!([STALE_CLAIM, SERIALIZATION_FAILURE].contains(&&*complete(&db, &late).await.unwrap_err()));
+            let code = complete(&db, &late).await.unwrap_err();
+            assert!(code == STALE_CLAIM || code == SERIALIZATION_FAILURE, "{code}");
             db.execute("ROLLBACK").await;
             fenced(store.finish(&late, samples::completed("late")).await);
         }
@@ -100,19 +101,23 @@ async fn either_the_application_or_the_gateway_ends_an_attempt() {
 #[tokio::test]
 async fn only_a_running_transactional_attempt_can_complete() {
     let (store, db) = setup(Target::Postgres15).await;
-    let swept = grant(&store, "swept").await;
+    // A sweep marks this attempt failed when its deadline passes.
+    let swept = grant_transactional(&store, "swept").await;
     let stats = store.sweep(store.snapshot(&swept).await.record.times.deadline, 10).await.unwrap();
     assert_eq!((stats.marked_unknown, store.snapshot(&swept).await.record.state), (0, State::Failed));
 
-    let replaced = grant(&store, "replaced").await;
+    // A retry replaces this attempt.
+    let replaced = grant_transactional(&store, "replaced").await;
     granted(&store.claim(Claim { transactional: true, ..retry_of(&replaced, State::Processing) }).await);
 
+    // A worker starts this attempt and then returns the operation to the queue.
     let queued = Claim { owner: OwnerId::UNASSIGNED, ..samples::claim_for("queued") };
     granted(&store.enqueue(queued.clone(), QueuedRequest("request".into())).await);
     let requeued = Claim { transactional: true, ..retry_of(&queued, State::Processing) };
     granted(&store.claim(requeued.clone()).await);
     assert!(store.reschedule(requeued.identity.id(), requeued.token, SCHEDULE).await.unwrap());
 
+    // The last two cases are a claim that is not transactional and a claim that was never granted.
     for claim in [swept, replaced, requeued, store.grant("ordinary").await, samples::claim_for("missing")] {
         assert_eq!(complete(&db, &claim).await.unwrap_err(), STALE_CLAIM, "{}", claim.identity.key().as_str());
     }
@@ -121,7 +126,7 @@ async fn only_a_running_transactional_attempt_can_complete() {
 #[tokio::test]
 async fn invalid_calls_are_rejected() {
     let (store, db) = setup(Target::Postgres15).await;
-    let claim = grant(&store, "k").await;
+    let claim = grant_transactional(&store, "k").await;
     for arguments in [
         "NULL, 201, '{}', '', true",
         "'forged', 201, '{}', '', true",
@@ -161,7 +166,7 @@ async fn invalid_calls_are_rejected() {
 #[tokio::test]
 async fn headers_are_filtered_like_those_of_a_live_response() {
     let (store, db) = setup(Target::Postgres15).await;
-    let claim = grant(&store, "k").await;
+    let claim = grant_transactional(&store, "k").await;
     let names = "Age Alt-Svc Authentication-Info Connection Content-Length Date Idempotent-Replayed Keep-Alive Location \
         Oncekey-Claim Oncekey-Problem Proxy-Status Set-Cookie TE Trailer Transfer-Encoding Upgrade WWW-Authenticate X-Secret";
     let object =
@@ -178,23 +183,45 @@ async fn headers_are_filtered_like_those_of_a_live_response() {
     assert_eq!(store.snapshot(&claim).await.response.as_deref(), Some(&expected));
 }
 
-#[tokio::test]
-async fn caller_needs_only_execute_and_gets_safe_settings_for_one_transaction() {
-    let database = POSTGRES_15.database().await.unwrap();
+/// Like [`setup`], but the application uses a role without privileges, and the tables are in a custom
+/// schema. Also returns the name of the database.
+async fn setup_unprivileged() -> (PostgresStore, SqlClient, String) {
+    let database = POSTGRES_15.database().await.expect("database");
     let role = format!("{database}_shop");
     let prepare = format!(
         r#"CREATE SCHEMA "Our Keys"; ALTER DATABASE {database} SET search_path = "Our Keys";
            CREATE ROLE {role}; GRANT USAGE ON SCHEMA "Our Keys" TO {role}"#
     );
-    POSTGRES_15.execute(&database, &prepare).await.unwrap();
-    migrate(&options(&POSTGRES_15.url(&database))).await.unwrap();
+    POSTGRES_15.execute(&database, &prepare).await.expect("schema and role");
+    migrate(&options(&POSTGRES_15.url(&database))).await.expect("migration");
     let (store, db) = connect(&POSTGRES_15.url(&database)).await;
-    let claim = grant(&store, "k").await;
     // The caller's temporary table must not hide the real one from the function.
     db.execute(&format!("SET ROLE {role}; SET synchronous_commit = off; CREATE TEMP TABLE idempotency_keys ()")).await;
+    (store, db, database)
+}
+
+/// Allows the role that [`setup_unprivileged`] created to call `oncekey_complete`.
+async fn allow_execute(database: &str) {
+    let statement = format!("GRANT EXECUTE ON FUNCTION oncekey_complete TO {database}_shop");
+    POSTGRES_15.execute(database, &statement).await.expect("grant");
+}
+
+#[tokio::test]
+async fn caller_needs_only_the_execute_privilege() {
+    let (store, db, database) = setup_unprivileged().await;
+    let claim = grant_transactional(&store, "k").await;
     assert_eq!(complete(&db, &claim).await.unwrap_err(), INSUFFICIENT_PRIVILEGE);
 
-    POSTGRES_15.execute(&database, &format!("GRANT EXECUTE ON FUNCTION oncekey_complete TO {role}")).await.unwrap();
+    allow_execute(&database).await;
+    complete(&db, &claim).await.unwrap();
+    assert_eq!(store.snapshot(&claim).await.record.state, State::Completed);
+}
+
+#[tokio::test]
+async fn caller_gets_safe_settings_for_one_transaction() {
+    let (store, db, database) = setup_unprivileged().await;
+    allow_execute(&database).await;
+    let claim = grant_transactional(&store, "k").await;
     let safe_settings = "SELECT count(*) FROM pg_settings \
         WHERE (name, setting) IN (('synchronous_commit', 'on'), ('idle_in_transaction_session_timeout', '30000'))";
     db.execute("BEGIN").await;
@@ -214,21 +241,24 @@ async fn no_write_waits_for_a_row_that_an_application_holds() {
         let dequeued = Claim { transactional: true, ..retry_of(&queued, State::Processing) };
         granted(&store.claim(dequeued.clone()).await);
 
-        for held in [grant(&store, "held").await, dequeued.clone()] {
+        for held in [grant_transactional(&store, "held").await, dequeued.clone()] {
             let id = held.identity.id();
             db.execute("BEGIN").await;
             complete(&db, &held).await.unwrap();
+            // New claims and takeovers see the existing record.
             for claim in [samples::claim(&held.identity, samples::owner()), retry_of(&held, State::Processing)] {
                 assert_eq!(existing_record(store.claim(claim.clone()).await).record.token, held.token);
                 let claim = Claim { owner: OwnerId::UNASSIGNED, ..claim };
                 existing_record(store.enqueue(claim, QueuedRequest("request".into())).await);
             }
+            // Writes that would end the attempt fail at once.
             for outcome in [samples::failed(), Outcome { event: Event::Release, response: None }] {
                 assert!(matches!(store.finish(&held, outcome).await, Err(StoreError::NotApplied(_))));
             }
             if held.token == dequeued.token {
                 assert!(matches!(store.reschedule(id, held.token, SCHEDULE).await, Err(StoreError::NotApplied(_))));
             }
+            // Replay counts, purges and sweeps skip the locked row.
             store.add_replays(&[(id, 1)]).await.unwrap();
             assert_eq!(store.purge(id).await.unwrap(), PurgeResult::Live);
             store.sweep(store.snapshot(&held).await.record.times.deadline, 10).await.unwrap();

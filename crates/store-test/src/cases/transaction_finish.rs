@@ -25,7 +25,7 @@ pub async fn commit_writes_row_and_record(fixture: TransactionFixture) {
 }
 
 /// `CommitRecord` stores the response without the handler's rows.
-pub async fn commit_record_discards_rows(fixture: TransactionFixture) {
+pub async fn record_only_commit_discards_rows(fixture: TransactionFixture) {
     let claim = fixture.claim("k").await;
     let (_, transaction) = fixture.begin(&claim).await;
     let result = fixture

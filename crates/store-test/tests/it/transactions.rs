@@ -134,7 +134,7 @@ controls! {
         transaction_begin::transaction_executes_queued_operation;
     control_loses_rows: LosesRows is caught by
         transaction_finish::commit_writes_row_and_record, transaction_begin::transactions_on_distinct_records_all_commit;
-    control_keeps_declined_rows: KeepsDeclinedRows is caught by transaction_finish::commit_record_discards_rows;
+    control_keeps_declined_rows: KeepsDeclinedRows is caught by transaction_finish::record_only_commit_discards_rows;
     control_fakes_commit: FakesCommit is caught by
         transaction_finish::commit_writes_row_and_record, transaction_begin::committed_record_blocks_begin,
         transaction_finish::committed_record_is_fenced, transaction_finish::open_transaction_does_not_block_store,

@@ -14,7 +14,7 @@ pub struct MemoryUsage {
     /// Peak resident set size (`VmHWM`).
     pub peak: u64,
     /// Peak virtual memory size (`VmPeak`).
-    pub reserved: u64,
+    pub peak_virtual: u64,
 }
 
 pub(super) fn memory(pid: i32) -> io::Result<MemoryUsage> {
@@ -24,7 +24,7 @@ pub(super) fn memory(pid: i32) -> io::Result<MemoryUsage> {
         let kibibytes = line.and_then(|rest| rest.trim().strip_suffix(" kB")).and_then(|text| text.parse::<u64>().ok());
         kibibytes.map(|kibibytes| kibibytes * 1024).ok_or_else(|| missing(name))
     };
-    Ok(MemoryUsage { resident: bytes("VmRSS:")?, peak: bytes("VmHWM:")?, reserved: bytes("VmPeak:")? })
+    Ok(MemoryUsage { resident: bytes("VmRSS:")?, peak: bytes("VmHWM:")?, peak_virtual: bytes("VmPeak:")? })
 }
 
 pub(super) fn cpu_time(pid: i32) -> io::Result<Duration> {

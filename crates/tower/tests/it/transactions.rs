@@ -103,7 +103,7 @@ fn status_response(status: u16) -> Response<TestBody> {
     Response::builder().status(status).header("X-Handler", "yes").body(full("handler")).unwrap()
 }
 
-/// A 2xx or 3xx commits. Most 4xx are final answers, so they are recorded although the rows are rolled
+/// A 2xx or 3xx commits. Most 4xx are final responses, so they are recorded although the rows are rolled
 /// back. A 401, 429 or 5xx leaves nothing behind, so the retry executes again.
 #[tokio::test(start_paused = true)]
 async fn status_determines_commit_and_record() {

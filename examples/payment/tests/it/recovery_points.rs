@@ -1,6 +1,6 @@
 //! Kills or pauses the example between the steps of a payment.
 //!
-//! A payment saves three steps: `intended` inserts its row, `charged` stores the provider's answer, and
+//! A payment saves three steps: `intended` inserts its row, `charged` stores the provider's response, and
 //! `settled` updates the row. Wherever it is interrupted, the card must be charged once.
 
 use std::time::Duration;

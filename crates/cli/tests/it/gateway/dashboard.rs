@@ -11,7 +11,7 @@ const READ_TOKEN: &str = "read-only-token";
 const HOSTILE_SCOPE: &str = "<script>alert(1)</script>";
 const HOSTILE_NOTE: &str = "<img src=x onerror=alert(1)>";
 
-/// Sends an order that the upstream answers with `status`. A 502 leaves the outcome unknown.
+/// Sends an order to which the upstream responds with `status`. A 502 leaves the outcome unknown.
 async fn send(gateway: &Gateway, scope: &str, key: &str, status: u16) -> TestResponse {
     gateway.send(&order(scope, key).header("x-test-status", &status.to_string())).await
 }

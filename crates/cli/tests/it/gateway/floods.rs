@@ -189,7 +189,7 @@ async fn content_length_does_not_preallocate() -> io::Result<()> {
     const CONTENT_LENGTH: u64 = 64 * 1024 * 1024;
     let settings = "max_buffered = \"1MiB\"\n[defaults]\nmax_request = \"64MiB\"\nanswer_timeout = \"1s\"\n";
     let (_upstream, gateway) = setup(settings).await;
-    let before = gateway.process.memory()?.reserved;
+    let before = gateway.process.memory()?.peak_virtual;
     let mut client = FrameClient::connect(gateway.address).await?;
     for stream in (0..STREAMS).map(stream_id) {
         let key = stream.to_string();
@@ -208,7 +208,7 @@ async fn content_length_does_not_preallocate() -> io::Result<()> {
     for _ in 0..STREAMS {
         while client.read().await?.expect("response for each stream").kind != kind::HEADERS {}
     }
-    let growth = gateway.process.memory()?.reserved.saturating_sub(before);
+    let growth = gateway.process.memory()?.peak_virtual.saturating_sub(before);
     // Preallocation would reserve the full declared size. A quarter of it allows for unrelated growth.
     assert!(growth < u64::from(STREAMS) * CONTENT_LENGTH / 4, "{growth} bytes");
     drop(client);

@@ -129,7 +129,7 @@ async fn replay_span_links_to_remote_execution() {
     let replayed = single_span(&spans, "replay", retry_trace);
     assert_eq!(replayed.parent, repeated.span);
     assert_eq!(replayed.links, [(execution.trace.clone(), execution.span.clone())]);
-    assert_eq!(single_span(&spans, "claim", retry_trace).attribute("oncekey.outcome"), Some("held"));
+    assert_eq!(single_span(&spans, "claim", retry_trace).attribute("oncekey.outcome"), Some("exists"));
     for span in &spans {
         assert_eq!(span.service, "oncekey");
         let unexpected: Vec<_> = span.attributes.keys().filter(|name| !ATTRIBUTES.contains(&name.as_str())).collect();
@@ -164,7 +164,7 @@ async fn waiter_span_links_to_execution() {
             spans.iter().find(|span| span.trace == retry_trace && span.attribute("oncekey.outcome") == Some(outcome));
         found.unwrap_or_else(|| panic!("no {outcome} in {spans:#?}"))
     };
-    let (wait, request) = (find_span("answered"), find_span("waited"));
+    let (wait, request) = (find_span("replayed"), find_span("waited"));
     assert_eq!(wait.name.as_str(), "wait");
     assert_eq!(request.name.as_str(), "POST");
     assert_eq!(wait.parent, request.span);

@@ -2,8 +2,7 @@
 //!
 //! A span is summarized as its name, its event if it has one, and its outcome. For example,
 //! `record complete rolled_back` is a `record` span that asked for a commit but was rolled back. The
-//! engine's `src/spans.rs` explains outcomes such as `held` (a record exists), `busy` (another
-//! transaction holds the claim) and `again` (the call is retried).
+//! outcome `busy` means that another transaction holds the claim.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -112,7 +111,7 @@ async fn record_span_reports_commit_failures() {
     let harness = Harness::new().await;
     harness.transactions.fail_finish(FinishFault::RetryableConflict);
     harness.run().await;
-    let first_try = ["claim granted", "execute completed", "record complete again"];
+    let first_try = ["claim granted", "execute completed", "record complete retry"];
     let second_try = ["claim granted", "execute completed", "record complete written"];
     assert_eq!(collector.take(), [first_try, second_try].concat());
 }
@@ -121,7 +120,7 @@ async fn record_span_reports_commit_failures() {
 async fn busy_wait_produces_one_span() {
     let (collector, _guard) = SpanCollector::install();
     for (class, spans) in [
-        (ResponseClass::Completed, &["execute completed", "record complete written", "wait held"][..]),
+        (ResponseClass::Completed, &["execute completed", "record complete written", "wait exists"][..]),
         (
             ResponseClass::Failed,
             &[

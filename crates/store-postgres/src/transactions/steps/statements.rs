@@ -59,9 +59,9 @@ pub(super) static READ: Statement = Statement::new(|| {
 
 /// Saves a step and locks the record until commit, so that a later attempt sees the step.
 ///
-/// If the attempt was taken over, the statement must raise an error, because `COMMIT` may already have
-/// been sent. `owned` is then empty, so `record_created_at` violates its NOT NULL constraint and aborts
-/// the transaction. With `$7` set, this also happens if the handler ended the transaction.
+/// `COMMIT` is pipelined after this statement, so the statement must fail if the attempt no longer owns
+/// the record. In that case `owned` is empty, and the NULL `record_created_at` aborts the transaction.
+/// With `$7` set, this also happens if the handler ended the transaction.
 pub(super) static SAVE: Statement = Statement::new(|| {
     format!(
         "WITH owned AS MATERIALIZED (
@@ -128,7 +128,8 @@ impl<'a> PendingStep<'a> {
 
     fn params_with<'p>(&'p self, in_transaction: &'p bool) -> [Param<'p>; 7] {
         let [id, token, states, name] = self.id.params();
-        let (value, now) = ((&self.value as _, Type::TEXT), (&self.now as _, Type::TIMESTAMPTZ));
+        let value: Param<'p> = (&self.value, Type::TEXT);
+        let now: Param<'p> = (&self.now, Type::TIMESTAMPTZ);
         [id, token, states, name, value, now, (in_transaction, Type::BOOL)]
     }
 
@@ -144,18 +145,21 @@ impl<'a> PendingStep<'a> {
             client.query_typed(&SAVE, &params),
             client.batch_execute("COMMIT")
         );
-        if let Err(error) = preamble_result.map_err(TransactionError::from) {
-            return Err(match error {
-                error if error.is_aborted() => TransactionError::Aborted.not_applied(),
-                error if error.is_ended_by_handler() => {
-                    oncekey_store::StoreError::MayHaveBeenApplied(TransactionError::EndedByHandler.into())
-                }
-                error => error.into_write_error(),
-            }
-            .into());
-        }
+        preamble_result.map_err(|failure| preamble_error(failure.into()))?;
         saved.map_err(|failure| error::from_save_error(failure.into()))?;
         committed.map_err(|failure| TransactionError::from(failure).into_write_error())?;
         Ok(())
+    }
+}
+
+/// Converts a failure of the statements that precede [`SAVE`]. The handler may have aborted the
+/// transaction, or ended it and possibly committed its own writes.
+fn preamble_error(error: TransactionError) -> oncekey_store::StoreError {
+    if error.is_aborted() {
+        TransactionError::Aborted.not_applied()
+    } else if error.is_ended_by_handler() {
+        oncekey_store::StoreError::MayHaveBeenApplied(TransactionError::EndedByHandler.into())
+    } else {
+        error.into_write_error()
     }
 }

@@ -52,7 +52,7 @@ async fn harness_with_proxy(driver: Driver, target: Target) -> (Harness, CommitF
     (harness, proxy)
 }
 
-/// Cuts the connection at each statement of the commit. The store gets no answer, so it must look for
+/// Cuts the connection at each statement of the commit. The store gets no reply, so it must look for
 /// a record with its token. Only a cut after `COMMIT` has run leaves one.
 async fn interrupted_commit_is_resolved(driver: Driver, target: Target) {
     let (harness, proxy) = harness_with_proxy(driver, target).await;

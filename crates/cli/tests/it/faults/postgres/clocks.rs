@@ -42,7 +42,7 @@ async fn jump_clock(release: Release, sweeper: Sweeper) -> Result<Stats, String>
     let server = Arc::new(server.await.expect("join task").expect("start server"));
     let url = server.url(&server.database().await.expect("create database"));
     let fixture = Fixture::on_store(url.clone()).await;
-    // Disable the in-memory replay cache, which could answer retries and hide a deleted record.
+    // Disable the in-memory replay cache, which could serve retries and hide a deleted record.
     let builder = fixture.gateway().set("lease", "1m").set("sweep_every", "100ms").set("cache_for", "0s");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let keys: Vec<_> = (0..KEYS).map(|number| format!("key-{number}")).collect();

@@ -86,7 +86,7 @@ async fn interrupted_sweep_preserves_records() {
 async fn control_sweeping_live_records() {
     let database = database().await;
     let fixture = Fixture::on_store(POSTGRES_15.url(&database)).await;
-    // Disable the in-memory replay cache, which could answer retries and hide the deletion.
+    // Disable the in-memory replay cache, which could serve retries and hide the deletion.
     let builder = fixture.gateway().set("lease", "30s").set("cache_for", "0s");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let sweep = async {
