@@ -121,7 +121,7 @@ pub(crate) struct WaiterSlot<'a> {
 }
 
 impl WaiterSlot<'_> {
-    /// Holds the slot until another scope takes it.
+    /// Completes when the slot is evicted in favor of another scope.
     ///
     /// If the client disconnects, the slot is freed and this never returns. The call keeps waiting,
     /// because a client that has only half-closed its connection still expects the response.

@@ -33,7 +33,7 @@ pub trait StoreAdmin: Store {
     /// ([`oncekey_core::effective_state`]).
     ///
     /// In a store with [native expiry](Store::sweep), completed and failed records follow all others
-    /// in no particular order. None is missed, but one may be listed twice.
+    /// in no particular order. No record is skipped, but a record may be listed twice.
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError>;
 
     /// Applies a command to distinct records and writes its audit entries in one transaction.
