@@ -92,6 +92,18 @@ async fn has_older_records(client: &RedisClient) -> Result<bool, Error> {
     Ok(false)
 }
 
+/// Writes the marker again if Redis has lost its data. Without the marker, a build with another layout
+/// would take the store for empty. An error is only logged, because every heartbeat tries again.
+pub(crate) async fn restore_marker(client: &RedisClient) {
+    let keys = client.keys();
+    let mut command = redis::cmd("MSETNX");
+    command.arg(keys.shared(BUCKETS_KEY)).arg(u32::from(keys.buckets().end));
+    command.arg(keys.shared(LAYOUT_KEY)).arg(LAYOUT_VERSION);
+    if let Err(error) = client.run(Call::plain(SHARED_BUCKET, command)).await {
+        tracing::debug!(%error, "cannot restore the layout marker");
+    }
+}
+
 /// Adds a namespace to [`namespaces`]. An error is only logged, because a server at its memory
 /// limit must not stop a gateway. Every heartbeat tries again.
 pub(crate) async fn register(client: &RedisClient, namespace: &Namespace) {

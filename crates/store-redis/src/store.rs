@@ -104,7 +104,8 @@ impl Store for RedisStore {
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
         let renewal = records::heartbeat(&self.client, owner, lease);
-        let (now, ()) = join(renewal, schema::register(&self.client, self.namespace())).await;
+        let restore = join(schema::restore_marker(&self.client), schema::register(&self.client, self.namespace()));
+        let (now, _) = join(renewal, restore).await;
         let now = now?;
         // A node must not use a store that is being copied. `oncekey copy` sets a marker in the store
         // and then checks for leases. Writing the lease before reading the marker ensures that at

@@ -4,6 +4,9 @@
 --
 -- `common.lua` and `bucket.lua` are prepended. They define the helpers, KEYS, ARGV[1] and ARGV[2].
 
+-- An operator may sweep in order to free memory.
+allow_at_maxmemory(prefix)
+
 -- Members start with the server's time, so that equal entries remain distinct.
 redis.call('ZADD', prefix .. 'trail', format_integer(now), format_integer(server_time) .. ARGV[3])
 return 'done'

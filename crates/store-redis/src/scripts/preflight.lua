@@ -10,6 +10,8 @@ local function try(command, ...)
   if type(reply) == 'table' and reply.err then rejected[#rejected + 1] = command end
 end
 local hash, index, text = prefix .. 'trial', prefix .. 'trial-index', prefix .. 'trial-text'
+-- A full server accepts the writes below only if the script's first write is a deletion.
+try('DEL', hash, index, text)
 try('EXISTS', hash)
 try('HSET', hash, 'n', '0')
 try('HINCRBY', hash, 'n', '1')

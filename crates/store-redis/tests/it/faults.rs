@@ -10,7 +10,7 @@ use oncekey_core::{State, Timestamp};
 use oncekey_store::{
     Claim, ClaimResult, Clock as _, Filter, ManualClock, PurgeResult, Store, StoreAdmin, StoreError, SweepStats,
 };
-use oncekey_store_redis::RedisStore;
+use oncekey_store_redis::{RedisStore, preflight};
 use oncekey_store_test::{existing_record, granted, samples, written};
 use oncekey_testkit::shared::key_prefix;
 use oncekey_testkit::{CloseMode, Direction, FaultProxy, RedisRelease, RedisServer, TEST_TIMEOUT, wait_until};
@@ -114,6 +114,19 @@ async fn claim_may_have_been_applied_if_wait_is_rejected() {
 }
 
 #[tokio::test]
+async fn heartbeat_restores_layout_marker_after_data_loss() {
+    let server = server("").await;
+    let store = open(options(&server.url()).with_prefix("p")).await;
+    let marker = || server.command(&["GET", "{p:0}:layout"]).expect("read the marker");
+    store.heartbeat(samples::owner(), Duration::from_mins(1)).await.expect("heartbeat");
+    let original = marker();
+    server.command(&["FLUSHALL"]).expect("flush");
+    assert_ne!(marker(), original);
+    store.heartbeat(samples::owner(), Duration::from_mins(1)).await.expect("heartbeat");
+    assert_eq!(marker(), original);
+}
+
+#[tokio::test]
 async fn flushed_scripts_are_reloaded() {
     let server = server("").await;
     // Claims that wait for replicas reload scripts in separate code. With no replica they use up the
@@ -211,6 +224,9 @@ async fn check_full_server(release: RedisRelease) {
     store.heartbeat(running.owner, Duration::from_mins(1)).await.expect("heartbeat");
     assert!(store.get(running.identity.id()).await.expect("read").expect("record exists").owner_alive);
     written(&store.record_outcome(running.identity.id(), running.token, samples::completed("x")).await);
+    store.log_sweep(SweepStats::default(), &samples::operator("call")).await.expect("a manual sweep is logged");
+    let report = preflight(options(&server.url())).await.expect("preflight");
+    assert!(report.missing.is_empty(), "no permission is missing: {report:?}");
     server.command(&["CONFIG", "SET", "maxmemory", "0"]).expect("remove memory limit");
     granted(&store.claim(samples::claim(&identity, samples::owner())).await);
 }
