@@ -39,8 +39,8 @@ const MIB: u64 = 1024 * 1024;
 /// The largest body that a route accepts by default.
 static BODY: [u8; 1024 * 1024] = [b'x'; 1024 * 1024];
 
-/// The goal for the memory of an idle gateway, in bytes. Like the other goals, it is only reported.
-const IDLE_GOAL: u64 = 30_000_000;
+/// The memory limit of an idle gateway, in bytes.
+const IDLE_LIMIT: u64 = 30_000_000;
 /// The default of `max_buffered`, the gateway's memory budget for buffered bodies.
 const MAX_BUFFERED: u64 = 256 * MIB;
 /// The additional bytes allowed per connection.
@@ -178,7 +178,7 @@ async fn place_order(address: SocketAddr, client_index: usize, connection: Conne
 
 fn report(config: &Config, measured: &Measurement) -> Report {
     let Measurement { idle, loaded, retries: Retries { deferred, broken }, elapsed } = measured;
-    let limit = IDLE_GOAL + MAX_BUFFERED + PER_CONNECTION_LIMIT * config.clients as u64;
+    let limit = IDLE_LIMIT + MAX_BUFFERED + PER_CONNECTION_LIMIT * config.clients as u64;
     let row = |resident: u64, limit: u64| format!("{} | {}", bytes(resident as f64), bytes(limit as f64));
     let markdown = format!(
         "All requests executed once within {:.0} s. The clients were asked to retry {} times, and {broken} \
@@ -189,11 +189,10 @@ fn report(config: &Config, measured: &Measurement) -> Report {
         elapsed.as_secs_f64(),
         integer(*deferred as f64),
         config.idle_time.as_secs(),
-        row(idle.resident, IDLE_GOAL),
+        row(idle.resident, IDLE_LIMIT),
         integer(config.clients as f64),
         row(loaded.peak, limit),
     );
-    let is_exceeded = config.enforces_limits && loaded.peak >= limit;
-    Report::new("memory", markdown)
-        .failure(is_exceeded.then(|| "the gateway exceeded its memory budget under load".to_owned()))
+    let is_exceeded = config.enforces_limits && (idle.resident >= IDLE_LIMIT || loaded.peak >= limit);
+    Report::new("memory", markdown).failure(is_exceeded.then(|| "the gateway exceeded a memory budget".to_owned()))
 }

@@ -83,7 +83,7 @@ pub(crate) const CLAIM_PARAMS: usize = 18;
 /// The number of parameters in [`ExpectedColumns`].
 pub(crate) const EXPECTED_PARAMS: usize = 4;
 
-/// What a claim is for.
+/// The purpose of a claim.
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose {
     /// The claim starts an attempt.

@@ -30,7 +30,7 @@ struct Fixture {
     metrics: metrics_util::debugging::Snapshotter,
 }
 
-/// What the requests so far have left behind.
+/// The effects of all requests so far.
 #[derive(Debug, PartialEq)]
 struct Effects {
     /// The number of the handler's rows that are committed.

@@ -114,7 +114,7 @@ fn route(path: &str, on_unknown: OnUnknown) -> Route {
     })
 }
 
-/// What the upstream does with a request. It travels in the request's extensions.
+/// The upstream's behavior for one request. It is passed as a request extension.
 #[derive(Clone, Copy)]
 pub(super) enum Behavior {
     Respond(u16),
