@@ -114,6 +114,11 @@ pub(crate) enum Command {
     /// Prints new requests until interrupted with Ctrl-C. Exits with status 69 if the gateway is
     /// unreachable or shuts down.
     Tap(TapArguments),
+    /// Check whether the gateway on this machine is ready
+    ///
+    /// Requests /readyz from the admin listener. Exits with status 1 if the gateway is starting,
+    /// draining or unreachable. The container image uses this command as its health check.
+    Health(HealthArguments),
     /// Delete expired records now
     ///
     /// Also marks records as unknown if their gateway's lease has expired. Running gateways do both
@@ -264,6 +269,25 @@ impl ExplainArguments {
             [_, _, _, ..] => Err("at most two requests can be compared"),
             _ => Ok(()),
         }
+    }
+}
+
+/// Arguments of `health`.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct HealthArguments {
+    /// Address of the gateway's admin listener [default: 127.0.0.1:9464]
+    #[arg(long, value_name = "ADDR")]
+    admin: Option<String>,
+    /// The configuration file (TOML) to read the admin address from
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+}
+
+impl HealthArguments {
+    /// Returns the configuration sources.
+    pub(crate) fn sources(self, environment: Environment) -> Sources {
+        let flags = collect_flags([("--admin", "admin.listen", self.admin)]);
+        Sources { file: self.config, flags, environment, purpose: Purpose::Operate }
     }
 }
 

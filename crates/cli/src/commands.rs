@@ -48,6 +48,10 @@ pub(crate) async fn run(command: Command, environment: Environment) -> Result<()
             records(command, store_factory::open_admin(&config.store), user, console).await
         }
         Command::Tap(arguments) => tap(arguments, environment, console).await,
+        Command::Health(arguments) => {
+            let config = load(&arguments.sources(environment))?.config;
+            operator::health(config.admin.listen, console).await
+        }
         Command::Sweep(arguments) => {
             let operator = audit_operator(operator::current_user(&environment), arguments.reason)?;
             let config = load_with_keys(&arguments.stats.store.sources(environment))?;

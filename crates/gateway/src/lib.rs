@@ -43,6 +43,7 @@ mod reload;
 mod scopes;
 mod service;
 pub mod store_factory;
+mod systemd;
 pub mod traces;
 
 pub use error::{ErrorKind, GatewayError};

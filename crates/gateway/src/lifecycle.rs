@@ -27,7 +27,7 @@ use crate::jwt::VerifierCache;
 use crate::options::{engine_settings, server_options};
 use crate::process::{Background, SignalAction, Signals, raise_descriptor_limit};
 use crate::service::{Service, ServiceFactory};
-use crate::{reload, store_factory};
+use crate::{reload, store_factory, systemd};
 
 /// How long to keep retrying the fetch of a new JWT key set.
 const JWKS_TIMEOUT: Duration = Duration::from_secs(10);
@@ -95,6 +95,7 @@ async fn run(
     let Some(mut gateway) = Box::pin(Gateway::start(loaded, credentials, listeners, &mut signals)).await? else {
         return Ok(());
     };
+    systemd::notify_ready();
     while let SignalAction::Reload = signals.next().await {
         // A slow reload must not delay shutdown.
         tokio::select! {
@@ -227,6 +228,7 @@ impl Gateway {
         tracing::info!("draining in-flight requests; send a second signal to exit immediately");
         self.admin.readiness.send_replace(Readiness::Draining);
         let config = self.loaded.config.drain;
+        systemd::notify_stopping(config.delay.saturating_add(config.timeout));
         // `fault::broken` is false in production. Tests use it to introduce a bug and prove that they
         // detect it.
         let limit = if fault::broken("no_drain") { Duration::ZERO } else { config.timeout };
@@ -246,6 +248,7 @@ impl Gateway {
 
 fn report_reload(result: Result<(), GatewayError>) {
     publish_reload(result.is_ok());
+    systemd::notify_reloaded(result.is_ok());
     let Err(error) = result else { return tracing::info!("the configuration was reloaded") };
     for line in error.to_string().lines() {
         tracing::error!("{line}");

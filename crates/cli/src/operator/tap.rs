@@ -2,16 +2,14 @@
 //!
 //! The gateway streams one line of JSON per request from `GET /api/tap` on its admin listener.
 
-use std::error::Error;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use oncekey_admin::tap::{KEEPALIVE_INTERVAL, TapEvent, TapLine};
 use oncekey_config::Secret;
-use oncekey_proxy::tls;
-use reqwest::{Client, Response, StatusCode, Url, redirect};
+use reqwest::{Response, StatusCode, Url};
 use serde::Deserialize;
 
+use super::admin_client::{client_builder, root_cause};
 use crate::console::{Console, escape};
 use crate::exit::CliError;
 
@@ -21,16 +19,6 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_MISSED_KEEPALIVES: u32 = 3;
 
 const MAX_LINE_BYTES: usize = 1024 * 1024;
-
-/// Returns the URL of a local listener, replacing a wildcard address with loopback.
-pub(crate) fn local_url(address: SocketAddr) -> Url {
-    let ip = match address.ip() {
-        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
-        ip => ip,
-    };
-    format!("http://{}", SocketAddr::new(ip, address.port())).parse().expect("socket address forms a valid URL")
-}
 
 /// Prints request events from an admin listener until stdout is closed or the gateway disconnects.
 pub(crate) async fn tap(
@@ -73,7 +61,11 @@ async fn connect(listener: &Url, token: Option<Secret>, query: &[(&str, String)]
     if !query.is_empty() {
         url.query_pairs_mut().extend_pairs(query);
     }
-    let client = client(&url).map_err(CliError::failed)?;
+    let client = client_builder(&url)?
+        .connect_timeout(CONNECT_TIMEOUT)
+        .read_timeout(KEEPALIVE_INTERVAL * MAX_MISSED_KEEPALIVES)
+        .build()
+        .map_err(CliError::failed)?;
     let mut request = client.get(url);
     if let Some(token) = token {
         request = request.bearer_auth(token.expose());
@@ -83,24 +75,6 @@ async fn connect(listener: &Url, token: Option<Secret>, query: &[(&str, String)]
         CliError::unavailable(format_args!("cannot connect to the gateway at {listener}: {}", root_cause(&error)))
     })?;
     if response.status() == StatusCode::OK { Ok(response) } else { Err(response_error(response, listener).await) }
-}
-
-fn root_cause<'a>(mut error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
-    while let Some(source) = error.source() {
-        error = source;
-    }
-    error
-}
-
-fn client(url: &Url) -> Result<Client, String> {
-    let tls = tls::client_config(url.scheme() == "https").map_err(|error| error.to_string())?;
-    let client = Client::builder()
-        .tls_backend_preconfigured(tls)
-        .redirect(redirect::Policy::none())
-        .no_proxy()
-        .connect_timeout(CONNECT_TIMEOUT)
-        .read_timeout(KEEPALIVE_INTERVAL * MAX_MISSED_KEEPALIVES);
-    client.build().map_err(|error| error.to_string())
 }
 
 #[derive(Deserialize)]

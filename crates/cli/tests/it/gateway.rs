@@ -39,6 +39,7 @@ mod shadow;
 mod smuggling;
 mod startup;
 mod store_connections;
+mod supervision;
 mod tap;
 mod tls;
 mod traces;
