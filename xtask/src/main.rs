@@ -6,6 +6,7 @@
 #![allow(clippy::print_stdout, reason = "a command prints its result to stdout")]
 
 mod bench;
+mod dist;
 mod test;
 mod tidy;
 mod tools;
@@ -22,6 +23,7 @@ Commands:
   test [OPTIONS] [NEXTEST_ARGS]  Install missing tools, then run the checks and tests
   setup                          Install the servers and tools that the tests need
   tidy                           Check crate dependencies and documentation links
+  dist [--check]                 Build the wheel, archive, image and chart; --check also tests them
   bench [ARGS]                   Run the benchmarks (see `cargo xtask bench --help`)
   bench publish                  Copy the latest benchmark results into the documentation
 
@@ -52,6 +54,8 @@ fn main() -> ExitCode {
             Ok(options) => test::run(&options),
             Err(message) => return usage_error(&message),
         },
+        ["dist"] => dist::build().map(drop),
+        ["dist", "--check"] => dist::build().and_then(|packages| dist::check(&packages)),
         ["setup"] => tools::install_all(),
         ["tidy"] => tidy::run(),
         [] => return usage_error("a command is required"),

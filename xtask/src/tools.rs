@@ -27,6 +27,9 @@ const NEXTEST_VERSION: &str = "0.9.132";
 /// The conda project's installer library, used when `micromamba` is not available.
 const RATTLER: &str = "py-rattler==0.28.0";
 
+/// The wheel builder, and the C toolchain with which it links against an old glibc.
+const MATURIN: [&str; 2] = ["maturin==1.17.0", "ziglang==0.15.2"];
+
 /// The test applications and their lock files.
 const APPS: &str = "crates/testkit/apps";
 
@@ -51,6 +54,15 @@ const SYSTEM_PACKAGES: [SystemPackage; 9] = [
     SystemPackage { name: "prometheus", probe: &["promtool", "--version"] },
     SystemPackage { name: "sqlite3", probe: &["sqlite3", "--version"] },
     SystemPackage { name: "util-linux", probe: &["setpriv", "--version"] },
+];
+
+const PACKAGING_PACKAGES: [SystemPackage; 6] = [
+    PYTHON,
+    SystemPackage { name: "buildah", probe: &["buildah", "--version"] },
+    SystemPackage { name: "ca-certificates", probe: &["test", "-d", "/usr/share/ca-certificates/mozilla"] },
+    SystemPackage { name: "curl", probe: &["curl", "--version"] },
+    SystemPackage { name: "groff-base", probe: &["groff", "--version"] },
+    SystemPackage { name: "systemd", probe: &["systemd-analyze", "--version"] },
 ];
 
 /// Installs everything that the default and full tiers need.
@@ -79,6 +91,14 @@ pub(crate) fn install_for_benchmarks(needs_python: bool) -> Result {
         install_python_apps()?;
     }
     install_node_packages(&install_node()?, "bench-peer", "crates/bench/apps/peer").map(drop)
+}
+
+/// Installs the tools that build and check the packages. Returns the Python environment with maturin.
+pub(crate) fn install_for_packaging() -> Result<PathBuf> {
+    apt_install(&PACKAGING_PACKAGES)?;
+    install_once("maturin", (python_version()?, MATURIN), |directory| {
+        run(create_venv(Path::new("python3"), directory)?.args(MATURIN))
+    })
 }
 
 /// Installs PostgreSQL, Redis and Valkey.
@@ -187,7 +207,7 @@ fn conda_create(prefix: &Path, spec: &str) -> Result {
 }
 
 /// Creates a Python virtual environment and returns a `pip install` command for it.
-fn create_venv(python: &Path, directory: &Path) -> Result<Command> {
+pub(crate) fn create_venv(python: &Path, directory: &Path) -> Result<Command> {
     run(Command::new(python).args(["-m", "venv"]).arg(directory))?;
     let mut pip = Command::new(directory.join("bin/pip"));
     pip.args(["install", "--quiet"]);

@@ -1,0 +1,144 @@
+//! `cargo xtask dist`: builds the release packages for this machine's architecture.
+//!
+//! maturin compiles the binary once, into the wheel. The archive and the image contain a copy of
+//! that binary. Nothing is uploaded.
+
+mod archive;
+mod image;
+mod licenses;
+mod smoke_test;
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::workspace::{self, cargo, read, root, run};
+use crate::{Result, tools};
+
+/// All crates of the workspace have the same version.
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The oldest supported glibc, 2.28, is that of Debian 10 and Red Hat Enterprise Linux 8.
+const WHEEL_PLATFORM: &str = "manylinux_2_28";
+
+/// The files that [`build`] created.
+pub(crate) struct Packages {
+    wheel: PathBuf,
+    archive: PathBuf,
+    image: PathBuf,
+}
+
+/// Builds every package into `target/packages`, replacing that directory's contents.
+pub(crate) fn build() -> Result<Packages> {
+    let maturin = tools::install_for_packaging()?;
+    let output = empty_dir(root().join("target/packages"))?;
+
+    // The wheel's metadata can only refer to license files next to `pyproject.toml`.
+    fs::write(root().join(licenses::THIRD_PARTY_FILE), licenses::third_party_notices()?)?;
+    let wheel = build_wheel(&maturin, &output)?;
+    let binary = extract_binary(&wheel)?;
+    let archive = archive::build(&binary, &output)?;
+    let image = image::build(&binary, &output)?;
+    fs::remove_file(root().join(licenses::THIRD_PARTY_FILE))?;
+
+    let names = file_names(&output)?;
+    fs::write(output.join("SHA256SUMS"), read(Command::new("sha256sum").args(&names).current_dir(&output))?)?;
+    println!("Built in {}:", output.display());
+    for name in names {
+        println!("  {name} ({} kB)", output.join(&name).metadata()?.len().div_ceil(1000));
+    }
+    Ok(Packages { wheel, archive, image })
+}
+
+/// Installs and runs each package in a scratch directory, and checks that the crates can be published.
+pub(crate) fn check(packages: &Packages) -> Result {
+    println!("== wheel ==");
+    let venv = scratch_dir("wheel-check")?;
+    run(tools::create_venv(Path::new("python3"), &venv)?.arg("--no-index").arg(&packages.wheel))?;
+    smoke_test::run_binary(&venv.join("bin/oncekey"))?;
+    println!("== archive ==");
+    archive::check(&packages.archive)?;
+    println!("== image ==");
+    image::check(&packages.image)?;
+    println!("== crates ==");
+    check_crates()?;
+    println!("All packages passed their checks.");
+    Ok(())
+}
+
+fn build_wheel(venv: &Path, output: &Path) -> Result<PathBuf> {
+    let mut maturin = Command::new(venv.join("bin/maturin"));
+    maturin.current_dir(root()).env("CARGO_ZIGBUILD_PYTHON_PATH", venv.join("bin/python"));
+    run(maturin.args(["build", "--zig", "--compatibility", WHEEL_PLATFORM, "--out"]).arg(output))?;
+    match file_names(output)?.as_slice() {
+        [wheel] => Ok(output.join(wheel)),
+        files => Err(format!("expected maturin to build one wheel, but found {files:?}").into()),
+    }
+}
+
+fn extract_binary(wheel: &Path) -> Result<PathBuf> {
+    let directory = scratch_dir("wheel")?;
+    read(Command::new("python3").args(["-m", "zipfile", "--extract"]).arg(wheel).arg(&directory))?;
+    let binary = directory.join(format!("oncekey-{VERSION}.data/scripts/oncekey"));
+    fs::set_permissions(&binary, fs::Permissions::from_mode(0o755))?;
+    Ok(binary)
+}
+
+/// Packages each publishable crate and compiles it from its package alone.
+fn check_crates() -> Result {
+    let metadata = workspace::metadata()?;
+    let packages = metadata["packages"].as_array().into_iter().flatten();
+    let names = packages.filter(|package| package["publish"].is_null()).filter_map(|package| package["name"].as_str());
+    run(cargo().args(["package", "--locked", "--allow-dirty"]).args(names.flat_map(|name| ["--package", name])))
+}
+
+/// Returns an empty directory for intermediate files.
+fn scratch_dir(name: &str) -> Result<PathBuf> {
+    empty_dir(root().join("target/tmp/dist").join(name))
+}
+
+fn empty_dir(path: PathBuf) -> Result<PathBuf> {
+    if path.exists() {
+        fs::remove_dir_all(&path)?;
+    }
+    fs::create_dir_all(&path)?;
+    Ok(path)
+}
+
+/// Returns the names of a directory's entries, sorted.
+fn file_names(directory: &Path) -> Result<Vec<String>> {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(directory).map_err(|error| format!("cannot read {}: {error}", directory.display()))? {
+        names.push(entry?.file_name().to_string_lossy().into_owned());
+    }
+    names.sort();
+    Ok(names)
+}
+
+/// Copies a file and its permissions, following symbolic links and creating parent directories.
+fn copy(from: &Path, to: &Path) -> Result {
+    create_parent(to)?;
+    fs::copy(from, to).map_err(|error| format!("cannot copy {}: {error}", from.display()))?;
+    Ok(())
+}
+
+/// Writes a file, creating parent directories.
+fn write(path: &Path, contents: &str) -> Result {
+    create_parent(path)?;
+    Ok(fs::write(path, contents)?)
+}
+
+fn create_parent(path: &Path) -> std::io::Result<()> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)
+}
+
+/// Makes a directory tree readable by everyone and writable only by its owner, whatever the umask is.
+fn normalize_permissions(directory: &Path) -> Result {
+    read(Command::new("chmod").args(["-R", "u=rwX,go=rX"]).arg(directory)).map(drop)
+}
+
+/// Returns the Rust target of this machine, such as `x86_64-unknown-linux-gnu`.
+fn host_target() -> Result<String> {
+    Ok(read(Command::new("rustc").args(["--print", "host-tuple"]))?.trim().to_owned())
+}
