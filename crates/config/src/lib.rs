@@ -12,7 +12,7 @@
 //! Add a field to `settings.rs` and a line to `defaults.toml`, use the field in `build.rs`, and
 //! describe it in `docs/configuration.md`. Its environment variable, error messages and
 //! `check-config` output are generated. A top-level setting requires a restart unless `reload.rs`
-//! lists it.
+//! lists it. Then update the JSON Schema with `UPDATE_SCHEMA=1 cargo xtask test schema_is_current`.
 
 mod address;
 mod build;

@@ -6,6 +6,7 @@ mod errors;
 mod precedence;
 mod profiles;
 mod round_trip;
+mod schema;
 
 use super::{Environment, Flag, LoadedConfig, Purpose, Sources, resolve};
 

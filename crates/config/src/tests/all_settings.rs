@@ -20,14 +20,14 @@ fn load_without_cross_checks(file: &str, environment: Environment) -> LoadedConf
 }
 
 /// Returns the allowed values as listed in errors. No setting accepts a float.
-fn allowed_values(setting: &Setting) -> String {
+pub(super) fn allowed_values(setting: &Setting) -> String {
     let error = setting.validate(&Value::Float(1.5)).expect_err(setting.name);
     let (_, allowed) = error.split_once("; allowed: ").expect(&error);
     allowed.to_owned()
 }
 
 /// Returns the limits of a duration, size or count.
-fn limits(setting: &Setting) -> Option<[String; 2]> {
+pub(super) fn limits(setting: &Setting) -> Option<[String; 2]> {
     if setting.example.is_array() {
         return None;
     }
@@ -37,7 +37,19 @@ fn limits(setting: &Setting) -> Option<[String; 2]> {
     Some([min.to_owned(), max.to_owned()])
 }
 
-fn to_value(text: &str) -> Value {
+/// Returns the words that a setting accepts, if it accepts nothing else.
+pub(super) fn keywords(setting: &Setting) -> Option<Vec<String>> {
+    let allowed = allowed_values(setting);
+    (!allowed.replace(", ", "").contains([' ', ':'])).then(|| allowed.split(", ").map(str::to_owned).collect())
+}
+
+/// Returns the table rows of the configuration reference by setting name, without the name column.
+pub(super) fn reference_rows() -> BTreeMap<&'static str, &'static str> {
+    let reference = include_str!("../../../../docs/configuration.md");
+    reference.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | ")).collect()
+}
+
+pub(super) fn to_value(text: &str) -> Value {
     text.parse().unwrap_or_else(|_| text.into())
 }
 
@@ -156,9 +168,7 @@ fn declared_values_reach_the_matching_store() {
 
 #[test]
 fn reference_lists_every_setting_with_its_default_and_range() {
-    let reference = include_str!("../../../../docs/configuration.md");
-    let rows: BTreeMap<_, _> =
-        reference.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | ")).collect();
+    let rows = reference_rows();
     // Reversed, so that a name at two levels maps to its top-level entry, which has the default.
     let settings: BTreeMap<_, _> = SETTINGS.iter().rev().map(|setting| (setting.name, setting)).collect();
     assert_eq!(rows.keys().collect::<Vec<_>>(), settings.keys().collect::<Vec<_>>());
@@ -167,12 +177,10 @@ fn reference_lists_every_setting_with_its_default_and_range() {
         let cells: Vec<_> = rows[name].split(" | ").map(|cell| cell.replace('`', "")).collect();
         let default = if setting.has_default { setting.example.to_string() } else { "unset".to_owned() };
         assert_eq!(cells[0], default, "default of {name}");
-        let allowed = allowed_values(setting);
-        let is_keyword_list = !allowed.replace(", ", "").contains([' ', ':']);
         if let Some([min, max]) = limits(setting) {
             assert_eq!(cells[1].trim_start_matches("whole seconds from "), format!("{min} to {max}"), "{name}");
-        } else if is_keyword_list {
-            assert_eq!(cells[1], allowed, "{name}");
+        } else if let Some(keywords) = keywords(setting) {
+            assert_eq!(cells[1], keywords.join(", "), "{name}");
         }
     }
 }
