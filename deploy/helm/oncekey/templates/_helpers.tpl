@@ -1,0 +1,43 @@
+{{/* The name of the resources. It leaves room for the suffix "-admin". */}}
+{{- define "oncekey.fullname" -}}
+{{- $name := ternary .Release.Name (printf "%s-oncekey" .Release.Name) (contains "oncekey" .Release.Name) -}}
+{{- .Values.fullnameOverride | default $name | trunc 57 | trimSuffix "-" -}}
+{{- end -}}
+
+{{- define "oncekey.selectorLabels" -}}
+app.kubernetes.io/name: oncekey
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{- define "oncekey.labels" -}}
+{{ include "oncekey.selectorLabels" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+{{- end -}}
+
+{{/*
+Not empty if the store is inside the pod. The chart cannot read an existing Secret. If one contains
+such a URL, the gateway refuses to start, because `single_node` is not set.
+*/}}
+{{- define "oncekey.embeddedStore" -}}
+{{- regexFind "^(sqlite|memory):" .Values.store.url -}}
+{{- end -}}
+
+{{/* The environment variables that come from Secrets, and the names of their chart values. */}}
+{{- define "oncekey.secretVariables" -}}
+ONCEKEY_STORE: store
+ONCEKEY_FAST: fast
+ONCEKEY_ADMIN_TOKEN: adminToken
+ONCEKEY_ADMIN_READ_TOKEN: adminReadToken
+{{- end -}}
+
+{{/* The data of the chart's own Secret. */}}
+{{- define "oncekey.secretData" -}}
+{{- range $variable, $name := include "oncekey.secretVariables" . | fromYaml }}
+{{- $secret := get $.Values $name }}
+{{- with $secret.url | default $secret.value }}
+{{ $variable }}: {{ b64enc . | quote }}
+{{- end }}
+{{- end }}
+{{- end -}}

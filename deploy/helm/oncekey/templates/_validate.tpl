@@ -1,0 +1,76 @@
+{{/* Rejects values that could execute an operation twice, leak a secret or prevent startup. */}}
+{{- define "oncekey.validate" -}}
+{{- include "oncekey.validateManagedSettings" . -}}
+{{- include "oncekey.validateStore" . -}}
+{{- include "oncekey.validateScopes" . -}}
+{{- if not .Values.config.upstream -}}
+  {{- fail "config.upstream is not set; set it to the URL of your API, such as http://orders-headless:8000" -}}
+{{- end -}}
+{{- range $name := include "oncekey.secretVariables" . | fromYaml -}}
+  {{- $secret := get $.Values $name -}}
+  {{- if and $secret.existingSecret (or $secret.url $secret.value) -}}
+    {{- fail (printf "%s has both a value and existingSecret; remove one of them" $name) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Other resources depend on these settings, so neither `config` nor `extraEnv` may change them. */}}
+{{- define "oncekey.validateManagedSettings" -}}
+{{- $managed := dict
+  "store" "store.url or store.existingSecret"
+  "fast" "fast.url or fast.existingSecret"
+  "single_node" "store.url"
+  "listen" "bindAddress and service.port"
+  "admin.listen" "bindAddress"
+  "admin.token" "adminToken"
+  "admin.read_token" "adminReadToken"
+  "drain" "shutdown.drainSeconds"
+  "drain_delay" "shutdown.delaySeconds"
+-}}
+{{- $settings := keys .Values.config -}}
+{{- range keys (.Values.config.admin | default dict) -}}
+  {{- $settings = append $settings (printf "admin.%s" .) -}}
+{{- end -}}
+{{- range $setting, $replacement := $managed -}}
+  {{- if has $setting $settings -}}
+    {{- fail (printf "config.%s is managed by the chart; use %s instead" $setting $replacement) -}}
+  {{- end -}}
+  {{- range $.Values.extraEnv -}}
+    {{- if eq .name (printf "ONCEKEY_%s" ($setting | replace "." "_" | upper)) -}}
+      {{- fail (printf "%s in extraEnv is managed by the chart; use %s instead" .name $replacement) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "oncekey.validateStore" -}}
+{{- $embedded := include "oncekey.embeddedStore" . -}}
+{{- if not (or .Values.store.url .Values.store.existingSecret) -}}
+  {{- fail "no store is set; set store.existingSecret to a Secret that contains the URL, or set store.url" -}}
+{{- end -}}
+{{- if and $embedded (gt (int .Values.replicaCount) 1) -}}
+  {{- fail (printf "replicas cannot share a %s store, so a retry could execute again; set replicaCount to 1, or use PostgreSQL or Redis" (trimSuffix ":" $embedded)) -}}
+{{- end -}}
+{{- if eq $embedded "sqlite:" -}}
+  {{- if not .Values.persistence.enabled -}}
+    {{- fail "a SQLite store without a volume loses its records when the pod is replaced; set persistence.enabled to true" -}}
+  {{- end -}}
+  {{- if not (regexMatch "^sqlite:(/var/lib/oncekey/)?[^/]+$" .Values.store.url) -}}
+    {{- fail "the SQLite file must be directly in the volume at /var/lib/oncekey; set store.url to sqlite:oncekey.db" -}}
+  {{- end -}}
+{{- else if .Values.persistence.enabled -}}
+  {{- fail "only a SQLite store uses a volume; set store.url to sqlite:oncekey.db, or persistence.enabled to false" -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Like the gateway, requires each route to get a scope from itself, the defaults or a profile. */}}
+{{- define "oncekey.validateScopes" -}}
+{{- $config := .Values.config -}}
+{{- $defaults := $config.defaults | default dict -}}
+{{- range $route := $config.route | default (list dict) -}}
+  {{- $profile := coalesce $route.profile $defaults.profile $config.profile "default" -}}
+  {{- if not (or $route.scope $defaults.scope (has $profile (list "stripe" "yookassa" "webhook"))) -}}
+    {{- fail (printf "no scope is set for %s, so one client could receive another's responses; set config.defaults.scope (see docs/guides/scopes.md)" ($route.path | default "the default route")) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}

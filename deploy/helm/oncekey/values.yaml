@@ -1,0 +1,124 @@
+# See docs/guides/kubernetes.md. You must set the store, `config.upstream` and a scope.
+
+image:
+  # The name that `cargo xtask dist` gives the image. Push it to your registry and set that name here.
+  repository: localhost/oncekey
+  # Defaults to the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Must be 1 with a SQLite or memory store.
+replicaCount: 2
+
+# The contents of oncekey.toml, written as YAML. See docs/configuration.md. This becomes a ConfigMap, so
+# refer to secrets as "env:NAME" or "file:PATH", and supply them with `extraEnv` or `extraVolumes`.
+config: {}
+#  upstream: http://orders-headless:8000
+#  auth:
+#    url: http://orders-headless:8000/auth
+#  defaults:
+#    scope: ["auth:X-Account-Id"]
+#  route:
+#    - path: /orders
+#      methods: [POST]
+#      key: required
+
+# For each of the next four values, either name an existing Secret and its key, or give the value
+# itself, which the chart then puts in a Secret.
+
+# The URL of the record store, such as postgres://USER:PASSWORD@HOST/DATABASE or sqlite:oncekey.db.
+store:
+  url: ""
+  existingSecret: ""
+  key: url
+# Optional: the URL of a Redis cache in front of PostgreSQL.
+fast:
+  url: ""
+  existingSecret: ""
+  key: url
+# Optional: the read-write and read-only tokens for the dashboard and the admin API. Without a token,
+# the admin port serves only health checks and metrics.
+adminToken:
+  value: ""
+  existingSecret: ""
+  key: token
+adminReadToken:
+  value: ""
+  existingSecret: ""
+  key: read-token
+
+# The chart derives terminationGracePeriodSeconds from these values.
+shutdown:
+  # The gateway's `drain_delay`: time for Services and load balancers to stop sending new connections.
+  delaySeconds: 10
+  # The gateway's `drain`: time for running requests to finish.
+  drainSeconds: 70
+
+# The volume for a SQLite store. Use block storage, not a network file system such as NFS.
+persistence:
+  enabled: false
+  existingClaim: ""
+  storageClass: ""
+  size: 10Gi
+
+# The address that both listeners bind. Use "[::]" in an IPv6 or dual-stack cluster.
+bindAddress: 0.0.0.0
+
+# The Service for API traffic. It never includes the admin port.
+service:
+  type: ClusterIP
+  port: 80
+  annotations: {}
+
+# Created only if there are several replicas, because it cannot keep a single one available.
+podDisruptionBudget:
+  enabled: true
+  maxUnavailable: 1
+
+# These two resources need the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+prometheusRule:
+  # The rules cover every gateway that a Prometheus scrapes, so enable them in only one release.
+  enabled: false
+  labels: {}
+  # Overrides for the alert thresholds in files/parameters.yml, such as `processing_seconds: 600`.
+  parameters: {}
+
+# There is no default memory limit, because a killed gateway leaves its running operations unknown.
+# If you set one, keep it well above `config.max_buffered` (256MiB by default).
+resources:
+  requests:
+    cpu: 100m
+    memory: 128Mi
+
+# These defaults meet the "restricted" Pod Security Standard.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+# By default, the scheduler prefers to put replicas on different nodes.
+topologySpreadConstraints: []
+priorityClassName: ""
+fullnameOverride: ""
