@@ -6,6 +6,7 @@
 #![allow(clippy::print_stdout, reason = "a command prints its result to stdout")]
 
 mod bench;
+mod dist;
 mod test;
 mod tidy;
 mod tools;
@@ -52,6 +53,7 @@ fn main() -> ExitCode {
             Ok(options) => test::run(&options),
             Err(message) => return usage_error(&message),
         },
+        ["dist", "--check"] => dist::check(),
         ["setup"] => tools::install_all(),
         ["tidy"] => tidy::run(),
         [] => return usage_error("a command is required"),

@@ -41,6 +41,8 @@ const PYTHON: SystemPackage =
 
 const CHROMIUM: SystemPackage = SystemPackage { name: "chromium", probe: &["chromium", "--version"] };
 
+const PROMTOOL: SystemPackage = SystemPackage { name: "prometheus", probe: &["promtool", "--version"] };
+
 const SYSTEM_PACKAGES: [SystemPackage; 9] = [
     PYTHON,
     SystemPackage { name: "curl", probe: &["curl", "--version"] },
@@ -48,7 +50,7 @@ const SYSTEM_PACKAGES: [SystemPackage; 9] = [
     SystemPackage { name: "openssl", probe: &["openssl", "version"] },
     SystemPackage { name: "nghttp2-client", probe: &["h2load", "--version"] },
     SystemPackage { name: "pgbouncer", probe: &["/usr/sbin/pgbouncer", "--version"] },
-    SystemPackage { name: "prometheus", probe: &["promtool", "--version"] },
+    PROMTOOL,
     SystemPackage { name: "sqlite3", probe: &["sqlite3", "--version"] },
     SystemPackage { name: "util-linux", probe: &["setpriv", "--version"] },
 ];
@@ -110,6 +112,14 @@ fn install_python_apps() -> Result<PathBuf> {
     })
 }
 
+/// Installs promtool, and a Python environment with the Kubernetes schemas and PyYAML. Returns that environment.
+pub(crate) fn install_manifest_validators() -> Result<PathBuf> {
+    apt_install(&[PROMTOOL])?;
+    let (spec, package) = ("python=3.12", "kubernetes-validate==1.37.0");
+    let python = conda_install("cpython", spec)?.join("bin/python");
+    install_once("kubernetes-validate", (spec, package), |directory| run(create_venv(&python, directory)?.arg(package)))
+}
+
 fn install_node() -> Result<PathBuf> {
     conda_install("node", "nodejs=22")
 }
@@ -169,7 +179,7 @@ fn apt_install(packages: &[SystemPackage]) -> Result {
     }
 }
 
-fn conda_install(name: &str, spec: &str) -> Result<PathBuf> {
+pub(crate) fn conda_install(name: &str, spec: &str) -> Result<PathBuf> {
     install_once(name, spec, |directory| conda_create(directory, spec))
 }
 
