@@ -70,10 +70,10 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: cargo xtask fuzz
-      - name: Save the failing inputs
+      - run: cargo xtask fuzz --seconds 600
+      - name: Save the corpus, which now contains the failing input
         if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: fuzz-artifacts
-          path: fuzz/artifacts
+          name: fuzz-corpus
+          path: fuzz/corpus
