@@ -6,6 +6,7 @@
 mod archive;
 mod image;
 mod licenses;
+mod manifests;
 mod smoke_test;
 
 use std::fs;
@@ -21,6 +22,8 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The oldest supported glibc, 2.28, is that of Debian 10 and Red Hat Enterprise Linux 8.
 const WHEEL_PLATFORM: &str = "manylinux_2_28";
+
+const CONFIG_SCHEMA: &str = "docs/oncekey.schema.json";
 
 /// The files that [`build`] created.
 pub(crate) struct Packages {
@@ -41,6 +44,8 @@ pub(crate) fn build() -> Result<Packages> {
     let archive = archive::build(&binary, &output)?;
     let image = image::build(&binary, &output)?;
     fs::remove_file(root().join(licenses::THIRD_PARTY_FILE))?;
+    manifests::package_chart(&output)?;
+    copy(&root().join(CONFIG_SCHEMA), &output.join("oncekey.schema.json"))?;
 
     let names = file_names(&output)?;
     fs::write(output.join("SHA256SUMS"), read(Command::new("sha256sum").args(&names).current_dir(&output))?)?;
@@ -51,7 +56,7 @@ pub(crate) fn build() -> Result<Packages> {
     Ok(Packages { wheel, archive, image })
 }
 
-/// Installs and runs each package in a scratch directory, and checks that the crates can be published.
+/// Installs and runs the wheel, the archive and the image, and checks the manifests and the crates.
 pub(crate) fn check(packages: &Packages) -> Result {
     println!("== wheel ==");
     let venv = scratch_dir("wheel-check")?;
@@ -61,6 +66,8 @@ pub(crate) fn check(packages: &Packages) -> Result {
     archive::check(&packages.archive)?;
     println!("== image ==");
     image::check(&packages.image)?;
+    println!("== manifests ==");
+    manifests::check(&venv.join("bin/oncekey"))?;
     println!("== crates ==");
     check_crates()?;
     println!("All packages passed their checks.");

@@ -4,7 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::{VERSION, copy, file_names, host_target, licenses, normalize_permissions, scratch_dir, smoke_test, write};
+use super::{
+    CONFIG_SCHEMA, VERSION, copy, file_names, host_target, licenses, normalize_permissions, scratch_dir, smoke_test,
+    write,
+};
 use crate::Result;
 use crate::workspace::{read, root, run};
 
@@ -13,10 +16,11 @@ const CONFIG: &str = "share/oncekey/oncekey.toml";
 const MAN_PAGES: &str = "share/man/man1";
 
 /// Files from the workspace, and their paths in the archive.
-const FILES: [(&str, &str); 4] = [
+const FILES: [(&str, &str); 5] = [
     ("deploy/systemd/oncekey.service", UNIT),
     ("deploy/systemd/sysusers.conf", "lib/sysusers.d/oncekey.conf"),
     ("deploy/systemd/oncekey.toml", CONFIG),
+    (CONFIG_SCHEMA, "share/oncekey/oncekey.schema.json"),
     ("CHANGELOG.md", "share/doc/oncekey/CHANGELOG.md"),
 ];
 
