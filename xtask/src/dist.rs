@@ -97,7 +97,11 @@ fn check_crates() -> Result {
     let metadata = workspace::metadata()?;
     let packages = metadata["packages"].as_array().into_iter().flatten();
     let names = packages.filter(|package| package["publish"].is_null()).filter_map(|package| package["name"].as_str());
-    run(cargo().args(["package", "--locked", "--allow-dirty"]).args(names.flat_map(|name| ["--package", name])))
+    let mut package = cargo();
+    // A package does not inherit the workspace's profiles, and debug information would only slow the check.
+    package.env("CARGO_PROFILE_DEV_DEBUG", "false").env("CARGO_INCREMENTAL", "0");
+    package.args(["package", "--locked", "--allow-dirty", "--target-dir", "target/tmp/crates"]);
+    run(package.args(names.flat_map(|name| ["--package", name])))
 }
 
 /// Returns an empty directory for intermediate files.

@@ -65,7 +65,7 @@ pub(super) fn check(archive: &Path) -> Result {
     let binary = prefix.join("bin/oncekey");
     smoke_test::run_binary(&binary)?;
 
-    lint(Command::new(&binary).arg("check-config").arg(prefix.join(CONFIG)))?;
+    read(Command::new(&binary).env_clear().arg("check-config").arg(prefix.join(CONFIG)))?;
     lint(Command::new("bash").arg("-n").arg(prefix.join(COMPLETIONS[0].1)))?;
     let man_pages = prefix.join(MAN_PAGES);
     lint(

@@ -1,5 +1,6 @@
 //! Runs an installed gateway in front of an API that counts its executions.
 
+use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
@@ -63,9 +64,12 @@ pub(super) fn run(installation: &Installation<'_>) -> Result {
     if is_healthy() {
         return Err("the health check passed before the gateway was started".into());
     }
-    let _gateway = Gateway::start((installation.oncekey)(&environment).args(installation.serve_arguments))?;
+    let log = scratch_dir("log")?.join("gateway.log");
+    let mut serve = (installation.oncekey)(&environment);
+    serve.args(installation.serve_arguments).stdin(Stdio::null()).stderr(File::create(&log)?);
+    let _gateway = Gateway(serve.spawn()?);
     if !poll(is_healthy) {
-        return Err("the gateway did not become healthy".into());
+        return Err(format!("the gateway did not become healthy:\n{}", fs::read_to_string(log)?).into());
     }
 
     let orders = [order(listen, "first")?, order(listen, "first")?, order(listen, "second")?];
@@ -134,15 +138,9 @@ fn poll(mut condition: impl FnMut() -> bool) -> bool {
 /// A gateway process, which is stopped on drop.
 struct Gateway(Child);
 
-impl Gateway {
-    fn start(command: &mut Command) -> Result<Self> {
-        Ok(Self(command.stdin(Stdio::null()).spawn()?))
-    }
-}
-
 impl Drop for Gateway {
     fn drop(&mut self) {
-        // `Child::kill` sends SIGKILL, which buildah cannot forward to the container.
+        // `Child::kill` sends SIGKILL, which would not let buildah stop its container.
         let _ = read(Command::new("sh").args(["-c", &format!("kill -TERM {}", self.0.id())]));
         if !poll(|| !matches!(self.0.try_wait(), Ok(None))) {
             let _ = self.0.kill();
