@@ -66,7 +66,7 @@ async fn health_passes_until_the_gateway_drains() {
 
     gateway.process.terminate().expect("SIGTERM");
     oncekey_testkit::wait_until("the drain to begin", async || {
-        (gateway.admin_get("/readyz").await.status() == 503).then_some(())
+        (gateway.admin_get("/readyz").await.status == 503).then_some(())
     })
     .await;
     assert_failure(&health(gateway.admin), 1, &["not ready", "503 draining"]);
