@@ -96,6 +96,15 @@ pub(crate) enum Command {
     /// differences. Exits with status 1 if the gateway would reject a request or if the second is
     /// not a retry.
     Explain(ExplainArguments),
+    /// Check from the outside that an API honors Idempotency-Key
+    ///
+    /// Works with any server. Checks replay, concurrent duplicates, mismatch, scope isolation, client
+    /// disconnect, path spellings and replay without credentials. Sends at most 100 requests, which are
+    /// real writes.
+    ///
+    /// Exit status: 1 if a check fails, 69 if the server is unreachable, 64 for invalid arguments,
+    /// and otherwise 0, even if some checks are inconclusive.
+    Verify(crate::verify::VerifyArguments),
     /// Create or upgrade the store's schema
     Migrate(MigrateArguments),
     /// Copy records, queued operations and the audit log to another store
@@ -152,6 +161,7 @@ impl Command {
         match self {
             Self::Check(arguments) => arguments.json,
             Self::Explain(arguments) => arguments.json,
+            Self::Verify(arguments) => arguments.json,
             Self::Tap(arguments) => arguments.json,
             Self::Copy(arguments) => arguments.json,
             Self::Rekey(arguments) => arguments.json,

@@ -17,7 +17,7 @@ use crate::arguments::{
 };
 use crate::console::Console;
 use crate::exit::CliError;
-use crate::{check, demo, explain, manual, operator};
+use crate::{check, demo, explain, manual, operator, verify};
 
 /// Runs the selected command on the standard streams.
 pub(crate) async fn run(command: Command, environment: Environment) -> Result<(), CliError> {
@@ -37,6 +37,7 @@ pub(crate) async fn run(command: Command, environment: Environment) -> Result<()
             let config = load(&arguments.sources(environment))?.config;
             explain::run(&arguments.requests(), &config, console).await
         }
+        Command::Verify(arguments) => verify::run(arguments, console).await,
         Command::Migrate(arguments) => {
             let config = load(&arguments.store.sources(environment))?.config;
             migrate(&config.store, arguments.print_sql, console).await

@@ -5,7 +5,7 @@
 //! A request's *canonical form* is the normalized content that its fingerprint hashes. The *recipe* is
 //! the encoding version and the route's fingerprint settings, such as ignored fields.
 
-mod file;
+pub(crate) mod file;
 mod report;
 #[cfg(test)]
 mod tests;

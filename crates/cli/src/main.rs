@@ -10,6 +10,7 @@ mod explain;
 mod logging;
 mod manual;
 mod operator;
+mod verify;
 
 use std::process::ExitCode;
 use std::time::Duration;

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::Command;
 
 use oncekey_testkit::{Client, Process, TempDir, TestRequest};
+use oncekey_verify::{Status, Verifier};
 
 async fn start(dir: &Path) -> (Process, Client) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_example-axum"));
@@ -36,4 +37,15 @@ async fn order_is_placed_once_across_restart() {
     let (_process, client) = start(dir.path()).await;
     let after_restart = client.post("/orders", "acc-1", "order-7", "tea").await.unwrap();
     assert_eq!((after_restart.is_replay(), &after_restart.body), (true, &first.body));
+}
+
+#[tokio::test]
+async fn example_passes_verify() {
+    let dir = TempDir::new().unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_example-axum"));
+    let process = Process::start(command.arg("127.0.0.1:0").arg(dir.path().join("orders.db"))).unwrap();
+    let line = process.stderr().wait_for("listening on http://").await.unwrap();
+    let address = line.rsplit('/').next().unwrap();
+    let report = Verifier::builder(format!("http://{address}/orders")).build().unwrap().run().await;
+    assert_eq!((report.checks[0].status, report.count(Status::Fail)), (Status::Pass, 0), "{report}");
 }

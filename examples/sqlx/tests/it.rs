@@ -5,7 +5,9 @@
 use std::net::SocketAddr;
 use std::process::Command;
 
+use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Client, PostgresServer, Process, Release, wait_until};
+use oncekey_verify::{Status, Verifier};
 
 async fn start(url: &str) -> (Process, Client) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_example-sqlx"));
@@ -65,6 +67,17 @@ async fn order_and_response_commit_atomically() {
                   ASSERT (SELECT count(*) FROM idempotency_keys) = 4; \
                   ASSERT (SELECT pieces FROM stock WHERE sku = 'coffee') = 99; END $$";
     server.execute(&database, counts).await.unwrap();
+}
+
+#[tokio::test]
+async fn example_passes_verify() {
+    let url = POSTGRES_15.url(&POSTGRES_15.database().await.unwrap());
+    let (process, _client) = start(&url).await;
+    let line = process.stderr().wait_for("listening on http://").await.unwrap();
+    let origin = line.trim_start_matches("listening on ");
+    let request = axum::http::Request::post("/orders").body("coffee".into()).unwrap();
+    let report = Verifier::builder(origin).request(request).build().unwrap().run().await;
+    assert_eq!((report.checks[0].status, report.count(Status::Fail)), (Status::Pass, 0), "{report}");
 }
 
 /// Waits until a row of `pg_stat_activity` matches `condition`.

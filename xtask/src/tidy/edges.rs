@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 /// Each workspace crate and the workspace crates that it may depend on.
-const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 28] = [
+const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 29] = [
     ("oncekey-core", &[]),
     ("oncekey-store-tls", &[]),
     ("oncekey-store", &["oncekey-core"]),
@@ -46,6 +46,7 @@ const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 28] = [
             "oncekey-tower",
         ],
     ),
+    ("oncekey-verify", &["oncekey-core"]),
     (
         "oncekey-cli",
         &[
@@ -58,6 +59,7 @@ const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 28] = [
             "oncekey-store",
             "oncekey-store-sealed",
             "oncekey-tower",
+            "oncekey-verify",
         ],
     ),
     (
@@ -88,8 +90,14 @@ const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 28] = [
 ];
 
 /// Crates that any crate may use as a dev-dependency.
-const TEST_SUPPORT: [&str; 5] =
-    ["oncekey-store-test", "oncekey-testkit", "oncekey-store-sqlite", "oncekey-store-postgres", "oncekey-store-sealed"];
+const TEST_SUPPORT: [&str; 6] = [
+    "oncekey-store-test",
+    "oncekey-testkit",
+    "oncekey-store-sqlite",
+    "oncekey-store-postgres",
+    "oncekey-store-sealed",
+    "oncekey-verify",
+];
 
 /// Checks the output of `cargo metadata --no-deps`.
 pub(super) fn check(metadata: &Value) -> Vec<String> {

@@ -23,19 +23,19 @@ const MAX_HEAD_BYTES: usize = 1024 * 1024;
 
 /// A request read from a file.
 #[derive(Debug)]
-pub(super) struct ParsedRequest {
-    pub(super) head: request::Parts,
+pub(crate) struct ParsedRequest {
+    pub(crate) head: request::Parts,
     /// `None` if the body is truncated or has invalid framing.
-    pub(super) body: Option<Bytes>,
+    pub(crate) body: Option<Bytes>,
     /// Why the gateway would reject the request as invalid HTTP.
-    pub(super) rejection: Option<&'static str>,
+    pub(crate) rejection: Option<&'static str>,
     /// Notes for the user about parts that were added or ignored.
     pub(super) notes: Vec<String>,
 }
 
 /// Reads a request from a file, or from stdin if `path` is `-`. Input that is not HTTP is a usage
 /// error. The read blocks, which is fine because the command has no other tasks.
-pub(super) async fn read(path: &Path) -> Result<ParsedRequest, CliError> {
+pub(crate) async fn read(path: &Path) -> Result<ParsedRequest, CliError> {
     let unreadable = |error| CliError::usage(format_args!("{}: cannot read file: {error}", path.display()));
     let mut bytes = Vec::new();
     if path.as_os_str() == "-" {

@@ -13,3 +13,4 @@ mod manual;
 mod metric_counts;
 mod monitoring;
 mod server;
+mod verify;

@@ -1,6 +1,7 @@
 //! The scenarios from the README.
 
 use oncekey_testkit::{Client, TestRequest};
+use oncekey_verify::{Status, Verifier};
 use tokio::task::JoinSet;
 
 use crate::database::{Backend, Counts, TestDatabase, test_all_backends};
@@ -12,6 +13,7 @@ test_all_backends! {
     concurrent_duplicates_place_one_order
     duplicates_across_processes_place_one_order
     queued_order_survives_kill
+    example_passes_verify
 }
 
 async fn order_is_placed_once_and_scoped_to_account(backend: Backend) {
@@ -156,4 +158,11 @@ async fn duplicates_across_processes_place_one_order(backend: Backend) {
     }
     assert!(responses.iter().all(|ids| ids.len() == 2 && ids[0] == ids[1]), "{responses:?}");
     assert_eq!(database.committed_counts().await, Counts { orders: 40, records: 40 });
+}
+
+async fn example_passes_verify(backend: Backend) {
+    let database = TestDatabase::new(backend).await;
+    let (_process, address) = database.start().await;
+    let report = Verifier::builder(format!("http://{address}/orders")).build().unwrap().run().await;
+    assert_eq!((report.checks[0].status, report.count(Status::Fail)), (Status::Pass, 0), "{report}");
 }

@@ -4,7 +4,7 @@
 
 use std::process::Command;
 
-use oncekey_testkit::{Client, Process, TEST_TIMEOUT, TestRequest, free_address, python, wait_until};
+use oncekey_testkit::{Client, Process, TEST_TIMEOUT, TestRequest, by_tier, free_address, python, wait_until};
 
 use super::{EXAMPLES, Example, Sql, order};
 use crate::gateway::harness::{Gateway, assert_problem};
@@ -64,6 +64,17 @@ async fn check_endpoints(client: &Client) {
     assert!(matches!(status().await.as_str(), Some("processing" | "created")));
     send(TestRequest::get(format!("/oncekey/operations/{id}")).scope("acc-1").header("prefer", "wait=30")).await;
     wait_until("the queued order", async || (status().await == "created").then_some(())).await;
+}
+
+#[tokio::test]
+async fn examples_pass_verify() {
+    for &example in by_tier(&[Example::Express][..], &[Example::Express, Example::FastApi, Example::Django]) {
+        let (store, address) = (postgres_url().await, free_address().expect("allocate port"));
+        Sql::connect(&store).await.execute(&example.read("schema.sql")).await;
+        let _application = example.start(&store, address).await;
+        let gateway = Gateway::on_store(&store, &format!("http://{address}"), &example.read("oncekey.toml")).await;
+        crate::verify::assert_verified(&format!("http://{}/orders", gateway.address)).await;
+    }
 }
 
 #[tokio::test]

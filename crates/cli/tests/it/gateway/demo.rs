@@ -106,6 +106,14 @@ async fn printed_commands_show_replay_and_mismatch() {
 }
 
 #[tokio::test]
+async fn demo_passes_verify() {
+    let _lock = lock_demo_ports();
+    let directory = scratch_dir().expect("create directory");
+    let (_demo, banner) = start_demo(&mut oncekey(), directory.path()).await;
+    crate::verify::assert_verified(&format!("http://{}/orders", address_of(&banner, "gateway"))).await;
+}
+
+#[tokio::test]
 async fn concurrent_orders_execute_once() {
     let _lock = lock_demo_ports();
     let directory = scratch_dir().expect("create directory");
