@@ -33,7 +33,9 @@ pub(crate) async fn run(session: &mut Session<'_>) -> Vec<Finding> {
     };
     let mut findings: Vec<Finding> = Vec::new();
     for check in Check::ALL {
-        let replays = findings.first().is_some_and(|replay| replay.status == Status::Pass);
+        let status = |check| findings.iter().find(|finding| finding.check == check).map(|finding| finding.status);
+        let replays = status(Check::Replay) == Some(Status::Pass);
+        let has_race = status(Check::Concurrent) == Some(Status::Fail);
         let outcome = until(deadline, async {
             match check {
                 Check::Mismatch | Check::ScopeIsolation | Check::Credentials if session.template.is_webhook() => {
@@ -41,7 +43,10 @@ pub(crate) async fn run(session: &mut Session<'_>) -> Vec<Finding> {
                 }
                 Check::Replay => replay::check(session, &controls).await,
                 Check::Mismatch => mismatch::check(session).await,
-                Check::Concurrent if !session.evidence.is_empty() => concurrent::check(session).await,
+                Check::Concurrent if !session.evidence.is_empty() => concurrent::check(session, replays).await,
+                Check::Disconnect if replays && has_race => {
+                    Err(Verdict::not_run("its retry is a concurrent duplicate, and those are executed again"))
+                }
                 // A server that replays nothing would pass most of the other checks.
                 Check::ScopeIsolation if replays => scope::check(session).await,
                 Check::Disconnect if replays => disconnect::check(session).await,

@@ -101,11 +101,13 @@ pub(crate) struct Client<'a> {
     timeout: Duration,
     /// Loaded on first use, because a machine that only uses `http` may have no root certificates.
     tls: Option<TlsConnector>,
+    /// The shortest time that a TCP handshake has taken.
+    round_trip: Duration,
 }
 
 impl<'a> Client<'a> {
     pub(crate) const fn new(target: &'a Target, timeout: Duration) -> Self {
-        Self { target, timeout, tls: None }
+        Self { target, timeout, tls: None, round_trip: Duration::MAX }
     }
 
     pub(crate) async fn connect(&mut self) -> Result<Connection, ClientError> {
@@ -121,7 +123,7 @@ impl<'a> Client<'a> {
         };
         let started = Instant::now();
         let tcp = TcpStream::connect(addresses.as_slice()).await?;
-        let round_trip = started.elapsed();
+        self.round_trip = self.round_trip.min(started.elapsed());
         tcp.set_nodelay(true)?;
         let socket = tcp.as_fd().try_clone_to_owned()?.into();
         let stream: Box<dyn Stream> = if *is_https {
@@ -132,7 +134,7 @@ impl<'a> Client<'a> {
         };
         let handshake = http1::Builder::new().title_case_headers(true).handshake(TokioIo::new(stream));
         let (sender, driver) = handshake.await.map_err(io::Error::other)?;
-        Ok(Connection { sender, driver, socket, round_trip, timeout: self.timeout })
+        Ok(Connection { sender, driver, socket, round_trip: self.round_trip, timeout: self.timeout })
     }
 
     fn tls(&mut self) -> Result<TlsConnector, rustls::Error> {
@@ -234,8 +236,8 @@ fn decode(headers: &HeaderMap, body: Bytes) -> Result<Bytes, ClientError> {
         None | Some(b"identity") => Ok(body),
         Some(b"gzip") if !body.is_empty() => {
             let mut decoded = Vec::new();
-            let mut decoder = flate2::read::GzDecoder::new(&*body).take(MAX_BODY_BYTES as u64 + 1);
-            decoder.read_to_end(&mut decoded).map_err(|error| ClientError::Body(error.to_string()))?;
+            let mut reader = flate2::read::GzDecoder::new(&*body).take(MAX_BODY_BYTES as u64 + 1);
+            reader.read_to_end(&mut decoded).map_err(|error| ClientError::Body(error.to_string()))?;
             if decoded.len() > MAX_BODY_BYTES { Err(too_large()) } else { Ok(decoded.into()) }
         }
         Some(_) => Ok(Bytes::new()),

@@ -8,7 +8,7 @@ use crate::client::Response;
 use crate::fields::{self, Kind};
 
 /// The position of the `Location` header among a response's values.
-pub(crate) const LOCATION_HEADER: &str = "Location header";
+pub(crate) const LOCATION_HEADER: &str = "Location";
 
 /// A response and the values in it that could identify an execution.
 ///
@@ -33,7 +33,7 @@ impl Observation {
             .filter(|(_, (kind, _))| *kind != Kind::Volatile)
             .collect();
         if let Some(location) = response.header(LOCATION) {
-            values.insert(LOCATION_HEADER.to_owned(), (Kind::PrimaryId, mask(location)));
+            values.insert(LOCATION_HEADER.to_owned(), (Kind::OtherId, mask(location)));
         }
         Self { response, values, was_in_progress: false }
     }

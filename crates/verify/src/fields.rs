@@ -62,9 +62,9 @@ pub(crate) struct Field<'a> {
 /// The likely meaning of a value. Earlier variants are better evidence of an execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
-    /// The `Location` header, or a value named `id`.
+    /// A value named `id`.
     PrimaryId,
-    /// A value with a name such as `order_id`.
+    /// The `Location` header, or a value with a name such as `order_id`.
     OtherId,
     Other,
     /// A time, a request ID or a similar value, which may change even in a replay.

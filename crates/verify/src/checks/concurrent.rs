@@ -13,10 +13,11 @@ use crate::template::Request;
 const ROUNDS: usize = 3;
 const DUPLICATES: usize = 5;
 
-pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
+/// `replays` says whether the replay check passed.
+pub(super) async fn check(session: &mut Session<'_>, replays: bool) -> Outcome {
     let mut overlapping_rounds = 0;
     for _ in 0..ROUNDS {
-        overlapping_rounds += usize::from(round(session).await?);
+        overlapping_rounds += usize::from(round(session, replays).await?);
     }
     if overlapping_rounds == 0 {
         return Err(Verdict::inconclusive(
@@ -30,7 +31,7 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
 }
 
 /// Returns whether the requests overlapped.
-async fn round(session: &mut Session<'_>) -> Result<bool, Verdict> {
+async fn round(session: &mut Session<'_>, replays: bool) -> Result<bool, Verdict> {
     let request = session.template.request();
     let (mut overlapped, responses) = send_together(session, &request).await?;
     let mut results = Vec::new();
@@ -58,7 +59,7 @@ async fn round(session: &mut Session<'_>) -> Result<bool, Verdict> {
         return Err(verdict);
     }
     // The duplicates that were told to wait must get the same result when they retry.
-    if results.len() < DUPLICATES {
+    if replays && results.len() < DUPLICATES {
         let retry = session.retry(&request).await?;
         if !session.is_result(&retry.response) {
             return Err(unexpected("A retry after the duplicates", &retry.response));

@@ -32,8 +32,13 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
         return Err(unexpected(&subject, response));
     }
     match session.evidence.compare(&original, &other) {
-        Execution::Different => {}
         Execution::Unknown => return Err(unexpected(&subject, response)),
+        Execution::Same if !session.evidence.is_marked(&other) && original.differences(&other).next().is_some() => {
+            return Err(Verdict::inconclusive(
+                format!("{subject} used the same key and got the same ID in an otherwise different response."),
+                "The ID may be derived from the key or numbered per caller. Check that both operations exist.",
+            ));
+        }
         Execution::Same if session.evidence.is_marked(&other) || confirm_leak(session).await? => {
             return Err(shared_keys(
                 template,
@@ -41,7 +46,7 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
                 "A caller who guesses or reuses a key reads another caller's data, and its own operation never runs.",
             ));
         }
-        Execution::Same => {}
+        Execution::Same | Execution::Different => {}
     }
     let retry = session.retry(&request).await?;
     if !session.is_result(&retry.response) {

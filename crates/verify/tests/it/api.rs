@@ -25,6 +25,8 @@ pub(crate) enum Style {
     Gzip,
     Text,
     RandomIds,
+    IdFromKey,
+    NoAuthentication,
     /// Each caller has its own sequence of IDs, and the response does not name the caller.
     SequencePerCaller,
     InProgress(u16),
@@ -121,7 +123,7 @@ impl Api {
             return reject(404);
         }
         let caller = request.header("authorization");
-        if !matches!(caller, "Bearer ann" | "Bearer bob") {
+        if self.style != Style::NoAuthentication && !matches!(caller, "Bearer ann" | "Bearer bob") {
             let stored = state.records.get(&self.record_id(request, "Bearer ann")).and_then(|record| record.order);
             return match stored.filter(|_| self.fault == Fault::ReplaysBeforeAuthentication) {
                 Some(order) => Err(self.render(request, order, state.requests, true)),
@@ -151,7 +153,11 @@ impl Api {
         let sequence = if self.style == Style::SequencePerCaller { caller } else { "" };
         let sequence = state.sequences.entry(sequence.to_owned()).or_default();
         *sequence += 1;
-        let order = if self.style == Style::RandomIds { RandomState::new().hash_one(()) } else { *sequence };
+        let order = match self.style {
+            Style::RandomIds => RandomState::new().hash_one(()),
+            Style::IdFromKey => u64::from_str_radix(&request.header("idempotency-key")[..8], 16).unwrap(),
+            _ => *sequence,
+        };
         state.orders.insert(order);
         Ok(order)
     }

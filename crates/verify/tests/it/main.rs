@@ -134,6 +134,21 @@ async fn scope_is_inconclusive_without_a_valid_second_caller() {
 }
 
 #[tokio::test]
+async fn default_callers_reveal_shared_keys() {
+    let server = Api::start(Style::NoAuthentication, Fault::GlobalKeys).await;
+    let report = run(verifier(&server)).await;
+    assert_eq!(with_status(&report, Fail), [Check::ScopeIsolation], "{report}");
+    assert_eq!(with_status(&report, Inconclusive), [Check::Credentials], "{report}");
+}
+
+#[tokio::test]
+async fn id_derived_from_the_key_is_not_taken_for_a_leak() {
+    let server = Api::start(Style::IdFromKey, Fault::None).await;
+    let report = run(with_two_callers(&server)).await;
+    assert_eq!((finding(&report, Check::ScopeIsolation).status, report.count(Fail)), (Inconclusive, 0), "{report}");
+}
+
+#[tokio::test]
 async fn profile_requires_its_mismatch_status() {
     join_all([(Profile::Ietf, Pass), (Profile::Stripe, Fail)].map(async |(profile, status)| {
         let server = Api::start(Style::Plain, Fault::None).await;
