@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Client, FaultProxy, Postgres, Process, TestRequest, TestResponse, wait_until};
+use oncekey_verify::{Status, Verifier};
 use tokio::task::JoinSet;
 use tokio_postgres::NoTls;
 
@@ -155,4 +156,15 @@ async fn payment_is_charged_once_and_replayed() {
         Some("key-missing")
     );
     assert_eq!(fixture.counts().await, Counts { charges: 2, payments: 3, settled: 2, records: 2 });
+}
+
+#[tokio::test]
+async fn example_passes_verify() {
+    let fixture = Fixture::new(&POSTGRES_15).await;
+    let (_process, address) = fixture.start(Duration::from_mins(1)).await;
+    let request = axum::http::Request::post("/payments").header("Content-Type", "application/json");
+    let request = request.body(r#"{"amount":1250,"card":"visa"}"#.into()).unwrap();
+    let report = Verifier::builder(format!("http://{address}")).request(request).build().unwrap().run().await;
+    assert_eq!((report.checks[0].status, report.count(Status::Fail)), (Status::Pass, 0), "{report}");
+    assert_eq!(fixture.charged_twice().await, None);
 }
