@@ -10,19 +10,33 @@ const CSP: &str = "default-src 'none'; script-src 'self'; style-src 'self'; conn
      frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
 
 const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
+const CSS: &str = "text/css; charset=utf-8";
+
+/// Embeds a file of the `dashboard` directory.
+macro_rules! asset {
+    ($name:literal, $media_type:expr) => {
+        (concat!("/dashboard/", $name), $media_type, include_str!(concat!("dashboard/", $name)))
+    };
+}
 
 /// Path, type and content of each file.
-const FILES: [(&str, &str, &str); 10] = [
+const FILES: &[(&str, &str, &str)] = &[
     ("/", "text/html; charset=utf-8", include_str!("dashboard/index.html")),
-    ("/dashboard/style.css", "text/css; charset=utf-8", include_str!("dashboard/style.css")),
-    ("/dashboard/main.js", JAVASCRIPT, include_str!("dashboard/main.js")),
-    ("/dashboard/api.js", JAVASCRIPT, include_str!("dashboard/api.js")),
-    ("/dashboard/dom.js", JAVASCRIPT, include_str!("dashboard/dom.js")),
-    ("/dashboard/chart.js", JAVASCRIPT, include_str!("dashboard/chart.js")),
-    ("/dashboard/live.js", JAVASCRIPT, include_str!("dashboard/live.js")),
-    ("/dashboard/records.js", JAVASCRIPT, include_str!("dashboard/records.js")),
-    ("/dashboard/record.js", JAVASCRIPT, include_str!("dashboard/record.js")),
-    ("/dashboard/change.js", JAVASCRIPT, include_str!("dashboard/change.js")),
+    asset!("style.css", CSS),
+    asset!("api.js", JAVASCRIPT),
+    asset!("attention.js", JAVASCRIPT),
+    asset!("change.js", JAVASCRIPT),
+    asset!("chart.js", JAVASCRIPT),
+    asset!("dom.js", JAVASCRIPT),
+    asset!("format.js", JAVASCRIPT),
+    asset!("main.js", JAVASCRIPT),
+    asset!("record.js", JAVASCRIPT),
+    asset!("records.js", JAVASCRIPT),
+    asset!("store.js", JAVASCRIPT),
+    asset!("traffic.js", JAVASCRIPT),
+    asset!("uplot/LICENSE", "text/plain; charset=utf-8"),
+    asset!("uplot/uPlot.iife.min.js", JAVASCRIPT),
+    asset!("uplot/uPlot.min.css", CSS),
 ];
 
 pub(crate) fn is_asset(path: &str) -> bool {
@@ -30,7 +44,7 @@ pub(crate) fn is_asset(path: &str) -> bool {
 }
 
 pub(crate) fn routes<S: Clone + Send + Sync + 'static>() -> Router<S> {
-    FILES.into_iter().fold(Router::new(), |router, (path, media_type, content)| {
+    FILES.iter().fold(Router::new(), |router, &(path, media_type, content)| {
         let headers = [(CONTENT_TYPE, media_type), (CONTENT_SECURITY_POLICY, CSP)];
         router.route(path, get((headers, content)))
     })

@@ -12,7 +12,7 @@
 //! front of a loopback listener therefore needs a token.
 //!
 //! The dashboard at `/` is an ordinary API client. Its static files contain no data and are served
-//! without a token.
+//! without a token. They include a copy of the chart library uPlot, under the MIT license.
 //!
 //! # Use by the CLI
 //!
@@ -24,10 +24,12 @@ pub mod audit;
 mod bulk;
 pub mod changes;
 mod dashboard;
+mod exposition;
 mod health;
 pub mod history;
 mod maintenance;
 mod metrics;
+mod metrics_history;
 mod openapi;
 mod options;
 mod query;
@@ -81,7 +83,9 @@ pub fn router(options: AdminOptions) -> Router {
         .route("/api/sweep", post(maintenance::sweep))
         .route("/api/stats", get(maintenance::stats))
         .route("/api/status", get(status::status))
+        .route("/api/metrics", get(metrics_history::show))
         .route("/api/mismatches", get(status::mismatches))
+        .route("/api/unmatched", get(status::unmatched))
         .route("/api/tap", get(tap::tap))
         .layer(from_fn_with_state(Arc::clone(&admin), options::limit_calls));
     Router::new()

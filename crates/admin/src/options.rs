@@ -19,7 +19,7 @@ use crate::access::Access;
 use crate::recent_metrics::RecentMetrics;
 use crate::response::ApiError;
 use crate::tap::TapSource;
-use crate::view::{Guarantees, ScopeMismatches};
+use crate::view::{Guarantees, ScopeMismatches, UnmatchedPath};
 
 /// The number of API calls that run at once. Additional calls wait. Each call may buffer 16 MiB,
 /// and admin calls must not starve application traffic.
@@ -73,6 +73,8 @@ pub struct NodeHooks {
     /// Returns the scopes that most often reused a key for a different request since startup, highest
     /// count first. The argument is the maximum number of scopes.
     pub mismatches: Box<dyn Fn(usize) -> Vec<ScopeMismatches> + Send + Sync>,
+    /// Returns the paths of keyed writes that matched no route, highest count first.
+    pub unmatched: Box<dyn Fn() -> Vec<UnmatchedPath> + Send + Sync>,
     /// The source of live request events.
     pub tap: TapSource,
 }

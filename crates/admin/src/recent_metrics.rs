@@ -1,5 +1,5 @@
-//! The last 30 minutes of this node's metrics, held in memory for the dashboard. Samples are parsed
-//! from the `/metrics` output so that the two always agree.
+//! Samples this node's metrics every five seconds. The last 30 minutes of samples and the health
+//! derived from them are served at `/api/status`. Each sample also extends the [`MetricsHistory`].
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -14,10 +14,12 @@ use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval};
 use utoipa::ToSchema;
 
+use crate::exposition::{self, Series};
+use crate::metrics_history::{MetricsHistory, MetricsView, Now};
 use crate::options::Readiness;
 use crate::view::Guarantees;
 
-const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
+pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// Covers 30 minutes.
 const MAX_SAMPLES: usize = 360;
 
@@ -85,6 +87,7 @@ pub(crate) enum DependencyStatus {
 pub struct RecentMetrics {
     clock: Arc<dyn Clock>,
     inner: Mutex<MetricsSnapshot>,
+    history: Mutex<MetricsHistory>,
 }
 
 #[derive(Clone)]
@@ -110,7 +113,8 @@ impl RecentMetrics {
             guarantee: None,
             node: TimedState { state: Readiness::Starting, since: at },
         };
-        Arc::new(Self { clock, inner: Mutex::new(inner) })
+        let history = Mutex::new(MetricsHistory::new(clock.elapsed()));
+        Arc::new(Self { clock, inner: Mutex::new(inner), history })
     }
 
     /// Takes a sample every five seconds. Never returns.
@@ -140,8 +144,19 @@ impl RecentMetrics {
         self.inner.lock().clone()
     }
 
+    pub(crate) fn unix_seconds(&self) -> u64 {
+        unix_seconds(&*self.clock)
+    }
+
+    /// Summarizes the `range` that ends now. `text` is the current text of `/metrics`.
+    pub(crate) fn view(&self, text: &str, range: Duration, guarantees: &Guarantees) -> MetricsView {
+        let history = self.history.lock();
+        history.view(Now { elapsed: self.clock.elapsed(), unix: unix_time(&*self.clock) }, text, range, guarantees)
+    }
+
     /// Adds a sample, read from the text of `/metrics`.
     pub(crate) fn record_sample(&self, text: &str) {
+        self.history.lock().record(self.clock.elapsed(), text);
         let sample = Sample { at: unix_seconds(&*self.clock), ..parse_sample(text) };
         let mut inner = self.inner.lock();
         let at = sample.at;
@@ -176,20 +191,21 @@ fn upstream_status(previous: Option<&Sample>, current: &Sample) -> Option<Depend
     (unreachable || execution_ended_unknown).then_some(DependencyStatus::Failing)
 }
 
-fn unix_seconds(clock: &dyn Clock) -> u64 {
-    u64::try_from(clock.now().as_micros() / 1_000_000).unwrap_or(0)
+fn unix_time(clock: &dyn Clock) -> Duration {
+    Duration::from_micros(u64::try_from(clock.now().as_micros()).unwrap_or(0))
 }
 
-/// Parses only oncekey's metrics, whose label values contain no quotes.
+fn unix_seconds(clock: &dyn Clock) -> u64 {
+    unix_time(clock).as_secs()
+}
+
 fn parse_sample(text: &str) -> Sample {
     let mut sample = Sample::default();
-    for line in text.lines().filter(|line| line.starts_with("oncekey_")) {
-        let Some((series, value)) = line.rsplit_once(' ') else { continue };
-        let Ok(value) = value.parse::<f64>() else { continue };
-        let name = series.split('{').next().unwrap_or_default();
+    for series in exposition::parse(text) {
+        let Series { name, value, .. } = series;
         match name {
-            "oncekey_requests_total" => add_to_label(&mut sample.requests, label_value(series, "outcome"), value),
-            "oncekey_problems_total" => add_to_label(&mut sample.problems, label_value(series, "code"), value),
+            "oncekey_requests_total" => add_to_label(&mut sample.requests, series.label("outcome"), value),
+            "oncekey_problems_total" => add_to_label(&mut sample.problems, series.label("code"), value),
             "oncekey_store_up" => sample.store_up = Some(value > 0.0),
             _ => {
                 if let Some((_, field)) = SUMMED_METRICS.iter().find(|(metric, _)| *metric == name) {
@@ -201,15 +217,10 @@ fn parse_sample(text: &str) -> Sample {
     sample
 }
 
-fn add_to_label(sums: &mut BTreeMap<String, f64>, label: Option<&str>, value: f64) {
+fn add_to_label(sums: &mut BTreeMap<String, f64>, label: Option<String>, value: f64) {
     if let Some(label) = label {
-        *sums.entry(label.to_owned()).or_default() += value;
+        *sums.entry(label).or_default() += value;
     }
-}
-
-fn label_value<'a>(series: &'a str, name: &str) -> Option<&'a str> {
-    let (_, rest) = series.split_once(&format!("{name}=\""))?;
-    rest.split('"').next()
 }
 
 #[cfg(test)]

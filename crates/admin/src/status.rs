@@ -10,9 +10,12 @@ use utoipa::ToSchema;
 
 use crate::access::Caller;
 use crate::options::{AdminState, Readiness};
+use crate::query::validate_params;
 use crate::recent_metrics::{DependencyStatus, Sample, TimedState};
+use crate::records::QueryParams;
+use crate::response::{ApiError, ApiResult};
 use crate::schema::CallerRole;
-use crate::view::ScopeMismatches;
+use crate::view::{ScopeMismatches, UnmatchedPath};
 
 #[derive(Serialize, ToSchema)]
 #[schema(as = Status)]
@@ -28,6 +31,12 @@ pub(crate) struct StatusView {
     shadow: Vec<String>,
     /// The process start time, in Unix seconds.
     started: u64,
+    /// The current time on this node, in Unix seconds.
+    now: u64,
+    /// The namespace of this node's records.
+    namespace: String,
+    /// The type and location of the store, without credentials.
+    store_description: String,
     version: String,
     /// The caller's role.
     #[schema(value_type = CallerRole)]
@@ -40,26 +49,36 @@ pub(crate) struct StatusView {
 /// Returns this node's health and recent metrics, even while the store is unavailable.
 #[utoipa::path(
     get, path = "/api/status",
+    params(("samples" = Option<bool>, Query, description = "Set to `false` to leave `samples` empty.")),
     responses((status = 200, description = "The status.", body = StatusView)),
 )]
 pub(crate) async fn status(
     State(admin): State<Arc<AdminState>>,
     Extension(caller): Extension<Caller>,
-) -> Json<StatusView> {
+    query: QueryParams,
+) -> ApiResult<StatusView> {
+    let with_samples = match validate_params(query?.0, &["samples"])?.first().map(|(_, value)| value.as_str()) {
+        None | Some("true") => true,
+        Some("false") => false,
+        Some(value) => return Err(ApiError::bad_request(format!("`samples` is `{value}`; allowed: true, false."))),
+    };
     let options = &admin.options;
     options.recent.record_status(*options.readiness.borrow(), options.guarantees.borrow().lowest());
     let snapshot = options.recent.snapshot();
-    Json(StatusView {
+    Ok(Json(StatusView {
         node: snapshot.node,
         upstream: snapshot.upstream,
         store: snapshot.store,
         guarantee: snapshot.guarantee,
         shadow: options.guarantees.borrow().shadow().to_vec(),
         started: snapshot.started,
+        now: options.recent.unix_seconds(),
+        namespace: admin.store().namespace().as_str().to_owned(),
+        store_description: admin.store().describe(),
         version: options.version.clone(),
         role: caller.role.name(),
-        samples: snapshot.samples,
-    })
+        samples: if with_samples { snapshot.samples } else { VecDeque::new() },
+    }))
 }
 
 const MAX_SCOPES: usize = 20;
@@ -77,4 +96,19 @@ pub(crate) struct MismatchesView {
 )]
 pub(crate) async fn mismatches(State(admin): State<Arc<AdminState>>) -> Json<MismatchesView> {
     Json(MismatchesView { scopes: (admin.options.node.mismatches)(MAX_SCOPES) })
+}
+
+#[derive(Serialize, ToSchema)]
+#[schema(as = Unmatched)]
+pub(crate) struct UnmatchedView {
+    paths: Vec<UnmatchedPath>,
+}
+
+/// Lists the 100 most recent paths of writes that carried a key but matched no route on this node.
+#[utoipa::path(
+    get, path = "/api/unmatched",
+    responses((status = 200, description = "The paths, highest count first.", body = UnmatchedView)),
+)]
+pub(crate) async fn unmatched(State(admin): State<Arc<AdminState>>) -> Json<UnmatchedView> {
+    Json(UnmatchedView { paths: (admin.options.node.unmatched)() })
 }

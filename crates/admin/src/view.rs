@@ -304,6 +304,19 @@ pub struct ScopeMismatches {
     pub max_overcount: u64,
 }
 
+/// Writes to one path that carried a key but matched no route, and were therefore not protected.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub struct UnmatchedPath {
+    /// The method.
+    pub method: String,
+    /// The path, with `{id}` in place of each segment that looks like an ID.
+    pub path: String,
+    /// A lower bound of the number of requests since the node started.
+    pub count: u64,
+    /// Time since the latest request.
+    pub idle_seconds: u64,
+}
+
 /// How well each of a node's routes is protected against a second execution (see
 /// `docs/concepts/guarantees.md`).
 ///
@@ -338,6 +351,11 @@ impl Guarantees {
     #[must_use]
     pub fn with_shadow_routes(self, shadow: Vec<String>) -> Self {
         Self { shadow, ..self }
+    }
+
+    /// Returns the level of each enforcing route.
+    pub const fn routes(&self) -> &BTreeMap<String, GuaranteeLevel> {
+        &self.routes
     }
 
     /// Returns the routes in shadow mode.

@@ -4,6 +4,7 @@ mod records;
 mod tap;
 
 use std::ffi::OsString;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::error::ErrorKind;
@@ -73,7 +74,7 @@ pub(crate) enum Command {
     /// exiting; a second signal exits immediately.
     Serve(ServeArguments),
     /// Run a local demo: a sample orders API behind the gateway
-    Demo,
+    Demo(DemoArguments),
     /// Validate a configuration and print the effective settings with their sources
     CheckConfig {
         /// The configuration file; if omitted, only the environment and defaults are used
@@ -165,7 +166,7 @@ impl Command {
 
     /// Returns whether the command runs a server.
     pub(crate) const fn is_server(&self) -> bool {
-        matches!(self, Self::Serve(_) | Self::Demo)
+        matches!(self, Self::Serve(_) | Self::Demo(_))
     }
 }
 
@@ -216,6 +217,24 @@ impl ServeArguments {
         ];
         Sources { file: self.config, flags: collect_flags(flags), environment, purpose: Purpose::Serve }
     }
+}
+
+/// Arguments of `demo`.
+#[derive(Clone, Debug, Args)]
+#[command(after_help = "Port 0 selects a free port. A default port that is in use is also replaced by a free one.")]
+pub(crate) struct DemoArguments {
+    /// Address of the gateway [default: 127.0.0.1:8080]
+    #[arg(long, value_name = "ADDR")]
+    pub(crate) listen: Option<SocketAddr>,
+    /// Address of the dashboard, metrics and admin API [default: 127.0.0.1:9464]
+    #[arg(long, value_name = "ADDR")]
+    pub(crate) admin: Option<SocketAddr>,
+    /// Address of the sample orders API [default: 127.0.0.1:3000]
+    #[arg(long, value_name = "ADDR")]
+    pub(crate) api: Option<SocketAddr>,
+    /// Generate requests with retries, duplicates and failures to watch in the dashboard
+    #[arg(long)]
+    pub(crate) traffic: bool,
 }
 
 /// Arguments of `check`.

@@ -168,6 +168,11 @@ pub fn load(sources: &Sources) -> Result<LoadedConfig, ConfigError> {
     resolve(Some((&path.display().to_string(), &text)), sources)
 }
 
+/// Like [`load`], but parses `toml` instead of reading [`Sources::file`].
+pub fn load_str(toml: &str, sources: &Sources) -> Result<LoadedConfig, ConfigError> {
+    resolve(Some(("built-in configuration", toml)), sources)
+}
+
 /// Merges and validates the sources. `file` holds the file's name and contents.
 fn resolve(file: Option<(&str, &str)>, sources: &Sources) -> Result<LoadedConfig, ConfigError> {
     let mut merged = MergedConfig::built_in();

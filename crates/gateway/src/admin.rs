@@ -24,7 +24,7 @@ use oncekey_core::{OwnerId, State};
 use oncekey_engine::Engine;
 use oncekey_store::Clock;
 use oncekey_tower::tap::{self, RequestEvent, TapMessage, Taps};
-use oncekey_tower::{Observers, ResponseBody, ScopeMismatches};
+use oncekey_tower::{Observers, ResponseBody, ScopeMismatches, UnmatchedPath};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
@@ -100,6 +100,12 @@ fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) ->
         count: entry.mismatches,
         max_overcount: entry.max_overcount,
     };
+    let to_path_view = |entry: UnmatchedPath| oncekey_admin::view::UnmatchedPath {
+        method: entry.method,
+        path: entry.path,
+        count: entry.requests,
+        idle_seconds: entry.idle.as_secs(),
+    };
     NodeHooks {
         invalidate: {
             let engine = engine.clone();
@@ -116,6 +122,10 @@ fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) ->
         mismatches: {
             let observers = observers.clone();
             Box::new(move |limit| observers.top_mismatches(limit).into_iter().map(to_view).collect())
+        },
+        unmatched: {
+            let observers = observers.clone();
+            Box::new(move || observers.unmatched_paths().into_iter().map(to_path_view).collect())
         },
         tap: tap_source(observers.taps().clone(), engine.owner()),
     }

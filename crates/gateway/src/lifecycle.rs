@@ -62,20 +62,20 @@ async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, Gateway
 /// Returns an error only if startup fails. Call it once per process, because it installs the global
 /// metrics recorder. Dropping the future does not stop the gateway's tasks.
 pub async fn serve(sources: Sources) -> Result<(), GatewayError> {
-    let (loaded, credentials) = load(&sources)?;
+    let (loaded, credentials) = load_credentials(oncekey_config::load(&sources)?, &sources)?;
     let listeners = Listeners::bind(&loaded.config).await?;
     run(&sources, loaded, credentials, listeners, Signals::listen()?.with_reload()?).await
 }
 
 /// Like [`serve`], but uses sockets that are already bound and never reloads. SIGHUP terminates the process.
-pub async fn serve_on(sources: Sources, listeners: Listeners) -> Result<(), GatewayError> {
+/// The text `toml` takes the place of a configuration file.
+pub async fn serve_on(toml: &str, sources: Sources, listeners: Listeners) -> Result<(), GatewayError> {
     let signals = Signals::listen()?;
-    let (loaded, credentials) = load(&sources)?;
+    let (loaded, credentials) = load_credentials(oncekey_config::load_str(toml, &sources)?, &sources)?;
     run(&sources, loaded, credentials, listeners, signals).await
 }
 
-fn load(sources: &Sources) -> Result<(LoadedConfig, Credentials), ConfigError> {
-    let mut loaded = oncekey_config::load(sources)?;
+fn load_credentials(mut loaded: LoadedConfig, sources: &Sources) -> Result<(LoadedConfig, Credentials), ConfigError> {
     loaded.read_encryption_keys(&sources.environment)?;
     let credentials = Credentials::load(&mut loaded, &sources.environment)?;
     for warning in &credentials.warnings {

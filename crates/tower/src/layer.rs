@@ -206,6 +206,7 @@ impl<S> Idempotency<S> {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
             if is_keyed_write(&head, &shared.routes) {
                 shared.unmatched_keys.record(&head.method, path);
+                shared.observers.unmatched.record(&head.method, path);
             }
             return pass_through(inner, Request::from_parts(head, body));
         };

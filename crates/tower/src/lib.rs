@@ -88,4 +88,5 @@ pub use service::shadow::NotExecutedFlag;
 pub use telemetry::metrics::outcomes;
 pub use telemetry::mismatches::ScopeMismatches;
 pub use telemetry::spans::ReplaySpan;
+pub use telemetry::unmatched::UnmatchedPath;
 pub use telemetry::{Observers, tap};

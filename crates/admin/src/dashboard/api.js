@@ -34,7 +34,7 @@ export async function request(method, path, body, timeoutMs = DEFAULT_TIMEOUT_MS
   }
   if (!response.ok) {
     const problem = await response.json().catch(() => null);
-    throw new Error(problem?.detail ?? `HTTP ${response.status}`);
+    throw Object.assign(new Error(problem?.detail ?? `HTTP ${response.status}`), { status: response.status });
   }
   return response.json();
 }
@@ -43,7 +43,9 @@ function promptForToken(errorMessage) {
   const dialog = byId("token");
   const form = byId("token-form");
   byId("token-error").textContent = errorMessage;
+  // The page is useless without a token, so Escape must not dismiss the prompt.
   dialog.oncancel = (event) => event.preventDefault();
+  dialog.onclose = () => { if (pendingToken && !dialog.open) dialog.showModal(); };
   if (!dialog.open) dialog.showModal();
   return new Promise((resolve) => {
     form.onsubmit = (event) => {

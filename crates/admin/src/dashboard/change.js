@@ -4,7 +4,8 @@
 // or `purge` (delete) the record.
 
 import { request } from "/dashboard/api.js";
-import { byId, formatNumber, formValues } from "/dashboard/dom.js";
+import { byId, formValues } from "/dashboard/dom.js";
+import { formatCount, formatNumber } from "/dashboard/format.js";
 
 /** Slightly longer than the server's own time limit for a call. */
 const BULK_TIMEOUT_MS = 65_000;
@@ -54,7 +55,7 @@ export function openBulkDialog(searchValues, onChanged) {
   });
 }
 
-const recordCount = (count) => `${formatNumber(count)} ${count === 1 ? "record" : "records"}`;
+const recordCount = (count) => formatCount(count, "record");
 
 /** Repeats a bulk call until no records remain or the user stops it, and returns a summary. */
 async function runBatches(sendBatch, progress) {

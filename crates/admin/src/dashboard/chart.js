@@ -1,55 +1,132 @@
-// An SVG line chart. The legend gives the latest values as text, for screen readers.
+// A time series chart with a legend, a tooltip and a text alternative. uPlot draws it on a canvas.
 
-import { element, formatNumber } from "/dashboard/dom.js";
+import { byId, element, update } from "/dashboard/dom.js";
+import { formatTime } from "/dashboard/format.js";
 
-const SVG_NAMESPACE = "http://www.w3.org/2000/svg";
-const WIDTH = 600;
-const HEIGHT = 150;
-// The margins keep strokes from being clipped.
-const MARGIN_TOP = 4;
-const MARGIN_BOTTOM = 2;
+const HEIGHT = 168;
+const TOOLTIP_OFFSET = 12;
+/** Tick distances for durations in seconds, chosen to be round in the unit that is shown. */
+export const TIME_STEPS = [
+  0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 20, 30, 60, 300, 600, 1800, 3600,
+  ...[2, 6, 12, 24, 120, 720, 8760].map((hours) => 3600 * hours),
+];
 
-/** Draws `series`, a list of `[name, values]`, in `container`. A null value is a gap in the line. */
-export function drawChart(container, unit, series) {
-  const max = Math.max(0, ...series.flatMap(([, values]) => values.filter((value) => value !== null)));
-  const svg = svgElement("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", "aria-hidden": "true" });
-  svg.append(svgElement("line", { class: "axis", x1: 0, x2: WIDTH, y1: HEIGHT - 1, y2: HEIGHT - 1 }));
-  series.forEach(([, values], seriesIndex) => {
-    for (const segment of segments(values)) {
-      const points = segment.map(([index, value]) => `${scaleX(index, values.length)},${scaleY(value, max)}`);
-      svg.append(svgElement("polyline", { class: `series-${seriesIndex}`, points: points.join(" ") }));
-    }
-  });
-  const legend = series.map(([name, values], seriesIndex) => {
-    const last = values.at(-1);
-    const text = last === null || last === undefined ? "–" : formatNumber(last) + unit;
-    return element("li", `${name} ${text}`, { class: `series-${seriesIndex}` });
-  });
-  const maxLabel = element("div", `Max ${formatNumber(max)}${unit}`, { class: "note" });
-  container.replaceChildren(maxLabel, svg, element("ul", legend, { class: "legend" }));
+/** A canvas cannot use CSS variables, so colors are looked up on every draw. */
+const themeColor = (name) => () => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`);
+
+export class Chart {
+  #container;
+  #options;
+  #plot;
+  #legend = element("ul", [], { class: "legend" });
+  #tooltip = element("div", [], { class: "tooltip", hidden: "" });
+  #empty;
+  #timeRange = [0, 1];
+
+  /**
+   * Creates a chart in the element `id`. The options are:
+   * - `series`: a list of `{ name, color, value }`. `value` maps an interval from `/api/metrics` to a
+   *   number, or to null for a gap.
+   * - `format`: formats a value with its unit.
+   * - `minTop`: the lowest maximum of the value axis, which keeps an idle chart from magnifying noise.
+   * - `steps`: the allowed distances between ticks on the value axis, if not decimal.
+   * - `emptyText`: shown if there is no value to draw.
+   */
+  constructor(id, options) {
+    this.#container = byId(id);
+    this.#options = options;
+    this.#empty = element("p", options.emptyText, { class: "chart-empty", hidden: "" });
+    this.#plot = new uPlot(this.#plotOptions(), [[], ...options.series.map(() => [])], this.#container);
+    this.#plot.ctx.canvas.setAttribute("role", "img");
+    this.#plot.over.append(this.#empty, this.#tooltip);
+    this.#container.append(this.#legend);
+    new ResizeObserver(() => this.#plot.setSize(this.#size())).observe(this.#container);
+    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.#plot.redraw());
+  }
+
+  /** Draws a response of `/api/metrics`. */
+  render({ intervals, total }) {
+    const { series } = this.#options;
+    const columns = series.map(({ value }) => intervals.map((interval) => value(interval) ?? null));
+    this.#timeRange = [total.end - Math.max(total.seconds, 30), total.end];
+    this.#plot.setData([intervals.map(({ end }) => end), ...columns]);
+    const hasValues = columns.flat().some((value) => value !== null);
+    this.#empty.hidden = hasValues;
+    // One series needs no legend, because the chart's title names it.
+    update(this.#legend, series.length > 1 ? series.map((item) => element("li", seriesLabel(item))) : []);
+    this.#plot.ctx.canvas.setAttribute("aria-label", hasValues ? this.#describe(columns) : this.#options.emptyText);
+  }
+
+  #describe(columns) {
+    const { series, format } = this.#options;
+    const sentences = series.map(({ name }, index) => {
+      const values = columns[index].filter((value) => value !== null);
+      if (values.length === 0) return `${name}: no data.`;
+      const [latest, lowest, highest] = [values.at(-1), Math.min(...values), Math.max(...values)].map(format);
+      return `${name}: latest ${latest}, lowest ${lowest}, highest ${highest}.`;
+    });
+    const [start, end] = this.#timeRange.map((time) => formatTime(time));
+    return `Line chart from ${start} to ${end}. ${sentences.join(" ")}`;
+  }
+
+  #size() {
+    return { width: this.#container.clientWidth, height: HEIGHT };
+  }
+
+  #plotOptions() {
+    const { series, format, minTop, steps } = this.#options;
+    const axis = {
+      stroke: themeColor("muted"),
+      font: `11px ${getComputedStyle(document.body).fontFamily}`,
+      grid: { stroke: themeColor("grid"), width: 1 },
+      ticks: { show: false },
+    };
+    const timeLabels = (_plot, times, _axis, _space, step) => times.map((time) => formatTime(time, step < 60));
+    return {
+      ...this.#size(),
+      padding: [8, 24, 0, 0],
+      legend: { show: false },
+      cursor: { y: false, drag: { x: false, y: false }, sync: { key: "dashboard" }, points: { size: 7 } },
+      scales: {
+        x: { range: () => this.#timeRange },
+        y: { range: (_plot, _min, max) => [0, Math.max(minTop, 1.1 * (max ?? 0))] },
+      },
+      axes: [
+        { ...axis, size: 24, space: 72, grid: { show: false }, values: timeLabels },
+        { ...axis, size: 60, space: 26, ...(steps && { incrs: steps }), values: (_plot, ticks) => ticks.map(format) },
+      ],
+      series: [{}, ...series.map(({ name, color }, index) => ({
+        label: name,
+        stroke: themeColor(color),
+        fill: index === 0 ? () => `${themeColor(color)()}1a` : undefined,
+        width: 1.75,
+        points: { show: false, size: 5, fill: themeColor(color), filter: isolatedPoints },
+      }))],
+      hooks: { setCursor: [() => this.#renderTooltip()] },
+    };
+  }
+
+  #renderTooltip() {
+    const { cursor: { idx: index, left }, data, over } = this.#plot;
+    // All charts share the cursor, but only the one under the pointer shows a tooltip.
+    this.#tooltip.hidden = index === null || data[0][index] === undefined || !over.matches(":hover");
+    if (this.#tooltip.hidden) return;
+    const { series, format } = this.#options;
+    const rows = series.map((item, column) =>
+      element("div", [element("span", seriesLabel(item)), " ", element("b", format(data[column + 1][index]))]));
+    this.#tooltip.replaceChildren(element("time", formatTime(data[0][index])), ...rows);
+    const width = this.#tooltip.offsetWidth;
+    const fitsRight = left + TOOLTIP_OFFSET + width <= over.clientWidth;
+    const position = fitsRight ? left + TOOLTIP_OFFSET : left - TOOLTIP_OFFSET - width;
+    this.#tooltip.style.left = `${Math.max(-over.offsetLeft, position)}px`;
+  }
 }
 
-function scaleX(index, count) {
-  return count > 1 ? (index * WIDTH) / (count - 1) : 0;
-}
+const seriesLabel = ({ name, color }) => [element("i", [], { class: `swatch ${color}` }), name];
 
-function scaleY(value, max) {
-  const fraction = max > 0 ? value / max : 0;
-  return HEIGHT - MARGIN_BOTTOM - fraction * (HEIGHT - MARGIN_TOP - MARGIN_BOTTOM);
-}
-
-/** Splits values at the gaps into lists of `[index, value]`. */
-function segments(values) {
-  const result = [[]];
-  values.forEach((value, index) => {
-    if (value === null) result.push([]);
-    else result.at(-1).push([index, value]);
-  });
-  return result.filter((segment) => segment.length > 0);
-}
-
-function svgElement(name, attributes) {
-  const node = document.createElementNS(SVG_NAMESPACE, name);
-  for (const [key, value] of Object.entries(attributes)) node.setAttribute(key, value);
-  return node;
+/** Selects the values between two gaps, which a line alone would leave invisible. */
+function isolatedPoints(plot, seriesIndex) {
+  const values = plot.data[seriesIndex];
+  const isMissing = (index) => (values[index] ?? null) === null;
+  return [...values.keys()].filter((index) => !isMissing(index) && isMissing(index - 1) && isMissing(index + 1));
 }

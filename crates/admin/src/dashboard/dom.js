@@ -1,5 +1,7 @@
-// DOM and formatting helpers. Content is always inserted as text, never parsed as HTML, because
-// records contain client-supplied data.
+// DOM helpers. Content is always inserted as text, never parsed as HTML, because records contain
+// client-supplied data.
+
+import { escapeInvisible, formatDuration } from "/dashboard/format.js";
 
 export const byId = (id) => document.getElementById(id);
 
@@ -17,34 +19,56 @@ export function button(label, onClick, attributes = {}) {
   return node;
 }
 
+/** Creates a label in one of the colors `ok`, `warning`, `error`, `info` and `neutral`. */
+export const badge = (text, color) => element("span", text, { class: `badge ${color}` });
+
+/** Shows client-supplied text on one line. The tooltip has the part that does not fit. */
+export function clipped(text) {
+  const visible = escapeInvisible(text);
+  return element("bdi", visible, { class: "clipped", title: visible });
+}
+
+export const numberCell = (content) => element("td", content, { class: "number" });
+
+/** Shows a request's method and path. */
+export const requestLine = ({ method, path }) =>
+  element("span", [element("span", escapeInvisible(method), { class: "method" }), " ", clipped(path)], { class: "request" });
+
+/**
+ * Replaces the children of `parent` but keeps unchanged nodes, so that a refresh does not take away
+ * the keyboard focus or a text selection. Buttons that look the same must therefore do the same.
+ */
+export function update(parent, children) {
+  children.forEach((child, index) => {
+    const old = parent.childNodes[index];
+    if (!old) parent.append(child);
+    else if (old.isEqualNode(child)) return;
+    else if (old.matches?.("tr, li, div") && old.cloneNode().isEqualNode(child.cloneNode())) update(old, [...child.childNodes]);
+    else old.replaceWith(child);
+  });
+  while (parent.childNodes.length > children.length) parent.lastChild.remove();
+}
+
+/** Fills a table. If it has no rows, the element `ID-empty` is shown in its place. */
+export function updateTable(id, rows) {
+  update(byId(id).tBodies[0], rows);
+  byId(id).hidden = rows.length === 0;
+  byId(`${id}-empty`).hidden = rows.length > 0;
+}
+
 export const formValues = (form) => Object.fromEntries(new FormData(form));
 
-/** Escapes control and bidirectional characters, which could make one string look like another. */
-export const escapeInvisible = (text) =>
-  text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (character) => `\\u{${character.codePointAt(0).toString(16)}}`);
+/** Sets or removes a query parameter of the page, so that a link shows the same view. */
+export function setPageParameter(name, value) {
+  const url = new URL(location);
+  if (value === null) url.searchParams.delete(name);
+  else url.searchParams.set(name, value);
+  history.replaceState(null, "", url);
+}
 
 /** Renders an RFC 3339 timestamp as "5 min ago", with the local time as a tooltip. */
 export function relativeTime(timestamp) {
-  if (!timestamp) return "–";
   const date = new Date(timestamp);
   const age = formatDuration((Date.now() - date.getTime()) / 1000);
   return element("time", `${age} ago`, { datetime: timestamp, title: date.toLocaleString() });
-}
-
-/** Formats a duration with its two largest units, such as "2 h 5 min". */
-export function formatDuration(seconds) {
-  const units = [["d", 86_400], ["h", 3600], ["min", 60], ["s", 1]];
-  let remaining = Math.max(0, Math.floor(seconds));
-  const parts = [];
-  for (const [unit, size] of units) {
-    if (remaining >= size) parts.push(`${Math.floor(remaining / size)} ${unit}`);
-    remaining %= size;
-  }
-  return parts.slice(0, 2).join(" ") || "0 s";
-}
-
-/** Rounds to an integer, or to three significant digits below 100. */
-export function formatNumber(value) {
-  if (value >= 100) return Math.round(value).toLocaleString("en");
-  return value.toLocaleString("en", { maximumSignificantDigits: 3 });
 }

@@ -1,60 +1,87 @@
 // The entry point. Polls the admin API while the tab is visible.
 
 import { get } from "/dashboard/api.js";
-import { byId, element, formatDuration } from "/dashboard/dom.js";
-import { renderTraffic } from "/dashboard/live.js";
+import { renderAttention, renderStatus } from "/dashboard/attention.js";
+import { byId, setPageParameter } from "/dashboard/dom.js";
+import { formatDuration, formatTime } from "/dashboard/format.js";
 import { openRecord } from "/dashboard/record.js";
-import { initSearch, refreshAttention, refreshMismatches, search } from "/dashboard/records.js";
+import { initSearch, loadAttentionRecords, searchIfNeeded } from "/dashboard/records.js";
+import { renderStore } from "/dashboard/store.js";
+import { renderConflicts, renderTraffic, renderUnmatched } from "/dashboard/traffic.js";
 
 const POLL_INTERVAL_MS = 5000;
+const DEFAULT_RANGE = "15m";
 
-/** How the status bar shows each state. A state that is not listed is shown as a warning. */
-const STATE_STYLES = {
-  ready: { className: "ok" },
-  ok: { className: "ok", label: "healthy" },
-  failing: { className: "error" },
-  unseen: { className: "note", label: "no calls" },
-  at_most_once: { className: "ok" },
-};
+const ranges = byId("range").elements.range;
+/** The latest results, in the form that `renderAttention` takes. */
+let gateway = null;
+let records = null;
+/** Counts refreshes, so that a slow response never replaces a newer one. */
+let latestRefresh = 0;
+let isLoadingRecords = false;
 
-async function refreshStatus() {
-  const status = await get("/api/status");
-  const setItem = (name, ...content) => byId(`status-${name}`).querySelector("dd").replaceChildren(...content);
-  // `class` is the API's name for the lowest guarantee level of any route.
-  for (const name of ["node", "upstream", "store", "class"]) {
-    const { state, since } = status[name];
-    const { className = "warning", label = state.replaceAll("_", " ") } = STATE_STYLES[state] ?? {};
-    const duration = element("span", ` for ${formatDuration(Date.now() / 1000 - since)}`, { class: "note" });
-    setItem(name, element("span", label, { class: className }), duration);
-  }
-  // The stylesheet hides write actions from read-only users. The server enforces the role.
-  document.body.dataset.role = status.role;
-  setItem("role", status.role === "read_token" ? "read-only" : "read-write");
-  setItem("shadow", status.shadow.join(", "));
-  byId("status-shadow").hidden = status.shadow.length === 0;
-  byId("about").textContent = `oncekey ${status.version}, started ${new Date(status.started * 1000).toLocaleString()}`;
-  renderTraffic(status.samples);
+async function refreshGateway() {
+  const refresh = ++latestRefresh;
+  const paths = ["/api/status?samples=false", `/api/metrics?range=${ranges.value}`, "/api/unmatched", "/api/mismatches"];
+  const result = await Promise.all(paths.map(get)).then(
+    ([status, metrics, unmatched, mismatches]) => ({ status, metrics, unmatched, mismatches }),
+    (error) => ({ error }),
+  );
+  if (refresh !== latestRefresh) return;
+  gateway = result;
+  document.body.classList.toggle("stale", Boolean(gateway.error));
+  renderStatus(gateway.status ?? null, gateway.metrics);
+  renderAttention(gateway, records);
+  if (!gateway.error) renderGateway(gateway);
 }
 
-/** Refreshes each section independently and reports failures in one banner. */
+function renderGateway({ status, metrics, unmatched, mismatches }) {
+  const uptime = status.now - status.started;
+  const rangeSeconds = Number(byId("range").querySelector(":checked").dataset.seconds);
+  byId("gateway-period").textContent = uptime < rangeSeconds ? `It started ${formatDuration(uptime)} ago.` : "";
+  byId("namespace").textContent = status.namespace;
+  byId("store-description").textContent = status.store_description;
+  byId("about").textContent = `oncekey ${status.version} · updated ${formatTime(status.now)} · times are local`;
+  renderTraffic(metrics);
+  renderStore(metrics);
+  renderUnmatched(unmatched, metrics.total.seconds);
+  renderConflicts(mismatches);
+}
+
+async function refreshRecords() {
+  if (isLoadingRecords || !gateway?.status) return;
+  isLoadingRecords = true;
+  const { namespace } = gateway.status;
+  searchIfNeeded(namespace);
+  records = await loadAttentionRecords(namespace).catch((error) => ({ error }));
+  isLoadingRecords = false;
+  renderAttention(gateway, records);
+}
+
 async function refresh() {
   if (document.hidden) return;
-  const errors = [];
-  const collectError = (subject) => (error) => errors.push(`Cannot load ${subject}: ${error.message}`);
-  await refreshStatus().catch(collectError("the node status"));
-  await refreshAttention().catch(collectError("records"));
-  await refreshMismatches().catch(collectError("mismatches"));
-  byId("errors").hidden = errors.length === 0;
-  byId("errors").replaceChildren(...errors.map((message) => element("div", message)));
+  await refreshGateway();
+  // Do not wait for the store. The gateway's own figures must keep updating during a store outage.
+  refreshRecords();
 }
 
 async function poll() {
-  await refresh();
-  setTimeout(poll, POLL_INTERVAL_MS);
+  try {
+    await refresh();
+  } finally {
+    setTimeout(poll, POLL_INTERVAL_MS);
+  }
 }
 
+const parameters = new URLSearchParams(location.search);
+ranges.value = DEFAULT_RANGE;
+// A value that no radio button has leaves the default selected.
+ranges.value = parameters.get("range");
+byId("range").onchange = () => {
+  setPageParameter("range", ranges.value === DEFAULT_RANGE ? null : ranges.value);
+  refreshGateway();
+};
 document.addEventListener("visibilitychange", refresh);
-initSearch();
-const linkedId = new URLSearchParams(location.search).get("id");
-if (linkedId) openRecord(linkedId, search);
+const onRecordChanged = initSearch(refreshRecords);
+if (parameters.get("id")) openRecord(parameters.get("id"), onRecordChanged);
 poll();

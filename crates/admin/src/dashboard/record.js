@@ -2,14 +2,31 @@
 
 import { get } from "/dashboard/api.js";
 import { openPurgeDialog, openResolveDialog } from "/dashboard/change.js";
-import { button, byId, element, escapeInvisible, relativeTime } from "/dashboard/dom.js";
+import { badge, button, byId, element, relativeTime, setPageParameter } from "/dashboard/dom.js";
+import { escapeInvisible } from "/dashboard/format.js";
+
+const STATE_COLORS = { completed: "ok", unknown: "error", failed: "warning", processing: "info" };
+
+/** Explains the causes of an unknown outcome, as docs/operations/unknown-outcomes.md does. */
+const CAUSES = [
+  ["connection lost", "The connection broke after the request was sent, or the response was truncated."],
+  ["timeout", "Execution took longer than upstream_timeout."],
+  ["upstream status", "This status does not show whether the application executed the request."],
+  ["reported by upstream", "The upstream's response marked the outcome as unknown."],
+  ["owner lost", "The gateway crashed, was paused or could not reach the store during execution."],
+  ["shutdown", "The operation was still running when the gateway finished draining."],
+  ["handler failed", "A handler panicked, returned an error or ended its own transaction."],
+  ["success response without a commit", "The application returned a 2xx but did not commit the record."],
+];
+
+export const stateBadge = ({ state }) => badge(state, STATE_COLORS[state]);
 
 /** Opens a record and puts its ID in the URL, so that the link can be shared. */
 export async function openRecord(id, onChanged) {
   const dialog = byId("record");
   if (!dialog.open) {
-    history.replaceState(null, "", `/?id=${encodeURIComponent(id)}`);
-    dialog.onclose = () => history.replaceState(null, "", "/");
+    setPageParameter("id", id);
+    dialog.onclose = () => setPageParameter("id", null);
     dialog.showModal();
   }
   const reload = () => {
@@ -20,27 +37,34 @@ export async function openRecord(id, onChanged) {
   body.replaceChildren("Loading…");
   try {
     const record = await get(`/api/records/${encodeURIComponent(id)}`);
-    body.replaceChildren(detailList(record), historySection(record), responseSection(record), actionBar(record, reload));
+    const sections = [causeNotice, detailList, historySection, responseSection].map((section) => section(record));
+    body.replaceChildren(...sections, actionBar(record, reload));
   } catch (error) {
     body.replaceChildren(element("p", error.message));
   }
 }
 
+function causeNotice({ cause }) {
+  if (!cause) return "";
+  const [, explanation = ""] = CAUSES.find(([prefix]) => cause.startsWith(prefix)) ?? [];
+  const advice = "Search your application's logs for the operation ID to find out whether it took effect.";
+  return element("p", [element("strong", `Cause: ${cause}.`), ` ${explanation} ${advice}`], { class: "cause" });
+}
+
 function detailList(record) {
+  const code = (text) => element("bdi", escapeInvisible(text), { class: "code" });
   const rows = [
-    ["Operation ID", record.id],
-    ["State", record.state],
-    ...(record.cause ? [["Cause", record.cause]] : []),
-    ["Scope", `${record.scope_source}: ${record.scope}`],
-    ["Key", record.key],
-    ["Namespace", record.namespace],
-    ["Request", `${record.method} ${record.path}`],
-    ["Route", record.route],
-    ["Fingerprint", record.fingerprint],
+    ["State", stateBadge(record)],
+    ["Request", code(`${record.method} ${record.path}`)],
+    ["Route", code(record.route)],
+    ["Operation ID", code(record.id)],
+    ["Scope", [code(record.scope), element("span", ` from ${escapeInvisible(record.scope_source)}`, { class: "note" })]],
+    ["Key", code(record.key)],
+    ["Namespace", code(record.namespace)],
+    ["Fingerprint", code(record.fingerprint)],
     ["Expires", record.expires_at ? new Date(record.expires_at).toLocaleString() : "Not while processing"],
   ];
-  const items = rows.flatMap(([label, value]) => [element("dt", label), element("dd", escapeInvisible(value))]);
-  return element("dl", items, { class: "details" });
+  return element("dl", rows.flatMap(([label, value]) => [element("dt", label), element("dd", value)]), { class: "details" });
 }
 
 function historySection(record) {
@@ -58,7 +82,9 @@ function responseSection(record) {
     const headers = response.headers.map(([name, value]) => `${name}: ${escapeInvisible(value)}`);
     section.replaceChildren(element("pre", [response.status, ...headers, "", formatBody(response)].join("\n")));
   };
-  section.append(button("Show recorded response", load, { id: "show-response" }));
+  const failure = element("p", [], { class: "error" });
+  const onClick = () => load().catch((error) => { failure.textContent = error.message; });
+  section.append(button("Show recorded response", onClick, { id: "show-response" }), failure);
   return section;
 }
 
@@ -73,7 +99,7 @@ function actionBar({ id, state, started_at }, onChanged) {
   // A running operation cannot be changed. A queued one has no start time and can be purged.
   if (state === "processing" && started_at !== null) return "";
   const buttons = [
-    state === "unknown" ? button("Resolve…", () => openResolveDialog(id, onChanged), { id: "resolve" }) : null,
+    state === "unknown" ? button("Resolve…", () => openResolveDialog(id, onChanged), { id: "resolve", class: "primary" }) : null,
     button("Purge…", () => openPurgeDialog(id, onChanged), { id: "purge" }),
   ];
   return element("div", [

@@ -1,106 +1,114 @@
-// The lists: records that need attention, scopes with mismatches, and search results.
-//
-// A mismatch is a key that was reused for a different request.
+// The record search, and the queries for records that need attention.
 
 import { get } from "/dashboard/api.js";
 import { openBulkDialog } from "/dashboard/change.js";
-import { button, byId, element, escapeInvisible, formatNumber, formValues, relativeTime } from "/dashboard/dom.js";
-import { openRecord } from "/dashboard/record.js";
+import { badge, button, byId, clipped, element, formValues, numberCell, relativeTime, requestLine } from "/dashboard/dom.js";
+import { openRecord, stateBadge } from "/dashboard/record.js";
 
-const PAGE_SIZE = 50;
+const PAGE_SIZE = 20;
+const MAX_ATTENTION_RECORDS = 50;
 /** A record that has been processing for longer than this needs attention. */
-const STUCK_AFTER = "10m";
-const STATE_CLASSES = { completed: "ok", unknown: "error", failed: "warning", processing: "" };
+export const STUCK_AFTER = "10m";
 
-let searchFilter = {};
-let nextCursor = null;
+/** The current search as `{ filter, cursor, failed }`, or null before the first one. */
+let current = null;
+/** The gateway's namespace. Any other record in a list belongs to shadow mode. */
+let ownNamespace = null;
+let onChanged = null;
 
-function listRecords(filter) {
-  const params = Object.entries({ ...filter, limit: PAGE_SIZE }).filter(([, value]) => value);
+function listRecords(filter, limit) {
+  const params = Object.entries({ ...filter, limit }).filter(([, value]) => value);
   return get(`/api/records?${new URLSearchParams(params)}`);
 }
 
-function summaryRow(record) {
-  const key = escapeInvisible(record.key);
+/** Loads unknown outcomes and long-running operations. Records of shadow mode never need action. */
+export async function loadAttentionRecords(namespace) {
+  const [unknown, stuck] = await Promise.all([
+    listRecords({ namespace, state: "unknown" }, MAX_ATTENTION_RECORDS),
+    listRecords({ namespace, state: "processing", older_than: STUCK_AFTER }, MAX_ATTENTION_RECORDS),
+  ]);
+  return { unknown, stuck };
+}
+
+/** Returns a table row with the columns State, Request, Result, Scope, Key and Claimed. */
+export function summaryRow(record) {
+  const open = button(stateBadge(record), () => openRecord(record.id, onChanged), { class: "plain", "data-id": record.id });
+  const isShadow = ownNamespace !== null && record.namespace !== ownNamespace;
+  const result = record.cause ? element("span", record.cause, { class: "error" }) : String(record.response_status ?? "–");
   return element("tr", [
-    element("td", button(record.state, () => openRecord(record.id, search), { class: STATE_CLASSES[record.state] })),
-    element("td", escapeInvisible(record.scope), { title: escapeInvisible(`${record.scope_source}: ${record.scope}`) }),
-    element("td", key, { title: key }),
-    element("td", escapeInvisible(record.route)),
-    element("td", relativeTime(record.started_at)),
+    element("td", isShadow ? [open, " ", badge("shadow", "neutral")] : open),
+    element("td", requestLine(record)),
+    element("td", result),
+    element("td", clipped(record.scope)),
+    element("td", clipped(record.key), { class: "code" }),
+    element("td", record.started_at ? relativeTime(record.started_at) : "queued"),
   ]);
 }
 
 function searchRow(record) {
   const row = summaryRow(record);
-  const numbers = [record.response_status ?? "–", record.attempts, record.replays];
-  row.append(...numbers.map((number) => element("td", String(number), { class: "number" })));
+  row.append(numberCell(String(record.attempts)), numberCell(String(record.replays)));
   return row;
 }
 
-/** Lists unknown outcomes, followed by long-running operations. */
-export async function refreshAttention() {
-  const unknown = await listRecords({ state: "unknown" });
-  const stuck = await listRecords({ state: "processing", older_than: STUCK_AFTER });
-  const records = [...unknown.records, ...stuck.records];
-  byId("attention").hidden = records.length === 0;
-  byId("attention").tBodies[0].replaceChildren(...records.map(summaryRow));
-  const count = (page) => `${page.records.length}${page.next ? "+" : ""}`;
-  byId("attention-summary").textContent = records.length
-    ? `${count(unknown)} unknown, ${count(stuck)} processing for more than ${STUCK_AFTER}.`
-    : "No unknown outcomes or long-running operations.";
-}
-
-export async function refreshMismatches() {
-  const { scopes } = await get("/api/mismatches");
-  byId("scopes-empty").hidden = scopes.length > 0;
-  byId("scopes").replaceChildren(...scopes.map(({ scope, count, over }) => element("li", [
-    button(escapeInvisible(scope), () => searchScope(scope)),
-    ` ${formatNumber(count)}`,
-    over ? ` (overestimated by up to ${formatNumber(over)})` : null,
-  ])));
-}
-
 /** Shows the first page of records that match the search form. */
-export function search() {
-  searchFilter = formValues(byId("search"));
-  nextCursor = null;
-  byId("records").tBodies[0].replaceChildren();
+function search() {
+  current = { filter: formValues(byId("search")), cursor: null, failed: false };
   return loadPage();
 }
 
-async function loadPage() {
-  const results = byId("records").tBodies[0];
-  const message = byId("records-message");
-  try {
-    const page = await listRecords({ ...searchFilter, cursor: nextCursor });
-    results.append(...page.records.map(searchRow));
-    nextCursor = page.next;
-    message.textContent = "No matching records.";
-    message.hidden = results.rows.length > 0;
-  } catch (error) {
-    nextCursor = null;
-    message.textContent = error.message;
-    message.hidden = false;
-  }
-  byId("more").hidden = nextCursor === null;
+/** Runs the first search, and repeats one that failed while the store or the gateway was unavailable. */
+export function searchIfNeeded(namespace) {
+  ownNamespace = namespace;
+  if (current === null) search();
+  else if (current.failed) loadPage();
 }
 
-function searchScope(scope) {
+async function loadPage() {
+  const request = current;
+  request.failed = false;
+  byId("more").disabled = true;
+  const page = await listRecords({ ...request.filter, cursor: request.cursor }, PAGE_SIZE).catch((error) => ({ error }));
+  if (request !== current) return;
+  const rows = byId("records").tBodies[0];
+  if (request.cursor === null) rows.replaceChildren();
+  if (page.error) {
+    // An invalid filter would fail again.
+    request.failed = page.error.status !== 400;
+  } else {
+    rows.append(...page.records.map(searchRow));
+    request.cursor = page.next;
+  }
+  const hasFilter = Object.values(request.filter).some((value) => value);
+  const message = byId("records-message");
+  message.textContent = page.error?.message ?? (hasFilter ? "No matching records." : "The store has no records yet.");
+  message.hidden = !page.error && rows.rows.length > 0;
+  byId("records").hidden = rows.rows.length === 0;
+  byId("more").hidden = !page.next;
+  byId("more").disabled = false;
+}
+
+/** Scrolls to the search form and runs it with the given field values. */
+export function showRecords(filter) {
   const form = byId("search");
   form.reset();
-  form.elements.scope.value = scope;
-  byId("records-title").focus();
+  for (const [name, value] of Object.entries(filter)) form.elements[name].value = value;
+  byId("records-title").focus({ preventScroll: true });
+  byId("records-title").scrollIntoView();
   search();
 }
 
-/** Attaches the search form's event handlers and lists the newest records. */
-export function initSearch() {
+/** Attaches the search form's event handlers. Returns the function to call after a record has changed. */
+export function initSearch(refreshAttention) {
+  onChanged = () => {
+    search();
+    refreshAttention();
+  };
   byId("search").onsubmit = (event) => {
     event.preventDefault();
     search();
   };
   byId("more").onclick = loadPage;
-  byId("bulk").onclick = () => openBulkDialog(formValues(byId("search")), search);
-  search();
+  byId("bulk").onclick = () => openBulkDialog(formValues(byId("search")), onChanged);
+  return onChanged;
 }

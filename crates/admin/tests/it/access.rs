@@ -26,6 +26,8 @@ const ROUTES: [(Method, &str, RouteKind); 22] = [
     (Method::GET, "/dashboard/main.js", RouteKind::Dashboard),
     (Method::GET, "/dashboard/nothing.js", RouteKind::Read),
     (Method::GET, "/api/status", RouteKind::Read),
+    (Method::GET, "/api/metrics", RouteKind::Read),
+    (Method::GET, "/api/unmatched", RouteKind::Read),
     (Method::GET, "/api/mismatches", RouteKind::Read),
     (Method::GET, "/nowhere", RouteKind::Read),
     (Method::GET, "/api/records", RouteKind::Read),

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use http::{HeaderMap, Method, Request, StatusCode, header};
 use http_body_util::BodyExt;
 use metrics_exporter_prometheus::PrometheusBuilder;
-use oncekey_admin::view::{Guarantees, ScopeMismatches};
+use oncekey_admin::view::{Guarantees, ScopeMismatches, UnmatchedPath};
 use oncekey_admin::{Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, router};
 use oncekey_core::record::{Lifetimes, Origin};
 use oncekey_core::response::RecordedBody;
@@ -83,6 +83,9 @@ fn node_hooks(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBo
         mismatches: Box::new(|limit| {
             let entry = ScopeMismatches { scope: "acc-1".to_owned(), count: 3, max_overcount: 1 };
             std::iter::repeat_n(entry, limit.min(1)).collect()
+        }),
+        unmatched: Box::new(|| {
+            vec![UnmatchedPath { method: "POST".to_owned(), path: "/coupons".to_owned(), count: 2, idle_seconds: 7 }]
         }),
         tap: crate::tap::fake_source(),
     }

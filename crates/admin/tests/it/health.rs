@@ -97,7 +97,7 @@ async fn dashboard_allows_only_same_origin_scripts() {
     assert!(policy.starts_with("default-src 'none'; script-src 'self';") && !policy.contains("unsafe"), "{policy}");
     let text = String::from_utf8(page.body.to_vec()).unwrap();
     let assets: Vec<_> = text.split('"').filter(|part| part.starts_with("/dashboard/")).collect();
-    assert_eq!(assets.len(), 2, "one style sheet and one entry script");
+    assert_eq!(assets.len(), 4, "a style sheet and a script each for uPlot and the dashboard");
     for path in assets {
         assert_eq!(fixture.get(path).await.status, 200, "{path}");
     }
@@ -116,6 +116,22 @@ async fn status_reports_component_states() {
     assert_eq!(status["class"]["state"], "best_effort", "lowest effective level");
     assert_eq!(status["upstream"]["state"], "unseen");
     assert_eq!(status["role"], "local");
+    assert_eq!(status["namespace"], "default");
+}
+
+#[tokio::test]
+async fn invalid_metrics_parameters_name_the_allowed_values() {
+    let fixture = fixture().await;
+    for (path, allowed) in [
+        ("/api/metrics?range=59s", "from 1m to 24h"),
+        ("/api/metrics?range=soon", "from 1m to 24h"),
+        ("/api/metrics?rnage=5m", "allowed: range"),
+        ("/api/status?samples=no", "true, false"),
+    ] {
+        let response = fixture.get(path).await;
+        assert_eq!(response.status, 400, "{path}");
+        assert!(response.detail().contains(allowed), "{}", response.detail());
+    }
 }
 
 #[tokio::test]

@@ -17,6 +17,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tokio::net::TcpListener;
 
+use super::simulation::DELAY_HEADER;
+
 /// The oldest order is evicted beyond this limit.
 const MAX_ORDERS: usize = 10_000;
 const MAX_ORDER_BYTES: usize = 64 * 1024;
@@ -26,12 +28,13 @@ const MAX_ITEMS: usize = 100;
 /// stops it immediately.
 pub(crate) async fn serve(
     listener: TcpListener,
+    router: Router,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
-    axum::serve(listener, router()).with_graceful_shutdown(shutdown).await
+    axum::serve(listener, router).with_graceful_shutdown(shutdown).await
 }
 
-fn router() -> Router {
+pub(super) fn router() -> Router {
     Router::new()
         .route("/orders", post(create))
         .route("/orders/{id}", get(read))
@@ -105,11 +108,14 @@ fn unprocessable(error: impl Into<String>) -> ApiError {
 async fn create(State(orders): State<Orders>, headers: HeaderMap, body: Result<Bytes, BytesRejection>) -> ApiResult {
     let body = body.map_err(|rejection| ApiError(rejection.status(), rejection.body_text()))?;
     let order = Arc::new(new_order(&headers, &body)?);
-    let run = orders.lock().add(Arc::clone(&order));
-    eprintln!(
-        "orders API, run {run}: created {} for {}, {} {}",
-        order.order_id, order.account_id, order.amount, order.currency
-    );
+    // Generated orders are neither stored nor printed, so that the user's own orders stay visible.
+    if !headers.contains_key(DELAY_HEADER) {
+        let run = orders.lock().add(Arc::clone(&order));
+        eprintln!(
+            "orders API, run {run}: created {} for {}, {} {}",
+            order.order_id, order.account_id, order.amount, order.currency
+        );
+    }
     let location = format!("/orders/{}", order.order_id);
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(&*order)).into_response())
 }
@@ -254,6 +260,6 @@ mod tests {
     #[tokio::test]
     async fn server_stops_on_shutdown() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("bind listener");
-        serve(listener, std::future::ready(())).await.expect("graceful shutdown");
+        serve(listener, router(), std::future::ready(())).await.expect("graceful shutdown");
     }
 }

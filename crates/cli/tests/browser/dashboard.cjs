@@ -3,6 +3,7 @@
 
 const assert = require("node:assert/strict");
 const launch = require("./launch.cjs");
+const overview = require("./overview.cjs");
 
 const [address, token, readToken, untrustedId, screenshots] = process.argv.slice(2);
 const errors = [];
@@ -11,13 +12,14 @@ const errors = [];
 async function newPage(browser) {
   const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
   page.setDefaultTimeout(60_000);
-  // The browser logs the responses to an invalid token and to a purged record.
-  const expected = /^Failed to load resource: .* status of (401|404)/;
+  // The browser logs the responses to an invalid token, a purged record and a simulated outage.
+  const expected = /^Failed to load resource: .* status of (401|404|503)/;
   page.on("console", (message) => {
     if (message.type() === "error" && !expected.test(message.text())) errors.push(message.text());
   });
   page.on("pageerror", (error) => errors.push(error.message));
   page.on("dialog", (dialog) => errors.push(`unexpected alert: ${dialog.message()}`));
+  await page.addInitScript(overview.recordCanvasText);
   return page;
 }
 
@@ -29,13 +31,16 @@ async function main() {
   await page.getByText("Invalid token.").waitFor();
   await signIn(page, token);
 
-  await showsOverview(page);
+  await overview.showsFigures(page);
+  await overview.drawsCharts(page, screenshots);
+  await overview.reportsShadowModeAndOutages(page);
+  await overview.leadsFromAlertToRecords(page);
   await resolvesRecordByKeyboard(page);
   await rendersUntrustedContentAsText(page);
   await purgesRecord(page);
   await resolvesInBulkAfterDryRun(page);
   await repeatsBulkCallUntilDoneOrStopped(page);
-  await fitsPhoneScreen(page);
+  await overview.reportsThatAllIsWell(page);
   await hidesActionsFromReadOnlyUsers(await newPage(browser));
   assert.deepEqual(errors, []);
   await browser.close();
@@ -46,18 +51,6 @@ async function signIn(page, text) {
   await page.keyboard.press("Enter");
 }
 
-async function showsOverview(page) {
-  await page.locator("#attention tbody tr").first().waitFor();
-  const states = await page.locator("#attention tbody tr td:first-child").allTextContents();
-  assert.ok(states.length >= 3 && states.every((state) => state === "unknown"), states.join());
-  await page.locator("#status-node .ok", { hasText: "ready" }).waitFor();
-  await page.locator("#status-class .ok", { hasText: "at most once" }).waitFor();
-  await page.locator("#status-role", { hasText: "read-write" }).waitFor();
-  assert.ok(await page.locator("#status-shadow").isHidden());
-  await page.locator("#totals", { hasText: "Duplicates" }).waitFor();
-  await page.locator("#scopes li", { hasText: "acc-mismatch 1" }).waitFor();
-}
-
 async function resolvesRecordByKeyboard(page) {
   await page.getByLabel("Scope", { exact: true }).fill("acc-resolve");
   await page.keyboard.press("Enter");
@@ -66,7 +59,9 @@ async function resolvesRecordByKeyboard(page) {
   await link.focus();
   await page.keyboard.press("Enter");
   await page.locator("#record .details", { hasText: "acc-resolve" }).waitFor();
-  assert.match(page.url(), /\?id=[0-9a-f-]{36}$/);
+  await page.locator("#record .details", { hasText: "POST /orders" }).waitFor();
+  await page.locator("#record .cause", { hasText: "Cause: upstream status 502." }).waitFor();
+  assert.match(page.url(), /[?&]id=[0-9a-f-]{36}$/);
   await page.locator("#resolve").focus();
   await page.keyboard.press("Enter");
   await page.getByLabel("Resolve as completed").focus();
@@ -87,7 +82,8 @@ async function rendersUntrustedContentAsText(page) {
   await page.locator("#show-response").click();
   await page.locator("#record pre", { hasText: "<img src=x onerror=alert(1)>" }).waitFor();
   await page.locator("#record .details", { hasText: "<script>alert(1)</script>" }).waitFor();
-  assert.equal(await page.locator("#record img, #record script").count(), 0);
+  await page.locator("#records tbody tr", { hasText: "<b>k" }).getByText("POST /notes/'&amp;").waitFor();
+  assert.equal(await page.locator("body img, body script, td b:not(.error)").count(), 0);
   await page.screenshot({ path: `${screenshots}/record.png` });
   await page.getByLabel("Close").click();
   await page.waitForURL((url) => url.search === "");
@@ -171,18 +167,6 @@ async function search(page, scope) {
   await page.getByLabel("Scope", { exact: true }).fill(scope);
   await page.getByRole("button", { name: "Search" }).click();
   await page.locator("#records tbody tr", { hasText: scope }).first().waitFor();
-}
-
-async function fitsPhoneScreen(page) {
-  await page.goto(address);
-  await page.locator("#chart-rates polyline").first().waitFor({ state: "attached" });
-  await page.screenshot({ path: `${screenshots}/dashboard.png`, fullPage: true });
-  await page.setViewportSize({ width: 390, height: 844 });
-  await page.emulateMedia({ colorScheme: "dark" });
-  const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-  assert.ok(overflow <= 0, `${overflow} pixels too wide`);
-  await page.evaluate(() => scrollTo(0, 0));
-  await page.screenshot({ path: `${screenshots}/phone.png` });
 }
 
 main().catch((error) => {

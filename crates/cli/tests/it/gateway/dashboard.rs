@@ -3,8 +3,11 @@
 use std::path::PathBuf;
 
 use oncekey_testkit::{CountingUpstream, Process, TEST_TIMEOUT, TestRequest, TestResponse};
+use serde_json::json;
 
+use super::encryption::{KEY_1, KEY_1_CONFIG};
 use super::harness::Gateway;
+use crate::server::{RedisVariant, postgres_url, redis};
 
 const TOKEN: &str = "read-write-token";
 const READ_TOKEN: &str = "read-only-token";
@@ -27,9 +30,10 @@ fn screenshot_dir() -> PathBuf {
 }
 
 #[tokio::test]
-async fn dashboard_resolves_and_purges_records() {
+async fn dashboard_shows_traffic_and_changes_records() {
     let upstream = CountingUpstream::start().await;
-    let settings = "[admin]\ntoken = \"env:TOKEN\"\nread_token = \"env:READ_TOKEN\"\n";
+    let settings = "namespace = 'shop'\n[admin]\ntoken = 'env:TOKEN'\nread_token = 'env:READ_TOKEN'\n\
+                    [[route]]\npath = '/orders'\n[[route]]\npath = '/notes/{id}'\n[[route]]\npath = '/idle'\n";
     let tokens = [("TOKEN", TOKEN), ("READ_TOKEN", READ_TOKEN)];
     let gateway = Gateway::start_with_env(&tokens, &upstream.url(), settings).await;
 
@@ -37,12 +41,19 @@ async fn dashboard_resolves_and_purges_records() {
     for (scope, key) in [("acc-resolve", "r"), ("acc-many", "m-1"), ("acc-many", "m-2")] {
         assert_eq!(send(&gateway, scope, key, 502).await.status, 502);
     }
-    assert_eq!(send(&gateway, "acc-purge", "p", 201).await.status, 201);
+    for _ in 0..3 {
+        assert_eq!(send(&gateway, "acc-purge", "p", 201).await.status, 201);
+    }
+    assert_eq!(send(&gateway, "acc-other", "o", 201).await.status, 201);
+    for cart in [1, 2] {
+        gateway.send(&TestRequest::post(format!("/carts/{cart}/'&amp;{}", "x".repeat(500))).key("u")).await;
+    }
     assert_eq!(send(&gateway, "acc-mismatch", "x", 201).await.status, 201);
     let other = TestRequest::post("/orders").scope("acc-mismatch").key("x").json("{\"other\":1}");
     assert_eq!(gateway.send(&other).await.status, 409);
     let note = format!("X-Note: {HOSTILE_NOTE}");
-    let hostile = gateway.send(&order(HOSTILE_SCOPE, "<b>k").header("x-test-header", &note)).await;
+    let hostile = TestRequest::post(format!("/notes/'&amp;{}", "x".repeat(500))).scope(HOSTILE_SCOPE).key("<b>k");
+    let hostile = gateway.send(&hostile.header("x-test-header", &note)).await;
     let id = hostile.header("oncekey-operation-id").expect("operation ID").to_owned();
 
     let mut browser = oncekey_testkit::node().expect("Node.js is installed");
@@ -62,4 +73,28 @@ async fn dashboard_resolves_and_purges_records() {
     }
     assert_eq!(upstream.total(), before + 3);
     gateway.stop().await;
+}
+
+#[tokio::test]
+async fn every_store_reports_method_path_and_cause() {
+    let upstream = CountingUpstream::start().await;
+    let (postgres, redis) = (postgres_url().await, redis(RedisVariant::Redis).await);
+    let tiered = format!("fast = '{redis}'\nnamespace = 'tiered'\n{KEY_1_CONFIG}");
+    for (store, settings) in [("memory:", ""), (&postgres, ""), (&redis, KEY_1_CONFIG), (&postgres, &tiered)] {
+        let settings = format!("{settings}[[route]]\npath = '/orders/{{id}}'\n");
+        let gateway = Gateway::on_store_with_env(&[KEY_1], store, &upstream.url(), &settings).await;
+        let request = TestRequest::post("/orders/7?secret=1").scope("acc-1").key("k").header("x-test-status", "504");
+        gateway.send(&request).await;
+
+        // This is the query behind the dashboard's list of unknown outcomes.
+        let status = gateway.admin_get("/api/status?samples=false").await.json();
+        let query = format!("/api/records?state=unknown&namespace={}", status["namespace"].as_str().expect("name"));
+        let listed = gateway.admin_get(&query).await.json()["records"][0].take();
+        let shown = gateway.admin_get(&format!("/api/records/{}", listed["id"].as_str().expect("ID"))).await.json();
+        for record in [listed, shown] {
+            let actual = json!([record["method"], record["path"], record["route"], record["cause"]]);
+            assert_eq!(actual, json!(["POST", "/orders/7", "/orders/{id}", "upstream status 504"]), "{store}");
+        }
+        gateway.stop().await;
+    }
 }

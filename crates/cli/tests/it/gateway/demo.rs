@@ -1,23 +1,17 @@
 //! Runs `oncekey demo` and the exact commands that it prints.
 
-use std::fs::File;
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::Command;
 
 use oncekey_testkit::{Client, Process, TEST_TIMEOUT, TestRequest, scratch_dir, wait_until};
-use rustix::process::Signal;
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-use crate::command::oncekey;
+use crate::command::{assert_failure, oncekey};
 
-/// Serializes these tests across processes, because every demo tries the same documented ports.
-fn lock_demo_ports() -> File {
-    let file = File::create(Path::new(env!("CARGO_TARGET_TMPDIR")).join("demo-ports.lock")).expect("create lock file");
-    file.lock().expect("lock file");
-    file
-}
+const FREE_PORTS: [&str; 6] = ["--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0", "--api", "127.0.0.1:0"];
 
 /// A response as printed by `curl -i`.
 struct CurlOutput {
@@ -46,8 +40,8 @@ fn address_of(banner: &[String], service: &str) -> std::net::SocketAddr {
 }
 
 /// Starts the demo and waits until it is ready. Returns the process and its banner.
-async fn start_demo(command: &mut Command, directory: &Path) -> (Process, Vec<String>) {
-    let mut demo = Process::start(command.arg("demo").current_dir(directory)).expect("start demo");
+async fn start_demo(command: &mut Command, options: &[&str], directory: &Path) -> (Process, Vec<String>) {
+    let mut demo = Process::start(command.arg("demo").args(options).current_dir(directory)).expect("start demo");
     demo.stdout().wait_for("Ctrl-C").await.expect("startup banner");
     let banner = demo.stdout().all();
     demo.wait_until_ready(address_of(&banner, "dashboard"), "/readyz").await.expect("demo should become ready");
@@ -63,14 +57,13 @@ async fn stop_and_count_executions(mut demo: Process) -> usize {
 
 #[tokio::test]
 async fn printed_commands_show_replay_and_mismatch() {
-    let _lock = lock_demo_ports();
     // Occupy the documented ports, unless another process already has.
     let mut listeners = Vec::new();
     for port in [8080, 3000, 9464] {
         listeners.extend(TcpListener::bind(("127.0.0.1", port)).await);
     }
     let directory = scratch_dir().expect("create directory");
-    let (demo, banner) = start_demo(&mut oncekey(), directory.path()).await;
+    let (demo, banner) = start_demo(&mut oncekey(), &[], directory.path()).await;
     for (port, service) in [(8080, "gateway"), (3000, "orders API"), (9464, "dashboard")] {
         let message =
             demo.stderr().wait_for(&format!("cannot bind port {port} for the {service}")).await.expect("log message");
@@ -107,9 +100,8 @@ async fn printed_commands_show_replay_and_mismatch() {
 
 #[tokio::test]
 async fn concurrent_orders_execute_once() {
-    let _lock = lock_demo_ports();
     let directory = scratch_dir().expect("create directory");
-    let (demo, banner) = start_demo(&mut oncekey(), directory.path()).await;
+    let (demo, banner) = start_demo(&mut oncekey(), &FREE_PORTS, directory.path()).await;
     let gateway = address_of(&banner, "gateway");
 
     let mut clients = JoinSet::new();
@@ -136,13 +128,44 @@ async fn concurrent_orders_execute_once() {
 /// The demo has no configuration to reload, so SIGHUP has its default effect.
 #[tokio::test]
 async fn sighup_terminates_demo() {
-    let _lock = lock_demo_ports();
     let directory = scratch_dir().expect("create directory");
     // Reset SIGHUP, which would stay ignored if the tests run under `nohup`.
     let mut command = Command::new("env");
     command.arg("--default-signal=HUP").arg(oncekey().get_program());
-    let (mut demo, _) = start_demo(&mut command, directory.path()).await;
+    let (mut demo, _) = start_demo(&mut command, &FREE_PORTS, directory.path()).await;
     demo.hang_up().expect("SIGHUP");
     let status = demo.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
     assert_eq!(status.signal(), Some(Signal::HUP.as_raw()), "{status}");
+}
+
+#[tokio::test]
+async fn requested_address_in_use_is_an_error() {
+    let occupied = TcpListener::bind("127.0.0.1:0").await.expect("bind listener");
+    let address = occupied.local_addr().expect("address").to_string();
+    let directory = scratch_dir().expect("create directory");
+    let output = oncekey().args(["demo", "--listen", &address]).current_dir(directory.path()).output().expect("run");
+    assert_failure(&output, 1, &[&format!("cannot listen on {address} for the gateway"), "port 0"]);
+}
+
+#[tokio::test]
+async fn traffic_shows_every_kind_of_request_and_stops_on_ctrl_c() {
+    let directory = scratch_dir().expect("create directory");
+    let options = [&FREE_PORTS[..], &["--traffic"]].concat();
+    let (mut demo, banner) = start_demo(&mut oncekey(), &options, directory.path()).await;
+    let admin = Client::new(address_of(&banner, "dashboard"));
+    let get = async |path: &str| admin.call(&TestRequest::get(path)).await.expect("response").json();
+    for name in ["executed", "repeats", "conflicts", "in_progress", "unknown", "errors", "wait_count"] {
+        let is_counted = async || get("/api/metrics").await["total"]["requests"][name].as_f64() > Some(0.0);
+        wait_until(name, async || is_counted().await.then_some(())).await;
+    }
+    let unmatched = async || get("/api/unmatched").await["paths"][0]["path"].as_str().map(str::to_owned);
+    assert_eq!(wait_until("an unmatched path", unmatched).await, "/orders/{id}/cancel");
+    let order = run_curl(&curl_commands(&banner)[0], directory.path());
+    assert!(order.head.starts_with("http/1.1 201"), "{}", order.head);
+
+    kill_process(Pid::from_raw(demo.id()).expect("process ID"), Signal::INT).expect("SIGINT");
+    assert!(demo.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    let log = demo.stderr().wait_for_eof().await;
+    let printed: Vec<_> = log.iter().filter(|line| line.starts_with("orders API, run ")).collect();
+    assert!(printed.len() == 1 && printed[0].contains("run 1: "), "only the user's order is printed: {printed:?}");
 }

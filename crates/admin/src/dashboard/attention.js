@@ -1,0 +1,147 @@
+// The top of the page: the status of each component, and everything that needs action.
+//
+// The thresholds follow the defaults in deploy/prometheus/parameters.yml.
+
+import { badge, button, byId, element, update } from "/dashboard/dom.js";
+import { formatCount, formatDuration, formatName, formatNumber, formatPercent } from "/dashboard/format.js";
+import { STUCK_AFTER, showRecords, summaryRow } from "/dashboard/records.js";
+
+const MAX_SWEEP_LAG_SECONDS = 900;
+const MAX_IN_PROGRESS_SHARE = 0.2;
+/** The share of in-progress responses means little below this number of requests. */
+const MIN_REQUESTS = 20;
+const MAX_ROWS = 5;
+const RECENTLY = "in the last 15 minutes";
+
+/** How the status bar shows each state. A state that is not listed is shown as a warning. */
+const STATE_STYLES = {
+  ready: { color: "ok" },
+  ok: { color: "ok", label: "healthy" },
+  failing: { color: "error" },
+  unseen: { color: "neutral", label: "no calls yet" },
+  exactly_once: { color: "ok" },
+  at_most_once: { color: "ok" },
+};
+
+/** Renders the status bar. `status` is a response of `/api/status`, or null if the gateway did not respond. */
+export function renderStatus(status, metrics) {
+  const setItem = (name, content) => update(byId(`status-${name}`).querySelector("dd"), [content]);
+  if (!status) {
+    setItem("node", badge("not responding", "error"));
+    for (const name of ["upstream", "store", "class"]) setItem(name, badge("unknown", "neutral"));
+    return;
+  }
+  // `class` is the API's name for the lowest guarantee level of any route.
+  for (const name of ["node", "upstream", "store", "class"]) {
+    const { state, since } = status[name];
+    const { color = "warning", label = formatName(state) } = STATE_STYLES[state] ?? {};
+    setItem(name, badge(label, color));
+    byId(`status-${name}`).title = `For ${formatDuration(status.now - since)}`;
+  }
+  // Without an enforcing route, the API reports the level that the store could provide.
+  if (status.shadow.length > 0 && !metrics.routes.some((route) => route.class)) setItem("class", badge("none", "warning"));
+  setItem("role", badge(status.role === "read_token" ? "read-only" : "read-write", "neutral"));
+  // The stylesheet hides write actions from read-only users. The server enforces the role.
+  document.body.dataset.role = status.role;
+}
+
+/**
+ * Lists the problems. `gateway` is `{ status, metrics }` and `records` is `{ unknown, stuck }`. Either is
+ * `{ error }` if it could not be loaded, and `records` is null until it has been requested once.
+ */
+export function renderAttention(gateway, records) {
+  const alerts = gateway.error
+    ? [error("This gateway is not responding", `The figures below are out of date. ${gateway.error.message}`)]
+    : [...healthAlerts(gateway, records), ...recordAlerts(records), ...trafficAlerts(gateway)];
+  const bySeverity = ["error", "warning", "info"].flatMap((level) => alerts.filter((alert) => alert.level === level));
+  const urgent = alerts.filter(({ level }) => level !== "info").length;
+  // The page reports that all is well only after it has seen the records.
+  if (urgent === 0) {
+    bySeverity.unshift(records
+      ? { level: "ok", title: "Nothing needs action", detail: "There are no unknown outcomes or stuck operations." }
+      : { level: "info", title: "Checking the store…", detail: "" });
+  }
+  update(byId("alerts"), bySeverity.map(alertItem));
+  document.title = urgent > 0 ? `(${urgent}) oncekey` : "oncekey";
+
+  const listed = gateway.error || !records?.unknown ? [] : [...records.unknown.records, ...records.stuck.records];
+  byId("attention-records").hidden = listed.length === 0;
+  update(byId("attention").tBodies[0], listed.slice(0, MAX_ROWS).map(summaryRow));
+}
+
+const error = (title, detail, action) => ({ level: "error", title, detail, action });
+const warning = (title, detail, action) => ({ level: "warning", title, detail, action });
+
+function alertItem({ level, title, detail, action }) {
+  const text = element("div", [element("strong", title), " ", element("span", detail)]);
+  return element("li", [text, action], { class: level });
+}
+
+function* healthAlerts({ status, metrics }, records) {
+  const duration = ({ since }) => formatDuration(status.now - since);
+  if (status.store.state === "failing") {
+    yield error("The store is unavailable",
+      `Heartbeats have failed for ${duration(status.store)}. Keyed requests are rejected unless their route fails open.`);
+  } else if (records?.error) {
+    yield error("Records cannot be read", records.error.message);
+  }
+  if (status.upstream.state === "failing") {
+    yield error("The upstream is failing", `No execution has succeeded for ${duration(status.upstream)}.`);
+  }
+  if (status.node.state === "draining") yield warning("This gateway is shutting down", "It is finishing its running requests.");
+  if (metrics.node.reload_failed) {
+    yield warning("The last reload was rejected", "This gateway still uses its previous configuration. Its log has the errors.");
+  }
+  if (metrics.node.store_clock_ahead) {
+    yield warning("The store's clock is ahead", "No records expire until the clocks agree again.");
+  }
+  const lag = metrics.recent.store?.sweep_lag_seconds;
+  if (lag > MAX_SWEEP_LAG_SECONDS) {
+    yield warning("Sweeps are behind", `A record that expired ${formatDuration(lag)} ago has not been deleted.`);
+  }
+}
+
+function* recordAlerts(records) {
+  if (!records?.unknown) return;
+  const count = (page, noun) => `${page.next ? "At least " : ""}${formatCount(page.records.length, noun)}`;
+  const show = (name, filter) => button("Show records", () => showRecords(filter), { id: `show-${name}` });
+  if (records.unknown.records.length > 0) {
+    yield error(count(records.unknown, "unknown outcome"),
+      "Check whether each operation took effect, then resolve its record.", show("unknown", { state: "unknown" }));
+  }
+  if (records.stuck.records.length > 0) {
+    yield warning(count(records.stuck, "stuck operation"), "Running or queued for more than 10 minutes.",
+      show("stuck", { state: "processing", older_than: STUCK_AFTER }));
+  }
+}
+
+function* trafficAlerts({ status, metrics: { recent } }) {
+  const { keyed, failed_open: failedOpen, in_progress: inProgress } = recent.requests;
+  const link = (label, id) => element("a", label, { href: `#${id}`, class: "button" });
+  if (failedOpen > 0) {
+    yield error(`${formatCount(failedOpen, "request")} failed open`,
+      `The store was unavailable ${RECENTLY}, so duplicates may have executed.`);
+  }
+  if (recent.integration_errors > 0) {
+    yield error(`${formatCount(recent.integration_errors, "success response")} without a commit`,
+      `A transactional route did not commit its call to oncekey_complete ${RECENTLY}.`);
+  }
+  if (recent.store_errors > 0 && status.store.state !== "failing") {
+    yield warning(formatCount(recent.store_errors, "store error"), `Store calls failed or timed out ${RECENTLY}.`);
+  }
+  if (recent.fenced > 0) {
+    yield warning(formatCount(recent.fenced, "late outcome"), `This gateway finished executing after losing its claim ${RECENTLY}.`);
+  }
+  if (recent.unmatched > 0) {
+    yield warning(`${formatCount(recent.unmatched, "keyed request")} matched no route`,
+      `Counted ${RECENTLY}. A retry of such a request executes again.`, link("Show paths", "unmatched-title"));
+  }
+  if (keyed >= MIN_REQUESTS && inProgress / keyed > MAX_IN_PROGRESS_SHARE) {
+    yield warning(`${formatPercent(inProgress / keyed)} of requests were told to retry`,
+      `${formatNumber(inProgress)} got an in-progress response ${RECENTLY}.`, link("Show routes", "routes-title"));
+  }
+  if (status.shadow.length > 0) {
+    const title = `${formatCount(status.shadow.length, "route")} in shadow mode`;
+    yield { level: "info", title, detail: "Requests are observed but not protected.", action: link("Show routes", "routes-title") };
+  }
+}

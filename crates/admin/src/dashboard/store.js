@@ -1,0 +1,40 @@
+// The section "Shared store": the size of the store and the progress of sweeps.
+
+import { Chart, TIME_STEPS } from "/dashboard/chart.js";
+import { byId } from "/dashboard/dom.js";
+import { formatBytes, formatCount, formatNumber, formatSeconds } from "/dashboard/format.js";
+
+const gaugeChart = (id, name, color, gauge, options) =>
+  new Chart(id, { emptyText: "No data", series: [{ name, color, value: ({ store }) => store?.[gauge] }], ...options });
+
+const charts = [
+  gaugeChart("chart-records", "Records", "blue", "records", { format: formatCompact, minTop: 10 }),
+  gaugeChart("chart-bytes", "Size", "purple", "bytes", { format: formatBytes, minTop: 10_000 }),
+  gaugeChart("chart-sweep", "Sweep lag", "amber", "sweep_lag_seconds", { format: formatSeconds, minTop: 60, steps: TIME_STEPS }),
+];
+
+/** Shortens counts that would not fit on an axis. */
+function formatCompact(count) {
+  return count >= 100_000 ? count.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 3 }) : formatNumber(count);
+}
+
+/** Renders a response of `/api/metrics`. */
+export function renderStore(metrics) {
+  for (const chart of charts) chart.render(metrics);
+  const { store, swept } = metrics.total;
+  const first = metrics.intervals.find((interval) => interval.store)?.store;
+  const growth = (gauge, format) => {
+    if (!store) return "store unavailable";
+    const change = store[gauge] - first[gauge];
+    return change === 0 ? "no change in this range" : `${change > 0 ? "+" : "−"}${format(Math.abs(change))} in this range`;
+  };
+  setHeadline("records", formatNumber(store?.records), growth("records", formatNumber));
+  setHeadline("bytes", formatBytes(store?.bytes), growth("bytes", formatBytes));
+  setHeadline("sweep", formatSeconds(store?.sweep_lag_seconds), `${formatNumber(swept)} swept by this gateway`);
+  byId("store-backlog").textContent = store?.backlog ? `${formatCount(store.backlog, "asynchronous operation")} queued or running.` : "";
+}
+
+function setHeadline(name, value, note) {
+  byId(`store-${name}`).textContent = value;
+  byId(`store-${name}-note`).textContent = note;
+}
