@@ -153,8 +153,8 @@ impl MetricsHistory {
         let index = self.buffers.iter().position(|buffer| buffer[0].at <= start).unwrap_or(STRIDES.len() - 1);
         let buffer = &self.buffers[index];
         let first = buffer.partition_point(|reading| reading.at <= start).saturating_sub(1);
-        // A very short last interval would make the rates at the end of a chart jump.
-        let latest = current.at.saturating_sub(SAMPLE_INTERVAL * STRIDES[index] / 2);
+        // A short last interval would make the rates at the end of a chart jump.
+        let latest = current.at.saturating_sub(SAMPLE_INTERVAL * STRIDES[index]);
         let later = buffer.range(first + 1..).filter(|reading| reading.at <= latest);
         [&buffer[first]].into_iter().chain(later).map(Arc::as_ref).chain([current]).collect()
     }

@@ -1,12 +1,13 @@
 // The top of the page: the status of each component, and everything that needs action.
 //
-// The thresholds follow the defaults in deploy/prometheus/parameters.yml.
+// The thresholds are based on the defaults in deploy/prometheus/parameters.yml.
 
 import { badge, button, byId, element, update } from "/dashboard/dom.js";
 import { formatCount, formatDuration, formatName, formatNumber, formatPercent } from "/dashboard/format.js";
 import { STUCK_AFTER, showRecords, summaryRow } from "/dashboard/records.js";
 
 const MAX_SWEEP_LAG_SECONDS = 900;
+const MAX_STORE_ERRORS = 5;
 const MAX_IN_PROGRESS_SHARE = 0.2;
 /** The share of in-progress responses means little below this number of requests. */
 const MIN_REQUESTS = 20;
@@ -85,8 +86,10 @@ function* healthAlerts({ status, metrics }, records) {
   } else if (records?.error) {
     yield error("Records cannot be read", records.error.message);
   }
-  if (status.upstream.state === "failing") {
-    yield error("The upstream is failing", `No execution has succeeded for ${duration(status.upstream)}.`);
+  // The state changes only with traffic, so an idle gateway could report an old failure forever.
+  const { unknown, errors } = metrics.recent.requests;
+  if (status.upstream.state === "failing" && unknown + errors > 0) {
+    yield error("The upstream is failing", `An execution failed ${duration(status.upstream)} ago, and none has succeeded since.`);
   }
   if (status.node.state === "draining") yield warning("This gateway is shutting down", "It is finishing its running requests.");
   if (metrics.node.reload_failed) {
@@ -126,7 +129,7 @@ function* trafficAlerts({ status, metrics: { recent } }) {
     yield error(`${formatCount(recent.integration_errors, "success response")} without a commit`,
       `A transactional route did not commit its call to oncekey_complete ${RECENTLY}.`);
   }
-  if (recent.store_errors > 0 && status.store.state !== "failing") {
+  if (recent.store_errors > MAX_STORE_ERRORS && status.store.state !== "failing") {
     yield warning(formatCount(recent.store_errors, "store error"), `Store calls failed or timed out ${RECENTLY}.`);
   }
   if (recent.fenced > 0) {

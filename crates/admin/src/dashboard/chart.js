@@ -4,6 +4,8 @@ import { byId, element, update } from "/dashboard/dom.js";
 import { formatTime } from "/dashboard/format.js";
 
 const HEIGHT = 168;
+/** The time axis of a gateway that has just started is still this long. */
+const MIN_SPAN_SECONDS = 30;
 const TOOLTIP_OFFSET = 12;
 /** Tick distances for durations in seconds, chosen to be round in the unit that is shown. */
 export const TIME_STEPS = [
@@ -48,7 +50,7 @@ export class Chart {
   render({ intervals, total }) {
     const { series } = this.#options;
     const columns = series.map(({ value }) => intervals.map((interval) => value(interval) ?? null));
-    this.#timeRange = [total.end - Math.max(total.seconds, 30), total.end];
+    this.#timeRange = [Math.min(intervals[0].end, total.end - MIN_SPAN_SECONDS), total.end];
     this.#plot.setData([intervals.map(({ end }) => end), ...columns]);
     const hasValues = columns.flat().some((value) => value !== null);
     this.#empty.hidden = hasValues;

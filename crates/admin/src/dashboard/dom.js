@@ -66,9 +66,13 @@ export function setPageParameter(name, value) {
   history.replaceState(null, "", url);
 }
 
+const formatAge = (timestamp) => `${formatDuration((Date.now() - Date.parse(timestamp)) / 1000)} ago`;
+
 /** Renders an RFC 3339 timestamp as "5 min ago", with the local time as a tooltip. */
-export function relativeTime(timestamp) {
-  const date = new Date(timestamp);
-  const age = formatDuration((Date.now() - date.getTime()) / 1000);
-  return element("time", `${age} ago`, { datetime: timestamp, title: date.toLocaleString() });
+export const relativeTime = (timestamp) =>
+  element("time", formatAge(timestamp), { datetime: timestamp, title: new Date(timestamp).toLocaleString() });
+
+/** Keeps the ages correct in lists that are not reloaded. */
+export function refreshRelativeTimes() {
+  for (const time of document.querySelectorAll("time[datetime]")) time.textContent = formatAge(time.dateTime);
 }

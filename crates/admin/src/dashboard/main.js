@@ -2,7 +2,7 @@
 
 import { get } from "/dashboard/api.js";
 import { renderAttention, renderStatus } from "/dashboard/attention.js";
-import { byId, setPageParameter } from "/dashboard/dom.js";
+import { byId, refreshRelativeTimes, setPageParameter } from "/dashboard/dom.js";
 import { formatDuration, formatTime } from "/dashboard/format.js";
 import { openRecord } from "/dashboard/record.js";
 import { initSearch, loadAttentionRecords, searchIfNeeded } from "/dashboard/records.js";
@@ -44,7 +44,8 @@ function renderGateway({ status, metrics, unmatched, mismatches }) {
   byId("about").textContent = `oncekey ${status.version} · updated ${formatTime(status.now)} · times are local`;
   renderTraffic(metrics);
   renderStore(metrics);
-  renderUnmatched(unmatched, metrics.total.seconds);
+  // The list also covers the period of the alert that links to it.
+  renderUnmatched(unmatched, Math.max(metrics.total.seconds, metrics.recent.seconds));
   renderConflicts(mismatches);
 }
 
@@ -60,6 +61,7 @@ async function refreshRecords() {
 
 async function refresh() {
   if (document.hidden) return;
+  refreshRelativeTimes();
   await refreshGateway();
   // Do not wait for the store. The gateway's own figures must keep updating during a store outage.
   refreshRecords();

@@ -34,7 +34,9 @@ export async function loadAttentionRecords(namespace) {
 export function summaryRow(record) {
   const open = button(stateBadge(record), () => openRecord(record.id, onChanged), { class: "plain", "data-id": record.id });
   const isShadow = ownNamespace !== null && record.namespace !== ownNamespace;
-  const result = record.cause ? element("span", record.cause, { class: "error" }) : String(record.response_status ?? "–");
+  // Shadow mode stores a placeholder instead of the real response.
+  const status = isShadow ? null : record.response_status;
+  const result = record.cause ? element("span", record.cause, { class: "error" }) : String(status ?? "–");
   return element("tr", [
     element("td", isShadow ? [open, " ", badge("shadow", "neutral")] : open),
     element("td", requestLine(record)),

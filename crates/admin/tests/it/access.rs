@@ -17,7 +17,7 @@ enum RouteKind {
     Write,
 }
 
-const ROUTES: [(Method, &str, RouteKind); 22] = [
+const ROUTES: [(Method, &str, RouteKind); 24] = [
     (Method::GET, "/healthz", RouteKind::Health),
     (Method::GET, "/readyz", RouteKind::Health),
     (Method::GET, "/readyz?store", RouteKind::Health),

@@ -61,7 +61,7 @@ async fn responses_match_schemas() {
     let with_response =
         r#"{"all":true,"as":"completed","response":{"status":201,"headers":{"a":"1"},"trailers":[["b","2"]]}}"#;
     // Method, path in the document, requested URI, request body and expected status.
-    let calls: [(Method, &str, &str, &str, u16); 22] = [
+    let calls: [(Method, &str, &str, &str, u16); 25] = [
         (Method::GET, "/api/records", "/api/records", "", 200),
         (Method::GET, "/api/records", "/api/records?limit=0", "", 400),
         (Method::GET, "/api/records/{id}", &record_path, "", 200),

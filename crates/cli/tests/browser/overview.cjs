@@ -141,6 +141,8 @@ async function drawsCharts(page, screenshots) {
     const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
     assert.ok(overflow <= 0, `${overflow} pixels too wide at a width of ${width}`);
   }
+  const hiddenWidth = await page.locator("#records").evaluate(({ parentElement: box }) => box.scrollWidth - box.clientWidth);
+  assert.equal(hiddenWidth, 0, "a phone should show whole records without scrolling sideways");
   await page.screenshot({ path: `${screenshots}/narrow-dark.png`, fullPage: true });
   await page.emulateMedia({ colorScheme: "light" });
   await page.setViewportSize(size);
