@@ -97,7 +97,7 @@ async fn dashboard_allows_only_same_origin_scripts() {
     assert!(policy.starts_with("default-src 'none'; script-src 'self';") && !policy.contains("unsafe"), "{policy}");
     let text = String::from_utf8(page.body.to_vec()).unwrap();
     let assets: Vec<_> = text.split('"').filter(|part| part.starts_with("/dashboard/")).collect();
-    assert_eq!(assets.len(), 4, "a style sheet and a script each for uPlot and the dashboard");
+    assert_eq!(assets.len(), 5, "two style sheets, two scripts and the license of uPlot");
     for path in assets {
         assert_eq!(fixture.get(path).await.status, 200, "{path}");
     }
