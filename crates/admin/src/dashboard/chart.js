@@ -84,6 +84,8 @@ export class Chart {
       ticks: { show: false },
     };
     const timeLabels = (_plot, times, _axis, _space, step) => times.map((time) => formatTime(time, step < 60));
+    // Ticks that are more than 30 seconds apart fall on whole minutes, so their labels need less room.
+    const timeSpace = (_plot, _axis, min, max, width) => ((44 * (max - min)) / width > 30 ? 44 : 72);
     return {
       ...this.#size(),
       padding: [8, 24, 0, 0],
@@ -94,7 +96,7 @@ export class Chart {
         y: { range: (_plot, _min, max) => [0, Math.max(minTop, 1.1 * (max ?? 0))] },
       },
       axes: [
-        { ...axis, size: 24, space: 72, grid: { show: false }, values: timeLabels },
+        { ...axis, size: 24, space: timeSpace, grid: { show: false }, values: timeLabels },
         { ...axis, size: 60, space: 26, ...(steps && { incrs: steps }), values: (_plot, ticks) => ticks.map(format) },
       ],
       series: [{}, ...series.map(({ name, color }, index) => ({
