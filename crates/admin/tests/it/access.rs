@@ -17,7 +17,7 @@ enum RouteKind {
     Write,
 }
 
-const ROUTES: [(Method, &str, RouteKind); 22] = [
+const ROUTES: [(Method, &str, RouteKind); 24] = [
     (Method::GET, "/healthz", RouteKind::Health),
     (Method::GET, "/readyz", RouteKind::Health),
     (Method::GET, "/readyz?store", RouteKind::Health),
@@ -26,6 +26,8 @@ const ROUTES: [(Method, &str, RouteKind); 22] = [
     (Method::GET, "/dashboard/main.js", RouteKind::Dashboard),
     (Method::GET, "/dashboard/nothing.js", RouteKind::Read),
     (Method::GET, "/api/status", RouteKind::Read),
+    (Method::GET, "/api/metrics", RouteKind::Read),
+    (Method::GET, "/api/unmatched", RouteKind::Read),
     (Method::GET, "/api/mismatches", RouteKind::Read),
     (Method::GET, "/nowhere", RouteKind::Read),
     (Method::GET, "/api/records", RouteKind::Read),

@@ -61,7 +61,7 @@ async fn responses_match_schemas() {
     let with_response =
         r#"{"all":true,"as":"completed","response":{"status":201,"headers":{"a":"1"},"trailers":[["b","2"]]}}"#;
     // Method, path in the document, requested URI, request body and expected status.
-    let calls: [(Method, &str, &str, &str, u16); 22] = [
+    let calls: [(Method, &str, &str, &str, u16); 25] = [
         (Method::GET, "/api/records", "/api/records", "", 200),
         (Method::GET, "/api/records", "/api/records?limit=0", "", 400),
         (Method::GET, "/api/records/{id}", &record_path, "", 200),
@@ -80,6 +80,9 @@ async fn responses_match_schemas() {
         (Method::GET, "/api/audit", "/api/audit", "", 200),
         (Method::GET, "/api/audit", "/api/audit?limit=1", "", 200),
         (Method::GET, "/api/status", "/api/status", "", 200),
+        (Method::GET, "/api/metrics", "/api/metrics?range=1h", "", 200),
+        (Method::GET, "/api/metrics", "/api/metrics?range=25h", "", 400),
+        (Method::GET, "/api/unmatched", "/api/unmatched", "", 200),
         (Method::GET, "/api/mismatches", "/api/mismatches", "", 200),
         (Method::POST, "/api/records/resolve", "/api/records/resolve", with_response, 200),
         (Method::GET, "/api/stats", "/api/stats", "", 200),
