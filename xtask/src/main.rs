@@ -6,6 +6,7 @@
 #![allow(clippy::print_stdout, reason = "a command prints its result to stdout")]
 
 mod bench;
+mod fuzz;
 mod test;
 mod tidy;
 mod tools;
@@ -22,13 +23,18 @@ Commands:
   test [OPTIONS] [NEXTEST_ARGS]  Install missing tools, then run the checks and tests
   setup                          Install the servers and tools that the tests need
   tidy                           Check crate dependencies and documentation links
+  fuzz [TARGET] [OPTIONS]        Run one fuzz target, or each in turn
   bench [ARGS]                   Run the benchmarks (see `cargo xtask bench --help`)
   bench publish                  Copy the latest benchmark results into the documentation
+
+Options of `fuzz`:
+  --seconds N   Run each target for N seconds (default: 60)
+  --save        Afterwards, add the inputs that reach new code to fuzz/corpus
 
 Options of `test`:
   --quick       Run only the fast tests that need no external server
   --full        Add every version combination, per-feature builds and long runs
-  --only STEP   Run one step: fmt, tidy, clippy, build, tests, doctests, doc or features
+  --only STEP   Run one step: fmt, tidy, deny, clippy, build, tests, doctests, doc or features
   --keep-going  Continue after a failed step
 
 Other arguments are passed to `cargo nextest run` and imply `--only tests`:
@@ -50,6 +56,10 @@ fn main() -> ExitCode {
         }
         ["test", args @ ..] => match test::Options::parse(args) {
             Ok(options) => test::run(&options),
+            Err(message) => return usage_error(&message),
+        },
+        ["fuzz", args @ ..] => match fuzz::Options::parse(args) {
+            Ok(options) => fuzz::run(&options),
             Err(message) => return usage_error(&message),
         },
         ["setup"] => tools::install_all(),

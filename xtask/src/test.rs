@@ -50,9 +50,10 @@ struct Step {
     run: fn(&Options) -> Result,
 }
 
-const STEPS: [Step; 8] = [
+const STEPS: [Step; 9] = [
     Step { name: "fmt", tier: Tier::Quick, run: |_| workspace::run(cargo().args(["fmt", "--all", "--check"])) },
     Step { name: "tidy", tier: Tier::Quick, run: |_| tidy::run() },
+    Step { name: "deny", tier: Tier::Default, run: |_| deny() },
     Step { name: "clippy", tier: Tier::Default, run: |_| clippy() },
     Step { name: "build", tier: Tier::Quick, run: |_| build() },
     Step { name: "tests", tier: Tier::Quick, run: tests },
@@ -145,6 +146,15 @@ fn summarize(results: &[(&str, Duration, Result)]) -> Result {
     }
     let failed: Vec<_> = results.iter().filter(|(_, _, result)| result.is_err()).map(|(name, _, _)| *name).collect();
     if failed.is_empty() { Ok(()) } else { Err(format!("failed: {}", failed.join(", ")).into()) }
+}
+
+/// Checks the policy in `deny.toml`. Advisories are left out, because they need network access and can
+/// change without a commit.
+fn deny() -> Result {
+    let mut command = Command::new(tools::cargo_deny()?);
+    workspace::run(
+        command.args(["--workspace", "--locked", "check", "licenses", "bans", "sources"]).current_dir(root()),
+    )
 }
 
 fn clippy() -> Result {
@@ -246,8 +256,8 @@ mod tests {
     fn arguments_select_steps() {
         let cases: [(&[&str], &str); 6] = [
             (&["--quick"], "fmt tidy build tests"),
-            (&[], "fmt tidy clippy build tests doctests doc"),
-            (&["--full"], "fmt tidy clippy build tests doctests doc features"),
+            (&[], "fmt tidy deny clippy build tests doctests doc"),
+            (&["--full"], "fmt tidy deny clippy build tests doctests doc features"),
             (&["--only", "features"], "features"),
             (&["--only=tests"], "build tests"),
             (&["--full", "-E", "test(x)"], "build tests"),

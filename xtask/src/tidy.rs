@@ -3,17 +3,14 @@
 mod edges;
 mod links;
 mod native;
-mod providers;
 
 use crate::Result;
-use crate::workspace::{self, cargo};
+use crate::workspace;
 
 /// Prints one line per violation, and fails if there is any.
 pub(crate) fn run() -> Result {
-    let tree = ["tree", "--workspace", "--all-features", "--edges", "all", "--prefix", "none", "--format", "{p}"];
     let mut violations = edges::check(&workspace::metadata()?);
     violations.extend(native::check()?);
-    violations.extend(providers::check(&workspace::read(cargo().args(tree))?));
     violations.extend(links::check(workspace::root())?);
     for violation in &violations {
         println!("{violation}");

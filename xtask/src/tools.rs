@@ -63,6 +63,7 @@ pub(crate) fn install_all() -> Result {
         );
     }
     nextest()?;
+    cargo_deny()?;
     install_servers()?;
     conda_install("nginx", "nginx=1.31.1")?;
     conda_install("curl", "curl=8.23.0")?;
@@ -99,6 +100,11 @@ pub(crate) fn nextest() -> Result<PathBuf> {
         })
     })?;
     Ok(directory.join("bin/cargo-nextest"))
+}
+
+/// Returns the cargo-deny executable, installing it if necessary.
+pub(crate) fn cargo_deny() -> Result<PathBuf> {
+    Ok(conda_install("cargo-deny", "cargo-deny=0.19.0")?.join("bin/cargo-deny"))
 }
 
 fn install_python_apps() -> Result<PathBuf> {

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 /// Each workspace crate and the workspace crates that it may depend on.
-const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 28] = [
+const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 29] = [
     ("oncekey-core", &[]),
     ("oncekey-store-tls", &[]),
     ("oncekey-store", &["oncekey-core"]),
@@ -84,6 +84,7 @@ const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 28] = [
     ("oncekey-testkit", &[]),
     ("oncekey-model-test", &["oncekey-core", "oncekey-engine", "oncekey-store", "oncekey-store-redis"]),
     ("oncekey-bench", &["oncekey-testkit"]),
+    ("oncekey-fuzz", &["oncekey-core", "oncekey-store"]),
     ("xtask", &[]),
 ];
 

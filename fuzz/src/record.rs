@@ -1,0 +1,133 @@
+//! The encodings of stored records. Each input is given to every decoder.
+//!
+//! A decoder may reject its input. If it accepts it, encoding the result must not lose anything.
+
+use bytes::Bytes;
+use oncekey_core::{Cause, Identity, Key, Namespace, Recipe, RecordedResponse, Scope};
+use oncekey_store::QueuedRequest;
+
+use crate::sample::neighbor;
+
+// These encodings are private, and their crates depend on an async runtime or a TLS library. Compiling
+// only the two files keeps the instrumented build small.
+#[allow(dead_code, reason = "only the encoding is used")]
+#[path = "../../crates/tower/src/request/queue.rs"]
+mod queue;
+#[allow(dead_code, reason = "only the encoding is used")]
+#[path = "../../crates/store-redis/src/schema/record.rs"]
+mod redis;
+
+/// Replacements for the few items that the included files import from their crates.
+pub(crate) mod stand_ins {
+    pub(crate) mod error {
+        #[derive(Debug, PartialEq)]
+        pub(crate) enum Error {
+            Corrupt { id: oncekey_core::RecordId, reason: &'static str },
+        }
+    }
+
+    pub(crate) mod request {
+        pub(crate) mod uri {
+            pub(crate) fn original_uri(head: &http::request::Parts) -> &http::Uri {
+                &head.uri
+            }
+        }
+    }
+
+    pub(crate) mod response {
+        pub(crate) const RESPOND_ASYNC: &str = "respond-async";
+    }
+
+    pub(crate) mod schema {
+        pub(crate) mod keys {
+            /// Only the Lua scripts read this digest.
+            pub(crate) fn scope_digest(_: &oncekey_core::Namespace, _: &oncekey_core::Scope) -> [u8; 8] {
+                [0; 8]
+            }
+        }
+    }
+}
+
+pub(crate) fn check(input: &[u8]) {
+    check_response_head(input, None);
+    check_response_head(input, Some(&Bytes::from_static(b"body")));
+    check_queued_request(input);
+    check_redis_value(input);
+    if let Ok(text) = std::str::from_utf8(input) {
+        if let Ok(recipe) = text.parse::<Recipe>() {
+            assert_eq!(recipe.to_string(), text);
+        }
+        let cause = Cause::from_stored(text);
+        assert_eq!(Cause::from_stored(&cause.to_string()), cause);
+    }
+}
+
+fn check_response_head(head: &[u8], body: Option<&Bytes>) {
+    let decode = |head: &[u8]| RecordedResponse::decode(head, body.cloned());
+    let Ok(response) = decode(head) else { return };
+    let encoded = response.encode_head();
+    assert_eq!(decode(&encoded).as_ref(), Ok(&response));
+    // Encoding groups the lines of a repeated header, and changes nothing else.
+    assert_eq!(sorted_lines(&encoded), sorted_lines(head));
+    assert_ne!(decode(&neighbor(head)).as_ref(), Ok(&response), "a corrupt byte was overlooked");
+    assert!(decode(&head[..head.len() - 1]).is_err(), "a truncated head was accepted");
+}
+
+fn sorted_lines(text: &[u8]) -> Vec<&[u8]> {
+    let mut lines: Vec<_> = text.split(|byte| *byte == b'\n').collect();
+    lines.sort_unstable();
+    lines
+}
+
+fn check_queued_request(input: &[u8]) {
+    let Some((mut head, body)) = queue::decode_request(&QueuedRequest(Bytes::copy_from_slice(input))) else { return };
+    let encoded = queue::encode_request(&head, &body);
+    let (mut again, body_again) = queue::decode_request(&encoded).expect("an encoded request can be decoded");
+    assert_eq!(queue::preference(&again.headers, "respond-async"), None, "the upstream would queue the request");
+    head.headers.remove("prefer");
+    again.headers.remove("prefer");
+    assert_eq!(
+        (again.method, again.uri, again.version, again.headers, body_again),
+        (head.method, head.uri, head.version, head.headers, body)
+    );
+}
+
+fn check_redis_value(input: &[u8]) {
+    // A value is valid only under the ID of its own namespace, scope and key.
+    let placeholder = oncekey_core::RecordId::from_bytes([0; 16]);
+    let subject = redis::RecordValue::new(placeholder, input.to_vec()).audit_subject();
+    let identity = || {
+        let namespace = Namespace::from_stored(&subject.namespace).ok()?;
+        let scope = Scope::new(&subject.scope_source, &subject.scope).ok()?;
+        Some(Identity::new(namespace, scope, Key::from_decoded(&subject.key).ok()?))
+    };
+    let id = identity().map_or(placeholder, |identity| identity.id());
+    let read = |bytes: &[u8]| redis::RecordValue::new(id, bytes.to_vec());
+    assert!(redis::RecordValue::new(placeholder, input.to_vec()).decode().is_err(), "a misplaced value was accepted");
+
+    let value = read(input);
+    let (response, request) = (value.response(), value.request());
+    let Ok((record, ticket)) = value.decode() else { return };
+    let encoded = redis::encode(&record, ticket);
+    let (mut again, ticket_again) = read(&encoded).decode().expect("an encoded record can be decoded");
+    assert!(ticket_again == ticket);
+
+    // Durations of more than 250 years are clamped.
+    let is_exact = |duration: std::time::Duration| u128::from(redis::micros(duration)) == duration.as_micros();
+    let (lifetimes, times) = (record.lifetimes, record.times);
+    if ![lifetimes.run, lifetimes.ttl, lifetimes.unknown_ttl].into_iter().all(is_exact) {
+        again.lifetimes = lifetimes;
+    }
+    if times.expires.zip(times.ended).is_some_and(|(expires, ended)| !is_exact(expires.since(ended))) {
+        again.times.expires = times.expires;
+    }
+    assert_eq!(again, record);
+
+    if let Ok(Some(response)) = response {
+        assert_eq!(Some(response.status.as_u16()), record.response_status);
+        assert_eq!(read(&[encoded, redis::encode_response(&response)].concat()).response(), Ok(Some(response)));
+    }
+    if let Ok(Some((_, request))) = request {
+        assert_eq!([value.metadata(), &request.0].concat(), input);
+    }
+}
