@@ -23,7 +23,7 @@ use crate::process::usage;
 use crate::watchdog::Watchdog;
 use crate::{by_tier, free_address, tools};
 use environment::Environment;
-pub(crate) use environment::libfaketime;
+pub use environment::libfaketime;
 
 pub use client::Postgres;
 pub use commit_proxy::{CommitFaultProxy, CutPoint};

@@ -55,8 +55,8 @@ pub struct RedisServer {
     child: Mutex<Option<Child>>,
     /// A helper process that stops the server and removes its directory, even if the test is killed.
     watchdog: Watchdog,
-    /// How far the server's clock is ahead of the system clock.
-    clock_offset: Duration,
+    /// How many seconds the server's clock is ahead of the system clock.
+    clock_offset: i64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,10 +75,11 @@ impl RedisServer {
         Self::start_with(release, "", &[])
     }
 
-    /// Starts a Valkey server whose clock runs ahead by `clock_offset`. Requires `faketime`. Blocks.
-    pub fn start_with_clock_offset(clock_offset: Duration) -> io::Result<Self> {
-        let mut server = Self::prepare(RedisRelease::Valkey9, Role::Server, "", &[])?;
-        server.clock_offset = clock_offset;
+    /// Starts a Valkey server whose clock is offset from the system clock by `seconds`, with extra files
+    /// in its directory. Requires `faketime`. Blocks.
+    pub fn start_with_clock_offset(seconds: i64, files: &[(&str, &[u8])]) -> io::Result<Self> {
+        let mut server = Self::prepare(RedisRelease::Valkey9, Role::Server, "", files)?;
+        server.clock_offset = seconds;
         server.launch()
     }
 
@@ -96,7 +97,7 @@ impl RedisServer {
         }
         let client = Redis::new(free_address()?);
         let program = release.program()?;
-        let server = Self { client, program, role, child: Mutex::new(None), watchdog, clock_offset: Duration::ZERO };
+        let server = Self { client, program, role, child: Mutex::new(None), watchdog, clock_offset: 0 };
         server.configure(settings)?;
         Ok(server)
     }
@@ -136,8 +137,8 @@ impl RedisServer {
         if self.role == Role::Sentinel {
             command.arg("--sentinel");
         }
-        if !self.clock_offset.is_zero() {
-            command.env("LD_PRELOAD", libfaketime()?).env("FAKETIME", format!("+{}s", self.clock_offset.as_secs()));
+        if self.clock_offset != 0 {
+            command.env("LD_PRELOAD", libfaketime()?).env("FAKETIME", format!("{:+}", self.clock_offset));
             command.env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
         }
         let child = command.current_dir(directory).spawn()?;

@@ -39,6 +39,7 @@ mod shadow;
 mod smuggling;
 mod startup;
 mod store_connections;
+mod stored_formats;
 mod tap;
 mod tls;
 mod traces;

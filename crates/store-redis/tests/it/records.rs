@@ -55,7 +55,9 @@ async fn withdraw_fully_removes_only_own_claim() {
 #[tokio::test]
 async fn times_come_from_server_clock() {
     const AHEAD: Duration = Duration::from_hours(10 * 24);
-    let server = spawn_blocking(|| RedisServer::start_with_clock_offset(AHEAD)).await.expect("join task");
+    let server = spawn_blocking(|| RedisServer::start_with_clock_offset(AHEAD.as_secs().cast_signed(), &[]))
+        .await
+        .expect("join task");
     let server = server.expect("start server");
     let store = open(options(&server.url())).await;
     let owner = samples::owner();

@@ -92,7 +92,7 @@ fn set_clock(file: &Path, seconds: i64) -> io::Result<()> {
 }
 
 /// Returns the path of Debian's `libfaketime`.
-pub(crate) fn libfaketime() -> io::Result<PathBuf> {
+pub fn libfaketime() -> io::Result<PathBuf> {
     let library = format!("/usr/lib/{}-linux-gnu/faketime/libfaketimeMT.so.1", std::env::consts::ARCH);
     let library = PathBuf::from(library);
     let missing = || io::Error::new(io::ErrorKind::NotFound, format!("{}: install faketime", library.display()));
