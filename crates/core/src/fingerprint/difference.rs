@@ -111,15 +111,20 @@ fn diff_media_types(media_types: [&MediaType<'_>; 2], diffs: &mut Vec<Difference
 }
 
 fn diff_headers(left: &CanonicalRequest<'_>, right: &CanonicalRequest<'_>, diffs: &mut Vec<Difference>) {
-    let lines = |request: &CanonicalRequest<'_>, name: &str| {
-        request.headers.iter().find(|(candidate, _)| *candidate == name).and_then(|(_, lines)| format_values(lines))
-    };
     for (name, _) in left.headers.iter().chain(&right.headers) {
-        let values = [lines(left, name.as_str()), lines(right, name.as_str())];
-        let difference = Difference { part: "header", name: name.to_string(), values };
-        if difference.values[0] != difference.values[1] && !diffs.contains(&difference) {
-            diffs.push(difference);
-        }
+        let lines = [left, right].map(|request| {
+            let header = request.headers.iter().find(|(candidate, _)| candidate == name);
+            header.map_or(&[][..], |(_, lines)| lines)
+        });
+        diff_header(name.as_str(), lines, diffs);
+    }
+}
+
+/// Compares the lines before formatting them, because different lines can be formatted alike.
+fn diff_header(name: &str, lines: [&[&[u8]]; 2], diffs: &mut Vec<Difference>) {
+    let difference = Difference { part: "header", name: name.to_owned(), values: lines.map(format_values) };
+    if lines[0] != lines[1] && !diffs.contains(&difference) {
+        diffs.push(difference);
     }
 }
 
@@ -133,10 +138,8 @@ fn diff_contents(left: &Content<'_>, right: &Content<'_>, diffs: &mut Vec<Differ
         (Content::Form(left), Content::Form(right)) => diff_pairs("form", left, right, diffs),
         (Content::Multipart(left), Content::Multipart(right)) => diff_parts(left, right, diffs),
         (Content::Raw(left), Content::Raw(right)) => {
-            let codings = [&left.codings, &right.codings].map(|lines| format_values(lines));
-            let content_types = [left.content_type, right.content_type].map(|line| line.map(escape_bytes));
-            push_if_different(diffs, "header", "content-encoding", codings);
-            push_if_different(diffs, "header", "content-type", content_types);
+            diff_header("content-encoding", [&left.codings, &right.codings], diffs);
+            diff_header("content-type", [left.content_type.as_slice(), right.content_type.as_slice()], diffs);
             if let Some((position, values)) = diff_bytes(left.bytes, right.bytes) {
                 diffs.push(Difference { part: "body", name: position, values });
             }
@@ -157,16 +160,16 @@ fn diff_parts(left: &[Part<'_>], right: &[Part<'_>], diffs: &mut Vec<Difference>
             push(format!("part {number}"), values);
             continue;
         };
-        let mut fields: BTreeMap<String, [Option<String>; 2]> = BTreeMap::new();
+        let mut fields: BTreeMap<String, [Option<&[u8]>; 2]> = BTreeMap::new();
         for (side, part) in [left_part, right_part].into_iter().enumerate() {
-            fields.entry("name".to_owned()).or_default()[side] = Some(escape_bytes(part.name));
-            fields.entry("media type".to_owned()).or_default()[side] = part.media_type.as_deref().map(escape_bytes);
+            fields.entry("name".to_owned()).or_default()[side] = Some(part.name);
+            fields.entry("media type".to_owned()).or_default()[side] = part.media_type.as_deref();
             for (name, value) in &part.parameters {
-                fields.entry(escape_bytes(name)).or_default()[side] = Some(escape_bytes(value));
+                fields.entry(escape_bytes(name)).or_default()[side] = Some(value);
             }
         }
         for (field, values) in fields.into_iter().filter(|(_, values)| values[0] != values[1]) {
-            push(format!("part {number} {field}"), values);
+            push(format!("part {number} {field}"), values.map(|value| value.map(escape_bytes)));
         }
         if let Some((position, values)) = diff_bytes(left_part.content, right_part.content) {
             push(format!("part {number} content from {position}"), values);

@@ -71,6 +71,22 @@ fn reports_differences_in_target_and_headers() {
 }
 
 #[test]
+fn reports_different_values_that_are_displayed_alike() {
+    let check = |left: &[_], right: &[_], expected| assert_diff(("/", left, b""), ("/", right, b""), &[expected]);
+    check(&[("x-region", "a\tb")], &[("x-region", r"a\tb")], r"header x-region: a\tb | a\tb");
+    check(
+        &[("x-region", "a"), ("x-region", "b")],
+        &[("x-region", r#"["a","b"]"#)],
+        r#"header x-region: ["a","b"] | ["a","b"]"#,
+    );
+    check(&[("content-encoding", "a\tb")], &[("content-encoding", r"a\tb")], r"header content-encoding: a\tb | a\tb");
+
+    let form = [("content-type", "multipart/form-data; boundary=b")];
+    let body = |name: &[u8]| [b"--b\r\nContent-Disposition: form-data; name=\"", name, b"\"\r\n\r\n\r\n--b--"].concat();
+    assert_diff(("/", &form, &body(b"\xff")), ("/", &form, &body(br"\xff")), &[r"multipart part 1 name: \xff | \xff"]);
+}
+
+#[test]
 fn reports_json_differences_by_pointer() {
     assert_diff(
         ("/", &[JSON], br#"{"a":[1,{"b":2}],"c/d":1,"at":1}"#),
