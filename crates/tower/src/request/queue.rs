@@ -118,7 +118,7 @@ pub(crate) fn decode_request(encoded: &QueuedRequest) -> Option<(request::Parts,
     }
     for _ in 0..bytes.try_get_u32().ok()? {
         let name = HeaderName::from_bytes(&take_prefixed(&mut bytes)?).ok()?;
-        head.headers.append(name, HeaderValue::from_maybe_shared(take_prefixed(&mut bytes)?).ok()?);
+        head.headers.try_append(name, HeaderValue::from_maybe_shared(take_prefixed(&mut bytes)?).ok()?).ok()?;
     }
     Some((head, bytes))
 }
@@ -182,6 +182,18 @@ mod tests {
         let mut newer_format = encoded.0.to_vec();
         newer_format[0] = 3;
         assert!(decode_request(&QueuedRequest(newer_format.into())).is_none());
+    }
+
+    #[test]
+    fn decode_rejects_more_headers_than_a_map_can_hold() {
+        const COUNT: u32 = 40_000;
+        let mut bytes = b"\x01\x01\0\0\0\x04POST\0\0\0\x01/".to_vec();
+        bytes.put_u32(COUNT);
+        for index in 0..COUNT {
+            put_prefixed(&mut bytes, index.to_string().as_bytes());
+            put_prefixed(&mut bytes, b"");
+        }
+        assert!(decode_request(&QueuedRequest(bytes.into())).is_none());
     }
 
     #[test]
