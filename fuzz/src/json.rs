@@ -50,13 +50,17 @@ fn check_fingerprint(input: &[u8], recipe: &Recipe, ignored: &[&str]) {
     let respelled = sample(value.to_string().as_bytes()).fingerprint(&Recipe::default());
     assert_eq!(canonical.fingerprint().digest(), respelled.digest(), "another spelling of the value does not match");
 
-    // The canonical form retains the value, so different values cannot share one. Its display escapes
-    // some control characters in a way that is not JSON.
-    let display = canonical.to_string();
-    let text = display.lines().last().expect("the body is on the last line");
-    if !text.contains("\\u{") {
-        assert_eq!(Value::parse(text.as_bytes(), &[]), Some(value), "the canonical form has another value");
-    }
+    // The canonical form retains the value, so different values cannot share one.
+    let text = canonical_json(&canonical.to_string());
+    assert_eq!(Value::parse(text.as_bytes(), &[]), Some(value), "the canonical form has another value");
+}
+
+/// Extracts the body from the display of a canonical request, which writes U+007F to U+009F as `\u{7f}`.
+fn canonical_json(display: &str) -> String {
+    let body = display.lines().last().expect("the body is on the last line").replace(r"\\", r"\u005c");
+    let mut pieces = body.split(r"\u{");
+    let start = pieces.next().unwrap_or_default().to_owned();
+    pieces.fold(start, |json, piece| json + r"\u00" + &piece.replacen('}', "", 1))
 }
 
 fn check_key(input: &[u8]) {
