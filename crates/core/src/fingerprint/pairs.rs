@@ -51,8 +51,9 @@ impl Pairs {
         let split = || raw.split(|byte| *byte == b'&').filter(|pair| !pair.is_empty());
         let mut sorted = Vec::with_capacity(split().count());
         sorted.extend(split().map(|pair| parse_pair(pair, &mut buffer)));
-        // Breaking ties by offset makes the sort stable without allocating.
-        let key = |pair: &Pair| (key_fn(pair.name(&buffer)), pair.name_start);
+        // Breaking ties by offset makes the sort stable without allocating. The pair `=` occupies no
+        // bytes, so only its end distinguishes it from the next pair.
+        let key = |pair: &Pair| (key_fn(pair.name(&buffer)), pair.name_start, pair.end);
         sorted.sort_unstable_by(|a, b| key(a).cmp(&key(b)));
         Self { buffer, sorted, key_fn }
     }
@@ -134,6 +135,17 @@ mod tests {
         assert_eq!(parse("a[]=1&a=2"), [pair("a", "2"), pair("a[]", "1")]);
         assert_eq!(parse("a+b=%2B%26%3d"), [pair("a b", "+&=")]);
         assert_eq!(parse("a=%fF%00"), [pair("a", "\u{ff}\0")]);
+    }
+
+    #[test]
+    fn empty_pair_keeps_its_position_in_a_long_form() {
+        // An unstable sort reorders equal items only in longer lists.
+        for length in 0..64 {
+            let fields: Vec<_> = (0..length).map(|index| format!("f{}", index * 7 % 13)).collect();
+            let (before, after) = fields.split_at(length / 2);
+            let pairs = parse(&format!("{}&=&=x&{}", before.join("&"), after.join("&")));
+            assert_eq!([&pairs[0].1, &pairs[1].1], ["", "x"], "{length} other fields");
+        }
     }
 
     #[test]
