@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 /// Each workspace crate and the workspace crates that it may depend on.
-const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 29] = [
+const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 30] = [
     ("oncekey-core", &[]),
     ("oncekey-store-tls", &[]),
     ("oncekey-store", &["oncekey-core"]),
@@ -86,6 +86,7 @@ const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 29] = [
     ("oncekey-testkit", &[]),
     ("oncekey-model-test", &["oncekey-core", "oncekey-engine", "oncekey-store", "oncekey-store-redis"]),
     ("oncekey-bench", &["oncekey-testkit"]),
+    ("oncekey-fuzz", &["oncekey-core", "oncekey-store"]),
     ("xtask", &[]),
 ];
 
