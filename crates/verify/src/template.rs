@@ -41,8 +41,11 @@ const NEUTRAL_HEADERS: [&str; 8] = [
     "user-agent",
 ];
 
-/// A header whose name contains one of these words replaces the random `X-Account-Id`.
-const CREDENTIAL_WORDS: [&str; 8] = ["account", "auth", "cookie", "key", "secret", "session", "tenant", "token"];
+/// A header whose name contains one of these words holds a secret that authenticates the caller.
+const SECRET_WORDS: [&str; 6] = ["auth", "cookie", "key", "secret", "session", "token"];
+
+/// A header whose name contains one of these words names the caller, but is not a secret.
+const ACCOUNT_WORDS: [&str; 2] = ["account", "tenant"];
 
 /// One request to send. Checks derive variants by replacing fields.
 #[derive(Clone)]
@@ -171,6 +174,10 @@ pub(crate) fn identifying_headers(headers: &HeaderMap) -> impl Iterator<Item = H
     headers.keys().filter(|name| !NEUTRAL_HEADERS.contains(&name.as_str())).cloned()
 }
 
+pub(crate) fn is_secret(name: &HeaderName) -> bool {
+    SECRET_WORDS.iter().any(|word| name.as_str().contains(word))
+}
+
 fn default_request() -> http::Request<Bytes> {
     let request = http::Request::post("/").header(CONTENT_TYPE, "application/json");
     request.body(Bytes::from_static(DEFAULT_BODY.as_bytes())).expect("the default request is valid")
@@ -187,6 +194,8 @@ fn parse_callers(lines: &[String], key_header: &str) -> Result<(HeaderMap, Heade
         }
         if !first.contains_key(&name) {
             first.insert(name, value);
+        } else if NEUTRAL_HEADERS.contains(&name.as_str()) {
+            return Err(UsageError(format!("--header repeats {name}, which does not identify a caller; give it once")));
         } else if first[&name] == value || second.insert(&name, value).is_some() {
             return Err(UsageError(format!(
                 "--header repeats {name}; give it once, or twice with different values for two callers"
@@ -206,7 +215,7 @@ fn parse_header(line: &str) -> Option<(HeaderName, HeaderValue)> {
 fn invent_callers(first: &mut HeaderMap, profile: Option<Profile>) -> HeaderMap {
     let random = |prefix| HeaderValue::try_from(format!("{prefix}verify-{}", random_uuid())).expect("visible ASCII");
     let mut second = HeaderMap::new();
-    if !first.keys().any(|name| CREDENTIAL_WORDS.iter().any(|word| name.as_str().contains(word))) {
+    if !first.keys().any(|name| is_secret(name) || ACCOUNT_WORDS.iter().any(|word| name.as_str().contains(word))) {
         first.insert(ACCOUNT_ID, random(""));
         // These profiles take the scope from `Authorization`.
         if matches!(profile, Some(Profile::Stripe | Profile::YooKassa)) {

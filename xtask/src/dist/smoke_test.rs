@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::{VERSION, scratch_dir};
 use crate::Result;
-use crate::workspace::{self, read};
+use crate::workspace::read;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_POLLS: u32 = 300;
@@ -77,7 +77,15 @@ pub(super) fn run(installation: &Installation<'_>) -> Result {
         return Err(format!("expected order 1, its replay and order 2, but received {orders:?}").into());
     }
     println!("The duplicate request was replayed, and the API executed it once.");
-    workspace::run((installation.oncekey)(&[]).args(["verify", &format!("http://{listen}/orders")]))
+
+    let report = read((installation.oncekey)(&[]).args(["verify", "--json", &format!("http://{listen}/orders")]))?;
+    let report: serde_json::Value = serde_json::from_str(&report)?;
+    // The command also succeeds if every check is inconclusive.
+    if report["checks"][0]["status"] != "pass" {
+        return Err(format!("`oncekey verify` did not confirm the replay: {report:#}").into());
+    }
+    println!("`oncekey verify` passed {} checks.", report["passed"]);
+    Ok(())
 }
 
 /// Places an order and returns the response body.

@@ -22,7 +22,8 @@ function formatCompact(count) {
 export function renderStore(metrics) {
   for (const chart of charts) chart.render(metrics);
   const { store, swept } = metrics.total;
-  const first = metrics.intervals.find((interval) => interval.store)?.store;
+  // The gauges are zero until the gateway has first queried the store, which must not count as growth.
+  const first = metrics.intervals.find((interval) => interval.store?.bytes > 0)?.store ?? store;
   const growth = (gauge, format) => {
     if (!store) return "store unavailable";
     const change = store[gauge] - first[gauge];

@@ -6,14 +6,19 @@ use super::{Outcome, list_names, unexpected};
 use crate::evidence::Execution;
 use crate::report::Verdict;
 use crate::session::Session;
-use crate::template::{Request, identifying_headers};
+use crate::template::{Request, identifying_headers, is_secret};
 
 const CREDENTIALS_ADVICE: &str = "If the API requires credentials, pass them with --header 'NAME: VALUE'.";
 
 pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
     let template = session.template;
-    // An account ID is not a secret, so the first attempt keeps it. The second removes it too.
-    let mut attempts = vec![template.possible_credentials.clone(), identifying_headers(&template.headers).collect()];
+    // Removing an account ID or another required header can cause a rejection that hides a leak. Each
+    // attempt therefore removes more headers than the previous one, starting with only the secrets.
+    let mut attempts: Vec<Vec<_>> = vec![
+        identifying_headers(&template.headers).filter(is_secret).collect(),
+        template.possible_credentials.clone(),
+        identifying_headers(&template.headers).collect(),
+    ];
     attempts.retain(|names| !names.is_empty());
     attempts.dedup_by_key(|names| names.len());
 

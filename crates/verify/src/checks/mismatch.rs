@@ -98,7 +98,7 @@ fn change_body(content_type: &str, body: &[u8]) -> Option<(String, Bytes)> {
 }
 
 fn is_amount(field: &Field<'_>) -> bool {
-    field.words().iter().any(|word| AMOUNT_WORDS.contains(&word.as_str()))
+    field.value.parse::<f64>().is_ok() && field.words().iter().any(|word| AMOUNT_WORDS.contains(&word.as_str()))
 }
 
 #[cfg(test)]
@@ -111,6 +111,12 @@ mod tests {
         let cases = [
             (json, r#"{"a":"x", "amount": 12.50}"#, Some(r#"{"a":"x", "amount": 12.51}"#)),
             (json, r#"{"amount":{"value":"9.99"}}"#, Some(r#"{"amount":{"value":"9.98"}}"#)),
+            (
+                json,
+                r#"{"amount":{"currency":"RUB","value":"5"}}"#,
+                Some(r#"{"amount":{"currency":"RUB","value":"6"}}"#),
+            ),
+            (json, r#"{"price":"price_1Mow","price_id":7}"#, None),
             (json, r#"{"customer":"cus_7","note":"tea"}"#, Some(r#"{"customer":"cus_7","note":"teb"}"#)),
             (json, r#"{"user_id":"ann","to":42,"paid":true,"sent_at":"noon"}"#, None),
             (form, "currency=eur&amount=100", Some("currency=eur&amount=101")),

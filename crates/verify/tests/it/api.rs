@@ -27,6 +27,8 @@ pub(crate) enum Style {
     RandomIds,
     IdFromKey,
     NoAuthentication,
+    /// Rejects requests without `X-Tenant-Id` before anything else.
+    RequiresTenant,
     /// Each caller has its own sequence of IDs, and the response does not name the caller.
     SequencePerCaller,
     InProgress(u16),
@@ -121,6 +123,9 @@ impl Api {
         }
         if !request.path.split('?').next().unwrap().trim_end_matches('/').eq_ignore_ascii_case("/orders") {
             return reject(404);
+        }
+        if self.style == Style::RequiresTenant && request.header("x-tenant-id").is_empty() {
+            return reject(400);
         }
         let caller = request.header("authorization");
         if self.style != Style::NoAuthentication && !matches!(caller, "Bearer ann" | "Bearer bob") {

@@ -142,6 +142,22 @@ async fn default_callers_reveal_shared_keys() {
 }
 
 #[tokio::test]
+async fn required_header_does_not_hide_a_replay_without_credentials() {
+    join_all([(Fault::None, Pass), (Fault::ReplaysBeforeAuthentication, Fail)].map(async |(fault, status)| {
+        let server = Api::start(Style::RequiresTenant, fault).await;
+        let report = run(with_two_callers(&server).header("X-Tenant-Id: shop")).await;
+        assert_eq!(finding(&report, Check::Credentials).status, status, "{report}");
+    }))
+    .await;
+}
+
+#[test]
+fn header_that_identifies_no_caller_cannot_be_repeated() {
+    let builder = Verifier::builder("http://127.0.0.1/orders").header("Accept: a/b").header("Accept: c/d");
+    assert!(builder.build().is_err_and(|error| error.to_string().contains("does not identify a caller")));
+}
+
+#[tokio::test]
 async fn id_derived_from_the_key_is_not_taken_for_a_leak() {
     let server = Api::start(Style::IdFromKey, Fault::None).await;
     let report = run(with_two_callers(&server)).await;
