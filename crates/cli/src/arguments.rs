@@ -104,7 +104,7 @@ pub(crate) enum Command {
     /// real writes.
     ///
     /// Exit status: 1 if a check fails, 69 if the server is unreachable, 64 for invalid arguments,
-    /// and otherwise 0, even if some checks are inconclusive.
+    /// and otherwise 0. An inconclusive check counts as a failure only with --strict.
     Verify(crate::verify::VerifyArguments),
     /// Create or upgrade the store's schema
     Migrate(MigrateArguments),

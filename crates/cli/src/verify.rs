@@ -23,7 +23,7 @@ pub(crate) struct VerifyArguments {
     request: Option<PathBuf>,
     /// Header to send; give the same name twice for a second caller [default: a random X-Account-Id per caller]
     // The verifier parses the value, because clap would print an invalid one and it may be a credential.
-    #[arg(long = "header", value_name = "NAME: VALUE")]
+    #[arg(short = 'H', long = "header", value_name = "NAME: VALUE")]
     headers: Vec<String>,
     /// Convention that the API must follow [default: accept any]
     #[arg(long, value_name = "NAME", value_parser = profile_parser())]
@@ -34,6 +34,9 @@ pub(crate) struct VerifyArguments {
     /// Also write the results to this file as JUnit XML
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
+    /// Also exit with status 1 if a check is inconclusive, as it is after a mistyped path or an expired token
+    #[arg(long)]
+    strict: bool,
     /// Allow real writes to a host that is not a loopback address
     #[arg(long)]
     yes: bool,
@@ -73,7 +76,11 @@ pub(crate) async fn run(arguments: VerifyArguments, console: &mut Console<'_>) -
         file.write_all(report.to_junit().as_bytes())
             .map_err(|error| CliError::failed(format_args!("cannot write the JUnit report: {error}")))?;
     }
+    let inconclusive = report.count(Status::Inconclusive);
     match (report.count(Status::Fail), &report.error) {
+        (0, None) if arguments.strict && inconclusive > 0 => {
+            Err(CliError::failed(format_args!("{inconclusive} of {} checks were inconclusive", report.checks.len())))
+        }
         (0, None) => Ok(()),
         (0, Some(error)) => Err(CliError::unavailable(error)),
         (failed, _) => Err(CliError::failed(format_args!("{failed} of {} checks failed", report.checks.len()))),

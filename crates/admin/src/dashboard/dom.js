@@ -70,7 +70,7 @@ const formatAge = (timestamp) => `${formatDuration((Date.now() - Date.parse(time
 
 /** Renders an RFC 3339 timestamp as "5 min ago", with the local time as a tooltip. */
 export const relativeTime = (timestamp) =>
-  element("time", formatAge(timestamp), { datetime: timestamp, title: new Date(timestamp).toLocaleString() });
+  element("time", formatAge(timestamp), { datetime: timestamp, title: new Date(timestamp).toLocaleString(undefined, { hourCycle: "h23" }) });
 
 /** Keeps the ages correct in lists that are not reloaded. */
 export function refreshRelativeTimes() {

@@ -62,7 +62,7 @@ function detailList(record) {
     ["Key", code(record.key)],
     ["Namespace", code(record.namespace)],
     ["Fingerprint", code(record.fingerprint)],
-    ["Expires", record.expires_at ? new Date(record.expires_at).toLocaleString() : "Not while processing"],
+    ["Expires", record.expires_at ? new Date(record.expires_at).toLocaleString(undefined, { hourCycle: "h23" }) : "Not while processing"],
   ];
   return element("dl", rows.flatMap(([label, value]) => [element("dt", label), element("dd", value)]), { class: "details" });
 }

@@ -42,7 +42,7 @@ async fn gateway_passes_with_each_profile() {
     futures_util::future::join_all(profiles.map(async |(profile, passed)| {
         let (_upstream, gateway) = setup(&format!("[defaults]\nprofile = \"{profile}\"\n")).await;
         let url = format!("http://{}/orders", gateway.address);
-        let output = verify(&[&url, "--profile", profile, "--header", SLOW, "--json"], &[]).await;
+        let output = verify(&[&url, "--profile", profile, "-H", SLOW, "--strict", "--json"], &[]).await;
         let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
         assert_eq!([&report["passed"], &report["skipped"]], [passed, 7 - passed], "{profile}: {report:#}");
         assert!(output.status.success());
@@ -60,6 +60,17 @@ async fn unprotected_api_fails() {
         assert!(stdout(&output).contains(text), "{}", stdout(&output));
     }
     assert!(std::fs::read_to_string(junit).expect("read report").contains(r#"tests="7" failures="3""#));
+}
+
+#[tokio::test]
+async fn inconclusive_run_fails_only_if_strict() {
+    // The gateway rejects every request, because none has this header.
+    let (_upstream, gateway) = setup("[defaults]\nscope = [\"secret-header:X-Api-Key\"]\n").await;
+    let url = format!("http://{}/orders", gateway.address);
+    assert_eq!(stdout_json(&verify(&[&url, "--json"], &[]).await)["inconclusive"], 7);
+    let strict = verify(&[&url, "--strict"], &[]).await;
+    assert_eq!(strict.status.code(), Some(1));
+    assert!(stderr(&strict).contains("7 of 7 checks were inconclusive"), "{}", stderr(&strict));
 }
 
 #[tokio::test]

@@ -2,6 +2,9 @@
 //!
 //! The interrupted request has no response, so the evidence is indirect. It was executed once if the
 //! retry is recognizably a replay. It was executed twice if sequential IDs skip a number.
+//!
+//! Even a faulty server sends a replay if the disconnect comes just after the handler has finished. The
+//! check therefore passes only when the safe rounds outnumber the suspicious ones.
 
 use std::time::Duration;
 
@@ -29,7 +32,7 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
     let mut counter = Counter::start(session).await?;
     let mut delay = session.fastest_execution / 2;
     let mut was_interrupted = false;
-    let mut gaps = 0;
+    let (mut safe_rounds, mut suspicious_rounds, mut gaps) = (0, 0, 0);
     for _ in 0..MAX_ROUNDS {
         let request = session.template.request();
         if let Some(response) = send_and_disconnect(session, &request, delay).await? {
@@ -42,20 +45,33 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
         let is_instant = !session.is_async
             && session.fastest_execution >= SLOW_EXECUTION
             && retry.response.server_time < session.fastest_execution / 4;
-        if session.evidence.is_marked(&retry) || (is_instant && !session.evidence.marks_replays) {
-            return Ok("The client disconnected before the response, and its retry got a replay.".to_owned());
-        }
+        let is_replay = session.evidence.is_marked(&retry) || (is_instant && !session.evidence.marks_replays);
         let had_started = retry.was_in_progress || delay >= START_TIME;
-        match counter.count_executions(session, &retry).await? {
-            Some(1) if had_started && !session.evidence.marks_replays => {
-                return Ok(format!(
-                    "The client disconnected before the response and retried, and {} advanced only once.",
-                    counter.name()
-                ));
+        let executions = if is_replay {
+            counter.record(&retry);
+            Some(1)
+        } else {
+            counter.count_executions(session, &retry).await?
+        };
+        match executions {
+            Some(1) if is_replay || (had_started && !session.evidence.marks_replays) => safe_rounds += 1,
+            Some(2) => {
+                gaps += 1;
+                suspicious_rounds += 1;
             }
-            Some(2) => gaps += 1,
+            None if had_started => suspicious_rounds += 1,
             // The server may have dropped the request before it started, so disconnect later.
             _ => delay = (delay + session.fastest_execution) / 2,
+        }
+        if safe_rounds > suspicious_rounds {
+            return Ok(if is_replay {
+                "The client disconnected before the response, and its retry got a replay.".to_owned()
+            } else {
+                format!(
+                    "The client disconnected before the response and retried, and {} advanced only once.",
+                    counter.name()
+                )
+            });
         }
         if gaps == REQUIRED_GAPS {
             return judge_gap(session, &counter, &retry).await;

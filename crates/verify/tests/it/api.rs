@@ -60,6 +60,8 @@ pub(crate) enum Fault {
     GlobalKeys,
     CallerInFingerprint,
     DisconnectReleasesKey,
+    /// Every third disconnect comes too late to cancel the handler. The others release the key.
+    DisconnectUsuallyReleasesKey,
     DisconnectLocksKey,
     PathInKey,
     ReplaysBeforeAuthentication,
@@ -77,6 +79,7 @@ struct State {
     sequences: HashMap<String, u64>,
     orders: HashSet<u64>,
     requests: u64,
+    disconnects: u64,
 }
 
 pub(crate) struct Api {
@@ -170,12 +173,21 @@ impl Api {
     async fn execute(&self, request: &Request, order: u64, stream: &mut TcpStream) -> Vec<u8> {
         let id = self.record_id(request, request.header("authorization"));
         let is_cancellable = self.style == Style::RollsBack
-            || matches!(self.fault, Fault::DisconnectReleasesKey | Fault::DisconnectLocksKey);
+            || matches!(
+                self.fault,
+                Fault::DisconnectReleasesKey | Fault::DisconnectUsuallyReleasesKey | Fault::DisconnectLocksKey
+            );
+        // This fault depends on the order of disconnects, so none of them may miss the handler.
+        let handler_time =
+            if self.fault == Fault::DisconnectUsuallyReleasesKey { 4 * HANDLER_TIME } else { HANDLER_TIME };
         tokio::select! {
             biased;
             _ = stream.read_u8(), if is_cancellable => {
                 let mut state = self.state.lock();
-                if self.fault != Fault::DisconnectLocksKey {
+                state.disconnects += 1;
+                if self.fault == Fault::DisconnectUsuallyReleasesKey && state.disconnects.is_multiple_of(3) {
+                    state.records.get_mut(&id).unwrap().order = Some(order);
+                } else if self.fault != Fault::DisconnectLocksKey {
                     state.records.remove(&id);
                 }
                 if self.style == Style::RollsBack {
@@ -183,7 +195,7 @@ impl Api {
                 }
                 return Vec::new();
             }
-            () = tokio::time::sleep(HANDLER_TIME) => {}
+            () = tokio::time::sleep(handler_time) => {}
         }
         let mut state = self.state.lock();
         state.records.get_mut(&id).unwrap().order = Some(order);

@@ -142,6 +142,14 @@ async fn default_callers_reveal_shared_keys() {
 }
 
 #[tokio::test]
+async fn one_late_disconnect_does_not_outweigh_repeated_executions() {
+    let server = Api::start(Style::ConstantMarked, Fault::DisconnectUsuallyReleasesKey).await;
+    let report = run(with_two_callers(&server)).await;
+    assert_eq!(finding(&report, Check::Replay).status, Pass, "{report}");
+    assert_eq!(finding(&report, Check::Disconnect).status, Inconclusive, "{report}");
+}
+
+#[tokio::test]
 async fn required_header_does_not_hide_a_replay_without_credentials() {
     join_all([(Fault::None, Pass), (Fault::ReplaysBeforeAuthentication, Fail)].map(async |(fault, status)| {
         let server = Api::start(Style::RequiresTenant, fault).await;
