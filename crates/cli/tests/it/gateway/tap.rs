@@ -10,7 +10,7 @@ use oncekey_testkit::{Process, RawClient, TEST_TIMEOUT, TestRequest, wait_until}
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::harness::{Gateway, connect_with_small_buffers, order, setup};
+use super::harness::{Gateway, order, setup};
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, stderr};
 
 /// Starts `oncekey tap` and waits until it has subscribed.
@@ -153,13 +153,14 @@ async fn filters_events_and_escapes_text_output() {
 async fn slow_subscriber_skips_events_without_blocking() {
     const REQUESTS: u64 = 2000;
     let (_upstream, gateway) = setup("").await;
-    let mut reader = connect_with_small_buffers(gateway.admin).await;
+    let mut reader = tokio::net::TcpStream::connect(gateway.admin).await.expect("connect");
     reader.write_all(b"GET /api/tap HTTP/1.1\r\nHost: localhost\r\n\r\n").await.expect("send");
     let mut head = [0; 12];
     reader.read_exact(&mut head).await.expect("response head");
     assert_eq!(&head, b"HTTP/1.1 200");
-    // Long events fill the unread socket quickly, so that the subscriber's queue overflows.
-    let path = "x".repeat(500);
+    // The events that do not fit in the subscriber's queue total about 8 MB. That is more than the unread
+    // socket can hold, because Linux limits a send buffer to 4 MiB by default.
+    let path = "x".repeat(8000);
     let mut client: RawClient = gateway.raw().await;
     for _ in 0..REQUESTS {
         client.write(format!("GET /{path} HTTP/1.1\r\nHost: a\r\n\r\n")).await.expect("send");
