@@ -10,7 +10,8 @@ mod manifests;
 mod smoke_test;
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
+use std::hash::{BuildHasher as _, RandomState};
+use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -97,10 +98,20 @@ fn check_crates() -> Result {
     let metadata = workspace::metadata()?;
     let packages = metadata["packages"].as_array().into_iter().flatten();
     let names = packages.filter(|package| package["publish"].is_null()).filter_map(|package| package["name"].as_str());
+
+    // Cargo serves the packages to each other from a temporary registry in the target directory, and
+    // caches them by that path and their version. A new path keeps it from checking against the packages
+    // of an earlier run. The link lets runs share the compiled third-party crates.
+    let target_dir = scratch_dir("crates")?.join(format!("{:x}", RandomState::new().hash_one(())));
+    let build_cache = root().join("target/tmp/crates/debug");
+    fs::create_dir_all(&build_cache)?;
+    fs::create_dir(&target_dir)?;
+    symlink(build_cache, target_dir.join("debug"))?;
+
     let mut package = cargo();
     // A package does not inherit the workspace's profiles, and debug information would only slow the check.
     package.env("CARGO_PROFILE_DEV_DEBUG", "false").env("CARGO_INCREMENTAL", "0");
-    package.args(["package", "--locked", "--allow-dirty", "--target-dir", "target/tmp/crates"]);
+    package.args(["package", "--locked", "--allow-dirty", "--target-dir"]).arg(target_dir);
     run(package.args(names.flat_map(|name| ["--package", name])))
 }
 

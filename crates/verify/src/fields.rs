@@ -53,7 +53,7 @@ const TIME_WORDS: [&str; 13] = [
 pub(crate) struct Field<'a> {
     /// Where the value is: a path such as `items.0.id` in JSON, or `word 3` in text.
     pub(crate) position: String,
-    /// What the value is called: its path in JSON, or the preceding word in text.
+    /// The value's path in JSON, or the word that precedes it in text.
     pub(crate) name: String,
     /// A slice of the body, without the quotes of a JSON string.
     pub(crate) value: &'a str,

@@ -108,7 +108,7 @@ pub struct Finding {
     pub check: Check,
     /// Its result.
     pub status: Status,
-    /// What was observed.
+    /// The observation that led to the status.
     pub detail: String,
     /// For a failure, what can go wrong in production.
     pub risk: Option<&'static str>,
