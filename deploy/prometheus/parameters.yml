@@ -11,15 +11,15 @@ groups:
         expr: 3
       # OncekeyKeyReusedJump: hourly counts up to this value are ignored.
       - record: oncekey:alert_parameter
-        labels: {name: key_reused_least}
+        labels: {name: key_reused_min}
         expr: 10
       # OncekeyProcessingTooOld: maximum execution time. Set it above your slowest normal operation.
       - record: oncekey:alert_parameter
         labels: {name: processing_seconds}
         expr: 300
-      # OncekeyAcceptedWorkWaits: maximum time that a queued operation may wait.
+      # OncekeyQueueDelayed: maximum time that a queued operation may wait.
       - record: oncekey:alert_parameter
-        labels: {name: accepted_seconds}
+        labels: {name: queue_age_seconds}
         expr: 600
       # OncekeyUnknownOutcomes: maximum number of unknown records.
       - record: oncekey:alert_parameter
@@ -39,7 +39,7 @@ groups:
         expr: 1.5
       # OncekeyStoreGrowth: stores up to this size are ignored.
       - record: oncekey:alert_parameter
-        labels: {name: growth_least_bytes}
+        labels: {name: growth_min_bytes}
         expr: 1073741824
       # OncekeyFencedWrites: maximum number of rejected outcomes in 15 minutes.
       - record: oncekey:alert_parameter
@@ -51,9 +51,9 @@ groups:
         expr: 0.2
       # OncekeyManyInProgress: routes with fewer keyed requests in five minutes are ignored.
       - record: oncekey:alert_parameter
-        labels: {name: in_progress_least_requests}
+        labels: {name: in_progress_min_requests}
         expr: 20
-      # OncekeyUnguardedRequests: maximum number of requests forwarded without a claim in five minutes.
+      # OncekeyUnprotectedRequests: maximum number of requests forwarded without a claim in five minutes.
       - record: oncekey:alert_parameter
-        labels: {name: unguarded_requests}
+        labels: {name: unprotected_requests}
         expr: 0

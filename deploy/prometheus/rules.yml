@@ -22,18 +22,18 @@ groups:
         expr: >-
           sum by (job, route) (rate(oncekey_problems_total{code="in-progress"}[5m])) / oncekey:keyed_requests:rate5m
       # Time that duplicates wait for the original request.
-      - record: oncekey:wait_seconds:mean5m
+      - record: oncekey:wait_duration_seconds:mean5m
         expr: >-
-          sum by (job, route) (rate(oncekey_wait_seconds_sum[5m])) / sum by (job, route) (rate(oncekey_wait_seconds_count[5m]))
-      - record: oncekey:wait_seconds:p95_5m
-        expr: histogram_quantile(0.95, sum by (job, route, le) (rate(oncekey_wait_seconds_bucket[5m])))
+          sum by (job, route) (rate(oncekey_wait_duration_seconds_sum[5m])) / sum by (job, route) (rate(oncekey_wait_duration_seconds_count[5m]))
+      - record: oncekey:wait_duration_seconds:p95_5m
+        expr: histogram_quantile(0.95, sum by (job, route, le) (rate(oncekey_wait_duration_seconds_bucket[5m])))
       # Latency of oncekey, the upstream and the store.
-      - record: oncekey:overhead_seconds:p95_5m
-        expr: histogram_quantile(0.95, sum by (job, route, le) (rate(oncekey_overhead_seconds_bucket[5m])))
-      - record: oncekey:execution_seconds:p95_5m
-        expr: histogram_quantile(0.95, sum by (job, route, le) (rate(oncekey_execution_seconds_bucket[5m])))
-      - record: oncekey:store_seconds:p95_5m
-        expr: histogram_quantile(0.95, sum by (job, op, le) (rate(oncekey_store_seconds_bucket[5m])))
+      - record: oncekey:overhead_duration_seconds:p95_5m
+        expr: histogram_quantile(0.95, sum by (job, route, le) (rate(oncekey_overhead_duration_seconds_bucket[5m])))
+      - record: oncekey:execution_duration_seconds:p95_5m
+        expr: histogram_quantile(0.95, sum by (job, route, le) (rate(oncekey_execution_duration_seconds_bucket[5m])))
+      - record: oncekey:store_duration_seconds:p95_5m
+        expr: histogram_quantile(0.95, sum by (job, op, le) (rate(oncekey_store_duration_seconds_bucket[5m])))
 
   - name: oncekey_store
     rules:
@@ -41,24 +41,24 @@ groups:
         expr: max by (job, state) (oncekey_records)
       - record: oncekey:records:total
         expr: sum by (job) (max by (job, state) (oncekey_records))
-      - record: oncekey:store_bytes:max
-        expr: max by (job) (oncekey_store_bytes)
+      - record: oncekey:store_size_bytes:max
+        expr: max by (job) (oncekey_store_size_bytes)
       # Net change in the number of records per hour.
       - record: oncekey:records:growth1h
         expr: delta(oncekey:records:total[1h])
       # Records deleted per hour, and their ratio to records created. At 1, the record count is stable.
-      - record: oncekey:swept:increase1h
-        expr: sum by (job) (increase(oncekey_swept_total[1h]))
+      - record: oncekey:records_deleted:increase1h
+        expr: sum by (job) (increase(oncekey_records_deleted_total[1h]))
       - record: oncekey:sweep_effect:ratio1h
-        expr: oncekey:swept:increase1h / (clamp_min(oncekey:swept:increase1h + oncekey:records:growth1h, 0) > 0)
+        expr: oncekey:records_deleted:increase1h / (clamp_min(oncekey:records_deleted:increase1h + oncekey:records:growth1h, 0) > 0)
       # The guarantee level as a number. Higher is stronger.
-      - record: oncekey:promise_rank:min
+      - record: oncekey:guarantee_rank:min
         expr: >-
           min by (job) (sum by (job, instance) (
-            4 * oncekey_promise_class{class="exactly_once"}
-            or 3 * oncekey_promise_class{class="at_most_once"}
-            or 2 * oncekey_promise_class{class="at_most_once_until_failover"}
-            or oncekey_promise_class{class="best_effort"}))
+            4 * oncekey_guarantee_level{level="exactly_once"}
+            or 3 * oncekey_guarantee_level{level="at_most_once"}
+            or 2 * oncekey_guarantee_level{level="at_most_once_until_failover"}
+            or oncekey_guarantee_level{level="best_effort"}))
 
   - name: oncekey_key_reused
     rules:
@@ -83,7 +83,7 @@ groups:
 
       - alert: OncekeyKeyReusedJump
         expr: >-
-          oncekey:key_reused:increase1h > scalar(oncekey:alert_parameter{name="key_reused_least"})
+          oncekey:key_reused:increase1h > scalar(oncekey:alert_parameter{name="key_reused_min"})
           and oncekey:key_reused:increase1h > scalar(oncekey:alert_parameter{name="key_reused_factor"})
           * (oncekey:key_reused:base1h or 0 * oncekey:key_reused:increase1h)
         for: 5m
@@ -94,21 +94,21 @@ groups:
 
       - alert: OncekeyProcessingTooOld
         expr: >-
-          max by (job) (oncekey_processing_oldest_seconds) > scalar(oncekey:alert_parameter{name="processing_seconds"})
+          max by (job) (oncekey_processing_oldest_age_seconds) > scalar(oncekey:alert_parameter{name="processing_seconds"})
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "An operation has been executing for {{ $value | humanizeDuration }}."
           runbook: docs/runbooks/OncekeyProcessingTooOld.md
 
-      - alert: OncekeyAcceptedWorkWaits
+      - alert: OncekeyQueueDelayed
         expr: >-
-          max by (job) (oncekey_async_oldest_seconds) > scalar(oncekey:alert_parameter{name="accepted_seconds"})
+          max by (job) (oncekey_queue_oldest_age_seconds) > scalar(oncekey:alert_parameter{name="queue_age_seconds"})
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "A queued operation has been waiting for {{ $value | humanizeDuration }}."
-          runbook: docs/runbooks/OncekeyAcceptedWorkWaits.md
+          runbook: docs/runbooks/OncekeyQueueDelayed.md
 
       - alert: OncekeyUnknownOutcomes
         expr: oncekey:records:max{state="unknown"} > scalar(oncekey:alert_parameter{name="unknown_records"})
@@ -136,13 +136,13 @@ groups:
           runbook: docs/runbooks/OncekeyStoreDown.md
 
       # Clears after 24 hours, when the lower level becomes the baseline.
-      - alert: OncekeyPromiseClassFallen
-        expr: oncekey:promise_rank:min < max_over_time(oncekey:promise_rank:min[1d])
+      - alert: OncekeyGuaranteeDegraded
+        expr: oncekey:guarantee_rank:min < max_over_time(oncekey:guarantee_rank:min[1d])
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: The guarantee level has decreased in the last 24 hours.
-          runbook: docs/runbooks/OncekeyPromiseClassFallen.md
+          runbook: docs/runbooks/OncekeyGuaranteeDegraded.md
 
       - alert: OncekeySweepLag
         expr: max by (job) (oncekey_sweep_lag_seconds) > scalar(oncekey:alert_parameter{name="sweep_lag_seconds"})
@@ -154,9 +154,9 @@ groups:
 
       - alert: OncekeyStoreGrowth
         expr: >-
-          oncekey:store_bytes:max > scalar(oncekey:alert_parameter{name="growth_least_bytes"})
-          and oncekey:store_bytes:max
-          > scalar(oncekey:alert_parameter{name="growth_factor"}) * (oncekey:store_bytes:max offset 1d)
+          oncekey:store_size_bytes:max > scalar(oncekey:alert_parameter{name="growth_min_bytes"})
+          and oncekey:store_size_bytes:max
+          > scalar(oncekey:alert_parameter{name="growth_factor"}) * (oncekey:store_size_bytes:max offset 1d)
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -181,7 +181,7 @@ groups:
       - alert: OncekeyManyInProgress
         expr: >-
           oncekey:in_progress:ratio5m > scalar(oncekey:alert_parameter{name="in_progress_share"})
-          and 300 * oncekey:keyed_requests:rate5m >= scalar(oncekey:alert_parameter{name="in_progress_least_requests"})
+          and 300 * oncekey:keyed_requests:rate5m >= scalar(oncekey:alert_parameter{name="in_progress_min_requests"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -196,11 +196,11 @@ groups:
           summary: "{{ $labels.instance }} failed to reload and is still using its previous configuration."
           runbook: docs/runbooks/OncekeyReloadFailed.md
 
-      - alert: OncekeyUnguardedRequests
+      - alert: OncekeyUnprotectedRequests
         expr: >-
           sum by (job, route) (increase(oncekey_requests_total{outcome="unguarded", route!="-"}[5m]))
-          > scalar(oncekey:alert_parameter{name="unguarded_requests"})
+          > scalar(oncekey:alert_parameter{name="unprotected_requests"})
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanize }} requests to {{ $labels.route }} were forwarded without protection in the last five minutes."
-          runbook: docs/runbooks/OncekeyUnguardedRequests.md
+          runbook: docs/runbooks/OncekeyUnprotectedRequests.md

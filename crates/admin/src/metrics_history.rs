@@ -231,7 +231,7 @@ mod tests {
             ("replayed", 4),
             ("waited", 8),
             ("in_progress", 16),
-            ("mismatch", 32),
+            ("key_reused", 32),
             ("unknown", 64),
             ("store_error", 128),
             ("no_key", 256),
@@ -325,9 +325,10 @@ mod tests {
     fn wait_percentile_is_interpolated_within_its_bucket() {
         let p95 = |buckets: &[(&str, u32)]| {
             let line = |(bound, count): &(&str, u32)| {
-                format!("oncekey_wait_seconds_bucket{{route=\"/\",le=\"{bound}\"}} {count}\n")
+                format!("oncekey_wait_duration_seconds_bucket{{route=\"/\",le=\"{bound}\"}} {count}\n")
             };
-            let text = buckets.iter().map(line).collect::<String>() + "oncekey_wait_seconds_count{route=\"/\"} 100\n";
+            let text =
+                buckets.iter().map(line).collect::<String>() + "oncekey_wait_duration_seconds_count{route=\"/\"} 100\n";
             first_minute(&text, &enforcing(&[]))["total"]["wait_p95_seconds"].clone()
         };
         assert_eq!(p95(&[("0.5", 90), ("1", 100), ("+Inf", 100)]), 0.75);

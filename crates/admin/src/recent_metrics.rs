@@ -25,16 +25,16 @@ const MAX_SAMPLES: usize = 360;
 
 /// Metrics that are summed across routes, and their field names in a sample.
 const SUMMED_METRICS: [(&str, &str); 11] = [
-    ("oncekey_wait_seconds_sum", "wait_sum"),
-    ("oncekey_wait_seconds_count", "wait_count"),
-    ("oncekey_execution_seconds_sum", "execution_sum"),
-    ("oncekey_execution_seconds_count", "execution_count"),
-    ("oncekey_overhead_seconds_sum", "overhead_sum"),
-    ("oncekey_overhead_seconds_count", "overhead_count"),
+    ("oncekey_wait_duration_seconds_sum", "wait_sum"),
+    ("oncekey_wait_duration_seconds_count", "wait_count"),
+    ("oncekey_execution_duration_seconds_sum", "execution_sum"),
+    ("oncekey_execution_duration_seconds_count", "execution_count"),
+    ("oncekey_overhead_duration_seconds_sum", "overhead_sum"),
+    ("oncekey_overhead_duration_seconds_count", "overhead_count"),
     ("oncekey_store_errors_total", "store_errors"),
-    ("oncekey_swept_total", "swept"),
+    ("oncekey_records_deleted_total", "swept"),
     ("oncekey_fenced_writes_total", "fenced"),
-    ("oncekey_inflight", "inflight"),
+    ("oncekey_executions_in_flight", "inflight"),
     ("oncekey_waiters", "waiters"),
 ];
 
@@ -235,7 +235,7 @@ mod tests {
         oncekey_requests_total{route=\"/refunds\",outcome=\"executed\"} 2\n\
         oncekey_requests_total{route=\"-\",outcome=\"unguarded\"} 7\n\
         oncekey_problems_total{route=\"/orders\",code=\"upstream-unreachable\"} 1\n\
-        oncekey_wait_seconds_sum{route=\"/orders\"} 0.5\n\
+        oncekey_wait_duration_seconds_sum{route=\"/orders\"} 0.5\n\
         oncekey_store_up 1\n";
 
     /// The counters that determine the upstream's status.
@@ -254,7 +254,7 @@ mod tests {
                 "oncekey_requests_total{{route=\"/\",outcome=\"executed\"}} {executed}\n\
                  oncekey_problems_total{{route=\"/\",code=\"upstream-unreachable\"}} {unreachable}\n\
                  oncekey_requests_total{{route=\"/\",outcome=\"unknown\"}} {unknown}\n\
-                 oncekey_execution_seconds_count{{route=\"/\"}} {executions}\n"
+                 oncekey_execution_duration_seconds_count{{route=\"/\"}} {executions}\n"
             )
         }
     }

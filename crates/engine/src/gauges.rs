@@ -27,11 +27,11 @@ pub(crate) struct GaugeUpdater {
 impl GaugeUpdater {
     pub(crate) fn new() -> Self {
         Self {
-            backlog: gauge!("oncekey_async_backlog"),
-            oldest_queued: gauge!("oncekey_async_oldest_seconds"),
+            backlog: gauge!("oncekey_queue_length"),
+            oldest_queued: gauge!("oncekey_queue_oldest_age_seconds"),
             records: State::ALL.map(|state| (state, gauge!("oncekey_records", "state" => state.name()))),
-            bytes: gauge!("oncekey_store_bytes"),
-            oldest_processing: gauge!("oncekey_processing_oldest_seconds"),
+            bytes: gauge!("oncekey_store_size_bytes"),
+            oldest_processing: gauge!("oncekey_processing_oldest_age_seconds"),
             sweep_lag: gauge!("oncekey_sweep_lag_seconds"),
         }
     }

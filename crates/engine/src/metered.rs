@@ -49,7 +49,7 @@ impl Drop for CallTimer<'_> {
 impl MeteredStore {
     /// Registers all metrics immediately.
     pub(crate) fn new(inner: StoreHandle) -> Self {
-        let seconds = |op| histogram!("oncekey_store_seconds", "op" => op);
+        let seconds = |op| histogram!("oncekey_store_duration_seconds", "op" => op);
         Self {
             inner,
             claim: seconds("claim"),
@@ -59,8 +59,8 @@ impl MeteredStore {
             sweep: seconds("sweep"),
             untimed: Histogram::noop(),
             errors: store_errors(),
-            swept: counter!("oncekey_swept_total"),
-            marked_unknown: counter!("oncekey_lapsed_total"),
+            swept: counter!("oncekey_records_deleted_total"),
+            marked_unknown: counter!("oncekey_claims_expired_total"),
         }
     }
 

@@ -108,7 +108,11 @@ impl Node {
             shadow: Shadow::new(store.clone(), Arc::clone(&clock), Arc::clone(&store_time), owner, settings),
             // One scope may use all but 1/128 of the permits, so that its slow operations cannot block
             // every other scope.
-            inflight: FairLimiter::new(settings.max_inflight as u64, |max| max - max / 128, gauge!("oncekey_inflight")),
+            inflight: FairLimiter::new(
+                settings.max_inflight as u64,
+                |max| max - max / 128,
+                gauge!("oncekey_executions_in_flight"),
+            ),
             sweep_config: watch::Sender::new((settings.sweep_every, settings.sweep_batch)),
             executions,
             abort: ShutdownSignal::default(),

@@ -4,7 +4,7 @@ tests:
   - name: fires when an operation hangs
     interval: 1m
     input_series:
-      - series: 'oncekey_processing_oldest_seconds{job="oncekey", instance="a:9464"}'
+      - series: 'oncekey_processing_oldest_age_seconds{job="oncekey", instance="a:9464"}'
         values: '0+60x20'
     alert_rule_test:
       - eval_time: 5m
@@ -20,7 +20,7 @@ tests:
   - name: ignores short operations
     interval: 1m
     input_series:
-      - series: 'oncekey_processing_oldest_seconds{job="oncekey", instance="a:9464"}'
+      - series: 'oncekey_processing_oldest_age_seconds{job="oncekey", instance="a:9464"}'
         values: '0 60 120 180 240 299 0 60 120 180 240 299 0'
     alert_rule_test:
       - eval_time: 6m

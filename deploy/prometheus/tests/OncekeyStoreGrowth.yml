@@ -4,7 +4,7 @@ tests:
   - name: fires when the size doubles in a day
     interval: 5m
     input_series:
-      - series: 'oncekey_store_bytes{job="oncekey", instance="a:9464"}'
+      - series: 'oncekey_store_size_bytes{job="oncekey", instance="a:9464"}'
         values: '2000000000x300 4000000000x30'
     alert_rule_test:
       - eval_time: 25h
@@ -20,9 +20,9 @@ tests:
   - name: ignores slow growth and small stores
     interval: 5m
     input_series:
-      - series: 'oncekey_store_bytes{job="oncekey", instance="a:9464"}'
+      - series: 'oncekey_store_size_bytes{job="oncekey", instance="a:9464"}'
         values: '2000000000x300 2200000000x30'
-      - series: 'oncekey_store_bytes{job="small", instance="a:9464"}'
+      - series: 'oncekey_store_size_bytes{job="small", instance="a:9464"}'
         values: '20000000x300 40000000x30'
     alert_rule_test:
       - eval_time: 26h30m

@@ -7,9 +7,9 @@ tests:
     input_series:
       - series: 'oncekey_problems_total{job="oncekey", instance="a:9464", route="/orders", code="key-reused"}'
         values: '0+0.5x400'
-      - series: 'oncekey_processing_oldest_seconds{job="oncekey", instance="a:9464"}'
+      - series: 'oncekey_processing_oldest_age_seconds{job="oncekey", instance="a:9464"}'
         values: '3+0x400'
-      - series: 'oncekey_async_oldest_seconds{job="oncekey", instance="a:9464"}'
+      - series: 'oncekey_queue_oldest_age_seconds{job="oncekey", instance="a:9464"}'
         values: '20x400'
       - series: 'oncekey_records{job="oncekey", instance="a:9464", state="unknown"}'
         values: '0x400'
@@ -23,15 +23,15 @@ tests:
         values: '1x400'
       - series: 'oncekey_store_up{job="oncekey", instance="a:9464"}'
         values: '1x400'
-      - series: 'oncekey_promise_class{job="oncekey", instance="a:9464", class="at_most_once"}'
+      - series: 'oncekey_guarantee_level{job="oncekey", instance="a:9464", level="at_most_once"}'
         values: '1x400'
-      - series: 'oncekey_promise_class{job="oncekey", instance="a:9464", class="at_most_once_until_failover"}'
+      - series: 'oncekey_guarantee_level{job="oncekey", instance="a:9464", level="at_most_once_until_failover"}'
         values: '0x400'
-      - series: 'oncekey_promise_class{job="oncekey", instance="a:9464", class="best_effort"}'
+      - series: 'oncekey_guarantee_level{job="oncekey", instance="a:9464", level="best_effort"}'
         values: '0x400'
       - series: 'oncekey_sweep_lag_seconds{job="oncekey", instance="a:9464"}'
         values: '31x400'
-      - series: 'oncekey_store_bytes{job="oncekey", instance="a:9464"}'
+      - series: 'oncekey_store_size_bytes{job="oncekey", instance="a:9464"}'
         values: '4000000000+2000000x400'
       - series: 'oncekey_fenced_writes_total{job="oncekey", instance="a:9464"}'
         values: '2x400'
@@ -51,11 +51,11 @@ tests:
         values: '0x400'
       - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="-", outcome="unguarded"}'
         values: '0+9000x400'
-      - series: 'oncekey_swept_total{job="oncekey", instance="a:9464"}'
+      - series: 'oncekey_records_deleted_total{job="oncekey", instance="a:9464"}'
         values: '0+30000x400'
-      - series: 'oncekey_wait_seconds_sum{job="oncekey", instance="a:9464", route="/orders"}'
+      - series: 'oncekey_wait_duration_seconds_sum{job="oncekey", instance="a:9464", route="/orders"}'
         values: '0+18x400'
-      - series: 'oncekey_wait_seconds_count{job="oncekey", instance="a:9464", route="/orders"}'
+      - series: 'oncekey_wait_duration_seconds_count{job="oncekey", instance="a:9464", route="/orders"}'
         values: '0+60x400'
     alert_rule_test:
       - eval_time: 30h
@@ -77,10 +77,10 @@ tests:
         alertname: OncekeyProcessingTooOld
         exp_alerts: []
       - eval_time: 30h
-        alertname: OncekeyAcceptedWorkWaits
+        alertname: OncekeyQueueDelayed
         exp_alerts: []
       - eval_time: 30h
-        alertname: OncekeyPromiseClassFallen
+        alertname: OncekeyGuaranteeDegraded
         exp_alerts: []
       - eval_time: 30h
         alertname: OncekeyReloadFailed
@@ -98,7 +98,7 @@ tests:
         alertname: OncekeySweepLag
         exp_alerts: []
       - eval_time: 30h
-        alertname: OncekeyUnguardedRequests
+        alertname: OncekeyUnprotectedRequests
         exp_alerts: []
       - eval_time: 30h
         alertname: OncekeyUnknownOutcomes
@@ -119,10 +119,10 @@ tests:
         exp_samples:
           - labels: 'oncekey:in_progress:ratio5m{job="oncekey", route="/orders"}'
             value: 0.001937984496124031
-      - expr: oncekey:wait_seconds:mean5m
+      - expr: oncekey:wait_duration_seconds:mean5m
         eval_time: 30h
         exp_samples:
-          - labels: 'oncekey:wait_seconds:mean5m{job="oncekey", route="/orders"}'
+          - labels: 'oncekey:wait_duration_seconds:mean5m{job="oncekey", route="/orders"}'
             value: 0.3
       - expr: oncekey:records:growth1h
         eval_time: 30h
@@ -134,8 +134,8 @@ tests:
         exp_samples:
           - labels: 'oncekey:sweep_effect:ratio1h{job="oncekey"}'
             value: 1
-      - expr: oncekey:promise_rank:min
+      - expr: oncekey:guarantee_rank:min
         eval_time: 30h
         exp_samples:
-          - labels: 'oncekey:promise_rank:min{job="oncekey"}'
+          - labels: 'oncekey:guarantee_rank:min{job="oncekey"}'
             value: 3

@@ -35,7 +35,7 @@ counters! {
         executed,
         /// The outcomes `replayed`, `waited` and `in_progress`.
         repeats,
-        /// The outcome `mismatch`.
+        /// The outcome `key_reused`.
         conflicts,
         /// In-progress responses, which have status 202 by default.
         in_progress,
@@ -148,23 +148,23 @@ impl Reading {
                 // Most series are zero, and skipping them keeps idle routes out of the history.
                 _ if value <= 0.0 => {}
                 "oncekey_store_clock_ahead" => reading.gauges.store_clock_ahead = true,
-                "oncekey_inflight" => reading.gauges.inflight = value,
+                "oncekey_executions_in_flight" => reading.gauges.inflight = value,
                 "oncekey_waiters" => reading.gauges.waiters = value,
                 "oncekey_unmatched_keys_total" => reading.node.unmatched = value,
-                "oncekey_swept_total" => reading.node.swept = value,
+                "oncekey_records_deleted_total" => reading.node.swept = value,
                 "oncekey_fenced_writes_total" => reading.node.fenced = value,
                 "oncekey_store_errors_total" => reading.node.store_errors = value,
                 "oncekey_integration_errors_total" => reading.node.integration_errors = value,
-                "oncekey_store_bytes" => store.bytes = value,
+                "oncekey_store_size_bytes" => store.bytes = value,
                 "oncekey_sweep_lag_seconds" => store.sweep_lag_seconds = value,
-                "oncekey_async_backlog" => store.backlog = value,
+                "oncekey_queue_length" => store.backlog = value,
                 "oncekey_records" => {
                     store.records += value;
                     if series.label("state").as_deref() == Some("unknown") {
                         store.unknown = value;
                     }
                 }
-                "oncekey_wait_seconds_bucket" => reading.add_wait_bucket(&series),
+                "oncekey_wait_duration_seconds_bucket" => reading.add_wait_bucket(&series),
                 _ if name.ends_with("_bucket") => {}
                 _ => reading.add_route_series(&series, &mut routes),
             }
@@ -228,12 +228,12 @@ impl RequestCounts {
             "oncekey_problems_total" if series.label("code").as_deref() == Some("in-progress") => {
                 self.in_progress += value;
             }
-            "oncekey_wait_seconds_count" => self.wait_count += value,
-            "oncekey_wait_seconds_sum" => self.wait_seconds += value,
-            "oncekey_execution_seconds_count" => self.execution_count += value,
-            "oncekey_execution_seconds_sum" => self.execution_seconds += value,
-            "oncekey_overhead_seconds_count" => self.overhead_count += value,
-            "oncekey_overhead_seconds_sum" => self.overhead_seconds += value,
+            "oncekey_wait_duration_seconds_count" => self.wait_count += value,
+            "oncekey_wait_duration_seconds_sum" => self.wait_seconds += value,
+            "oncekey_execution_duration_seconds_count" => self.execution_count += value,
+            "oncekey_execution_duration_seconds_sum" => self.execution_seconds += value,
+            "oncekey_overhead_duration_seconds_count" => self.overhead_count += value,
+            "oncekey_overhead_duration_seconds_sum" => self.overhead_seconds += value,
             _ => {}
         }
     }
@@ -244,7 +244,7 @@ impl RequestCounts {
             "unguarded" => self.failed_open += count,
             "executed" | "accepted" => self.executed += count,
             "replayed" | "waited" | "in_progress" => self.repeats += count,
-            "mismatch" => self.conflicts += count,
+            "key_reused" => self.conflicts += count,
             "unknown" => self.unknown += count,
             "failed" | "rejected" | "store_error" => self.errors += count,
             _ => {}

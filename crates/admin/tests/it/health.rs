@@ -54,8 +54,8 @@ fn recorder_renders_values_and_help() {
         "# HELP oncekey_requests_total Requests",
         "oncekey_requests_total{route=\"/orders\",outcome=\"executed\"} 2",
         "oncekey_build_info{version=\"1.2.3\"} 1",
-        "oncekey_promise_class{class=\"best_effort\"} 1",
-        "oncekey_promise_class{class=\"at_most_once\"} 0",
+        "oncekey_guarantee_level{level=\"best_effort\"} 1",
+        "oncekey_guarantee_level{level=\"at_most_once\"} 0",
     ] {
         assert!(text.contains(line), "{line} is missing in\n{text}");
     }

@@ -91,9 +91,9 @@ mod tests {
     #[test]
     fn filters_become_query_parameters() {
         let query =
-            parse_query("localhost:1 --outcome mismatch,unknown --outcome shadow_mismatch --route - --method POST");
+            parse_query("localhost:1 --outcome key_reused,unknown --outcome shadow_key_reused --route - --method POST");
         let pairs: Vec<_> = query.unwrap().iter().map(|(name, value)| format!("{name}={value}")).collect();
-        assert_eq!(pairs, ["route=-", "outcome=mismatch,unknown,shadow_mismatch", "method=POST"]);
+        assert_eq!(pairs, ["route=-", "outcome=key_reused,unknown,shadow_key_reused", "method=POST"]);
     }
 
     #[test]

@@ -80,7 +80,7 @@ async fn executions_and_replays(fixture: &mut Fixture) {
             fixture.send_with_body("/orders", &numbered_key(n * 6), Behavior::Respond(201), "{\"other\":1}").await,
             409
         );
-        fixture.expected.request("/orders", "mismatch", Some("key-reused"));
+        fixture.expected.request("/orders", "key_reused", Some("key-reused"));
         assert_eq!(fixture.send("/orders", "", Behavior::Respond(201)).await, 400);
         fixture.expected.rejected("/orders", "key-invalid");
     }

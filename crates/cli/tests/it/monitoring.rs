@@ -101,7 +101,7 @@ fn every_alert_has_runbook_and_tests() {
 fn rules_rank_every_guarantee_level() {
     let rules = read_file("deploy/prometheus/rules.yml");
     for level in oncekey_core::GuaranteeLevel::ALL {
-        assert!(rules.contains(&format!("oncekey_promise_class{{class=\"{level}\"}}")), "{level}");
+        assert!(rules.contains(&format!("oncekey_guarantee_level{{level=\"{level}\"}}")), "{level}");
     }
 }
 
@@ -164,7 +164,7 @@ fn is_metric_name(name: &str) -> bool {
 #[tokio::test]
 async fn docs_reference_existing_metrics() {
     // Exported only if a store setting is declared.
-    const CONDITIONAL_METRIC: &str = "oncekey_promise_declared";
+    const CONDITIONAL_METRIC: &str = "oncekey_guarantee_assumed";
     let (exposition, _) = Exposition::scrape_gateway().await;
     let rules = read_file("deploy/prometheus/rules.yml") + &read_file("deploy/prometheus/parameters.yml");
     let recorded: BTreeSet<_> = values_after(&rules, "- record: ").into_iter().collect();
@@ -231,5 +231,5 @@ fn dashboard_is_portable_and_expressions_parse() {
     let folder = oncekey_testkit::scratch_dir().expect("create scratch directory");
     let check = |expressions: &[String]| check_rules(&[rule_file(folder.path(), expressions)]);
     check(&expressions).unwrap_or_else(|output| panic!("{output}"));
-    assert!(check(&["sum(rate(oncekey_swept_total[5m])".to_owned()]).is_err(), "syntax errors are detected");
+    assert!(check(&["sum(rate(oncekey_records_deleted_total[5m])".to_owned()]).is_err(), "syntax errors are detected");
 }

@@ -8,7 +8,7 @@
 //! use oncekey_tower::tap::{TapError, TapMessage};
 //!
 //! async fn print_mismatches(observers: &Observers) -> Result<(), TapError> {
-//!     let mut tap = observers.taps().open(|event| event.outcome == "mismatch")?;
+//!     let mut tap = observers.taps().open(|event| event.outcome == "key_reused")?;
 //!     while let Some(message) = tap.next().await {
 //!         if let TapMessage::Event(event) = message {
 //!             println!("{} {}", event.method, event.route);

@@ -17,7 +17,7 @@ const OUTCOMES: [&str; 22] = [
     "executed",
     "replayed",
     "waited",
-    "mismatch",
+    "key_reused",
     "in_progress",
     "unknown",
     "failed",
@@ -30,7 +30,7 @@ const OUTCOMES: [&str; 22] = [
     "shadow_executed",
     "shadow_replayed",
     "shadow_waited",
-    "shadow_mismatch",
+    "shadow_key_reused",
     "shadow_in_progress",
     "shadow_unknown",
     "shadow_failed",
@@ -101,7 +101,7 @@ async fn each_request_counts_under_one_outcome() {
         .await;
     assert_counts(&harness, order("k"), "executed", None).await;
     assert_counts(&harness, order("k"), "replayed", None).await;
-    assert_counts(&harness, post("k").body(full("")).unwrap(), "mismatch", Some("key-reused")).await;
+    assert_counts(&harness, post("k").body(full("")).unwrap(), "key_reused", Some("key-reused")).await;
     assert_counts(&harness, order("unsent"), "failed", Some("upstream-unreachable")).await;
     assert_counts(&harness, order("reset"), "unknown", Some("outcome-unknown")).await;
     assert_counts(&harness, order("reset"), "unknown", Some("outcome-unknown")).await;
@@ -155,9 +155,13 @@ async fn overhead_excludes_execution_and_wait() {
     assert_eq!(duplicate.await.unwrap().status(), 202);
     assert_eq!(first.await.unwrap().status(), 201);
     let all = take_histograms(&harness.metrics);
-    assert_eq!(all["oncekey_execution_seconds"], [30.0]);
-    assert_eq!(all["oncekey_wait_seconds"], [1.0]);
-    assert_eq!(all["oncekey_overhead_seconds"], [0.0, 2.0], "the duplicate, then the original with its slow claim");
+    assert_eq!(all["oncekey_execution_duration_seconds"], [30.0]);
+    assert_eq!(all["oncekey_wait_duration_seconds"], [1.0]);
+    assert_eq!(
+        all["oncekey_overhead_duration_seconds"],
+        [0.0, 2.0],
+        "the duplicate, then the original with its slow claim"
+    );
 }
 
 #[tokio::test(start_paused = true)]

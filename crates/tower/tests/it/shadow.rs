@@ -53,7 +53,7 @@ async fn requests_pass_through_and_count_predicted_outcome() {
         (order("gateway"), "shadow_unknown"),
         (order("busy"), "shadow_executed"),
         (order("unsent"), "shadow_executed"),
-        (post("k").body(full("")).unwrap(), "shadow_mismatch"),
+        (post("k").body(full("")).unwrap(), "shadow_key_reused"),
         // An oversized body, an invalid key and a missing scope.
         (large(), "shadow_rejected"),
         (post("a b").body(full("")).unwrap(), "shadow_rejected"),

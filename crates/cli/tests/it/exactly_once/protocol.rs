@@ -171,8 +171,9 @@ async fn success_waits_for_a_commit_after_the_response() {
     // Repeated lookups show that the gateway has the response and is waiting for the commit.
     let is_polling = async || {
         let metrics = fixture.gateway.metrics().await;
-        let lookups =
-            metrics.lines().find_map(|line| line.strip_prefix("oncekey_store_seconds_count{op=\"lookup\"} "))?;
+        let lookups = metrics
+            .lines()
+            .find_map(|line| line.strip_prefix("oncekey_store_duration_seconds_count{op=\"lookup\"} "))?;
         (fixture.upstream.total() == 1 && lookups.parse::<u32>().ok()? > 3).then_some(())
     };
     wait_until("the gateway to poll for the commit", is_polling).await;

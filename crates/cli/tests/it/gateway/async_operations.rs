@@ -173,7 +173,7 @@ async fn queued_operation_waits_for_upstream() {
     let url = location(&gateway.send(&async_order("k")).await);
     gateway.wait_for_log("queued operation rescheduled").await;
     let backlog = gateway.metrics().await;
-    assert!(backlog.contains("oncekey_async_backlog"), "{backlog}");
+    assert!(backlog.contains("oncekey_queue_length"), "{backlog}");
     let upstream = CountingUpstream::start().await;
     let successor = gateway.start_peer(&upstream.url(), SETTINGS).await;
     gateway.terminate().await;
@@ -195,7 +195,7 @@ async fn queued_operations_can_be_listed_and_purged() {
     let (queued, running) = (find_record("queued"), find_record("running"));
     assert!(queued["started_at"].is_null() && queued["attempts"] == 0, "{queued}");
     assert!(running["started_at"].is_string() && running["attempts"] == 1, "{running}");
-    gateway.wait_for_metric("oncekey_async_backlog 2").await;
+    gateway.wait_for_metric("oncekey_queue_length 2").await;
     let id = queued["id"].as_str().expect("operation ID").to_owned();
     let shown = gateway.run_cli(&["records", "show", &id]);
     assert!(stdout(&shown).contains("Queued for execution"), "{shown:?}");

@@ -66,7 +66,7 @@ async fn unreadable_setting_can_be_declared() {
     // Settings that could be read are not reported as declared.
     assert_eq!(stats["declared"], serde_json::json!({"standbys": "none"}), "{stats}");
     let metrics = gateway.metrics().await;
-    assert!(metrics.contains("oncekey_promise_declared{setting=\"standbys\"} 1"), "{metrics}");
+    assert!(metrics.contains("oncekey_guarantee_assumed{setting=\"standbys\"} 1"), "{metrics}");
     gateway.wait_for_log("store setting `standbys` is none (declared").await;
     let output = gateway.run_cli(&["stats", "--config", gateway.config_file()]);
     assert!(stdout(&output).contains("declared standbys"), "{output:?}");

@@ -189,7 +189,7 @@ impl Gateway {
     /// Waits until the effective guarantee level is `level`.
     pub(crate) async fn wait_for_guarantee(&self, level: &str) {
         wait_until(level, async || (self.stats().await["class"] == level).then_some(())).await;
-        self.wait_for_metric(&format!("oncekey_promise_class{{class=\"{level}\"}} 1")).await;
+        self.wait_for_metric(&format!("oncekey_guarantee_level{{level=\"{level}\"}} 1")).await;
     }
 
     /// Waits for a log line that contains `text` and returns it.

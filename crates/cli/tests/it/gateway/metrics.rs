@@ -19,7 +19,7 @@ const OUTCOMES: [&str; 22] = [
     "executed",
     "replayed",
     "waited",
-    "mismatch",
+    "key_reused",
     "in_progress",
     "unknown",
     "failed",
@@ -33,7 +33,7 @@ const OUTCOMES: [&str; 22] = [
     "shadow_executed",
     "shadow_replayed",
     "shadow_waited",
-    "shadow_mismatch",
+    "shadow_key_reused",
     "shadow_in_progress",
     "shadow_unknown",
     "shadow_failed",
@@ -108,7 +108,7 @@ async fn counters_match_client_outcomes() {
         ("executed", None, order("b").header("x-test-status", "422")),
         ("replayed", None, order("a")),
         ("replayed", None, order("b")),
-        ("mismatch", Some("key-reused"), keyed("a").json("{}")),
+        ("key_reused", Some("key-reused"), keyed("a").json("{}")),
         ("failed", None, order("c").header("x-test-status", "429")),
         ("executed", None, order("c")),
         ("unknown", Some("outcome-unknown"), order("d").header("x-test-cut", "rst")),
@@ -186,10 +186,10 @@ async fn exposes_version_and_guarantee_level() {
     let build = counters(&gateway, "oncekey_build_info").await;
     assert_eq!(build.keys().collect::<Vec<_>>(), [&format!("version=\"{}\"", env!("CARGO_PKG_VERSION"))]);
     let class = gateway.stats().await["class"].as_str().expect("guarantee level").to_owned();
-    let classes = counters(&gateway, "oncekey_promise_class").await;
+    let classes = counters(&gateway, "oncekey_guarantee_level").await;
     let effective: Vec<_> =
         classes.iter().filter(|(_, value)| **value == 1).map(|(labels, _)| labels.clone()).collect();
-    assert_eq!(effective, [format!("class=\"{class}\"")]);
+    assert_eq!(effective, [format!("level=\"{class}\"")]);
     gateway.stop().await;
 }
 
@@ -203,7 +203,8 @@ async fn assert_gauges(gateway: &Gateway, upstream: &CountingUpstream) {
     clients.spawn(gateway.send(&order("slow").header("x-test-gate", "g")));
     upstream.wait_for_requests(7).await;
     clients.spawn(gateway.send(&order("slow").header("x-test-gate", "g")));
-    let expected = ["oncekey_inflight 1", "oncekey_waiters 1", "oncekey_store_up 1", "oncekey_async_backlog 0"];
+    let expected =
+        ["oncekey_executions_in_flight 1", "oncekey_waiters 1", "oncekey_store_up 1", "oncekey_queue_length 0"];
     let records = [("processing", 1), ("completed", 5), ("failed", 0), ("unknown", 1)];
     wait_until("the gauges", || async {
         let text = gateway.metrics().await;
@@ -215,7 +216,7 @@ async fn assert_gauges(gateway: &Gateway, upstream: &CountingUpstream) {
                 text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')).expect("value should exist");
             line.parse().expect("number")
         };
-        let nonzero = gauge("oncekey_processing_oldest_seconds") > 0.0 && gauge("oncekey_store_bytes") > 0.0;
+        let nonzero = gauge("oncekey_processing_oldest_age_seconds") > 0.0 && gauge("oncekey_store_size_bytes") > 0.0;
         (counts_match && nonzero && expected.iter().all(|line| has_line(line))).then_some(())
     })
     .await;

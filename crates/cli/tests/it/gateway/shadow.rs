@@ -110,7 +110,7 @@ async fn send_mixed_traffic(gateway: &Gateway, peer: &Gateway, upstream: &Counti
         // The same key in another scope, then its duplicate.
         (TestRequest::post("/orders").scope("acc-2").key("a").json("{}"), "shadow_executed", 2),
         (TestRequest::post("/orders").scope("acc-2").key("a").json("{}"), "shadow_replayed", 2),
-        (other_body("a"), "shadow_mismatch", 1),
+        (other_body("a"), "shadow_key_reused", 1),
         (status("limited", "429"), "shadow_failed", 1),
         (order("limited"), "shadow_executed", 3),
         (status("lost", "504"), "shadow_unknown", 1),
@@ -123,7 +123,7 @@ async fn send_mixed_traffic(gateway: &Gateway, peer: &Gateway, upstream: &Counti
         client.call(&request).await.expect("response");
         wait_for_count(gateway, outcome, count).await;
     }
-    for (request, outcome, count) in [(order("a"), "shadow_replayed", 1), (other_body("a"), "shadow_mismatch", 1)] {
+    for (request, outcome, count) in [(order("a"), "shadow_replayed", 1), (other_body("a"), "shadow_key_reused", 1)] {
         peer_client.call(&request).await.expect("response");
         wait_for_count(peer, outcome, count).await;
     }

@@ -64,7 +64,7 @@ async fn events_describe_each_outcome() {
     let expected = [
         json!({"outcome": "executed", "status": 201, "attempt": 1, "key": "k"}),
         json!({"outcome": "replayed", "status": 201, "key": "k"}),
-        json!({"outcome": "mismatch", "status": 409, "problem": "key-reused", "key": "k"}),
+        json!({"outcome": "key_reused", "status": 409, "problem": "key-reused", "key": "k"}),
         json!({"outcome": "unknown", "status": 504, "problem": "outcome-unknown", "attempt": 1, "key": "lost"}),
         json!({"outcome": "executed", "status": 201, "attempt": 2, "follows": "unknown", "key": "lost"}),
         json!({"outcome": "failed", "status": 503, "attempt": 1, "key": "busy"}),
@@ -120,7 +120,7 @@ async fn waiter_event_includes_wait_time() {
 async fn filters_events_and_escapes_text_output() {
     let (_upstream, gateway) = setup(SETTINGS).await;
     let mismatches =
-        start_tap(&gateway, &["--json", "--outcome", "mismatch,shadow_mismatch", "--scope", "acc-1"]).await;
+        start_tap(&gateway, &["--json", "--outcome", "key_reused,shadow_key_reused", "--scope", "acc-1"]).await;
     let text_tap = start_tap(&gateway, &["--route", "/orders"]).await;
     // U+202E reverses the text after it, so a client could use it to disguise a line on the terminal.
     for scope in ["acc-1", "acc-2", "acc-\u{202e}3"] {
@@ -134,16 +134,16 @@ async fn filters_events_and_escapes_text_output() {
     let lines = wait_until("all events", || async { Some(text_tap.stdout().all()).filter(|all| all.len() >= 7) }).await;
     assert_eq!(lines.len(), 7, "{lines:?}");
     assert!(
-        lines[1].contains("mismatch") && lines[1].contains("key-reused") && lines[1].ends_with("acc-1  k"),
+        lines[1].contains("key_reused") && lines[1].contains("key-reused") && lines[1].ends_with("acc-1  k"),
         "{lines:?}"
     );
     wait_until("both mismatches", || async { (mismatches.stdout().all().len() >= 2).then_some(()) }).await;
     for line in mismatches.stdout().all() {
-        assert!(line.contains(r#""scope":"acc-1""#) && line.contains(r#""mismatch""#), "{line}");
+        assert!(line.contains(r#""scope":"acc-1""#) && line.contains(r#""key_reused""#), "{line}");
     }
 
     let invalid = tap_command(&gateway, &["--outcome", "replyed"]).output().expect("run command");
-    assert_failure(&invalid, EXIT_USAGE, &["replayed", "shadow_mismatch"]);
+    assert_failure(&invalid, EXIT_USAGE, &["replayed", "shadow_key_reused"]);
     let invalid = gateway.admin_get("/api/tap?outcome=replyed").await;
     assert_eq!(invalid.status, 400);
     assert!(invalid.json()["detail"].as_str().expect("string").contains("allowed: executed, replayed"), "{invalid:?}");

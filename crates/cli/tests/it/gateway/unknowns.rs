@@ -37,7 +37,7 @@ async fn route_policy_lowers_guarantee_level() {
     let output = stdout_json(&gateway.run_cli(&["stats", "--json", "--config", gateway.config_file()]));
     assert_eq!((&output["class"], &output["classes"]), (&stats["class"], &stats["classes"]));
     let metrics = gateway.metrics().await;
-    assert!(metrics.contains("oncekey_promise_class{class=\"best_effort\"} 1"), "{metrics}");
+    assert!(metrics.contains("oncekey_guarantee_level{level=\"best_effort\"} 1"), "{metrics}");
     assert!(metrics.contains("oncekey_takeovers_total 0"), "{metrics}");
 }
 

@@ -57,7 +57,7 @@ impl ExpectedCounts {
     /// Counts a request rejected during header validation.
     pub(super) fn rejected(&mut self, route: &str, code: &str) {
         self.request(route, "rejected", Some(code));
-        // Such a request adds no sample to `oncekey_overhead_seconds`.
+        // Such a request adds no sample to `oncekey_overhead_duration_seconds`.
         self.keyed_requests -= 1;
     }
 }
@@ -241,12 +241,12 @@ impl Fixture {
             ("oncekey_store_errors_total", expected.errors),
             ("oncekey_takeovers_total", expected.takeovers),
             ("oncekey_fenced_writes_total", expected.fenced),
-            ("oncekey_swept_total", expected.swept),
-            ("oncekey_execution_seconds", expected.executions),
-            ("oncekey_wait_seconds", expected.waits),
-            ("oncekey_overhead_seconds", expected.keyed_requests),
-            ("oncekey_store_seconds claim", self.store.calls(Op::Claim)),
-            ("oncekey_store_seconds complete", self.store.calls(Op::RecordOutcome)),
+            ("oncekey_records_deleted_total", expected.swept),
+            ("oncekey_execution_duration_seconds", expected.executions),
+            ("oncekey_wait_duration_seconds", expected.waits),
+            ("oncekey_overhead_duration_seconds", expected.keyed_requests),
+            ("oncekey_store_duration_seconds claim", self.store.calls(Op::Claim)),
+            ("oncekey_store_duration_seconds complete", self.store.calls(Op::RecordOutcome)),
         ] {
             all.push((name.to_owned(), count));
         }
@@ -268,9 +268,9 @@ impl Fixture {
                 (name @ "oncekey_problems_total", DebugValue::Counter(count)) => {
                     (format!("{name} {} {}", label("route"), label("code")), count)
                 }
-                ("oncekey_lapsed_total", _) | (_, DebugValue::Gauge(_)) => continue,
+                ("oncekey_claims_expired_total", _) | (_, DebugValue::Gauge(_)) => continue,
                 (name, DebugValue::Counter(count)) => (name.to_owned(), count),
-                (name @ "oncekey_store_seconds", DebugValue::Histogram(values)) => match label("op") {
+                (name @ "oncekey_store_duration_seconds", DebugValue::Histogram(values)) => match label("op") {
                     op @ ("claim" | "complete") => (format!("{name} {op}"), values.len() as u64),
                     // Background tasks also make the other calls, so their counts vary.
                     _ => continue,

@@ -8,15 +8,15 @@ tests:
         values: '0x5 0+6x20'
     alert_rule_test:
       - eval_time: 5m
-        alertname: OncekeyUnguardedRequests
+        alertname: OncekeyUnprotectedRequests
         exp_alerts: []
       - eval_time: 15m
-        alertname: OncekeyUnguardedRequests
+        alertname: OncekeyUnprotectedRequests
         exp_alerts:
           - exp_labels: {severity: critical, job: oncekey, route: /orders}
             exp_annotations:
               summary: "30 requests to /orders were forwarded without protection in the last five minutes."
-              runbook: docs/runbooks/OncekeyUnguardedRequests.md
+              runbook: docs/runbooks/OncekeyUnprotectedRequests.md
   - name: ignores requests that match no route
     interval: 1m
     input_series:
@@ -26,5 +26,5 @@ tests:
         values: '0x20'
     alert_rule_test:
       - eval_time: 15m
-        alertname: OncekeyUnguardedRequests
+        alertname: OncekeyUnprotectedRequests
         exp_alerts: []
