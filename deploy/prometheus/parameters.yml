@@ -45,6 +45,10 @@ groups:
       - record: oncekey:alert_parameter
         labels: {name: fenced_writes}
         expr: 0
+      # OncekeyRepeatedFailures: maximum number of failed retries on transactional routes in 15 minutes.
+      - record: oncekey:alert_parameter
+        labels: {name: repeated_failures}
+        expr: 0
       # OncekeyManyInProgress: maximum fraction of keyed requests with an in-progress response.
       - record: oncekey:alert_parameter
         labels: {name: in_progress_share}

@@ -178,6 +178,15 @@ groups:
           summary: "Success responses without a commit in the last 15 minutes: {{ $value | humanize }}."
           runbook: docs/runbooks/OncekeyIntegrationErrors.md
 
+      - alert: OncekeyRepeatedFailures
+        expr: >-
+          sum by (job) (increase(oncekey_repeated_failures_total[15m]))
+          > scalar(oncekey:alert_parameter{name="repeated_failures"})
+        labels: {severity: warning}
+        annotations:
+          summary: "Failed retries on transactional routes in the last 15 minutes: {{ $value | humanize }}. They may have written duplicates."
+          runbook: docs/runbooks/OncekeyRepeatedFailures.md
+
       - alert: OncekeyManyInProgress
         expr: >-
           oncekey:in_progress:ratio5m > scalar(oncekey:alert_parameter{name="in_progress_share"})

@@ -60,6 +60,8 @@ pub(crate) struct Node {
     pub(crate) store_time: Arc<StoreTime>,
     pub(crate) takeovers: Counter,
     pub(crate) integration_errors: Counter,
+    pub(crate) repeated_failures: Counter,
+    pub(crate) response_differences: Counter,
     /// Whether the last heartbeat succeeded.
     store_up: Gauge,
     /// [`Clock::elapsed`] just before the last successful heartbeat.
@@ -123,6 +125,8 @@ impl Node {
             store_time,
             takeovers: counter!("oncekey_takeovers_total"),
             integration_errors: counter!("oncekey_integration_errors_total"),
+            repeated_failures: counter!("oncekey_repeated_failures_total"),
+            response_differences: counter!("oncekey_response_differences_total"),
             store_up,
             last_heartbeat: Mutex::new(requested_at),
             settings,

@@ -35,6 +35,8 @@ tests:
         values: '4000000000+2000000x400'
       - series: 'oncekey_fenced_writes_total{job="oncekey", instance="a:9464"}'
         values: '2x400'
+      - series: 'oncekey_repeated_failures_total{job="oncekey", instance="a:9464"}'
+        values: '2x400'
       - series: 'oncekey_integration_errors_total{job="oncekey", instance="a:9464"}'
         values: '2x400'
       - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/orders", outcome="executed"}'
@@ -63,6 +65,9 @@ tests:
         exp_alerts: []
       - eval_time: 30h
         alertname: OncekeyIntegrationErrors
+        exp_alerts: []
+      - eval_time: 30h
+        alertname: OncekeyRepeatedFailures
         exp_alerts: []
       - eval_time: 30h
         alertname: OncekeyKeyReusedJump

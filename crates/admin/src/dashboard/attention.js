@@ -127,7 +127,15 @@ function* trafficAlerts({ status, metrics: { recent } }) {
   }
   if (recent.integration_errors > 0) {
     yield error(`${formatCount(recent.integration_errors, "success response")} without a commit`,
-      `A transactional route did not commit its call to oncekey_complete ${RECENTLY}.`);
+      `A transactional route did not commit its call to oncekey.complete ${RECENTLY}.`);
+  }
+  if (recent.repeated_failures > 0) {
+    yield warning(formatCount(recent.repeated_failures, "repeated failure"),
+      `Retries on a transactional route failed ${RECENTLY}. If the application commits before oncekey.complete, each one duplicated its rows.`);
+  }
+  if (recent.response_differences > 0) {
+    yield warning(`${formatCount(recent.response_differences, "response")} differed from the commit`,
+      `The application sent another status or body than it committed ${RECENTLY}. Clients got the committed response.`);
   }
   if (recent.store_errors > MAX_STORE_ERRORS && status.store.state !== "failing") {
     yield warning(formatCount(recent.store_errors, "store error"), `Store calls failed or timed out ${RECENTLY}.`);

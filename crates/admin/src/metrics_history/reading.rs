@@ -77,6 +77,10 @@ counters! {
         store_errors,
         /// Success responses on transactional routes without a committed record.
         integration_errors,
+        /// Retries on transactional routes that got a 5xx or no response, and no commit.
+        repeated_failures,
+        /// Responses on transactional routes that differed from the committed one.
+        response_differences,
     }
 }
 
@@ -155,6 +159,8 @@ impl Reading {
                 "oncekey_fenced_writes_total" => reading.node.fenced = value,
                 "oncekey_store_errors_total" => reading.node.store_errors = value,
                 "oncekey_integration_errors_total" => reading.node.integration_errors = value,
+                "oncekey_repeated_failures_total" => reading.node.repeated_failures = value,
+                "oncekey_response_differences_total" => reading.node.response_differences = value,
                 "oncekey_store_size_bytes" => store.bytes = value,
                 "oncekey_sweep_lag_seconds" => store.sweep_lag_seconds = value,
                 "oncekey_queue_length" => store.backlog = value,

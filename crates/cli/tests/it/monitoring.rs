@@ -76,7 +76,7 @@ fn every_alert_has_runbook_and_tests() {
     let healthy = read_file("deploy/prometheus/tests/healthy.yml");
     let index = read_file("docs/runbooks/README.md");
     let alerts = alerts();
-    assert_eq!(alerts.len(), 15);
+    assert_eq!(alerts.len(), 16);
     for alert in &alerts {
         let page = read_file(&format!("docs/runbooks/{alert}.md"));
         assert!(page.starts_with(&format!("# `{alert}`: ")), "{alert}");
@@ -152,7 +152,7 @@ fn markdown_files(directory: &Path) -> Vec<PathBuf> {
 
 /// Distinguishes metrics and recording rules from other names that start with `oncekey`.
 fn is_metric_name(name: &str) -> bool {
-    const SQL_NAMES: [&str; 3] = ["oncekey_complete", "oncekey_schema", "oncekey_shadow_counts"];
+    const SQL_NAMES: [&str; 3] = ["oncekey.complete", "oncekey.oncekey_schema", "oncekey.oncekey_shadow_counts"];
     let crate_directory = name.trim_start_matches("oncekey_").replace('_', "-");
     let is_rust_path = name.contains("::") || repo_path("crates").join(crate_directory).is_dir();
     let is_prefix = name.ends_with('_');

@@ -1,9 +1,9 @@
-//! Attempts whose application records the outcome by calling `oncekey_complete` (protocol rules X3 to X5).
+//! Attempts whose application records the outcome by calling `oncekey.complete` (protocol rules X3 to X5).
 //!
 //! The application's commit races with this node's write to end the attempt, and the store
 //! lets only one of them succeed. No response is delivered until the winner is known.
 //!
-//! `oncekey_complete` is a SQL function that the application calls inside its own transaction. `run`
+//! `oncekey.complete` is a SQL function that the application calls inside its own transaction. `run`
 //! calls the handler and prepares the outcome that applies if there was no commit. `finish` then
 //! finds out whether there was one. A commit shows up as `WriteResult::Fenced` with a completed
 //! record that still has this attempt's token. A 2xx without a commit is a bug in the application and
@@ -38,6 +38,8 @@ pub(super) struct UncommittedOutcome<A> {
     hand_over: bool,
     /// The application's HTTP response, if it sent one.
     live: Option<LiveResponse<A>>,
+    /// Whether the application may have run, and then responded with a 5xx or not at all.
+    handler_failed: bool,
 }
 
 /// The response that the application sent over HTTP.
@@ -56,7 +58,14 @@ enum CommitRaceResult {
 
 impl<A> UncommittedOutcome<A> {
     fn new(event: Event, waiters: SharedOutcome) -> Self {
-        Self { outcome: Outcome { event, response: None }, requeue: None, waiters, hand_over: false, live: None }
+        Self {
+            outcome: Outcome { event, response: None },
+            requeue: None,
+            waiters,
+            hand_over: false,
+            live: None,
+            handler_failed: false,
+        }
     }
 
     fn after_response(
@@ -98,13 +107,14 @@ impl<A> UncommittedOutcome<A> {
             waiters,
             hand_over: class == ResponseClass::Released,
             live: Some(LiveResponse { original, recorded, class }),
+            handler_failed: status.is_server_error(),
         }
     }
 
     fn without_response(cx: &Context<A>, granted: Granted, reason: &str) -> Self {
         tracing::warn!(operation = %cx.id(), reason, "the attempt ended without a response");
         let requeue = next_attempt(cx, granted, backoff::after_attempt(granted.number));
-        Self { requeue, ..Self::new(Event::Fail, SharedOutcome::NotCommitted) }
+        Self { requeue, handler_failed: true, ..Self::new(Event::Fail, SharedOutcome::NotCommitted) }
     }
 
     /// Returns whether the application responded with a 2xx.
@@ -176,6 +186,7 @@ pub(super) async fn run<A>(
     UncommittedOutcome {
         live: uncommitted.live,
         requeue: uncommitted.requeue,
+        handler_failed: uncommitted.handler_failed,
         ..UncommittedOutcome::new(event, unknown)
     }
 }
@@ -219,6 +230,7 @@ pub(super) async fn finish<A>(
     match race {
         CommitRaceResult::Write(result) => conclude(cx, granted, uncommitted, result),
         CommitRaceResult::Requeued => {
+            report_repeated_failure(cx, granted, &uncommitted);
             tracing::info!(operation = %cx.id(), "queued operation rescheduled");
             let waiters = SharedOutcome::Accepted { newly_queued: false };
             Replies { caller: Some(uncommitted.waiters.into()), waiters, hand_over: false }
@@ -288,11 +300,14 @@ fn conclude<A>(
     }
     let completed = found.filter(|found| found.record.state == State::Completed && !found.is_encrypted());
     let is_own = completed.as_ref().is_some_and(|found| found.record.token == granted.token);
+    if !is_own {
+        report_repeated_failure(cx, granted, &uncommitted);
+    }
     if uncommitted.expects_commit() && !is_own {
         cx.node.integration_errors.increment(1);
         tracing::error!(
             operation = %cx.id(), route = &*cx.policy.route,
-            "integration error: the application responded with success but did not commit a call to oncekey_complete"
+            "integration error: the application responded with success but did not commit a call to oncekey.complete"
         );
     }
 
@@ -303,9 +318,7 @@ fn conclude<A>(
     };
     match completed.filter(|found| is_own || is_retry(found)).and_then(|found| found.response) {
         Some(response) => {
-            let live = uncommitted.live.filter(|live| {
-                is_own && live.recorded.status == response.status && live.recorded.body == response.body
-            });
+            let live = uncommitted.live.filter(|live| is_own && compare_responses(cx, &live.recorded, &response));
             Replies {
                 caller: live
                     .map(|live| CallOutcome::Executed { original: live.original, class: ResponseClass::Completed }),
@@ -319,4 +332,38 @@ fn conclude<A>(
         None if uncommitted.outcome.event == Event::Complete => Replies::hand_over(SharedOutcome::NotCommitted),
         None => Replies { hand_over: true, ..uncommitted.into_replies() },
     }
+}
+
+/// Logs and counts a retry whose handler failed without completing the record.
+///
+/// An application that commits its rows before its call to `oncekey.complete` fails in this way on every
+/// attempt, and writes the rows again each time. The gateway cannot see those rows, so the failures are
+/// the only sign of it.
+fn report_repeated_failure<A>(cx: &Context<A>, granted: Granted, uncommitted: &UncommittedOutcome<A>) {
+    if uncommitted.handler_failed && granted.number > 1 {
+        cx.node.repeated_failures.increment(1);
+        tracing::warn!(
+            operation = %cx.id(), route = &*cx.policy.route, attempt = granted.number,
+            status = uncommitted.live.as_ref().map(|live| live.recorded.status.as_u16()),
+            "repeated failure: another attempt ended without a commit; \
+             if the application commits its rows before it calls oncekey.complete, each attempt duplicates them"
+        );
+    }
+}
+
+/// Returns whether the application sent the status and body that it committed. Logs and counts a
+/// difference, but never the bodies, which may be confidential.
+fn compare_responses<A>(cx: &Context<A>, sent: &RecordedResponse, committed: &RecordedResponse) -> bool {
+    let body_differs = sent.body != committed.body;
+    if sent.status == committed.status && !body_differs {
+        return true;
+    }
+    cx.node.response_differences.increment(1);
+    tracing::warn!(
+        operation = %cx.id(), route = &*cx.policy.route,
+        sent_status = sent.status.as_u16(), committed_status = committed.status.as_u16(), body_differs,
+        "the application's response differs from the one that it committed, so the client gets the committed one; \
+         send the same status and bytes that were passed to oncekey.complete"
+    );
+    false
 }

@@ -2,7 +2,7 @@
 //! A scripted upstream sends the HTTP responses, and the test runs the application's SQL.
 //!
 //! The gateway passes each attempt's claim in `Oncekey-Claim`. The application commits by passing it to
-//! `oncekey_complete(claim, status, headers, body, allow_empty)`, which fails once the attempt has
+//! `oncekey.complete(claim, status, headers, body, allow_empty)`, which fails once the attempt has
 //! ended. The executions of a key are numbered from 1.
 //!
 //! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
@@ -11,6 +11,7 @@
 
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 use oncekey_testkit::{CountingUpstream, TestRequest, TestResponse, wait_until};
+use serde_json::{Value, json};
 use tokio_postgres::error::SqlState;
 
 use super::Sql;
@@ -51,7 +52,7 @@ impl Fixture {
     /// Completes an execution with a 201 and the body `order`. Returns whether its claim was current.
     async fn try_complete(&self, key: &str, execution: u32) -> bool {
         let claim = self.wait_for_claim(key, execution).await;
-        let call = format!(r#"SELECT oncekey_complete('{claim}', 201, '{{"X-Source": "sql"}}', 'order', true)"#);
+        let call = format!(r#"SELECT oncekey.complete('{claim}', 201, '{{"X-Source": "sql"}}', 'order', true)"#);
         let Err(error) = self.sql.client.batch_execute(&call).await else { return true };
         assert_eq!(error.code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
         false
@@ -64,6 +65,27 @@ impl Fixture {
         assert!(self.try_complete(key, execution).await);
         self.upstream.open_gate(&gate);
         response.await
+    }
+
+    /// Waits for `count` log lines that contain `text`. Returns the values of `fields` in each.
+    async fn wait_for_logs(&self, text: &str, count: usize, fields: &[&str]) -> Vec<Value> {
+        let select = |line: &String| {
+            let entry: Value = serde_json::from_str(line).expect("JSON");
+            fields.iter().map(|field| entry[field].clone()).collect()
+        };
+        let find = async || {
+            let lines = self.gateway.process.stderr().all();
+            let found: Vec<Value> = lines.iter().filter(|line| line.contains(text)).map(select).collect();
+            (found.len() >= count).then_some(found)
+        };
+        wait_until(text, find).await
+    }
+
+    /// Asserts the value of a counter, both in `/metrics` and in the figures behind the dashboard.
+    async fn assert_count(&self, name: &str, count: u32) {
+        self.gateway.wait_for_metric(&format!("oncekey_{name}_total {count}")).await;
+        let recent = async || self.gateway.admin_get("/api/metrics").await.json()["recent"][name].as_f64();
+        wait_until(name, async || (recent().await == Some(count.into())).then_some(())).await;
     }
 }
 
@@ -118,7 +140,58 @@ async fn committed_response_is_final() {
             }
         }
         fixture.gateway.wait_for_metric("oncekey_fenced_writes_total 0").await;
+        // The lost connection left no response to compare.
+        fixture.gateway.wait_for_metric("oncekey_response_differences_total 5").await;
     }
+}
+
+#[tokio::test]
+async fn response_that_differs_from_the_commit_is_logged_and_counted() {
+    let fixture = Fixture::start(&format!("{ROUTE}{LONG_RECORD_TIMEOUT}")).await;
+    assert_not_from_store(&fixture.send_and_commit(echo("same"), "same", 1).await);
+    let mut expected = Vec::new();
+    for (request, key, sent_status, body_differs) in [
+        (echo("body").body("confidential"), "body", 201, true),
+        (echo("status").header("x-test-status", "200"), "status", 200, false),
+    ] {
+        let response = fixture.send_and_commit(request, key, 1).await;
+        assert_committed(&response);
+        expected.push(json!([response.header("oncekey-operation-id"), "/orders", sent_status, 201, body_differs]));
+    }
+    let fields = ["operation", "route", "sent_status", "committed_status", "body_differs"];
+    assert_eq!(fixture.wait_for_logs("response differs", 2, &fields).await, expected);
+    assert!(!fixture.gateway.process.stderr().all().concat().contains("confidential"));
+    fixture.assert_count("response_differences", 2).await;
+}
+
+#[tokio::test]
+async fn repeated_failures_of_one_key_are_logged_and_counted() {
+    let fixture = Fixture::start(&format!("{ROUTE}{LONG_RECORD_TIMEOUT}")).await;
+    let send = async |key, header, value| fixture.gateway.send(&echo(key).header(header, value)).await;
+    // A first failure, a retry that is turned away and a retry that commits are all normal.
+    assert_eq!(send("recovers", "x-test-status", "500").await.status, 500);
+    assert_eq!(send("recovers", "x-test-status", "429").await.status, 429);
+    assert_committed(&fixture.send_and_commit(echo("recovers").header("x-test-status", "500"), "recovers", 3).await);
+
+    let first = send("k", "x-test-status", "500").await;
+    assert_eq!(send("k", "x-test-status", "500").await.status, 500);
+    assert_eq!(send("k", "x-test-status", "502").await.status, 502);
+    assert_problem(&send("k", "x-test-cut", "rst").await, 503, "not-committed");
+    let id = first.header("oncekey-operation-id").expect("operation ID");
+    let logged = fixture.wait_for_logs("repeated failure", 3, &["operation", "attempt", "status"]).await;
+    assert_eq!(logged, [json!([id, 2, 500]), json!([id, 3, 502]), json!([id, 4, null])]);
+    fixture.assert_count("repeated_failures", 3).await;
+}
+
+#[tokio::test]
+async fn repeated_failures_of_a_queued_operation_are_logged_and_counted() {
+    let fixture = Fixture::start(&format!("{ROUTE}{LONG_RECORD_TIMEOUT}async = \"always\"\nmax_attempts = 3\n")).await;
+    let accepted = fixture.gateway.send(&echo("k").header("x-test-status", "500")).await;
+    let id = accepted.header("oncekey-operation-id").expect("operation ID");
+    // The second attempt is rescheduled, and the third fails the operation.
+    let logged = fixture.wait_for_logs("repeated failure", 2, &["operation", "attempt", "status"]).await;
+    assert_eq!(logged, [json!([id, 2, 500]), json!([id, 3, 500])]);
+    fixture.assert_count("repeated_failures", 2).await;
 }
 
 #[tokio::test]
@@ -211,7 +284,7 @@ async fn open_transaction_keeps_its_key_in_progress_even_after_the_gateway_dies(
     let unconfirmed = fixture.send_and_commit(echo("k").header("x-test-status", "500"), "k", 1).await;
     assert_problem(&unconfirmed, 503, "store-unavailable");
     fixture.gateway.process.kill9().await.expect("SIGKILL");
-    fixture.sql.wait_for_any("idempotency_nodes WHERE alive_until < clock_timestamp()").await;
+    fixture.sql.wait_for_any("oncekey.idempotency_nodes WHERE alive_until < clock_timestamp()").await;
 
     let peer = fixture
         .gateway
@@ -234,7 +307,7 @@ async fn queued_operation_runs_until_it_commits() {
     let accepted = fixture.gateway.send(&request).await;
     fixture.wait_for_claim("k", 1).await;
     fixture.gateway.process.kill9().await.expect("SIGKILL");
-    fixture.sql.wait_for_any("idempotency_nodes WHERE alive_until < clock_timestamp()").await;
+    fixture.sql.wait_for_any("oncekey.idempotency_nodes WHERE alive_until < clock_timestamp()").await;
     assert!(fixture.gateway.run_cli(&["sweep"]).status.success());
 
     // The second attempt loses its connection. A new upstream receives the third.
@@ -256,7 +329,7 @@ async fn queued_operation_runs_until_it_commits() {
 
     let location = format!("{}/response", accepted.header("location").expect("Location"));
     assert_committed(&fixture.gateway.send(&TestRequest::get(location).scope("acc-1")).await);
-    let is_deleted = async || (fixture.sql.count("idempotency_queue").await == 0).then_some(());
+    let is_deleted = async || (fixture.sql.count("oncekey.idempotency_queue").await == 0).then_some(());
     wait_until("the queued request to be deleted", is_deleted).await;
 }
 
@@ -285,10 +358,10 @@ async fn check_verifies_the_function() {
     let check = || fixture.gateway.run_cli_with_env(&[("ONCEKEY_UPSTREAM", &upstream)], &["check"]);
     for (change, code, message) in [
         ("", 0, "the function is installed"),
-        ("GRANT EXECUTE ON FUNCTION oncekey_complete TO PUBLIC", 0, "every role can call"),
-        ("ALTER FUNCTION oncekey_complete RESET search_path", EXIT_USAGE, "search_path"),
-        ("ALTER FUNCTION oncekey_complete SECURITY INVOKER", EXIT_USAGE, "SECURITY DEFINER"),
-        ("DROP FUNCTION oncekey_complete", EXIT_USAGE, "is missing"),
+        ("GRANT EXECUTE ON FUNCTION oncekey.complete TO PUBLIC", 0, "every role can call"),
+        ("ALTER FUNCTION oncekey.complete RESET search_path", EXIT_USAGE, "search_path"),
+        ("ALTER FUNCTION oncekey.complete SECURITY INVOKER", EXIT_USAGE, "SECURITY DEFINER"),
+        ("DROP FUNCTION oncekey.complete", EXIT_USAGE, "is missing"),
     ] {
         fixture.sql.execute(change).await;
         let output = check();
