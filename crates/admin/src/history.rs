@@ -86,6 +86,10 @@ fn claim_events(record: &Record) -> Vec<Event> {
         };
         return vec![Event { at: times.started, kind: "accepted", detail }];
     }
+    if record.identity.scope().source() == oncekey_core::sql::SCOPE_SOURCE {
+        let detail = "Claimed in the application's own transaction.".to_owned();
+        return vec![Event { at: times.created, kind: "claimed", detail }];
+    }
     if record.attempts <= 1 {
         let detail = format!("Claimed and executed by node {owner}.");
         return vec![Event { at: times.created, kind: "claimed", detail }];

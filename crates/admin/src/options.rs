@@ -47,6 +47,8 @@ pub struct AdminOptions {
     pub node: NodeHooks,
     /// This program's version.
     pub version: String,
+    /// Whether this node handles client requests. If not, the dashboard shows only the store.
+    pub has_proxy: bool,
 }
 
 /// Whether a node accepts traffic.

@@ -38,6 +38,8 @@ pub(crate) struct StatusView {
     /// The type and location of the store, without credentials.
     store_description: String,
     version: String,
+    /// False for `oncekey dashboard`, which has no routes, upstream or traffic.
+    has_proxy: bool,
     /// The caller's role.
     #[schema(value_type = CallerRole)]
     role: &'static str,
@@ -76,6 +78,7 @@ pub(crate) async fn status(
         namespace: admin.store().namespace().as_str().to_owned(),
         store_description: admin.store().describe(),
         version: options.version.clone(),
+        has_proxy: options.has_proxy,
         role: caller.role.name(),
         samples: if with_samples { snapshot.samples } else { VecDeque::new() },
     }))

@@ -73,6 +73,11 @@ pub(crate) enum Command {
     /// SIGHUP reloads the configuration. SIGTERM or Ctrl-C lets running requests finish before
     /// exiting; a second signal exits immediately.
     Serve(ServeArguments),
+    /// Serve the dashboard, admin API and metrics without a gateway
+    ///
+    /// For applications that use the Python package or the SQL interface. Requires a postgres://
+    /// store with the current schema. It never migrates, sweeps or runs queued operations.
+    Dashboard(DashboardArguments),
     /// Run a local demo: a sample orders API behind the gateway
     Demo(DemoArguments),
     /// Validate a configuration and print the effective settings with their sources
@@ -231,6 +236,26 @@ impl ServeArguments {
             ("--profile", "profile", self.profile),
         ];
         Sources { file: self.config, flags: collect_flags(flags), environment, purpose: Purpose::Serve }
+    }
+}
+
+/// Arguments of `dashboard`.
+#[derive(Clone, Debug, Args)]
+#[command(mut_arg("store", |store| store.help("The application's database: postgres://...")))]
+pub(crate) struct DashboardArguments {
+    #[command(flatten)]
+    store: StoreArguments,
+    /// Address of the dashboard, metrics and admin API [default: 127.0.0.1:9464]
+    #[arg(long, value_name = "ADDR")]
+    admin: Option<String>,
+}
+
+impl DashboardArguments {
+    /// Returns the configuration sources.
+    pub(crate) fn sources(self, environment: Environment) -> Sources {
+        let mut sources = self.store.sources(environment);
+        sources.flags.extend(collect_flags([("--admin", "admin.listen", self.admin)]));
+        sources
     }
 }
 

@@ -30,6 +30,7 @@ pub(crate) async fn run(command: Command, environment: Environment) -> Result<()
     };
     match command {
         Command::Serve(arguments) => Ok(oncekey_gateway::serve(arguments.sources(environment)).await?),
+        Command::Dashboard(arguments) => Ok(oncekey_gateway::serve_dashboard(arguments.sources(environment)).await?),
         Command::Demo(arguments) => demo::run(&arguments, console).await,
         Command::CheckConfig { file } => check::config(&Sources { file, environment, ..Sources::default() }, console),
         Command::Check(arguments) => check::run(&arguments.serve.sources(environment), console).await,

@@ -137,7 +137,9 @@ impl Node {
         });
         node.spawn_background(poll_task);
         node.spawn_background(Arc::clone(&node).run_heartbeats());
-        node.spawn_background(Arc::clone(&node).run_sweeper());
+        if settings.sweeps {
+            node.spawn_background(Arc::clone(&node).run_sweeper());
+        }
         node.spawn_background(Arc::clone(&node).run_late_claim_checks());
         node.spawn_background(Arc::clone(&node).run_flusher());
         node.spawn_background(Arc::clone(&node).run_gauge_updater(GaugeUpdater::new()));

@@ -26,6 +26,8 @@ pub struct Settings {
     pub max_records_per_scope: Option<u64>,
     /// The approximate limit for the total size of queued requests, in bytes.
     pub max_queued: u64,
+    /// Whether this node sweeps. A sweep also ends the expired claims of other nodes.
+    pub sweeps: bool,
     /// The interval between sweeps.
     pub sweep_every: Duration,
     /// The number of records per sweep batch.
@@ -58,6 +60,7 @@ impl Default for Settings {
             max_waiters_all: 10_000,
             max_records_per_scope: None,
             max_queued: 1024 * 1024 * 1024,
+            sweeps: true,
             sweep_every: Duration::from_mins(1),
             sweep_batch: 1000,
         }

@@ -59,7 +59,7 @@ impl AdminServer {
         Ok(Self { loopback, access, readiness: watch::Sender::new(Readiness::Starting), router, metrics, background })
     }
 
-    /// Starts serving metrics, the admin API and the dashboard.
+    /// Starts serving metrics, the admin API and the dashboard. See [`AdminOptions::has_proxy`].
     pub(crate) fn enable_api(
         &self,
         config: &Config,
@@ -67,6 +67,7 @@ impl AdminServer {
         observers: &Observers,
         guarantees: &GuaranteeMonitor,
         clock: Arc<dyn Clock>,
+        has_proxy: bool,
     ) -> Result<(), GatewayError> {
         let recent = RecentMetrics::new(clock);
         let sampler = Arc::clone(&recent).run(self.metrics.clone(), self.readiness.subscribe(), guarantees.subscribe());
@@ -81,6 +82,7 @@ impl AdminServer {
             guarantees: guarantees.subscribe(),
             node: node_hooks(engine, observers),
             version: VERSION.to_owned(),
+            has_proxy,
             store: engine.store().admin().cloned().map_err(GatewayError::config)?,
         };
         drop(self.router.send_replace(router(options)));

@@ -44,13 +44,19 @@ struct Inputs {
 struct Routes {
     enforcing: Vec<RouteLimits>,
     shadow: Vec<String>,
+    /// Whether the node has no routes and reports the level of the SQL interface instead.
+    is_sql_interface: bool,
 }
 
 impl Routes {
     fn new(routes: &[RouteConfig]) -> Self {
         let (shadow, enforcing): (Vec<_>, Vec<_>) = routes.iter().partition(|route_config| route_config.is_shadow());
         let names = shadow.into_iter().map(|route_config| route_config.route.name().to_owned());
-        Self { enforcing: enforcing.into_iter().map(RouteLimits::new).collect(), shadow: names.collect() }
+        Self {
+            enforcing: enforcing.into_iter().map(RouteLimits::new).collect(),
+            shadow: names.collect(),
+            is_sql_interface: false,
+        }
     }
 }
 
@@ -69,30 +75,51 @@ impl RouteLimits {
 
     /// Returns the route's level, given the level of the store.
     fn level(&self, store: GuaranteeLevel) -> GuaranteeLevel {
-        if self.transactional && store >= GuaranteeLevel::AtMostOnce {
-            return GuaranteeLevel::ExactlyOnce;
+        match transactional_level(store) {
+            GuaranteeLevel::ExactlyOnce if self.transactional => GuaranteeLevel::ExactlyOnce,
+            _ => self.limits.iter().map(|limit| limit.level).fold(store, Ord::min),
         }
-        self.limits.iter().map(|limit| limit.level).fold(store, Ord::min)
     }
+}
+
+/// Returns the level of a record that commits together with the application's writes.
+fn transactional_level(store: GuaranteeLevel) -> GuaranteeLevel {
+    if store >= GuaranteeLevel::AtMostOnce { GuaranteeLevel::ExactlyOnce } else { store }
 }
 
 impl GuaranteeMonitor {
     /// Computes and logs the levels. Fails if a route's `require` is not met.
     pub(crate) async fn new(store: StoreHandle, routes: &[RouteConfig]) -> Result<Self, GatewayError> {
-        let guarantee = store.guarantee().await?;
-        let (current, _) = watch::channel(compute_levels(&Routes::default(), &guarantee));
-        let guarantees = Self { store, inputs: Mutex::new(Inputs { guarantee, routes: Routes::default() }), current };
+        let guarantees = Self::read(store).await?;
         guarantees.set_routes(routes)?;
         Ok(guarantees)
+    }
+
+    /// Computes the level of the records that applications write through the SQL interface.
+    pub(crate) async fn for_sql_interface(store: StoreHandle) -> Result<Self, GatewayError> {
+        let guarantees = Self::read(store).await?;
+        guarantees.apply(&mut guarantees.inputs.lock(), Routes { is_sql_interface: true, ..Routes::default() });
+        Ok(guarantees)
+    }
+
+    async fn read(store: StoreHandle) -> Result<Self, GatewayError> {
+        let guarantee = store.guarantee().await?;
+        let (current, _) = watch::channel(compute_levels(&Routes::default(), &guarantee));
+        Ok(Self { store, inputs: Mutex::new(Inputs { guarantee, routes: Routes::default() }), current })
     }
 
     /// Replaces the routes and logs their levels. Fails without changing anything if the store's
     /// last reported guarantee does not meet a route's `require`.
     pub(crate) fn set_routes(&self, routes: &[RouteConfig]) -> Result<(), GatewayError> {
         let mut inputs = self.inputs.lock();
-        let Inputs { guarantee, routes: current } = &mut *inputs;
-        check_requirements(routes, guarantee)?;
-        *current = Routes::new(routes);
+        check_requirements(routes, &inputs.guarantee)?;
+        self.apply(&mut inputs, Routes::new(routes));
+        Ok(())
+    }
+
+    fn apply(&self, inputs: &mut Inputs, routes: Routes) {
+        let Inputs { guarantee, routes: current } = inputs;
+        *current = routes;
         for route in &current.shadow {
             tracing::warn!(route, "shadow mode: requests are observed but not protected");
         }
@@ -112,7 +139,6 @@ impl GuaranteeMonitor {
             tracing::warn!(class = %guarantee.level, "{limit}");
         }
         self.publish(compute_levels(current, guarantee));
-        Ok(())
     }
 
     fn publish(&self, levels: Guarantees) {
@@ -170,7 +196,8 @@ fn compute_levels(routes: &Routes, store: &Guarantee) -> Guarantees {
         let lowest = route_levels.entry(limits.route.clone()).or_insert(level);
         *lowest = level.min(*lowest);
     }
-    let levels = Guarantees::new(store.level, route_levels).with_declared(store.declared.clone());
+    let without_routes = if routes.is_sql_interface { transactional_level(store.level) } else { store.level };
+    let levels = Guarantees::new(without_routes, route_levels).with_declared(store.declared.clone());
     levels.with_shadow_routes(routes.shadow.clone())
 }
 

@@ -9,6 +9,7 @@
 //! ```
 //!
 //! - [`serve`] starts the gateway, reloads it on SIGHUP and drains it on SIGTERM or SIGINT.
+//! - [`serve_dashboard`] serves only the admin listener, for applications that use the SQL interface.
 //! - [`check`] reports whether it could start, without side effects.
 //! - [`store_factory`] opens the gateway's store for operator commands.
 //! - [`traces`] exports spans to an OpenTelemetry collector.
@@ -31,6 +32,7 @@
 mod admin;
 mod auth;
 pub mod check;
+mod dashboard;
 mod error;
 mod files;
 mod guarantees;
@@ -46,6 +48,7 @@ pub mod store_factory;
 mod systemd;
 pub mod traces;
 
+pub use dashboard::serve_dashboard;
 pub use error::{ErrorKind, GatewayError};
 pub use guarantees::guarantee_levels;
 pub use lifecycle::{Listeners, serve, serve_on};

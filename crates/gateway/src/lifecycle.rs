@@ -51,7 +51,7 @@ impl Listeners {
     }
 }
 
-async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, GatewayError> {
+pub(crate) async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, GatewayError> {
     let to_error = |error| GatewayError::other(format_args!("{setting}: cannot listen on {address}: {error}"));
     TcpListener::bind(address).await.map_err(to_error)
 }
@@ -150,7 +150,7 @@ impl Gateway {
         }
         let observers = Observers::new(Arc::clone(&clock));
         let taps = observers.taps().clone();
-        admin.enable_api(config, &engine, &observers, &guarantees, Arc::clone(&clock))?;
+        admin.enable_api(config, &engine, &observers, &guarantees, Arc::clone(&clock), true)?;
         background.spawn(Arc::clone(&guarantees).run());
 
         let mut verifiers = VerifierCache::new(Arc::clone(&clock), background.clone());

@@ -29,6 +29,7 @@ pub(crate) fn engine_settings(config: &Config) -> Settings {
         max_waiters_all: config.limits.waiters,
         max_records_per_scope: (config.limits.records_per_scope > 0).then_some(config.limits.records_per_scope),
         max_queued: config.limits.queued,
+        sweeps: true,
         sweep_every: config.sweep.interval,
         sweep_batch: config.sweep.batch,
     }

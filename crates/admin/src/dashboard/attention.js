@@ -24,6 +24,8 @@ const STATE_STYLES = {
   at_most_once: { color: "ok" },
 };
 
+const hasProxy = () => !document.body.classList.contains("no-proxy");
+
 /** Renders the status bar. `status` is a response of `/api/status`, or null if the gateway did not respond. */
 export function renderStatus(status, metrics) {
   const setItem = (name, content) => update(byId(`status-${name}`).querySelector("dd"), [content]);
@@ -52,14 +54,17 @@ export function renderStatus(status, metrics) {
  */
 export function renderAttention(gateway, records) {
   const alerts = gateway.error
-    ? [error("This gateway is not responding", `The figures below are out of date. ${gateway.error.message}`)]
+    ? [error(`${hasProxy() ? "This gateway" : "The dashboard server"} is not responding`, `The figures below are out of date. ${gateway.error.message}`)]
     : [...healthAlerts(gateway, records), ...recordAlerts(records), ...trafficAlerts(gateway)];
   const bySeverity = ["error", "warning", "info"].flatMap((level) => alerts.filter((alert) => alert.level === level));
   const urgent = alerts.filter(({ level }) => level !== "info").length;
   // The page reports that all is well only after it has seen the records.
   if (urgent === 0) {
+    const detail = hasProxy()
+      ? "There are no unknown outcomes or stuck operations."
+      : "A request's record appears here once its transaction has committed.";
     bySeverity.unshift(records
-      ? { level: "ok", title: "Nothing needs action", detail: "There are no unknown outcomes or stuck operations." }
+      ? { level: "ok", title: "Nothing needs action", detail }
       : { level: "info", title: "Checking the store…", detail: "" });
   }
   update(byId("alerts"), bySeverity.map(alertItem));
@@ -81,8 +86,8 @@ function alertItem({ level, title, detail, action }) {
 function* healthAlerts({ status, metrics }, records) {
   const duration = ({ since }) => formatDuration(status.now - since);
   if (status.store.state === "failing") {
-    yield error("The store is unavailable",
-      `Heartbeats have failed for ${duration(status.store)}. Keyed requests are rejected unless their route fails open.`);
+    const effect = hasProxy() ? " Keyed requests are rejected unless their route fails open." : "";
+    yield error("The store is unavailable", `Heartbeats have failed for ${duration(status.store)}.${effect}`);
   } else if (records?.error) {
     yield error("Records cannot be read", records.error.message);
   }
@@ -91,7 +96,7 @@ function* healthAlerts({ status, metrics }, records) {
   if (status.upstream.state === "failing" && unknown + errors > 0) {
     yield error("The upstream is failing", `An execution failed ${duration(status.upstream)} ago, and none has succeeded since.`);
   }
-  if (status.node.state === "draining") yield warning("This gateway is shutting down", "It is finishing its running requests.");
+  if (hasProxy() && status.node.state === "draining") yield warning("This gateway is shutting down", "It is finishing its running requests.");
   if (metrics.node.reload_failed) {
     yield warning("The last reload was rejected", "This gateway still uses its previous configuration. Its log has the errors.");
   }

@@ -31,8 +31,9 @@ export function clipped(text) {
 export const numberCell = (content) => element("td", content, { class: "number" });
 
 /** Shows a request's method and path. */
-export const requestLine = ({ method, path }) =>
-  element("span", [element("span", escapeInvisible(method), { class: "method" }), " ", clipped(path)], { class: "request" });
+export const requestLine = ({ method, path, route }) =>
+  // The SQL interface does not require a method and path.
+  element("span", [element("span", escapeInvisible(method), { class: "method" }), " ", clipped(path || route || "–")], { class: "request" });
 
 /**
  * Replaces the children of `parent` but keeps unchanged nodes, so that a refresh does not take away

@@ -30,9 +30,17 @@ async function refreshGateway() {
   if (refresh !== latestRefresh) return;
   gateway = result;
   document.body.classList.toggle("stale", Boolean(gateway.error));
+  if (gateway.status) selectLayout(gateway.status.has_proxy);
   renderStatus(gateway.status ?? null, gateway.metrics);
   renderAttention(gateway, records);
   if (!gateway.error) renderGateway(gateway);
+}
+
+/** `oncekey dashboard` has no proxy. Its traffic section is hidden, so the time range moves to the store's. */
+function selectLayout(hasProxy) {
+  document.body.classList.toggle("no-proxy", !hasProxy);
+  const heading = byId(hasProxy ? "gateway-title" : "store-title").closest(".heading");
+  if (byId("range").parentElement !== heading) heading.append(byId("range"));
 }
 
 function renderGateway({ status, metrics, unmatched, mismatches }) {
@@ -42,8 +50,9 @@ function renderGateway({ status, metrics, unmatched, mismatches }) {
   byId("namespace").textContent = status.namespace;
   byId("store-description").textContent = status.store_description;
   byId("about").textContent = `oncekey ${status.version} · updated ${formatTime(status.now)} · times are local`;
+  renderStore(metrics, status.has_proxy);
+  if (!status.has_proxy) return;
   renderTraffic(metrics);
-  renderStore(metrics);
   // The list also covers the period of the alert that links to it.
   renderUnmatched(unmatched, Math.max(metrics.total.seconds, metrics.recent.seconds));
   renderConflicts(mismatches);

@@ -49,7 +49,9 @@ export function summaryRow(record) {
 
 function searchRow(record) {
   const row = summaryRow(record);
-  row.append(numberCell(String(record.attempts)), numberCell(String(record.replays)));
+  // The SQL interface counts neither, because a failed attempt rolls back and a replay writes nothing.
+  const counts = [record.attempts, record.replays].map((count) => (record.scope_source === "sql" ? "–" : String(count)));
+  row.append(...counts.map((count) => numberCell(count)));
   return row;
 }
 

@@ -19,7 +19,7 @@ function formatCompact(count) {
 }
 
 /** Renders a response of `/api/metrics`. */
-export function renderStore(metrics) {
+export function renderStore(metrics, hasProxy) {
   for (const chart of charts) chart.render(metrics);
   const { store, swept } = metrics.total;
   // The gauges are zero until the gateway has first queried the store, which must not count as growth.
@@ -31,7 +31,7 @@ export function renderStore(metrics) {
   };
   setHeadline("records", formatNumber(store?.records), growth("records", formatNumber));
   setHeadline("bytes", formatBytes(store?.bytes), growth("bytes", formatBytes));
-  setHeadline("sweep", formatSeconds(store?.sweep_lag_seconds), `${formatNumber(swept)} swept by this gateway`);
+  setHeadline("sweep", formatSeconds(store?.sweep_lag_seconds), hasProxy ? `${formatNumber(swept)} swept by this gateway` : "");
   byId("store-backlog").textContent = store?.backlog ? `${formatCount(store.backlog, "asynchronous operation")} queued or running.` : "";
 }
 

@@ -68,6 +68,7 @@ pub(crate) async fn fixture_with(access: Access) -> Fixture {
         recent: RecentMetrics::new(Arc::new(SystemClock)),
         node: node_hooks(Arc::clone(&invalidated), Arc::clone(&trusts_clock)),
         version: "1.2.3".to_owned(),
+        has_proxy: true,
     };
     Fixture { clock, store, invalidated, readiness, trusts_clock, router: router(options) }
 }

@@ -1,9 +1,10 @@
-//! Transactional gateway routes, whose applications commit through `oncekey_complete`.
+//! Transactional gateway routes, whose applications commit through `oncekey.complete`.
 //!
-//! `oncekey_complete` is a SQL function that records the response inside the application's own
+//! `oncekey.complete` is a SQL function that records the response inside the application's own
 //! transaction. See `docs/guides/exactly-once.md`.
 
 mod crashes;
+mod dashboard;
 mod examples;
 mod protocol;
 

@@ -1,0 +1,42 @@
+// Checks the page that `oncekey dashboard` serves, and purges a record. See tests/it/exactly_once/dashboard.rs.
+//
+// Usage: node without_gateway.cjs URL SCREENSHOT
+
+const assert = require("node:assert/strict");
+const launch = require("./launch.cjs");
+
+const [url, screenshot] = process.argv.slice(2);
+const visibleText = async (locator) => (await locator.innerText()).replace(/\s+/g, " ").trim();
+
+async function check(page) {
+  const errors = [];
+  page.on("pageerror", (error) => errors.push(error.message));
+  await page.goto(url);
+  await page.getByText("Nothing needs action").waitFor();
+  assert.equal(await page.locator("#alerts li").count(), 1);
+  assert.equal(await visibleText(page.locator("#status")), "Store healthy Guarantee of SQL records exactly once Access read-write");
+  await page.locator("#store-records", { hasText: /^2$/ }).waitFor();
+  const row = page.locator("#records tbody tr", { hasText: "order-1" });
+  assert.match(await visibleText(row), /^completed .*\/orders 201 acc-1 order-1 .* – –$/);
+  assert.doesNotMatch(await visibleText(page.locator("body")), /gateway|upstream|routes|other-namespace/i);
+  await Promise.all([page.waitForRequest(/\/api\/metrics\?range=1h$/), page.getByLabel("1 h").check()]);
+  await page.screenshot({ path: screenshot, fullPage: true });
+
+  await row.getByRole("button").click();
+  await page.locator("#record", { hasText: "Claimed in the application's own transaction" }).waitFor();
+  await page.locator("#show-response").click();
+  await page.locator("#record pre", { hasText: '{"id":1}' }).waitFor();
+  await page.locator("#purge").click();
+  await page.locator("#change-apply").click();
+  await row.waitFor({ state: "detached" });
+  assert.deepEqual(errors, []);
+}
+
+(async () => {
+  const browser = await launch();
+  try {
+    await check(await browser.newPage());
+  } finally {
+    await browser.close();
+  }
+})();

@@ -1,0 +1,150 @@
+//! `oncekey dashboard`, which shows the records of the SQL interface without a gateway.
+
+use std::net::SocketAddr;
+
+use oncekey_testkit::{
+    Client, CountingUpstream, Process, TEST_TIMEOUT, TestRequest, TestResponse, free_address, node, wait_until,
+};
+
+use super::Sql;
+use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, run};
+use crate::gateway::harness::{Gateway, keyed};
+use crate::server::{postgres_url, start_postgres};
+
+struct Dashboard {
+    process: Process,
+    address: SocketAddr,
+}
+
+impl Dashboard {
+    async fn start(store: &str, host: &str, environment: &[(&str, &str)]) -> Self {
+        let address = free_address().expect("allocate port");
+        let mut command = oncekey();
+        command.args(["dashboard", "--store", store, "--namespace", "shop"]).envs(environment.iter().copied());
+        command.args(["--admin", &format!("{host}:{}", address.port())]);
+        let mut process = Process::start(&mut command).expect("start oncekey");
+        process.wait_until_ready(address, "/readyz").await.expect("oncekey should become ready");
+        Self { process, address }
+    }
+
+    async fn send(&self, request: TestRequest) -> TestResponse {
+        Client::new(self.address).call(&request).await.expect("response")
+    }
+
+    async fn wait_for_metric(&self, expected: &str) {
+        let is_exported = async || {
+            let body = self.send(TestRequest::get("/metrics")).await.body;
+            String::from_utf8_lossy(&body).lines().any(|line| line == expected).then_some(())
+        };
+        wait_until(expected, is_exported).await;
+    }
+
+    /// Sends SIGTERM, asserts a successful exit and returns the log.
+    async fn stop(mut self) -> String {
+        self.process.terminate().expect("SIGTERM");
+        let status = self.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
+        let log = self.process.stderr().all().join("\n");
+        assert!(status.success(), "{status}: {log}");
+        log
+    }
+}
+
+fn migrated(store: String) -> String {
+    assert!(run(&["migrate", "--store", &store]).status.success());
+    store
+}
+
+/// Claims and completes a key in one transaction, as an application does.
+async fn complete(sql: &Sql, namespace: &str, key: &str) {
+    let claim = format!("oncekey.claim('acc-1', '{key}', sha256('order'), '1 hour', '{namespace}', '/orders')");
+    sql.execute(&format!(r#"SELECT oncekey.complete_text(claim, 201, '{{}}', '{{"id":1}}') FROM {claim}"#)).await;
+}
+
+#[tokio::test]
+async fn shows_and_purges_records_of_the_sql_interface() {
+    let server = start_postgres("fsync = on").await;
+    let store = migrated(server.url(&server.database().await.expect("create database")));
+    let sql = Sql::connect(&store).await;
+    for (namespace, key) in [("shop", "order-1"), ("shop", "order-2"), ("default", "other-namespace")] {
+        complete(&sql, namespace, key).await;
+    }
+    let dashboard = Dashboard::start(&store, "127.0.0.1", &[]).await;
+    dashboard.wait_for_metric(r#"oncekey_records{state="completed"} 2"#).await;
+    dashboard.wait_for_metric(r#"oncekey_guarantee_level{level="exactly_once"} 1"#).await;
+
+    let mut browser = node().expect("Node.js is installed");
+    browser.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/without_gateway.cjs"));
+    browser.arg(format!("http://{}", dashboard.address));
+    browser.arg(concat!(env!("CARGO_TARGET_TMPDIR"), "/screenshots/without-gateway.png"));
+    let mut browser = Process::start(&mut browser).expect("start Node.js");
+    let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
+    assert!(status.success(), "{:?}", browser.stderr().all());
+
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE idempotency_key = 'order-1'").await, 0);
+    assert_eq!(sql.count("oncekey.idempotency_keys").await, 2);
+    let log = dashboard.stop().await;
+    assert!(!log.contains("WARN"), "{log}");
+}
+
+#[tokio::test]
+async fn reports_the_level_of_a_store_that_can_lose_commits() {
+    // The shared server runs with `fsync = off`.
+    let store = migrated(postgres_url().await);
+    let dashboard = Dashboard::start(&store, "127.0.0.1", &[]).await;
+    dashboard.wait_for_metric(r#"oncekey_guarantee_level{level="best_effort"} 1"#).await;
+}
+
+#[tokio::test]
+async fn leaves_the_operations_of_a_dead_gateway_unchanged() {
+    let (store, upstream) = (postgres_url().await, CountingUpstream::start().await);
+    let settings =
+        "namespace = 'shop'\nlease = '3s'\nasync_workers = 1\n[[route]]\npath = '/orders'\nasync = 'always'\n";
+    let mut gateway = Gateway::on_store(&store, &upstream.url(), settings).await;
+    assert_eq!(gateway.send(&keyed("running").header("x-test-gate", "never")).await.status, 202);
+    upstream.wait_for_requests(1).await;
+    assert_eq!(gateway.send(&keyed("queued")).await.status, 202);
+    gateway.process.kill9().await.expect("SIGKILL");
+    let sql = Sql::connect(&store).await;
+    sql.wait_for_any("oncekey.idempotency_nodes WHERE alive_until < clock_timestamp()").await;
+    sql.execute("CREATE TABLE public.before AS TABLE oncekey.idempotency_keys").await;
+    let changed = "(TABLE public.before EXCEPT TABLE oncekey.idempotency_keys) AS changed";
+
+    let dashboard = Dashboard::start(&store, "127.0.0.1", &[("ONCEKEY_LEASE", "3s")]).await;
+    dashboard.wait_for_metric(r#"oncekey_records{state="unknown"} 1"#).await;
+    // A sweep or a worker would have started at once, so a later heartbeat shows that there was none.
+    sql.execute("CREATE TABLE public.leases AS SELECT max(alive_until) FROM oncekey.idempotency_nodes").await;
+    sql.wait_for_any("oncekey.idempotency_nodes WHERE alive_until > (TABLE public.leases) + '500 ms'").await;
+    dashboard.stop().await;
+    assert_eq!((sql.count(changed).await, sql.count("oncekey.idempotency_queue").await), (0, 2));
+
+    // As a control, a sweep does change them.
+    assert!(gateway.run_cli(&["sweep", "--namespace", "shop"]).status.success());
+    assert_eq!(sql.count(changed).await, 1);
+}
+
+#[tokio::test]
+async fn keeps_the_access_rules_of_the_admin_listener() {
+    let store = migrated(postgres_url().await);
+    let records = || TestRequest::get("/api/records");
+    let local = Dashboard::start(&store, "127.0.0.1", &[]).await;
+    assert_eq!(local.send(records()).await.status, 200);
+    assert_eq!(local.send(records().header("host", "attacker.example")).await.status, 403);
+
+    let public = Dashboard::start(&store, "0.0.0.0", &[]).await;
+    assert_eq!(public.send(records()).await.status, 403);
+    assert_eq!(public.send(TestRequest::get("/metrics")).await.status, 200);
+    assert!(public.stop().await.contains("without `admin.token`"));
+
+    let protected = Dashboard::start(&store, "0.0.0.0", &[("ONCEKEY_ADMIN_TOKEN", "secret")]).await;
+    assert_eq!(protected.send(records()).await.status, 401);
+    assert_eq!(protected.send(records().header("authorization", "Bearer secret")).await.status, 200);
+}
+
+#[tokio::test]
+async fn requires_postgres_with_the_schema_installed() {
+    assert_failure(&run(&["dashboard"]), EXIT_USAGE, &["requires a postgres:// store", "--store"]);
+    let store = postgres_url().await;
+    let output = run(&["dashboard", "--store", &store, "--admin", "127.0.0.1:0"]);
+    assert_failure(&output, EXIT_UNAVAILABLE, &["oncekey migrate"]);
+    assert_eq!(Sql::connect(&store).await.count("pg_tables WHERE tablename = 'idempotency_keys'").await, 0);
+}
