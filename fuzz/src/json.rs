@@ -19,9 +19,6 @@ static IGNORING: LazyLock<Recipe> = LazyLock::new(|| {
     Recipe::default().with_ignored(IGNORED.iter().map(|pointer| pointer.parse().expect("a valid pointer")).collect())
 });
 
-/// The recipe of an imported record, which hashes the body as Python would format it.
-static IMPORTED: LazyLock<Recipe> = LazyLock::new(|| format!("seed {:064}", 0).parse().expect("a valid recipe"));
-
 fn sample(body: &[u8]) -> Sample<'_> {
     Sample::new(HeaderValue::from_static("application/json"), body)
 }
@@ -30,10 +27,6 @@ pub(crate) fn check(input: &[u8]) {
     check_fingerprint(input, &Recipe::default(), &[]);
     check_fingerprint(input, &IGNORING, &IGNORED);
     check_key(input);
-    if let Some(value) = Value::parse(input, &[]) {
-        let respelled = value.to_string();
-        assert_eq!(sample(input).fingerprint(&IMPORTED), sample(respelled.as_bytes()).fingerprint(&IMPORTED));
-    }
 }
 
 fn check_fingerprint(input: &[u8], recipe: &Recipe, ignored: &[&str]) {

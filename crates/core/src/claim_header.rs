@@ -1,7 +1,7 @@
 //! The `Oncekey-Claim` header, which lets an application complete its record in SQL (protocol rule X1).
 //!
 //! On a transactional route, oncekey adds this header to the request. The application passes its value
-//! to the PostgreSQL function `oncekey_complete`, which records the response in the application's
+//! to the PostgreSQL function `oncekey.complete`, which records the response in the application's
 //! transaction.
 
 use std::fmt::Write as _;
@@ -19,7 +19,7 @@ pub const NAME: HeaderName = HeaderName::from_static("oncekey-claim");
 
 /// Returns the header value for one attempt. It is opaque to applications and marked as sensitive.
 ///
-/// The PostgreSQL function `oncekey_complete` parses it as `ID:MAX_RESPONSE:DROPPED_HEADERS:PROOF`.
+/// The PostgreSQL function `oncekey.complete` parses it as `ID:MAX_RESPONSE:DROPPED_HEADERS:PROOF`.
 /// It carries the route's recording rules so that records do not have to store them. The proof is a
 /// hash of the token and the other fields, so changing any field invalidates the claim.
 #[expect(clippy::missing_panics_doc, reason = "digits and header names are always a valid value")]

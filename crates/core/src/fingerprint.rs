@@ -15,7 +15,6 @@ mod display;
 mod encoder;
 mod field;
 mod json;
-mod legacy;
 mod media_type;
 mod multipart;
 mod pairs;

@@ -7,7 +7,8 @@
 //! - deciding whether two requests are the same operation ([`fingerprint`]);
 //! - the state machine of a [`Record`] ([`effective_state`], [`transition()`]);
 //! - classifying and recording upstream responses ([`policy`], [`response`]);
-//! - error responses for clients ([`Problem`]).
+//! - error responses for clients ([`Problem`]);
+//! - the text of the PostgreSQL schema ([`sql`]).
 //!
 //! # Example
 //!
@@ -51,6 +52,7 @@ pub mod policy;
 pub mod problem;
 pub mod record;
 pub mod response;
+pub mod sql;
 
 mod cause;
 mod guarantee;

@@ -34,7 +34,7 @@ pub struct Policy {
     pub on_unknown: OnUnknown,
     /// An operation with an unknown outcome is executed again only if it has had fewer attempts than this.
     pub max_attempts: u32,
-    /// Whether the application commits its response by calling `oncekey_complete` (protocol rules X1 to X6).
+    /// Whether the application commits its response by calling `oncekey.complete` (protocol rules X1 to X6).
     pub transactional: bool,
 }
 

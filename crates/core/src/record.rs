@@ -82,7 +82,7 @@ pub struct Record {
     pub replays: u64,
     /// Why the outcome is unknown. In a `processing` record, this refers to an earlier attempt.
     pub cause: Option<Cause>,
-    /// Whether the latest attempt uses `oncekey_complete`, so that the application's writes can
+    /// Whether the latest attempt uses `oncekey.complete`, so that the application's writes can
     /// only commit together with this record.
     pub transactional: bool,
 }

@@ -188,7 +188,7 @@ async fn process<A: Send + 'static>(
     match &shared {
         // The operation will never run again, so delete its request.
         SharedOutcome::Unknown { recoverable: false } => discard(node, &reserved).await,
-        // `oncekey_complete` completes the record but does not delete the queued request, so delete it
+        // `oncekey.complete` completes the record but does not delete the queued request, so delete it
         // here.
         SharedOutcome::Replayed { retryable: false, .. } if completes_in_sql => discard(node, &reserved).await,
         // The rollback also undid the claim and its attempt count. Count the attempt separately, or the

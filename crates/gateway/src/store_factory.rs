@@ -151,7 +151,7 @@ pub async fn migrate(config: &StoreConfig) -> Result<(u32, u32), GatewayError> {
 /// Returns the schema SQL for running the migration manually.
 pub fn migration_sql(config: &StoreConfig) -> Result<String, GatewayError> {
     match &config.url {
-        StoreUrl::Postgres(_) => Ok(oncekey_store_postgres::migration_sql()),
+        StoreUrl::Postgres(url) => Ok(oncekey_store_postgres::migration_sql(&postgres_options(url, config)?)),
         StoreUrl::Sqlite(_) | StoreUrl::Redis(_) | StoreUrl::Memory => Err(GatewayError::config(format_args!(
             "--print-sql requires a postgres:// store, but the store is {}.",
             config.url

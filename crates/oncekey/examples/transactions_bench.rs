@@ -1,11 +1,11 @@
 //! The server for `cargo xtask bench transactions`: an axum handler that inserts an order, either
-//! without oncekey, in transactional mode, or with `oncekey_complete`.
+//! without oncekey, in transactional mode, or with `oncekey.complete`.
 //!
 //! The arguments are the insert mode, the store URL and the response body. The modes are:
 //!
 //! - `statement`: a single INSERT, without oncekey.
 //! - `transaction`: an INSERT between BEGIN and COMMIT, without oncekey. PostgreSQL only.
-//! - `function`: the handler calls `oncekey_complete` in its own transaction. PostgreSQL only.
+//! - `function`: the handler calls `oncekey.complete` in its own transaction. PostgreSQL only.
 //! - `guarded`: transactional mode, in which oncekey provides the transaction.
 
 use std::io::Write as _;
@@ -103,7 +103,7 @@ async fn postgres_app(mode: &str, url: &str, response: Created) -> Result<(Route
         headers: HeaderMap,
         order: String,
     ) -> Result<Created, DatabaseError> {
-        const COMPLETE: &str = r#"SELECT oncekey_complete($1, 201, '{"content-type": "application/json"}', $2)"#;
+        const COMPLETE: &str = r#"SELECT oncekey.complete($1, 201, '{"content-type": "application/json"}', $2)"#;
         let (claim, body) = (headers["oncekey-claim"].to_str()?, response.0.as_bytes());
         let mut client = pool.get().await?;
         let transaction = client.transaction().await?;

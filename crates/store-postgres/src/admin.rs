@@ -30,7 +30,7 @@ const MAX_ATTEMPTS: u32 = 5;
 static HAS_VALID_CLAIM: Statement = Statement::new(|| {
     format!(
         "(k.status = 'processing' AND k.deadline > {NOW} AND EXISTS (
-             SELECT FROM idempotency_nodes AS lease WHERE lease.owner = k.owner AND lease.alive_until > {NOW}))"
+             SELECT FROM oncekey.idempotency_nodes AS lease WHERE lease.owner = k.owner AND lease.alive_until > {NOW}))"
     )
 });
 
@@ -47,7 +47,7 @@ static LOCK_TARGETS: Statement = Statement::new(|| {
          SELECT k.id, ordinal, CASE
              WHEN k.status = 'processing' AND NOT {IS_QUEUED} AND NOT {IS_SAFE_TO_RETRY} THEN 'unknown' ELSE k.status
          END AS before
-         FROM expected JOIN idempotency_keys AS k USING (id)
+         FROM expected JOIN oncekey.idempotency_keys AS k USING (id)
          WHERE (expected.token IS NULL OR k.token = expected.token AND k.status = expected.status)
              AND NOT {has_valid_claim} AND {is_not_held}
          ORDER BY k.id FOR UPDATE OF k",
@@ -65,15 +65,15 @@ static PURGE: Statement = Statement::new(|| {
     format!(
         "WITH targets AS MATERIALIZED ({lock_targets}),
          purged AS (
-             DELETE FROM idempotency_keys AS k USING targets WHERE k.id = targets.id RETURNING k.id, {AUDITED_COLUMNS}
+             DELETE FROM oncekey.idempotency_keys AS k USING targets WHERE k.id = targets.id RETURNING k.id, {AUDITED_COLUMNS}
          ), audit_entries AS (
-             INSERT INTO idempotency_audit (
+             INSERT INTO oncekey.idempotency_audit (
                  created_at, action, id, {AUDITED_COLUMNS}, operator_name, interface, source_address, reason, call_id)
              SELECT {NOW}, 'purge', id, {AUDITED_COLUMNS}, $5, $6, $7, $8, $9 FROM purged WHERE $5 IS NOT NULL
          ), deleted_steps AS (
-             DELETE FROM idempotency_steps AS step USING purged WHERE step.id = purged.id
+             DELETE FROM oncekey.idempotency_steps AS step USING purged WHERE step.id = purged.id
          ), deleted_requests AS (
-             DELETE FROM idempotency_queue AS queued USING purged WHERE queued.id = purged.id
+             DELETE FROM oncekey.idempotency_queue AS queued USING purged WHERE queued.id = purged.id
          )
          SELECT id FROM purged",
         lock_targets = *LOCK_TARGETS
@@ -88,20 +88,20 @@ static RESOLVE: Statement = Statement::new(|| {
     format!(
         "WITH targets AS MATERIALIZED ({lock_targets}),
          resolved AS (
-             UPDATE idempotency_keys AS k
+             UPDATE oncekey.idempotency_keys AS k
              SET status = $12, token = coalesce($13, k.token), cause = NULL,
                  completed_at = ($10::timestamptz[])[ordinal], expires_at = ($11::timestamptz[])[ordinal],
                  response_status = $14, response_headers = $15, response_body = $16
              FROM targets WHERE k.id = targets.id
              RETURNING k.id, {AUDITED_COLUMNS}
          ), audit_entries AS (
-             INSERT INTO idempotency_audit (
+             INSERT INTO oncekey.idempotency_audit (
                  created_at, action, id, {AUDITED_COLUMNS}, after, response_status,
                  operator_name, interface, source_address, reason, call_id)
              SELECT {NOW}, 'resolve', id, {AUDITED_COLUMNS}, $12, $14, $5, $6, $7, $8, $9
              FROM resolved WHERE $5 IS NOT NULL
          ), deleted_requests AS (
-             DELETE FROM idempotency_queue AS queued USING resolved WHERE queued.id = resolved.id
+             DELETE FROM oncekey.idempotency_queue AS queued USING resolved WHERE queued.id = resolved.id
          )
          SELECT id FROM resolved",
         lock_targets = *LOCK_TARGETS
@@ -135,7 +135,7 @@ pub(crate) async fn apply(
         for id in execute(session, &targets, command).await? {
             results.insert(id, ActionResult::Done);
         }
-        // The statement skips rows that an application has locked through `oncekey_complete`. That
+        // The statement skips rows that an application has locked through `oncekey.complete`. That
         // application is about to commit an outcome, so report the operation as running.
         let skipped: Vec<_> = targets.iter().map(|target| target.id).filter(|id| !results.contains_key(id)).collect();
         let running_result = match command.action {
@@ -196,7 +196,7 @@ async fn plan_purge(
 ) -> Result<Vec<Target>, PgError> {
     static SELECT: Statement = Statement::new(|| {
         format!(
-            "SELECT k.id, {has_valid_claim} FROM idempotency_keys AS k WHERE k.id = ANY ($2) AND {in_namespace}",
+            "SELECT k.id, {has_valid_claim} FROM oncekey.idempotency_keys AS k WHERE k.id = ANY ($2) AND {in_namespace}",
             has_valid_claim = *HAS_VALID_CLAIM,
             in_namespace = in_namespace("$3")
         )
@@ -293,7 +293,7 @@ const _: () = assert!(matches!(State::Unknown.name().as_bytes(), b"unknown"), "m
 
 /// See [`oncekey_store::StoreAdmin::reencrypt`]. Locks only one row, so it cannot deadlock.
 pub(crate) async fn reencrypt(session: &Session, id: RecordId, update: &Reencryption) -> Result<bool, PgError> {
-    const UPDATE: &str = "UPDATE idempotency_keys SET request_hash = $4, recipe = $5, \
+    const UPDATE: &str = "UPDATE oncekey.idempotency_keys SET request_hash = $4, recipe = $5, \
              response_headers = coalesce($6, response_headers), \
              response_body = CASE WHEN $6 IS NULL THEN response_body ELSE $7 END \
          WHERE id = $1 AND token = $2 AND status = $3 RETURNING 1";

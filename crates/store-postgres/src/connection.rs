@@ -11,6 +11,7 @@ pub(crate) mod prepared;
 pub(crate) mod tls;
 pub(crate) mod writer;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -78,6 +79,11 @@ impl Server {
         &self.options.namespace
     }
 
+    /// Adapts a statement to the store's schema.
+    pub(crate) fn qualify<'a>(&self, sql: &'a str) -> Cow<'a, str> {
+        self.options.schema.qualify(sql)
+    }
+
     pub(crate) fn tasks(&self) -> &TaskTracker {
         &self.tasks
     }
@@ -106,14 +112,19 @@ impl Server {
 }
 
 impl OpenConnection {
-    async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
-        Ok(self.client.query_typed(sql, params).await?)
+    async fn query(&self, server: &Server, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+        Ok(self.client.query_typed(&server.qualify(sql), params).await?)
     }
 
-    async fn query_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
+    async fn query_cached(
+        &self,
+        server: &Server,
+        sql: &'static str,
+        params: &[Param<'_>],
+    ) -> Result<Vec<Row>, PgError> {
         match &self.prepared {
-            Some(prepared) => prepared.query(&self.client, sql, params).await,
-            None => self.query(sql, params).await,
+            Some(prepared) => prepared.query(server, &self.client, sql, params).await,
+            None => self.query(server, sql, params).await,
         }
     }
 
@@ -200,13 +211,13 @@ impl Session {
     /// the future does not cancel it on the server.
     pub(crate) async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
         let connection = self.connection().await?;
-        self.with_timeout(&connection, connection.query(sql, params)).await
+        self.with_timeout(&connection, connection.query(&self.server, sql, params)).await
     }
 
     /// Like `query`, but prepares the statement if possible. The parameter types must not vary.
     pub(crate) async fn query_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
         let connection = self.connection().await?;
-        self.with_timeout(&connection, connection.query_cached(sql, params)).await
+        self.with_timeout(&connection, connection.query_cached(&self.server, sql, params)).await
     }
 
     async fn with_timeout<T>(
@@ -230,7 +241,7 @@ impl Session {
     /// notice a server restart.
     pub(crate) async fn read(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
         let connection = self.connection().await?;
-        match self.with_timeout(&connection, connection.query(sql, params)).await {
+        match self.with_timeout(&connection, connection.query(&self.server, sql, params)).await {
             Err(failure) if connection.is_broken_by(&failure) => self.query(sql, params).await,
             result => result,
         }
@@ -239,7 +250,7 @@ impl Session {
     /// Runs several read-only statements in one message and one transaction, which allows `SET LOCAL`.
     pub(crate) async fn read_simple(&self, sql: &str) -> Result<Vec<SimpleQueryRow>, PgError> {
         let connection = self.connection().await?;
-        let query = async { Ok(connection.client.simple_query(sql).await?) };
+        let query = async { Ok(connection.client.simple_query(&self.server.qualify(sql)).await?) };
         let messages = self.with_timeout(&connection, query).await?;
         let row = |message| if let SimpleQueryMessage::Row(row) = message { Some(row) } else { None };
         Ok(messages.into_iter().filter_map(row).collect())
@@ -248,7 +259,7 @@ impl Session {
     /// Like `read`, but prepares the statement if possible.
     pub(crate) async fn read_cached(&self, sql: &'static str, params: &[Param<'_>]) -> Result<Vec<Row>, PgError> {
         let connection = self.connection().await?;
-        match self.with_timeout(&connection, connection.query_cached(sql, params)).await {
+        match self.with_timeout(&connection, connection.query_cached(&self.server, sql, params)).await {
             Err(failure) if connection.is_broken_by(&failure) => self.query_cached(sql, params).await,
             result => result,
         }
@@ -257,7 +268,8 @@ impl Session {
     /// Runs several statements in the simple protocol.
     pub(crate) async fn batch(&self, sql: &str) -> Result<(), PgError> {
         let connection = self.connection().await?;
-        self.with_timeout(&connection, async { Ok(connection.client.batch_execute(sql).await?) }).await
+        let sql = self.server.qualify(sql);
+        self.with_timeout(&connection, async { Ok(connection.client.batch_execute(&sql).await?) }).await
     }
 
     /// Returns whether the server has sent a warning since the last call.

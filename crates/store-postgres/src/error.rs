@@ -15,27 +15,20 @@ use tokio_postgres::error::{Severity, SqlState};
 /// a `Misconfigured` error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SchemaError {
-    /// Another program has a table with this name. The table is not modified.
-    #[error("table `{0}` exists but does not belong to oncekey; use another database or schema")]
+    /// Another program has a table with this name in the store's schema. The table is not modified.
+    #[error(
+        "table `{0}` exists but does not belong to oncekey; select another schema with `oncekey_schema` in the URL"
+    )]
     Foreign(String),
-    /// A hand-written `idempotency_keys` table has a layout that cannot be imported. It is not
-    /// modified.
-    #[error(
-        "table `{table}` does not belong to oncekey and cannot be imported ({difference}); use another \
-         database or schema"
-    )]
-    Incompatible {
-        /// The table name.
-        table: String,
-        /// How the layout differs.
-        difference: String,
-    },
-    /// This schema is in the search path and contains the tables, but the role cannot use it.
-    #[error(
-        "the role lacks USAGE on schema {0}, which contains oncekey's tables; grant it, or remove that schema \
-         from the search_path to keep separate records"
-    )]
+    /// The role cannot use this schema, which contains the tables.
+    #[error("the role lacks USAGE on schema {0}, which contains oncekey's tables; grant it")]
     Inaccessible(String),
+    /// The role cannot create this schema, or cannot create tables in it.
+    #[error(
+        "the role cannot create the schema {0} or its tables; run `CREATE SCHEMA {0} AUTHORIZATION` with the \
+         role's name, or run `oncekey migrate` as another role"
+    )]
+    NotCreatable(String),
     /// A newer version of oncekey has migrated the schema.
     #[error("schema version {found} is newer than the supported version {known}; upgrade oncekey")]
     Newer {
@@ -47,14 +40,10 @@ pub enum SchemaError {
     /// A development build created the tables in a format that cannot be upgraded. They are not
     /// modified.
     #[error(
-        "schema version {found} was created by a development build and cannot be upgraded; keep using that build \
-         until its records are no longer needed, then drop oncekey's tables and the function oncekey_complete, or \
-         use another database or schema"
+        "schema {0} has records in an older format that cannot be upgraded; keep using the build that created \
+         them until they are no longer needed, then drop its tables, or use another database"
     )]
-    Unsupported {
-        /// The version in the database.
-        found: u32,
-    },
+    Unsupported(String),
     /// The schema is missing.
     #[error("schema version {found} is older than the required version {known}; run `oncekey migrate`")]
     Older {
@@ -94,7 +83,7 @@ pub(crate) enum PgError {
     NotReplicated,
     #[error("the record kept changing while it was being written")]
     Contended,
-    /// An application has called `oncekey_complete`, which locks the record's row until it commits.
+    /// An application has called `oncekey.complete`, which locks the record's row until it commits.
     #[error("an application's open transaction holds the record")]
     Held,
     #[error("too many pending operations")]
@@ -217,6 +206,7 @@ fn is_misconfigured(error: &tokio_postgres::Error) -> bool {
         SqlState::UNDEFINED_TABLE,
         SqlState::UNDEFINED_COLUMN,
         SqlState::UNDEFINED_FUNCTION,
+        SqlState::DUPLICATE_FUNCTION,
         SqlState::FEATURE_NOT_SUPPORTED,
     ]
     .contains(code)

@@ -52,7 +52,7 @@ mod transfer;
 pub use error::SchemaError;
 pub use guarantee::DeclarationError;
 pub use options::{PostgresOptions, UrlError};
-pub use schema::function::{FunctionStatus, inspect_function};
+pub use schema::functions::{FunctionStatus, inspect_functions};
 pub use schema::preflight::{PreflightReport, preflight};
 pub use schema::{MigrationReport, migrate, migration_sql};
 pub use store::PostgresStore;

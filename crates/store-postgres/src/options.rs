@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::Namespace;
+use oncekey_core::sql::Schema;
 use oncekey_store::Clock;
 use oncekey_store_tls::TlsOptions;
 use tokio_postgres::Config;
@@ -28,6 +29,7 @@ use crate::guarantee::{DeclarationError, DeclaredSettings};
 #[derive(Clone)]
 pub struct PostgresOptions {
     pub(crate) config: Config,
+    pub(crate) schema: Schema,
     pub(crate) namespace: Namespace,
     pub(crate) tls: TlsOptions,
     pub(crate) clock: Option<Arc<dyn Clock>>,
@@ -53,6 +55,8 @@ impl PostgresOptions {
     /// Supports libpq's common parameters, including `sslmode`, `sslrootcert`, `sslcert`, `sslkey`
     /// and `passfile`. With several hosts, the writable one is used, because claims must not read
     /// from a replica. Reads the password file, if one is needed, with blocking I/O.
+    ///
+    /// `oncekey_schema=NAME` selects the schema that holds the store. The default is `oncekey`.
     pub fn from_url(url: &str) -> Result<Self, UrlError> {
         Self::from_url_with_defaults(url, &[])
     }
@@ -60,10 +64,11 @@ impl PostgresOptions {
     /// Like [`from_url`](Self::from_url), with values for the parameters that the URL omits, such as
     /// `password`. The values are not percent-encoded. If a name is repeated, the last value applies.
     pub fn from_url_with_defaults(url: &str, defaults: &[(&str, String)]) -> Result<Self, UrlError> {
-        let (mut config, tls) = url::parse(url, defaults)?;
+        let (mut config, tls, schema) = url::parse(url, defaults)?;
         Self::set_defaults(&mut config);
         Ok(Self {
             config,
+            schema,
             namespace: Namespace::default(),
             tls,
             clock: None,
@@ -154,7 +159,7 @@ impl PostgresOptions {
         self
     }
 
-    /// Returns the hosts, ports and database for display, without credentials.
+    /// Returns the hosts, ports, database and any custom schema for display, without credentials.
     pub fn redacted_url(&self) -> String {
         let ports = self.config.get_ports();
         let port = |index: usize| ports.get(index).or_else(|| ports.first()).copied().unwrap_or(5432);
@@ -164,7 +169,8 @@ impl PostgresOptions {
             Host::Unix(path) => format!("{}:{}", path.display(), port(index)),
         };
         let hosts: Vec<_> = self.config.get_hosts().iter().enumerate().map(name).collect();
-        format!("postgres://{}/{}", hosts.join(","), self.config.get_dbname().unwrap_or_default())
+        let url = format!("postgres://{}/{}", hosts.join(","), self.config.get_dbname().unwrap_or_default());
+        if self.schema == Schema::default() { url } else { format!("{url}?oncekey_schema={}", self.schema) }
     }
 }
 
@@ -195,6 +201,16 @@ mod tests {
         assert_eq!(multi_host.redacted_url(), "postgres://one:5432,two:5433/orders");
         assert!(!format!("{multi_host:?}").contains("secret"));
         assert!(!format!("{multi_host:?}").contains("user"));
+    }
+
+    #[test]
+    fn schema_is_validated_and_displayed() {
+        assert_eq!(options("postgres://h/d?oncekey_schema=oncekey").redacted_url(), "postgres://h:5432/d");
+        let custom = options("postgres://h/d?oncekey_schema=billing_keys");
+        assert_eq!(custom.redacted_url(), "postgres://h:5432/d?oncekey_schema=billing_keys");
+        for name in ["Billing", "1st", "a.b", "a%22b"] {
+            assert!(parse_error(&format!("postgres://h/d?oncekey_schema={name}")).contains("oncekey_schema"), "{name}");
+        }
     }
 
     #[test]

@@ -54,28 +54,28 @@ const MAX_RESERVED: u32 = 1000;
 static RESERVE: Statement = Statement::new(|| {
     format!(
         "WITH due_again AS MATERIALIZED (
-             SELECT id, turn, enqueued_at, due_at FROM idempotency_queue
+             SELECT id, turn, enqueued_at, due_at FROM oncekey.idempotency_queue
              WHERE namespace = $7 AND due_at >= $4 AND due_at <= {NOW}
              ORDER BY due_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
          ), never_reserved AS MATERIALIZED (
-             SELECT id, turn, enqueued_at, due_at FROM idempotency_queue
+             SELECT id, turn, enqueued_at, due_at FROM oncekey.idempotency_queue
              WHERE namespace = $7 AND turn IS NOT NULL AND (turn, enqueued_at) >= ($5, $6)
              ORDER BY turn, enqueued_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
          ), chosen AS MATERIALIZED (
              SELECT * FROM due_again UNION ALL SELECT * FROM never_reserved LIMIT $2
          ), reserved AS (
-             UPDATE idempotency_queue SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
+             UPDATE oncekey.idempotency_queue SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
              WHERE id = ANY (ARRAY(SELECT id FROM chosen))
              RETURNING id, token, request
          )
          SELECT {RECORD_COLUMNS}, last_value AS next_turn, queued.id AS queue_id, queued.token AS queue_token,
              queued.request, queued.due_at, queued.turn, queued.enqueued_at,
-             (SELECT setval('idempotency_turns', max(turn) + 1) FROM chosen
-              HAVING max(turn) >= (SELECT last_value FROM idempotency_turns))
-         FROM idempotency_turns
+             (SELECT setval('oncekey.idempotency_turns', max(turn) + 1) FROM chosen
+              HAVING max(turn) >= (SELECT last_value FROM oncekey.idempotency_turns))
+         FROM oncekey.idempotency_turns
              LEFT JOIN (reserved JOIN chosen USING (id)) AS queued ON true
-             LEFT JOIN idempotency_keys AS k ON {OWNS_REQUEST}
-             LEFT JOIN idempotency_nodes AS lease ON lease.owner = k.owner"
+             LEFT JOIN oncekey.idempotency_keys AS k ON {OWNS_REQUEST}
+             LEFT JOIN oncekey.idempotency_nodes AS lease ON lease.owner = k.owner"
     )
 });
 
@@ -88,45 +88,45 @@ static RESERVE: Statement = Statement::new(|| {
 static RESERVE_EXCEPT: Statement = Statement::new(|| {
     format!(
         "WITH ready AS NOT MATERIALIZED (
-             SELECT id, namespace, scope, turn, enqueued_at FROM idempotency_queue WHERE turn IS NOT NULL
+             SELECT id, namespace, scope, turn, enqueued_at FROM oncekey.idempotency_queue WHERE turn IS NOT NULL
          ), candidates AS MATERIALIZED (
              (SELECT * FROM ready WHERE (namespace, turn) >= ($6, $5) AND namespace <= $6
               ORDER BY namespace, turn, enqueued_at LIMIT (SELECT 64))
              UNION (SELECT * FROM ready WHERE scope < hashtextextended($4, 0) ORDER BY scope, turn LIMIT (SELECT 64))
              UNION (SELECT * FROM ready WHERE scope > hashtextextended($4, 0) ORDER BY scope, turn LIMIT (SELECT 64))
          ), chosen AS MATERIALIZED (
-             SELECT id, turn FROM idempotency_queue
+             SELECT id, turn FROM oncekey.idempotency_queue
              WHERE id = ANY (ARRAY(
                  SELECT id FROM candidates WHERE namespace = $6 AND scope <> hashtextextended($4, 0)
                  ORDER BY turn, enqueued_at LIMIT $2))
              FOR UPDATE SKIP LOCKED
          ), reserved AS (
-             UPDATE idempotency_queue SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
+             UPDATE oncekey.idempotency_queue SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
              WHERE id = ANY (ARRAY(SELECT id FROM chosen WHERE turn IS NOT NULL))
              RETURNING id, token, request, enqueued_at
          )
          SELECT {RECORD_COLUMNS}, queued.token AS queue_token, queued.request
          FROM reserved AS queued
-             JOIN idempotency_keys AS k ON {OWNS_REQUEST}
-             LEFT JOIN idempotency_nodes AS lease ON lease.owner = k.owner"
+             JOIN oncekey.idempotency_keys AS k ON {OWNS_REQUEST}
+             LEFT JOIN oncekey.idempotency_nodes AS lease ON lease.owner = k.owner"
     )
 });
 
 /// Sums the request sizes of the namespace `$1`, or of its scope `$2`, without reading large
 /// requests. A table of more than 500 pages is sampled.
 const QUEUED_BYTES: &str = "WITH scale AS MATERIALIZED ( \
-        SELECT greatest(1, pg_relation_size('idempotency_queue') / (current_setting('block_size')::bigint * 500.0))) \
+        SELECT greatest(1, pg_relation_size('oncekey.idempotency_queue') / (current_setting('block_size')::bigint * 500.0))) \
     SELECT (coalesce(sum(octet_length(request)), 0) * (TABLE scale))::bigint \
-    FROM idempotency_queue TABLESAMPLE SYSTEM (100 / (TABLE scale)) \
+    FROM oncekey.idempotency_queue TABLESAMPLE SYSTEM (100 / (TABLE scale)) \
     WHERE namespace = $1 AND ($2 IS NULL OR scope = hashtextextended($2, 0))";
 
 /// Deletes requests that have no unfinished record, unless they were enqueued again meanwhile.
 static DELETE_ORPHANS: Statement = Statement::new(|| {
     format!(
-        "DELETE FROM idempotency_queue AS queued
+        "DELETE FROM oncekey.idempotency_queue AS queued
          USING unnest($1::uuid[], $2::bytea[]) WITH ORDINALITY AS orphan (id, token, ordinal)
          WHERE {FEW_ROWS_HINT} AND queued.id = orphan.id AND queued.token = orphan.token
-             AND NOT EXISTS (SELECT FROM idempotency_keys AS k WHERE {OWNS_REQUEST})"
+             AND NOT EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE {OWNS_REQUEST})"
     )
 });
 
@@ -134,18 +134,18 @@ static DELETE_ORPHANS: Statement = Statement::new(|| {
 /// the delay.
 ///
 /// The record keeps its token, so the ended attempt could still complete it with a late call to
-/// `oncekey_complete`. Clearing `transactional` makes that call fail.
+/// `oncekey.complete`. Clearing `transactional` makes that call fail.
 static RESCHEDULE: Statement = Statement::new(|| {
     format!(
         "WITH requeued AS (
-             UPDATE idempotency_keys AS k
+             UPDATE oncekey.idempotency_keys AS k
              SET owner = {NO_OWNER}, transactional = false, attempts = $4,
                  started_at = {NOW}, deadline = {NOW} + {QUEUED_LIFETIME}
              WHERE k.id = $2 AND k.token = $3 AND k.status = 'processing' AND {is_not_held}
-                 AND EXISTS (SELECT FROM idempotency_queue WHERE id = $2)
+                 AND EXISTS (SELECT FROM oncekey.idempotency_queue WHERE id = $2)
              RETURNING k.id
          ), delayed AS (
-             UPDATE idempotency_queue AS queued SET turn = NULL, due_at = {NOW} + $5 * {MICROSECOND}
+             UPDATE oncekey.idempotency_queue AS queued SET turn = NULL, due_at = {NOW} + $5 * {MICROSECOND}
              FROM requeued WHERE queued.id = requeued.id
          )
          SELECT FROM requeued",
@@ -155,8 +155,8 @@ static RESCHEDULE: Statement = Statement::new(|| {
 
 /// Deletes a request if its record is `unknown`. The lock stops a retry from claiming the record
 /// between the check and the deletion.
-const DISCARD: &str = "DELETE FROM idempotency_queue WHERE id = $1 AND token = $2 \
-    AND EXISTS (SELECT FROM idempotency_keys WHERE id = $1 AND status = 'unknown' FOR SHARE)";
+const DISCARD: &str = "DELETE FROM oncekey.idempotency_queue WHERE id = $1 AND token = $2 \
+    AND EXISTS (SELECT FROM oncekey.idempotency_keys WHERE id = $1 AND status = 'unknown' FOR SHARE)";
 
 /// The operation queue. Every call commits, so the queue uses its own lazily opened connection to
 /// avoid delaying lookups.
@@ -295,7 +295,7 @@ impl Queue {
     /// See [`oncekey_store::OperationQueue::load_request`].
     pub(crate) async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, PgError> {
         const SELECT: &str =
-            "SELECT token AS queue_token, request FROM idempotency_queue WHERE id = $1 AND namespace = $2";
+            "SELECT token AS queue_token, request FROM oncekey.idempotency_queue WHERE id = $1 AND namespace = $2";
         let namespace = self.session.server().namespace().as_str();
         let rows = self.session.read(SELECT, &[(&PgId(id), Type::UUID), (&namespace, Type::TEXT)]).await?;
         rows.first().map(decode_request).transpose()
@@ -308,7 +308,8 @@ impl Queue {
         queue_token: Token,
         request: &QueuedRequest,
     ) -> Result<bool, PgError> {
-        const UPDATE: &str = "UPDATE idempotency_queue SET request = $3 WHERE id = $1 AND token = $2 RETURNING 1";
+        const UPDATE: &str =
+            "UPDATE oncekey.idempotency_queue SET request = $3 WHERE id = $1 AND token = $2 RETURNING 1";
         let params: [Param<'_>; 3] =
             [(&PgId(id), Type::UUID), (&&queue_token.as_bytes()[..], Type::BYTEA), (&&request.0[..], Type::BYTEA)];
         Ok(!self.session.query(UPDATE, &params).await?.is_empty())

@@ -40,7 +40,7 @@ pub(crate) async fn get_many(
     static SELECT: Statement = Statement::new(|| {
         format!(
             "SELECT {RECORD_COLUMNS}, k.response_headers, k.response_body
-             FROM idempotency_keys AS k LEFT JOIN idempotency_nodes AS lease USING (owner)
+             FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
              WHERE k.id = ANY ($2)"
         )
     });
@@ -60,8 +60,8 @@ pub(crate) async fn get_metadata(session: &Session, ids: &[RecordId]) -> Result<
         format!(
             "SELECT {RECORD_COLUMNS}
              FROM unnest($2::uuid[]) WITH ORDINALITY AS wanted (id, ordinal)
-                 JOIN idempotency_keys AS k USING (id)
-                 LEFT JOIN idempotency_nodes AS lease USING (owner)
+                 JOIN oncekey.idempotency_keys AS k USING (id)
+                 LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
              WHERE {FEW_ROWS_HINT}"
         )
     });
@@ -84,9 +84,9 @@ pub(crate) async fn heartbeat(
 ) -> Result<(Timestamp, Option<String>), PgError> {
     const HEARTBEAT: &str = "\
         WITH store AS MATERIALIZED (
-            SELECT coalesce($1, clock_timestamp()) AS now, copy_marker FROM oncekey_schema
+            SELECT coalesce($1, clock_timestamp()) AS now, copy_marker FROM oncekey.oncekey_schema
         ), renewed AS (
-            INSERT INTO idempotency_nodes (owner, alive_until)
+            INSERT INTO oncekey.idempotency_nodes (owner, alive_until)
             SELECT $2, now + $3 * interval '1 microsecond' FROM store
             WHERE copy_marker IS NULL OR copy_marker LIKE 'complete %'
             ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until
@@ -103,16 +103,16 @@ pub(crate) async fn heartbeat(
 
 /// See [`oncekey_store::Store::release_lease`].
 pub(crate) async fn release_lease(session: &Session, owner: OwnerId) -> Result<(), PgError> {
-    const RELEASE: &str = "DELETE FROM idempotency_nodes WHERE owner = $1";
+    const RELEASE: &str = "DELETE FROM oncekey.idempotency_nodes WHERE owner = $1";
     session.query(RELEASE, &[(&&owner.as_bytes()[..], Type::BYTEA)]).await.map(drop)
 }
 
 /// Builds the index without blocking writes.
 const CREATE_SCOPE_INDEX: &str = "CREATE INDEX CONCURRENTLY IF NOT EXISTS idempotency_keys_scope \
-    ON idempotency_keys (account_id, scope_source, namespace)";
+    ON oncekey.idempotency_keys (account_id, scope_source, namespace)";
 
 /// Drops the invalid index left by an interrupted build.
-const DROP_SCOPE_INDEX: &str = "DROP INDEX CONCURRENTLY IF EXISTS idempotency_keys_scope";
+const DROP_SCOPE_INDEX: &str = "DROP INDEX CONCURRENTLY IF EXISTS oncekey.idempotency_keys_scope";
 
 /// How often to check another node's index build, which sends no notification.
 const INDEX_POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -125,7 +125,7 @@ const INDEX_POLL_INTERVAL: Duration = Duration::from_millis(200);
 pub(crate) async fn ensure_scope_index(server: &Arc<Server>) -> Result<(), PgError> {
     const INDEX_STATUS: &str = "SELECT i.indisvalid, EXISTS (SELECT FROM pg_stat_progress_create_index AS p \
             WHERE p.relid = i.indrelid AND p.datname = current_database()) \
-        FROM pg_index AS i WHERE i.indexrelid = to_regclass('idempotency_keys_scope')";
+        FROM pg_index AS i WHERE i.indexrelid = to_regclass('oncekey.idempotency_keys_scope')";
     let session = Session::without_timeout(server);
     loop {
         let rows = session.read(INDEX_STATUS, &[]).await?;
@@ -156,7 +156,7 @@ pub(crate) async fn count_scope(
     scope: &Scope,
     limit: u64,
 ) -> Result<u64, PgError> {
-    const COUNT: &str = "SELECT count(*) FROM (SELECT FROM idempotency_keys \
+    const COUNT: &str = "SELECT count(*) FROM (SELECT FROM oncekey.idempotency_keys \
         WHERE account_id = $1 AND scope_source = $2 AND namespace = $3 LIMIT $4) AS counted";
     let limit = i64::try_from(limit).unwrap_or(i64::MAX);
     let params: &[_] = &[
@@ -179,7 +179,7 @@ const MAX_REPLAY_ATTEMPTS: u32 = 5;
 pub(crate) async fn add_replays(session: &Session, replays: &[(RecordId, u32)]) -> Result<(), PgError> {
     static UPDATE: Statement = Statement::new(|| {
         format!(
-            "UPDATE idempotency_keys AS k SET replays = coalesce(k.replays, 0) + added.replays
+            "UPDATE oncekey.idempotency_keys AS k SET replays = coalesce(k.replays, 0) + added.replays
              FROM unnest($1::uuid[], $2::bigint[]) WITH ORDINALITY AS added (id, replays, ordinal)
              WHERE {FEW_ROWS_HINT} AND k.id = added.id AND NOT (k.transactional AND k.status = 'processing')"
         )

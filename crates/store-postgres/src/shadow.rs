@@ -3,6 +3,7 @@
 //! A row is the running total of one node (`owner`) for a route, a day since 1970-01-01 and a `kind`,
 //! the outcome that the requests would have had.
 
+use oncekey_core::sql::INSTALL_LOCK;
 use oncekey_core::{Namespace, OwnerId};
 use oncekey_store::ShadowCount;
 use oncekey_store::shadow::first_retained_day;
@@ -10,12 +11,11 @@ use tokio_postgres::types::Type;
 
 use crate::connection::Session;
 use crate::error::PgError;
-use crate::schema::MIGRATION_LOCK;
 
-const TABLE_EXISTS: &str = "SELECT to_regclass('oncekey_shadow_counts') IS NOT NULL";
+const TABLE_EXISTS: &str = "SELECT to_regclass('oncekey.oncekey_shadow_counts') IS NOT NULL";
 
 /// Creates the table if it is missing, which requires the CREATE privilege. Nothing else depends on
-/// it, so `DROP TABLE oncekey_shadow_counts` is safe while no route is in shadow mode.
+/// it, so dropping it is safe while no route is in shadow mode.
 pub(crate) async fn ensure_table(session: &Session) -> Result<(), PgError> {
     if table_exists(session).await? {
         return Ok(());
@@ -23,8 +23,8 @@ pub(crate) async fn ensure_table(session: &Session) -> Result<(), PgError> {
     // The advisory lock serializes nodes that start together.
     let sql = format!(
         "DO $shadow$ BEGIN\n\
-         PERFORM pg_advisory_xact_lock({MIGRATION_LOCK});\n\
-         CREATE TABLE IF NOT EXISTS oncekey_shadow_counts (\n\
+         PERFORM pg_advisory_xact_lock({INSTALL_LOCK});\n\
+         CREATE TABLE IF NOT EXISTS oncekey.oncekey_shadow_counts (\n\
              day INTEGER NOT NULL,\n\
              namespace TEXT COLLATE \"C\" NOT NULL,\n\
              route TEXT COLLATE \"C\" NOT NULL,\n\
@@ -46,8 +46,8 @@ async fn table_exists(session: &Session) -> Result<bool, PgError> {
 /// See [`oncekey_store::ShadowStats::save_shadow_counts`]. Each owner writes its own rows.
 pub(crate) async fn save_counts(session: &Session, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), PgError> {
     const UPSERT: &str = "\
-        WITH deleted_days AS (DELETE FROM oncekey_shadow_counts WHERE day < $1)
-        INSERT INTO oncekey_shadow_counts AS stored (day, namespace, route, kind, owner, count)
+        WITH deleted_days AS (DELETE FROM oncekey.oncekey_shadow_counts WHERE day < $1)
+        INSERT INTO oncekey.oncekey_shadow_counts AS stored (day, namespace, route, kind, owner, count)
         SELECT day, $4, route, kind, $2, count
         FROM unnest($3::integer[], $5::text[], $6::text[], $7::bigint[]) AS counts (day, route, kind, count)
         ON CONFLICT (day, namespace, route, kind, owner) DO UPDATE SET count = greatest(stored.count, excluded.count)";
@@ -77,7 +77,7 @@ pub(crate) async fn load_counts(
     namespace: &Namespace,
     since: u32,
 ) -> Result<Vec<ShadowCount>, PgError> {
-    const SUMS: &str = "SELECT day, route, kind, sum(count)::bigint FROM oncekey_shadow_counts \
+    const SUMS: &str = "SELECT day, route, kind, sum(count)::bigint FROM oncekey.oncekey_shadow_counts \
         WHERE day >= $1 AND namespace = $2 GROUP BY day, route, kind";
     if !table_exists(session).await? {
         return Ok(Vec::new());

@@ -1,7 +1,9 @@
 //! SQL fragments that several statements share, and the conventions that all statements follow.
 //!
-//! `schema/tables.sql` describes the tables.
+//! `sql/tables.sql` in `oncekey-core` describes the tables.
 //!
+//! - Objects are named `oncekey.NAME`. `Server::qualify` replaces that prefix if the store uses another
+//!   schema, so the text `oncekey.` must not occur for any other purpose.
 //! - The alias `k` is a record in `idempotency_keys`, and `lease` is a row of `idempotency_nodes`.
 //! - A batch is passed as one array per column. Its `ordinal` column numbers the rows from 1.
 //! - In a statement that needs the time, `$1` is the *clock override*: a test's simulated time, or

@@ -2,7 +2,7 @@
 //!
 //! Claims and outcomes are conditional writes. If one changes nothing, the store reads the record and
 //! uses `oncekey_store::change` to learn why. A record is *held* while an application's open
-//! transaction locks its row through `oncekey_complete`. The store does not wait for such a lock (see
+//! transaction locks its row through `oncekey.complete`. The store does not wait for such a lock (see
 //! `records/held.rs`).
 
 use std::sync::Arc;

@@ -26,7 +26,7 @@ impl StoreTransfer for PostgresStore {
         // Shadow mode appends `~` and a suffix to the namespace. Strip it to report the base
         // namespace.
         const SELECT: &str = "SELECT ARRAY(SELECT DISTINCT split_part(namespace, '~', 1) FROM ( \
-            SELECT DISTINCT namespace FROM idempotency_keys UNION SELECT namespace FROM idempotency_audit) AS used \
+            SELECT DISTINCT namespace FROM oncekey.idempotency_keys UNION SELECT namespace FROM oncekey.idempotency_audit) AS used \
             ORDER BY 1)";
         let names: Vec<String> = read_value(&self.scans, SELECT, &[]).await?;
         let invalid = |_| PgError::Other("a record has an invalid namespace").not_applied();
@@ -34,23 +34,25 @@ impl StoreTransfer for PostgresStore {
     }
 
     async fn has_leases(&self) -> Result<bool, StoreError> {
-        const SELECT: &str =
-            "SELECT EXISTS (SELECT FROM idempotency_nodes WHERE alive_until > coalesce($1, statement_timestamp()))";
+        const SELECT: &str = "SELECT EXISTS (SELECT FROM oncekey.idempotency_nodes \
+            WHERE alive_until > coalesce($1, statement_timestamp()))";
         // A heartbeat that began before the copy marker was set can still commit a lease. The table
         // lock waits for it. Otherwise the copy could find no leases and start while a node is active.
-        let wait = "DO $$ BEGIN LOCK idempotency_nodes IN SHARE MODE; END $$";
+        let wait = "DO $$ BEGIN LOCK oncekey.idempotency_nodes IN SHARE MODE; END $$";
         self.scans.read(wait, &[]).await.map_err(PgError::not_applied)?;
         read_value(&self.scans, SELECT, &[(&self.scans.server().clock_override(), Type::TIMESTAMPTZ)]).await
     }
 
     async fn copy_marker(&self) -> Result<Option<CopyMarker>, StoreError> {
-        let marker: Option<String> = read_value(&self.scans, "SELECT copy_marker FROM oncekey_schema", &[]).await?;
+        let marker: Option<String> =
+            read_value(&self.scans, "SELECT copy_marker FROM oncekey.oncekey_schema", &[]).await?;
         marker.map(|marker| marker.parse()).transpose()
     }
 
     async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
         let marker = marker.map(CopyMarker::to_string);
-        let result = self.scans.query("UPDATE oncekey_schema SET copy_marker = $1", &[(&marker, Type::TEXT)]).await;
+        let result =
+            self.scans.query("UPDATE oncekey.oncekey_schema SET copy_marker = $1", &[(&marker, Type::TEXT)]).await;
         result.map(drop).map_err(PgError::into_write_error)
     }
 
@@ -80,20 +82,20 @@ async fn read_value<T: FromSqlOwned>(session: &Session, sql: &str, params: &[Par
 static EXPORT: Statement = Statement::new(|| {
     format!(
         "WITH candidates AS (
-             (SELECT * FROM idempotency_keys AS k
+             (SELECT * FROM oncekey.idempotency_keys AS k
               WHERE {IS_NOT_RUNNING} AND claim_no > $2 AND CASE WHEN {in_namespace} THEN true END
               ORDER BY claim_no LIMIT (SELECT $4))
              UNION ALL
-             SELECT * FROM idempotency_keys WHERE id = ANY (ARRAY({running_ids})) AND claim_no > $2 AND {in_namespace}
+             SELECT * FROM oncekey.idempotency_keys WHERE id = ANY (ARRAY({running_ids})) AND claim_no > $2 AND {in_namespace}
          ), page AS (
              SELECT {RECORD_COLUMNS}, k.response_headers, k.response_body, queue_entry.*,
-                 (SELECT json_agg(step)::text FROM idempotency_steps AS step WHERE step.id = k.id) AS steps,
+                 (SELECT json_agg(step)::text FROM oncekey.idempotency_steps AS step WHERE step.id = k.id) AS steps,
                  sum(coalesce(octet_length(k.response_body), 0) + coalesce(octet_length(queue_entry.request), 0))
                      OVER (ORDER BY k.claim_no ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes_before
              FROM (SELECT * FROM candidates ORDER BY claim_no LIMIT $4) AS k
-                 LEFT JOIN idempotency_nodes AS lease USING (owner)
+                 LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
                  LEFT JOIN LATERAL (
-                     SELECT request, token AS queue_token, enqueued_at, due_at FROM idempotency_queue AS queued
+                     SELECT request, token AS queue_token, enqueued_at, due_at FROM oncekey.idempotency_queue AS queued
                      WHERE {OWNS_REQUEST} OFFSET 0
                  ) AS queue_entry ON true
          )
@@ -173,29 +175,29 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
     // `queue::enqueue`. The last SELECT finds the conflicts among the records that were not inserted.
     let sql = format!(
         ", inserted AS (
-             INSERT INTO idempotency_keys ({columns}, claim_no)
-             SELECT {columns}, nextval('idempotency_claims') FROM input
+             INSERT INTO oncekey.idempotency_keys ({columns}, claim_no)
+             SELECT {columns}, nextval('oncekey.idempotency_claims') FROM input
              ON CONFLICT (id) DO NOTHING RETURNING id
          ), added AS (
              SELECT *, hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0) AS scope FROM input
              WHERE (request IS NOT NULL OR steps IS NOT NULL) AND (id IN (SELECT id FROM inserted)) IS TRUE
          ), stored_requests AS (
-             INSERT INTO idempotency_queue (namespace, id, token, request, enqueued_at, scope, due_at, turn)
+             INSERT INTO oncekey.idempotency_queue (namespace, id, token, request, enqueued_at, scope, due_at, turn)
              SELECT namespace, id, queue_token, request, greatest(enqueued_at, created_at), scope, due_at,
                  CASE WHEN due_at IS NULL THEN row_number() OVER (PARTITION BY scope ORDER BY ordinal) + greatest(
                      last_value - 1,
-                     (SELECT max(queued.turn) FROM idempotency_queue AS queued WHERE queued.scope = added.scope)
+                     (SELECT max(queued.turn) FROM oncekey.idempotency_queue AS queued WHERE queued.scope = added.scope)
                  ) END
-             FROM added, idempotency_turns WHERE request IS NOT NULL
+             FROM added, oncekey.idempotency_turns WHERE request IS NOT NULL
              ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request,
                  enqueued_at = excluded.enqueued_at, turn = excluded.turn, due_at = excluded.due_at
          ), stored_steps AS (
-             INSERT INTO idempotency_steps
-             SELECT step.* FROM added, json_populate_recordset(NULL::idempotency_steps, steps::json) AS step
+             INSERT INTO oncekey.idempotency_steps
+             SELECT step.* FROM added, json_populate_recordset(NULL::oncekey.idempotency_steps, steps::json) AS step
              ON CONFLICT DO NOTHING
          )
          SELECT id FROM input WHERE id NOT IN (SELECT id FROM inserted) AND (
-             SELECT k.token <> input.token OR k.status <> input.status FROM idempotency_keys AS k WHERE k.id = input.id)"
+             SELECT k.token <> input.token OR k.status <> input.status FROM oncekey.idempotency_keys AS k WHERE k.id = input.id)"
     );
     input.query(session, &sql).await?.iter().map(row::first_id).collect()
 }
@@ -229,9 +231,9 @@ async fn import_audit_log(session: &Session, entries: &[AuditEntry]) -> Result<(
     // Sweep entries have no record ID and are not in the index on `id`. They get a separate subquery,
     // so that the lookup for all other entries can use that index.
     let sql = format!(
-        "INSERT INTO idempotency_audit ({columns}) SELECT {columns} FROM input AS i WHERE CASE WHEN id IS NULL \
-            THEN (created_at, call_id) NOT IN (SELECT created_at, call_id FROM idempotency_audit WHERE id IS NULL) \
-            ELSE (created_at, call_id) NOT IN (SELECT created_at, call_id FROM idempotency_audit WHERE id = i.id) \
+        "INSERT INTO oncekey.idempotency_audit ({columns}) SELECT {columns} FROM input AS i WHERE CASE WHEN id IS NULL \
+            THEN (created_at, call_id) NOT IN (SELECT created_at, call_id FROM oncekey.idempotency_audit WHERE id IS NULL) \
+            ELSE (created_at, call_id) NOT IN (SELECT created_at, call_id FROM oncekey.idempotency_audit WHERE id = i.id) \
          END ORDER BY ordinal"
     );
     input.query(session, &sql).await.map(drop)

@@ -98,7 +98,7 @@ impl TieredStore {
         Ok(result)
     }
 
-    /// Notifies waiters if an application has completed the record with `oncekey_complete`. That
+    /// Notifies waiters if an application has completed the record with `oncekey.complete`. That
     /// SQL function cannot reach Redis, so the node that reads the record sends the notification.
     fn announce_commit(&self, found: Option<&RecordSnapshot>) {
         if let Some(RecordSnapshot { record, .. }) = found

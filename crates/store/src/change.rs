@@ -105,7 +105,7 @@ pub enum OutcomeChange {
 
 /// Applies the outcome `event` of the claim `token`. `status` is the response status, if any.
 pub fn on_outcome(record: &Record, token: Token, event: Event, status: Option<u16>, now: Timestamp) -> OutcomeChange {
-    // The application may have completed the record through `oncekey_complete`, under this same
+    // The application may have completed the record through `oncekey.complete`, under this same
     // token. `Fenced` makes the store return that record instead of reporting this outcome as
     // written.
     if record.transactional && record.state != State::Processing {
@@ -178,7 +178,7 @@ pub fn is_live(record: &Record, owner_alive: bool, now: Timestamp) -> bool {
 /// `now` or the record is not `processing`.
 ///
 /// A claim is *safe to retry* if the application's writes can only commit together with the record,
-/// through `oncekey_complete`, and no earlier attempt has an unknown outcome.
+/// through `oncekey.complete`, and no earlier attempt has an unknown outcome.
 pub fn on_claim_expiry(record: &Record, owner_alive: bool, now: Timestamp) -> Option<Record> {
     if record.is_queued() || is_live(record, owner_alive, now) {
         return None;

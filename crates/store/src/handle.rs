@@ -104,14 +104,14 @@ impl StoreHandle {
         self.0.is_encrypted
     }
 
-    /// Declares that applications can complete the store's records by calling `oncekey_complete`.
+    /// Declares that applications can complete the store's records by calling `oncekey.complete`.
     #[must_use]
     pub fn with_sql_completion(mut self) -> Self {
         Arc::make_mut(&mut self.0).sql_completion = true;
         self
     }
 
-    /// Returns whether applications can call `oncekey_complete`. It cannot write encrypted records.
+    /// Returns whether applications can call `oncekey.complete`. It cannot write encrypted records.
     pub fn supports_sql_completion(&self) -> bool {
         self.0.sql_completion && !self.0.is_encrypted
     }
@@ -172,7 +172,7 @@ pub enum CapabilityError {
     #[error("this store does not support shadow mode; change the route's `mode` or use another store")]
     ShadowStats,
     /// See [`StoreHandle::supports_sql_completion`].
-    #[error("this store does not support `oncekey_complete`; use PostgreSQL without encryption or lock mode")]
+    #[error("this store does not support `oncekey.complete`; use PostgreSQL without encryption or lock mode")]
     SqlCompletion,
 }
 

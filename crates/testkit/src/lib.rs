@@ -41,7 +41,7 @@ pub use client::{Client, TestRequest, TestResponse};
 pub use frames::FrameClient;
 pub use http2::{Http2Client, collect_response};
 pub use loopback::{free_address, raise_open_files, scratch_dir};
-pub use postgres::{CommitFaultProxy, CutPoint, LEGACY_TABLE, Pooler, Postgres, PostgresServer, Release, libfaketime};
+pub use postgres::{CommitFaultProxy, CutPoint, Pooler, Postgres, PostgresServer, Release, libfaketime};
 pub use process::{Lines, MemoryUsage, Process, children};
 pub use proxy::{Direction, FaultProxy};
 pub use raw_client::{RawClient, RawResponse};

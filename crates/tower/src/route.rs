@@ -260,7 +260,7 @@ impl Route {
     }
 
     /// Lets the handler commit its response in its own PostgreSQL transaction, with any driver, by
-    /// passing the `Oncekey-Claim` request header to the SQL function `oncekey_complete`. This is the
+    /// passing the `Oncekey-Claim` request header to the SQL function `oncekey.complete`. This is the
     /// gateway's `transactional = true`.
     ///
     /// It implies [`require_key`](Self::require_key) and needs an unencrypted PostgreSQL store. It cannot be

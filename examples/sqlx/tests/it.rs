@@ -64,7 +64,7 @@ async fn order_and_response_commit_atomically() {
     };
     assert_eq!((response.status.as_u16(), response.is_replay()), (201, false));
     let counts = "DO $$ BEGIN ASSERT (SELECT count(*) FROM orders) = 3; \
-                  ASSERT (SELECT count(*) FROM idempotency_keys) = 4; \
+                  ASSERT (SELECT count(*) FROM oncekey.idempotency_keys) = 4; \
                   ASSERT (SELECT pieces FROM stock WHERE sku = 'coffee') = 99; END $$";
     server.execute(&database, counts).await.unwrap();
 }

@@ -2,7 +2,7 @@
 //!
 //! Each variant runs the `transactions_bench` example in its own process. PostgreSQL has two
 //! baselines: a single INSERT, and an INSERT between BEGIN and COMMIT as in a multi-statement
-//! handler. It also has a handler that owns its transaction and calls `oncekey_complete`.
+//! handler. It also has a handler that owns its transaction and calls `oncekey.complete`.
 //! Variants are interleaved, and ratios are computed within a round.
 
 use std::fmt::Write as _;
@@ -27,7 +27,7 @@ const VARIANTS: [(&str, &str, &str); 6] = [
     ("PostgreSQL", "statement", "one INSERT"),
     ("PostgreSQL", "transaction", "BEGIN, INSERT, COMMIT"),
     ("PostgreSQL", "guarded", "transactional mode, first execution"),
-    ("PostgreSQL", "function", "BEGIN, INSERT, oncekey_complete, COMMIT"),
+    ("PostgreSQL", "function", "BEGIN, INSERT, oncekey.complete, COMMIT"),
     ("SQLite", "statement", "one INSERT"),
     ("SQLite", "guarded", "transactional mode, first execution"),
 ];

@@ -7,6 +7,7 @@ mod crashes;
 mod dashboard;
 mod examples;
 mod protocol;
+mod sql_records;
 
 use std::net::SocketAddr;
 use std::process::Command;

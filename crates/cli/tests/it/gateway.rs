@@ -19,7 +19,6 @@ pub(crate) mod harness;
 mod http2_clients;
 mod http2_upstream;
 mod large_responses;
-mod legacy;
 mod limits;
 mod metrics;
 mod namespaces;

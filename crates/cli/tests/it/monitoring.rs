@@ -152,7 +152,7 @@ fn markdown_files(directory: &Path) -> Vec<PathBuf> {
 
 /// Distinguishes metrics and recording rules from other names that start with `oncekey`.
 fn is_metric_name(name: &str) -> bool {
-    const SQL_NAMES: [&str; 3] = ["oncekey.complete", "oncekey.oncekey_schema", "oncekey.oncekey_shadow_counts"];
+    const SQL_NAMES: [&str; 2] = ["oncekey_schema", "oncekey_shadow_counts"];
     let crate_directory = name.trim_start_matches("oncekey_").replace('_', "-");
     let is_rust_path = name.contains("::") || repo_path("crates").join(crate_directory).is_dir();
     let is_prefix = name.ends_with('_');

@@ -13,7 +13,6 @@ use super::Fingerprint;
 use super::coding::Body;
 use super::encoder::Encoder;
 use super::json::Document;
-use super::legacy;
 use super::media_type::MediaType;
 use super::multipart::{self, Part};
 use super::pairs::{Pairs, by_list, by_name};
@@ -68,9 +67,6 @@ pub struct CanonicalRequest<'a> {
     pub(super) content: Content<'a>,
     /// The values of each header listed in the recipe, then of each method override that was sent.
     pub(super) headers: Vec<(&'a HeaderName, Vec<&'a [u8]>)>,
-    /// The hash for comparison with a record imported from an application's own table (see
-    /// `legacy.rs`). If set, it is the fingerprint, and the other fields are used only for display.
-    legacy_digest: Option<[u8; 32]>,
 }
 
 /// A body parsed according to its media type.
@@ -108,14 +104,10 @@ impl<'a> CanonicalRequest<'a> {
         let (query, content) = match recipe.encoding {
             Encoding::V1 => (Pairs::parse(query, by_name), content_v1(request, &media_type)),
             Encoding::WithoutPayload => (Pairs::parse(b"", by_name), Content::Raw(RawBody::default())),
-            Encoding::V2 | Encoding::V3 | Encoding::Legacy(_) | Encoding::Encrypted(_) => {
+            Encoding::V2 | Encoding::V3 | Encoding::Encrypted(_) => {
                 let query = Pairs::parse(query, by_list).without(|name| recipe.ignores_query_parameter(name));
                 (query, content_v2(request, &media_type, recipe))
             }
-        };
-        let legacy_digest = match &recipe.encoding {
-            Encoding::Legacy(expected) => Some(legacy::digest(request, expected)),
-            _ => None,
         };
         let covers_overrides = matches!(recipe.encoding, Encoding::V3 | Encoding::WithoutPayload);
         let overrides = METHOD_OVERRIDES.iter().filter(|name| covers_overrides && request.headers.contains_key(*name));
@@ -132,15 +124,11 @@ impl<'a> CanonicalRequest<'a> {
                 .chain(overrides)
                 .map(|name| (name, header_values(request, name)))
                 .collect(),
-            legacy_digest,
         }
     }
 
     /// Computes the fingerprint.
     pub fn fingerprint(&self) -> Fingerprint {
-        if let Some(digest) = self.legacy_digest {
-            return Fingerprint::from_parts(digest, self.recipe.clone());
-        }
         let mut encoder = Encoder::new(match self.recipe.encoding {
             Encoding::V1 => "oncekey/fingerprint/v1",
             // Later versions select other inputs but encode them in the same way.

@@ -10,13 +10,11 @@
 mod decimal;
 pub(super) mod difference;
 pub(super) mod lookup;
-pub(super) mod python;
 #[cfg(test)]
 mod tests;
 
 use std::ops::Range;
 
-use self::python::Style;
 use super::pointer::{Pointer, PointerCursor};
 use crate::json_text::write_string;
 
@@ -44,7 +42,7 @@ impl Document {
     ///
     /// Runs in linear time, plus sorting and one extra copy for each nesting level with unsorted members.
     pub(super) fn parse(body: &[u8], ignore: &[Pointer]) -> Option<Self> {
-        Parser::new(std::str::from_utf8(body).ok()?, None).document(ignore)
+        Parser::new(std::str::from_utf8(body).ok()?).document(ignore)
     }
 
     pub(super) fn as_str(&self) -> &str {
@@ -73,15 +71,13 @@ struct Parser<'a> {
     output: Vec<u8>,
     /// Set inside an ignored value, where only syntax and depth are checked.
     ignoring: bool,
-    /// If set, the output imitates Python's `json.dumps` instead of the canonical form.
-    python: Option<Style>,
 }
 
 impl<'a> Parser<'a> {
-    fn new(input: &'a str, python: Option<Style>) -> Self {
+    fn new(input: &'a str) -> Self {
         let scratch = String::with_capacity(input.len().min(SCRATCH_CAPACITY));
         let output = Vec::with_capacity(input.len());
-        Self { input, pos: 0, scratch, members: Vec::new(), output, ignoring: false, python }
+        Self { input, pos: 0, scratch, members: Vec::new(), output, ignoring: false }
     }
 
     fn document(mut self, ignore: &[Pointer]) -> Option<Document> {
@@ -91,15 +87,8 @@ impl<'a> Parser<'a> {
         (self.pos == self.input.len()).then_some(Document { canonical })
     }
 
-    fn comma(&self) -> &'static [u8] {
-        self.python.map_or(",", Style::comma).as_bytes()
-    }
-
     fn write_string(&mut self, range: Range<usize>) {
-        match self.python {
-            None => write_string(&self.scratch[range], &mut self.output),
-            Some(style) => python::write_string(&self.scratch[range], style.ascii, &mut self.output),
-        }
+        write_string(&self.scratch[range], &mut self.output);
     }
 
     /// Parses a value after optional whitespace. `depth` counts the enclosing arrays and objects,
@@ -169,11 +158,11 @@ impl<'a> Parser<'a> {
             return self.ignore_value(depth);
         }
         if self.members.len() > first {
-            self.output.extend(self.comma());
+            self.output.push(b',');
         }
         self.members.push(Member { name: name.start, start: self.output.len() });
         self.write_string(name);
-        self.output.extend(self.python.map_or(":", Style::colon).as_bytes());
+        self.output.push(b':');
         self.value(depth, cursor)
     }
 
@@ -190,24 +179,16 @@ impl<'a> Parser<'a> {
         }
         let mut order: Vec<_> = (0..members.len()).collect();
         order.sort_by(|a, b| name(*a).cmp(name(*b)));
-        if self.python.is_some() {
-            // Python keeps the last member with a given name. `dedup_by` keeps the first, hence the
-            // reversal.
-            order.reverse();
-            order.dedup_by(|earlier, last| name(*earlier) == name(*last));
-            order.reverse();
-        }
         if order.windows(2).any(|pair| name(pair[0]) == name(pair[1])) {
             return None;
         }
-        let comma = self.comma();
         // Append the members in sorted order, then remove the originals.
         let (start, end) = (members.first()?.start, self.output.len());
         for index in order {
             if self.output.len() > end {
-                self.output.extend_from_slice(comma);
+                self.output.push(b',');
             }
-            let member_end = members.get(index + 1).map_or(end, |next| next.start - comma.len());
+            let member_end = members.get(index + 1).map_or(end, |next| next.start - 1);
             self.output.extend_from_within(members[index].start..member_end);
         }
         self.output.drain(start..end);
@@ -227,7 +208,7 @@ impl<'a> Parser<'a> {
                     self.ignore_value(depth)?;
                 } else {
                     if !is_first {
-                        self.output.extend(self.comma());
+                        self.output.push(b',');
                     }
                     is_first = false;
                     self.value(depth, cursor)?;
@@ -254,7 +235,6 @@ impl<'a> Parser<'a> {
     }
 
     fn number(&mut self) -> Option<()> {
-        let begin = self.pos;
         let negative = self.consume(b'-');
         let integer = self.digits()?;
         if integer.len() > 1 && integer.starts_with('0') {
@@ -262,9 +242,6 @@ impl<'a> Parser<'a> {
         }
         let fraction = if self.consume(b'.') { self.digits()? } else { "" };
         let exponent = if self.consume(b'e') || self.consume(b'E') { self.exponent()? } else { 0 };
-        if self.python.is_some() {
-            return python::write_number(&self.input[begin..self.pos], &mut self.output);
-        }
         let start = self.scratch.len();
         let written = decimal::write(negative, integer, fraction, exponent, &mut self.scratch);
         // An exponent that overflows is accepted inside an ignored value. Failing there would hash the

@@ -46,10 +46,6 @@ pub(super) enum Encoding {
     V3,
     /// Like `V3`, but with a normalized path and without the query, media type and body.
     WithoutPayload,
-    /// The digest of a record imported from an application's own table; see [`legacy`](super::legacy).
-    /// The table does not say how the application hashed its requests, so a retry is hashed in each
-    /// known way and compared with this digest.
-    Legacy(Box<[u8; 32]>),
     /// The ciphertext of a digest and recipe.
     Encrypted(Box<[u8]>),
 }
@@ -139,18 +135,13 @@ impl Recipe {
 
 impl fmt::Display for Recipe {
     /// Writes the stored format, such as `v3` or `v3 headers=a,b ignore=/a,/b`. Separators inside
-    /// fields are percent-encoded. The recipe of an imported record is `seed HEX`, and an encrypted one
-    /// is `sealed HEX`.
+    /// fields are percent-encoded. An encrypted recipe is `sealed HEX`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.encoding {
             Encoding::V1 => f.write_str("v1")?,
             Encoding::V2 => f.write_str("v2")?,
             Encoding::V3 => f.write_str("v3")?,
             Encoding::WithoutPayload => f.write_str("v3-no-payload")?,
-            Encoding::Legacy(digest) => {
-                f.write_str("seed ")?;
-                digest.iter().try_for_each(|byte| write!(f, "{byte:02x}"))?;
-            }
             Encoding::Encrypted(bytes) => {
                 f.write_str("sealed ")?;
                 bytes.iter().try_for_each(|byte| write!(f, "{byte:02x}"))?;
@@ -194,10 +185,6 @@ impl FromStr for Recipe {
             Some("v2") => Encoding::V2,
             Some("v3") => Encoding::V3,
             Some("v3-no-payload") => Encoding::WithoutPayload,
-            Some("seed") => {
-                let digest = fields.next().and_then(parse_hex).and_then(|bytes| bytes.try_into().ok());
-                Encoding::Legacy(digest.ok_or_else(unknown)?)
-            }
             Some("sealed") => {
                 let bytes = fields.next().and_then(parse_hex).filter(|bytes| !bytes.is_empty());
                 Encoding::Encrypted(bytes.ok_or_else(unknown)?.into())
@@ -208,7 +195,7 @@ impl FromStr for Recipe {
         for field in fields {
             let (name, list) = field.split_once('=').ok_or_else(unknown)?;
             match name {
-                _ if matches!(encoding, Encoding::Legacy(_) | Encoding::Encrypted(_)) => return Err(unknown()),
+                _ if matches!(encoding, Encoding::Encrypted(_)) => return Err(unknown()),
                 "headers" => {
                     let names = list.split(',').map(|name| HeaderName::from_bytes(name.as_bytes()));
                     headers = names.collect::<Result<_, _>>().map_err(|_| unknown())?;

@@ -10,7 +10,6 @@ mod forms;
 mod ignored_values;
 mod key;
 mod key_sources;
-mod legacy;
 mod multipart;
 mod problem;
 mod problem_pages;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use oncekey_config::{Config, PostgresUrl, RedisUrl, RouteConfig, StoreConfig, StoreUrl};
 use oncekey_core::Timestamp;
 use oncekey_store::{Clock as _, Guarantee, MemoryStore, Store, StoreError, StoreHandle, SystemClock};
-use oncekey_store_postgres::{FunctionStatus, inspect_function};
+use oncekey_store_postgres::{FunctionStatus, inspect_functions};
 use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
@@ -47,7 +47,7 @@ pub(super) async fn check(config: &Config, report: &mut Report) {
     let guarantee = match open_store(&config.store, report).await {
         Some(store) => {
             check_in_service(&config.store, report).await;
-            check_completion_function(config, report).await;
+            check_sql_functions(&config.store, report).await;
             with_timeout(&config.store, store.guarantee()).await
         }
         None => Ok(expected),
@@ -132,7 +132,7 @@ async fn check_postgres(url: &PostgresUrl, config: &Config, report: &mut Report)
     }
     if !info.other_schemas.is_empty() {
         let message = format!("another schema also contains oncekey's tables: {}", info.other_schemas.join(", "));
-        let hint = "give all gateways of a service the same search_path; otherwise each executes a key once";
+        let hint = "give all gateways of a service the same oncekey_schema; otherwise each executes a key once";
         report.warn("store", message, Some(hint));
     }
     check_clock(sent_at, info.now, received_at, report);
@@ -271,21 +271,18 @@ fn report_migration_needed(config: &StoreConfig, message: String, report: &mut R
     }
 }
 
-/// Checks the SQL function that the applications of transactional routes call.
-async fn check_completion_function(config: &Config, report: &mut Report) {
-    const CHECK: &str = "oncekey_complete";
-    let StoreUrl::Postgres(url) = &config.store.url else { return };
-    if !config.routes.iter().any(|route_config| route_config.route.get_policy().transactional) {
-        return;
-    }
-    let status = async { inspect_function(&store_factory::postgres_options(url, &config.store)?).await };
-    match with_timeout(&config.store, status).await {
+/// Checks the functions that applications call in their own transactions.
+async fn check_sql_functions(config: &StoreConfig, report: &mut Report) {
+    const CHECK: &str = "sql functions";
+    let StoreUrl::Postgres(url) = &config.url else { return };
+    let status = async { inspect_functions(&store_factory::postgres_options(url, config)?).await };
+    match with_timeout(config, status).await {
         Ok(FunctionStatus::Installed) => {
-            report.ok(CHECK, "the function is installed; the application's role needs EXECUTE");
+            report.ok(CHECK, "installed; an application's role needs USAGE on the schema and EXECUTE");
         }
-        Ok(FunctionStatus::Public) => {
-            let hint = "REVOKE ALL ON FUNCTION oncekey_complete FROM PUBLIC, and grant it to the application's role";
-            report.warn(CHECK, "every role can call the function", Some(hint));
+        Ok(FunctionStatus::Public(functions)) => {
+            let hint = "REVOKE EXECUTE from PUBLIC, and grant it to the application's role";
+            report.warn(CHECK, format_args!("every role can call {}", functions.join(", ")), Some(hint));
         }
         Ok(FunctionStatus::Broken(reason)) => {
             report.fail(

@@ -21,7 +21,7 @@ use crate::sql::{MICROSECOND, Statement, in_namespace};
 /// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) async fn log_sweep(session: &Session, stats: SweepStats, operator: &Operator) -> Result<(), PgError> {
     const INSERT: &str = "\
-        INSERT INTO idempotency_audit (created_at, action, deleted, marked_unknown, \
+        INSERT INTO oncekey.idempotency_audit (created_at, action, deleted, marked_unknown, \
             operator_name, interface, source_address, reason, call_id, namespace) \
         VALUES (coalesce($1, statement_timestamp()), 'sweep', $2, $3, $4, $5, $6, $7, $8, $9)";
     let now = session.server().clock_override();
@@ -47,7 +47,7 @@ pub(crate) async fn list(
         format!(
             "SELECT seq, created_at, id, namespace, scope_source, account_id, idempotency_key, route, before, after,
                  response_status, deleted, marked_unknown, operator_name, interface, source_address, reason, call_id
-             FROM idempotency_audit
+             FROM oncekey.idempotency_audit
              WHERE seq < $1 AND {in_namespace}
                  AND ($2 IS NULL OR id = $2)
                  AND ($3 IS NULL OR namespace = $3 AND id IS NOT NULL)
@@ -124,19 +124,19 @@ pub(crate) async fn trim(session: &Session, now: Timestamp, limit: i64) -> Resul
     static TRIM: Statement = Statement::new(|| {
         format!(
             "WITH oldest AS MATERIALIZED (
-                 SELECT seq, created_at FROM idempotency_audit ORDER BY seq LIMIT $2
+                 SELECT seq, created_at FROM oncekey.idempotency_audit ORDER BY seq LIMIT $2
              ), too_old AS (
                  SELECT seq FROM oldest WHERE created_at <= $1 - $3 * {MICROSECOND}
              ), over_limit AS (
-                 SELECT seq FROM idempotency_audit
-                 WHERE (SELECT max(seq) - min(seq) FROM idempotency_audit) >= $4 AND {in_namespace}
+                 SELECT seq FROM oncekey.idempotency_audit
+                 WHERE (SELECT max(seq) - min(seq) FROM oncekey.idempotency_audit) >= $4 AND {in_namespace}
                  ORDER BY seq DESC LIMIT $2 OFFSET $4
              ), locked AS MATERIALIZED (
-                 SELECT seq FROM idempotency_audit AS entry
+                 SELECT seq FROM oncekey.idempotency_audit AS entry
                      JOIN (SELECT seq FROM too_old UNION SELECT seq FROM over_limit) AS excess USING (seq)
                  LIMIT $2 FOR UPDATE OF entry SKIP LOCKED
              )
-             DELETE FROM idempotency_audit AS entry USING locked WHERE entry.seq = locked.seq RETURNING 1",
+             DELETE FROM oncekey.idempotency_audit AS entry USING locked WHERE entry.seq = locked.seq RETURNING 1",
             in_namespace = in_namespace("$5")
         )
     });

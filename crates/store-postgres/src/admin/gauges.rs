@@ -43,11 +43,11 @@ const FORCE_INDEXES: &str = "SET LOCAL enable_seqscan = off; SET LOCAL enable_bi
 fn processing_sql(now: &str, visible: &str) -> String {
     format!(
         "WITH running AS (
-             SELECT namespace, owner, started_at, deadline, {IS_SAFE_TO_RETRY} AS is_safe FROM idempotency_keys AS k
+             SELECT namespace, owner, started_at, deadline, {IS_SAFE_TO_RETRY} AS is_safe FROM oncekey.idempotency_keys AS k
              WHERE {IS_RUNNING} ORDER BY deadline LIMIT {MAX_RUNNING}
          ), claims AS (
              SELECT started_at, is_safe OR (deadline > {now} AND lease.alive_until > {now}) IS TRUE AS is_live
-             FROM running LEFT JOIN idempotency_nodes AS lease USING (owner) WHERE {visible}
+             FROM running LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner) WHERE {visible}
          )
          SELECT count(*) FILTER (WHERE is_live), count(*) FILTER (WHERE NOT is_live),
              (extract(epoch FROM {now} - min(started_at) FILTER (WHERE is_live)) * 1000000)::bigint
@@ -60,7 +60,7 @@ fn processing_sql(now: &str, visible: &str) -> String {
 fn unknown_sql(visible: &str) -> String {
     format!(
         "SELECT count(*) FROM (
-             SELECT FROM idempotency_keys WHERE status = 'unknown' AND ({visible}) IS TRUE LIMIT {MAX_UNKNOWN}
+             SELECT FROM oncekey.idempotency_keys WHERE status = 'unknown' AND ({visible}) IS TRUE LIMIT {MAX_UNKNOWN}
          ) AS unknown"
     )
 }
@@ -70,7 +70,7 @@ fn unknown_sql(visible: &str) -> String {
 fn expired_sql(now: &str, visible: &str) -> String {
     format!(
         "WITH expired AS (
-             SELECT expires_at, namespace FROM idempotency_keys WHERE expires_at <= {now} ORDER BY expires_at LIMIT 1000
+             SELECT expires_at, namespace FROM oncekey.idempotency_keys WHERE expires_at <= {now} ORDER BY expires_at LIMIT 1000
          )
          SELECT (extract(epoch FROM {now} - min(expires_at)) * 1000000)::bigint FROM expired WHERE {visible}"
     )
@@ -84,21 +84,21 @@ fn expired_sql(now: &str, visible: &str) -> String {
 /// the queue, searching from `first_turn`, and the retries that are due next.
 fn backlog_sql(now: &str, namespace: &str, first_turn: i64) -> String {
     let scale = format!(
-        "greatest(1, pg_relation_size('idempotency_queue') / (current_setting('block_size')::bigint * {SAMPLE_PAGES:.1}))"
+        "greatest(1, pg_relation_size('oncekey.idempotency_queue') / (current_setting('block_size')::bigint * {SAMPLE_PAGES:.1}))"
     );
     format!(
         "WITH next_retries AS (
-             SELECT enqueued_at FROM idempotency_queue WHERE namespace = {namespace} AND due_at IS NOT NULL
+             SELECT enqueued_at FROM oncekey.idempotency_queue WHERE namespace = {namespace} AND due_at IS NOT NULL
              ORDER BY due_at LIMIT (SELECT {MAX_RETRIES})
          ), head AS (
-             SELECT enqueued_at FROM idempotency_queue WHERE namespace = {namespace} AND turn >= {first_turn}
+             SELECT enqueued_at FROM oncekey.idempotency_queue WHERE namespace = {namespace} AND turn >= {first_turn}
              ORDER BY turn, enqueued_at LIMIT 1
          )
          SELECT (count(*) * {scale})::bigint, (count(turn) * {scale})::bigint, (extract(epoch FROM
              {now} - least(
                  min(enqueued_at), (SELECT min(enqueued_at) FROM next_retries), (SELECT enqueued_at FROM head)
              )) * 1000000)::bigint
-         FROM idempotency_queue TABLESAMPLE SYSTEM (100 / {scale}) WHERE namespace = {namespace}"
+         FROM oncekey.idempotency_queue TABLESAMPLE SYSTEM (100 / {scale}) WHERE namespace = {namespace}"
     )
 }
 
@@ -110,8 +110,8 @@ pub(crate) async fn read(session: &Session, queue_start: ScanPosition) -> Result
         || "statement_timestamp()".to_owned(),
         |PgTimestamp(now)| format!("(timestamptz 'epoch' + interval '{} microseconds')", now.as_micros()),
     );
-    // A namespace contains no characters that need escaping.
-    let namespace = format!("'{}'", session.server().namespace().as_str());
+    // A namespace contains no quotes. Its dots are escaped, so that `oncekey.` is not taken for the schema.
+    let namespace = format!("E'{}'", session.server().namespace().as_str().replace('.', "\\."));
     let visible = in_namespace(&namespace);
     let sql = [
         FORCE_INDEXES.to_owned(),

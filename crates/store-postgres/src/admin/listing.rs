@@ -32,7 +32,9 @@ static MATCHES_FILTER: Statement = Statement::new(|| {
 /// Selects the IDs of all running claims. The `ORDER BY` and the `LIMIT`, which is NULL and so limits
 /// nothing, make the planner use the index of running claims even without table statistics.
 pub(crate) static RUNNING_IDS: Statement = Statement::new(|| {
-    format!("SELECT id FROM idempotency_keys AS k WHERE {IS_RUNNING} ORDER BY deadline LIMIT (SELECT NULL::bigint)")
+    format!(
+        "SELECT id FROM oncekey.idempotency_keys AS k WHERE {IS_RUNNING} ORDER BY deadline LIMIT (SELECT NULL::bigint)"
+    )
 });
 
 /// Lists all records, or those in the state `$8`, newest claim first. Running claims are not in the
@@ -43,15 +45,15 @@ pub(crate) static RUNNING_IDS: Statement = Statement::new(|| {
 static LIST: Statement = Statement::new(|| {
     format!(
         "WITH page AS (
-             (SELECT * FROM idempotency_keys AS k
+             (SELECT * FROM oncekey.idempotency_keys AS k
               WHERE {IS_NOT_RUNNING} AND k.claim_no < $2
                   AND CASE WHEN ($8 IS NULL OR k.status = $8) AND {matches_filter} THEN true END
               ORDER BY k.claim_no DESC LIMIT (SELECT $9))
              UNION ALL
-             SELECT * FROM idempotency_keys AS k
+             SELECT * FROM oncekey.idempotency_keys AS k
              WHERE $8 IS NULL AND k.id = ANY (ARRAY({running_ids})) AND k.claim_no < $2 AND {matches_filter}
          )
-         SELECT {RECORD_COLUMNS} FROM page AS k LEFT JOIN idempotency_nodes AS lease USING (owner)
+         SELECT {RECORD_COLUMNS} FROM page AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
          ORDER BY k.claim_no DESC LIMIT $9",
         matches_filter = *MATCHES_FILTER,
         running_ids = *RUNNING_IDS
@@ -64,11 +66,11 @@ static LIST_PROCESSING_OR_UNKNOWN: Statement = Statement::new(|| {
     format!(
         "WITH candidates AS MATERIALIZED (
              ({running_ids})
-             UNION SELECT id FROM idempotency_keys WHERE $8 = 'unknown' AND status = 'unknown'
-             UNION SELECT id FROM idempotency_queue WHERE $8 = 'processing'
+             UNION SELECT id FROM oncekey.idempotency_keys WHERE $8 = 'unknown' AND status = 'unknown'
+             UNION SELECT id FROM oncekey.idempotency_queue WHERE $8 = 'processing'
          )
          SELECT {RECORD_COLUMNS}
-         FROM idempotency_keys AS k LEFT JOIN idempotency_nodes AS lease USING (owner)
+         FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
          WHERE k.id = ANY (ARRAY(SELECT id FROM candidates)) AND k.claim_no < $2 AND {matches_filter}
          ORDER BY k.claim_no DESC LIMIT $9",
         matches_filter = *MATCHES_FILTER,
@@ -148,9 +150,9 @@ pub(crate) async fn stats(session: &Session) -> Result<Stats, PgError> {
 /// exact. A table larger than `max_pages` is sampled down to about that size.
 pub(crate) async fn count(session: &Session, max_pages: f64) -> Result<(Stats, bool), PgError> {
     const SIZE: &str = "\
-        SELECT pg_relation_size('idempotency_keys') / current_setting('block_size')::bigint, \
-               pg_total_relation_size('idempotency_keys') + pg_total_relation_size('idempotency_nodes') \
-               + pg_total_relation_size('idempotency_audit') + pg_total_relation_size('idempotency_queue')";
+        SELECT pg_relation_size('oncekey.idempotency_keys') / current_setting('block_size')::bigint, \
+               pg_total_relation_size('oncekey.idempotency_keys') + pg_total_relation_size('oncekey.idempotency_nodes') \
+               + pg_total_relation_size('oncekey.idempotency_audit') + pg_total_relation_size('oncekey.idempotency_queue')";
     static COUNT: Statement = Statement::new(|| {
         format!(
             "SELECT CASE
@@ -158,7 +160,7 @@ pub(crate) async fn count(session: &Session, max_pages: f64) -> Result<(Stats, b
                  WHEN k.deadline > {NOW} AND lease.alive_until > {NOW} THEN 'processing'
                  ELSE 'unknown'
              END AS effective_state, count(*)
-             FROM idempotency_keys AS k TABLESAMPLE SYSTEM ($2) LEFT JOIN idempotency_nodes AS lease USING (owner)
+             FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM ($2) LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
              WHERE {in_namespace}
              GROUP BY effective_state",
             in_namespace = in_namespace("$3")

@@ -17,7 +17,7 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Row, Statement};
 
-use crate::connection::{Param, direct};
+use crate::connection::{Param, Server, direct};
 use crate::error::PgError;
 
 /// A connection stops preparing statements after this many invalidations.
@@ -63,18 +63,19 @@ impl StatementCache {
     /// unprepared.
     pub(crate) async fn query(
         &self,
+        server: &Server,
         client: &Client,
         sql: &'static str,
         params: &[Param<'_>],
     ) -> Result<Vec<Row>, PgError> {
         if self.invalidations.load(Ordering::Relaxed) < MAX_INVALIDATIONS {
             let cell = Arc::clone(self.statements.lock().entry(sql).or_default());
-            match run(&cell, client, sql, params).await {
+            match run(&cell, server, client, sql, params).await {
                 Err(failure) if is_stale_statement(&failure) => self.invalidate(sql, &cell),
                 result => return result,
             }
         }
-        Ok(client.query_typed(sql, params).await?)
+        Ok(client.query_typed(&server.qualify(sql), params).await?)
     }
 
     /// Removes a statement unless it has already been replaced.
@@ -89,13 +90,14 @@ impl StatementCache {
 
 async fn run(
     cell: &OnceCell<Statement>,
+    server: &Server,
     client: &Client,
     sql: &'static str,
     params: &[Param<'_>],
 ) -> Result<Vec<Row>, PgError> {
     let prepare = || async {
         let types: Vec<Type> = params.iter().map(|(_, kind)| kind.clone()).collect();
-        client.prepare_typed(sql, &types).await.map_err(|error| PgError::from(error).while_preparing())
+        client.prepare_typed(&server.qualify(sql), &types).await.map_err(|error| PgError::from(error).while_preparing())
     };
     let statement = cell.get_or_try_init(prepare).await?;
     let values: Vec<&(dyn ToSql + Sync)> = params.iter().map(|(value, _)| *value).collect();

@@ -45,7 +45,7 @@ const MAX_URGENT_PENDING: usize = 256;
 
 /// Commits a change that has no effect: an expired lease for an owner that does not exist.
 const NO_OP_WRITE: &str = "\
-    INSERT INTO idempotency_nodes (owner, alive_until) VALUES ('replication test', '-infinity')
+    INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES ('replication test', '-infinity')
     ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until";
 
 /// An operation that can be written in batches.

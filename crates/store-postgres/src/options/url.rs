@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::error::Error as _;
 use std::time::Duration;
 
+use oncekey_core::sql::Schema;
 use oncekey_store_tls::{TlsOptions, Verification};
 use percent_encoding::percent_decode_str;
 use tokio_postgres::Config;
@@ -21,7 +22,7 @@ fn invalid(reason: &str) -> UrlError {
     UrlError(reason.to_owned())
 }
 
-pub(super) fn parse(url: &str, defaults: &[(&str, String)]) -> Result<(Config, TlsOptions), UrlError> {
+pub(super) fn parse(url: &str, defaults: &[(&str, String)]) -> Result<(Config, TlsOptions, Schema), UrlError> {
     let given = defaults.iter().cloned().chain(split(url)?);
     let mut parameters: Parameters<'_> = given.filter(|(_, value)| !value.is_empty()).collect();
     let host = parameters.get("host").or_else(|| parameters.get("hostaddr"));
@@ -38,13 +39,15 @@ pub(super) fn parse(url: &str, defaults: &[(&str, String)]) -> Result<(Config, T
     // tokio-postgres would read this value as seconds.
     let tcp_timeout = parameters.remove("tcp_user_timeout").map(|millis| millis.parse()).transpose();
     let tcp_timeout = tcp_timeout.map_err(|_| invalid("tcp_user_timeout must be a number of milliseconds"))?;
+    let schema = parameters.remove("oncekey_schema").map_or_else(|| Ok(Schema::default()), |name| name.parse());
+    let schema = schema.map_err(|error| UrlError(format!("oncekey_schema is invalid: {error}")))?;
 
     let mut config = to_config(&parameters)?;
     config.ssl_mode(ssl_mode).target_session_attrs(TargetSessionAttrs::ReadWrite);
     if let Some(millis) = tcp_timeout {
         config.tcp_user_timeout(Duration::from_millis(millis));
     }
-    Ok((config, tls))
+    Ok((config, tls, schema))
 }
 
 /// Returns every part of the URL as a parameter. The query comes last because it takes precedence.

@@ -60,15 +60,15 @@ fn store_requests_sql(first_param: usize, enqueued_at: &str) -> String {
              FROM claims WHERE (id IN (SELECT id FROM granted)) IS TRUE
          ), queue AS MATERIALIZED (
              SELECT least(last_value, (
-                 SELECT turn + 1 FROM idempotency_queue WHERE namespace = ${namespace} AND turn >= ${first_turn}
+                 SELECT turn + 1 FROM oncekey.idempotency_queue WHERE namespace = ${namespace} AND turn >= ${first_turn}
                  ORDER BY turn, enqueued_at LIMIT 1
              )) AS next_turn
-             FROM idempotency_turns
+             FROM oncekey.idempotency_turns
          ), stored_requests AS (
-             INSERT INTO idempotency_queue (namespace, id, token, request, enqueued_at, scope, turn)
+             INSERT INTO oncekey.idempotency_queue (namespace, id, token, request, enqueued_at, scope, turn)
              SELECT ${namespace}, id, token, (${requests}::bytea[])[ordinal], {enqueued_at}, scope,
                  greatest(next_turn, (
-                     SELECT queued.turn + 1 FROM idempotency_queue AS queued
+                     SELECT queued.turn + 1 FROM oncekey.idempotency_queue AS queued
                      WHERE queued.scope = added.scope AND queued.turn >= next_turn
                      ORDER BY queued.scope DESC, queued.turn DESC LIMIT 1
                  )) + row_number() OVER (PARTITION BY scope ORDER BY ordinal) - 1

@@ -114,22 +114,22 @@ impl Purpose {
 /// Existing IDs are skipped without locking, so a duplicate needs no transaction ID and no disk
 /// flush. It does consume a sequence value, and one in 32 of those is written to the WAL.
 ///
-/// An application that has called `oncekey_complete` keeps the row locked until it commits. `ON
+/// An application that has called `oncekey.complete` keeps the row locked until it commits. `ON
 /// CONFLICT` would wait for that commit and stall the whole batch, so claims whose existing record is
 /// `transactional` are filtered out first.
 pub(crate) fn insert_sql(source: &str, purpose: Purpose) -> String {
     let (lifetime, attempts) = (purpose.lifetime(), purpose.added_attempts());
     format!(
-        "INSERT INTO idempotency_keys (
+        "INSERT INTO oncekey.idempotency_keys (
              id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe,
              route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, transactional,
              status, created_at, started_at, deadline, claim_no, attempts)
          SELECT id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe,
              route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, transactional,
-             'processing', {NOW}, {NOW}, {NOW} + {lifetime}, nextval('idempotency_claims'), {attempts}
+             'processing', {NOW}, {NOW}, {NOW} + {lifetime}, nextval('oncekey.idempotency_claims'), {attempts}
          FROM {source} AS claim
          WHERE {SET_LOCK_TIMEOUT}
-             AND (SELECT k.transactional FROM idempotency_keys AS k WHERE k.id = claim.id) IS NOT TRUE
+             AND (SELECT k.transactional FROM oncekey.idempotency_keys AS k WHERE k.id = claim.id) IS NOT TRUE
          ON CONFLICT (id) DO NOTHING
          RETURNING id, attempts, started_at"
     )
@@ -158,14 +158,14 @@ pub(crate) fn replace_ctes(purpose: Purpose) -> String {
              SELECT * FROM unnest($19::bytea[], $20::text[], $21::boolean[], $22::text[])
                  WITH ORDINALITY AS expected (token, status, had_expired, cause, ordinal)
          ), leases AS MATERIALIZED (
-             SELECT owner, alive_until FROM idempotency_nodes
+             SELECT owner, alive_until FROM oncekey.idempotency_nodes
              WHERE owner = ANY (ARRAY(
-                 SELECT k.owner FROM claims JOIN idempotency_keys AS k USING (id) WHERE k.status = 'processing'))
+                 SELECT k.owner FROM claims JOIN oncekey.idempotency_keys AS k USING (id) WHERE k.status = 'processing'))
              ORDER BY owner FOR SHARE
          ), granted AS (
-             UPDATE idempotency_keys AS k
+             UPDATE oncekey.idempotency_keys AS k
              SET status = 'processing', token = claim.token, owner = claim.owner, cause = expected.cause,
-                 transactional = claim.transactional, claim_no = nextval('idempotency_claims'),
+                 transactional = claim.transactional, claim_no = nextval('oncekey.idempotency_claims'),
                  route = claim.route, method = claim.method, path = claim.path,
                  claim_ttl_micros = claim.claim_ttl_micros,
                  ttl_micros = claim.ttl_micros, unknown_ttl_micros = claim.unknown_ttl_micros,

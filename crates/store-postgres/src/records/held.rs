@@ -1,7 +1,7 @@
 //! Avoids waiting for rows that an application's transaction has locked, or "holds" (protocol rule
 //! X4).
 //!
-//! A call to `oncekey_complete` locks a running transactional record until the application commits.
+//! A call to `oncekey.complete` locks a running transactional record until the application commits.
 //! A statement that waited for that lock would delay every other key on its connection.
 
 use oncekey_core::{Record, RecordId, State};
@@ -19,7 +19,7 @@ use crate::schema::row::{self, PgId};
 pub(crate) fn is_not_held(id: &str) -> String {
     format!(
         "(NOT k.transactional OR k.status <> 'processing' OR EXISTS (
-             SELECT FROM idempotency_keys AS unlocked WHERE unlocked.id = {id} FOR UPDATE SKIP LOCKED))"
+             SELECT FROM oncekey.idempotency_keys AS unlocked WHERE unlocked.id = {id} FOR UPDATE SKIP LOCKED))"
     )
 }
 
@@ -32,7 +32,7 @@ pub(crate) fn may_be_held(record: &Record) -> bool {
 /// Returns the IDs for which [`may_be_held`] is true, without decoding the records.
 pub(crate) async fn possibly_held_ids(session: &Session, ids: &[RecordId]) -> Result<Vec<RecordId>, PgError> {
     const SELECT: &str =
-        "SELECT id FROM idempotency_keys WHERE id = ANY ($1) AND transactional AND status = 'processing'";
+        "SELECT id FROM oncekey.idempotency_keys WHERE id = ANY ($1) AND transactional AND status = 'processing'";
     if ids.is_empty() {
         return Ok(Vec::new());
     }

@@ -51,7 +51,7 @@ pub(crate) struct OutcomeTimes {
 pub(crate) fn finish_first_attempts_sql(first_param: usize) -> String {
     let [ids, tokens, states, statuses, heads, bodies] = std::array::from_fn(|offset| first_param + offset);
     format!(
-        "UPDATE idempotency_keys AS k
+        "UPDATE oncekey.idempotency_keys AS k
          SET status = outcome.state, cause = NULL,
              completed_at = {NOW}, expires_at = {NOW} + k.ttl_micros * {MICROSECOND},
              response_status = outcome.status, response_headers = outcome.head, response_body = outcome.body
@@ -74,7 +74,7 @@ static FINISH_FIRST_ATTEMPTS: Statement = Statement::new(|| finish_first_attempt
 /// Returns the condition that record `k` accepts `outcome`. `outcome.from_states` comes from the core
 /// state machine.
 ///
-/// The application can complete a `transactional` record by calling `oncekey_complete`. Such a record
+/// The application can complete a `transactional` record by calling `oncekey.complete`. Such a record
 /// must still be `processing`, so that a committed response is not overwritten. The application must
 /// not have locked it, because waiting would stall the batch.
 fn accepts_outcome() -> String {
@@ -90,7 +90,7 @@ fn accepts_outcome() -> String {
 static FINISH: Statement = Statement::new(|| {
     format!(
         "WITH finished AS (
-             UPDATE idempotency_keys AS k
+             UPDATE oncekey.idempotency_keys AS k
              SET status = outcome.state, cause = outcome.cause,
                  attempts = greatest(k.attempts - outcome.is_reverted::integer, 0),
                  completed_at = {NOW},
@@ -103,7 +103,7 @@ static FINISH: Statement = Statement::new(|| {
              WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT} AND {accepts_outcome}
              RETURNING k.id, k.completed_at, k.expires_at, k.status
          ), deleted_requests AS (
-             DELETE FROM idempotency_queue AS queued USING finished
+             DELETE FROM oncekey.idempotency_queue AS queued USING finished
              WHERE queued.id = finished.id AND finished.status <> 'unknown'
          )
          SELECT id, NULL::integer, completed_at, expires_at FROM finished",
@@ -117,16 +117,16 @@ static FINISH: Statement = Statement::new(|| {
 static RELEASE: Statement = Statement::new(|| {
     format!(
         "WITH released AS (
-             DELETE FROM idempotency_keys AS k
+             DELETE FROM oncekey.idempotency_keys AS k
              USING unnest($3::uuid[], $4::bytea[], $5::text[])
                  WITH ORDINALITY AS outcome (id, token, from_states, ordinal)
              WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT} AND {accepts_outcome} AND NOT EXISTS (
-                 SELECT FROM idempotency_steps AS step WHERE step.id = k.id AND step.record_created_at = k.created_at)
+                 SELECT FROM oncekey.idempotency_steps AS step WHERE step.id = k.id AND step.record_created_at = k.created_at)
              RETURNING k.id
          ), deleted_steps AS (
-             DELETE FROM idempotency_steps AS step USING released WHERE step.id = released.id
+             DELETE FROM oncekey.idempotency_steps AS step USING released WHERE step.id = released.id
          ), deleted_requests AS (
-             DELETE FROM idempotency_queue AS queued USING released WHERE queued.id = released.id
+             DELETE FROM oncekey.idempotency_queue AS queued USING released WHERE queued.id = released.id
          )
          SELECT id, NULL::integer, {NOW}, {NOW} FROM released",
         accepts_outcome = accepts_outcome()

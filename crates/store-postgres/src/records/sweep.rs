@@ -25,7 +25,7 @@ use crate::sql::{IS_RUNNING, IS_SAFE_TO_RETRY, MICROSECOND, Statement};
 /// Claims that started after `$1` are left for the next sweep. PostgreSQL checks a concurrently replaced
 /// row against this statement's snapshot of the leases, in which the new owner may be missing.
 ///
-/// If the application's writes can only commit together with the record, through `oncekey_complete`,
+/// If the application's writes can only commit together with the record, through `oncekey.complete`,
 /// an unfinished record proves that the attempt had no effect. Unless an earlier attempt has an
 /// unknown outcome, such a claim is safe to retry and becomes `failed` instead. If it also has a queued
 /// request, it is left unchanged so that a worker can take it over.
@@ -33,16 +33,16 @@ static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
     format!(
         "WITH expired_claims AS MATERIALIZED (
              SELECT k.id, {IS_SAFE_TO_RETRY} AS is_safe, least($1, k.deadline) AS ended_at
-             FROM idempotency_keys AS k
+             FROM oncekey.idempotency_keys AS k
              WHERE {IS_RUNNING}
                  AND (k.deadline <= $1
                      OR k.started_at <= $1
-                         AND k.owner <> ALL (ARRAY(SELECT owner FROM idempotency_nodes WHERE alive_until > $1)))
+                         AND k.owner <> ALL (ARRAY(SELECT owner FROM oncekey.idempotency_nodes WHERE alive_until > $1)))
                  AND (NOT {IS_SAFE_TO_RETRY}
-                     OR (SELECT queued.id FROM idempotency_queue AS queued WHERE queued.id = k.id) IS NULL)
+                     OR (SELECT queued.id FROM oncekey.idempotency_queue AS queued WHERE queued.id = k.id) IS NULL)
              ORDER BY k.deadline LIMIT (SELECT $2) FOR NO KEY UPDATE OF k SKIP LOCKED
          )
-         UPDATE idempotency_keys AS k
+         UPDATE oncekey.idempotency_keys AS k
          SET status = CASE WHEN is_safe THEN 'failed' ELSE 'unknown' END,
              cause = CASE WHEN NOT is_safe THEN 'owner lost' END,
              completed_at = ended_at,
@@ -60,27 +60,27 @@ static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
 static DELETE_EXPIRED_RECORDS: Statement = Statement::new(|| {
     format!(
         "WITH finished AS MATERIALIZED (
-             SELECT id FROM idempotency_keys WHERE expires_at <= $1
+             SELECT id FROM oncekey.idempotency_keys WHERE expires_at <= $1
              ORDER BY expires_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
          ), abandoned AS MATERIALIZED (
-             SELECT id FROM idempotency_keys AS k
+             SELECT id FROM oncekey.idempotency_keys AS k
              WHERE {IS_RUNNING} AND k.deadline <= $1 AND k.deadline + k.unknown_ttl_micros * {MICROSECOND} <= $1
              ORDER BY k.deadline LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
          ), expired AS MATERIALIZED (
              SELECT id FROM finished UNION ALL SELECT id FROM abandoned LIMIT $2
          ), deleted_steps AS (
-             DELETE FROM idempotency_steps WHERE id = ANY (ARRAY(SELECT id FROM expired))
+             DELETE FROM oncekey.idempotency_steps WHERE id = ANY (ARRAY(SELECT id FROM expired))
          ), deleted_requests AS (
-             DELETE FROM idempotency_queue WHERE id = ANY (ARRAY(SELECT id FROM expired))
+             DELETE FROM oncekey.idempotency_queue WHERE id = ANY (ARRAY(SELECT id FROM expired))
          ), deleted_records AS (
-             DELETE FROM idempotency_keys WHERE id = ANY (ARRAY(SELECT id FROM expired))
+             DELETE FROM oncekey.idempotency_keys WHERE id = ANY (ARRAY(SELECT id FROM expired))
          )
          SELECT count(*) FROM expired"
     )
 });
 
 /// Every process start adds a lease, so expired ones must be deleted. A missing lease counts as expired.
-const DELETE_EXPIRED_LEASES: &str = "DELETE FROM idempotency_nodes WHERE alive_until <= $1";
+const DELETE_EXPIRED_LEASES: &str = "DELETE FROM oncekey.idempotency_nodes WHERE alive_until <= $1";
 
 /// See [`oncekey_store::Store::sweep`].
 pub(crate) async fn sweep(session: &Session, now: Timestamp, limit: u32) -> Result<SweepStats, PgError> {

@@ -1,82 +1,80 @@
 //! Read-only inspection of a database's privileges, settings and clock.
 
 use oncekey_core::Timestamp;
+use oncekey_core::sql::VERSION;
 use oncekey_store::{Guarantee, StoreError};
 use tokio_postgres::types::Type;
 
 use crate::connection::{Server, Session};
 use crate::error::PgError;
 use crate::schema::row::PgTimestamp;
-use crate::schema::{TABLES, VERSION, current_version};
+use crate::schema::{TABLES, current_version};
 use crate::{PostgresOptions, guarantee};
 
-/// Lists the required privileges that the role lacks on existing tables and sequences.
-const MISSING_PRIVILEGES: &str = "SELECT wanted || ' on ' || name \
+/// Precedes the queries that return lists. `$1` is the store's schema, and `$2` lists its tables.
+///
+/// `own` has the relations in the schema. Looking them up by name would fail if the role lacks `USAGE`.
+const OWN_RELATIONS: &str = "WITH own AS \
+    (SELECT c.* FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace WHERE nspname = $1)";
+
+/// Lists the required privileges that the role lacks on the schema and its existing tables and sequences.
+const MISSING_PRIVILEGES: &str = "SELECT 'USAGE on schema ' || nspname FROM pg_namespace \
+    WHERE nspname = $1 AND NOT has_schema_privilege(oid, 'USAGE') \
+    UNION ALL SELECT 'a row security policy on ' || relname FROM own \
+    WHERE relname = ANY ($2) AND row_security_active(oid) AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid = own.oid) \
+    UNION ALL SELECT wanted || ' on ' || name \
     FROM (VALUES ('idempotency_keys', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
                  ('idempotency_nodes', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
                  ('idempotency_audit', ARRAY['SELECT', 'INSERT', 'DELETE']), \
                  ('idempotency_queue', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
                  ('idempotency_steps', ARRAY['SELECT', 'DELETE']), \
                  ('oncekey_schema', ARRAY['SELECT'])) AS tables (name, rights), unnest(rights) AS wanted \
-    WHERE NOT has_table_privilege(to_regclass(name), wanted) \
+    WHERE NOT has_table_privilege((SELECT oid FROM own WHERE relname = name), wanted) \
     UNION ALL SELECT wanted || ' on ' || name \
     FROM (VALUES ('idempotency_claims', 'USAGE'), ('idempotency_turns', 'SELECT'), ('idempotency_turns', 'UPDATE')) \
         AS sequences (name, wanted) \
-    WHERE NOT has_sequence_privilege(to_regclass(name), wanted)";
-
-// In the following queries, `$1` lists the store's tables.
-
-/// Finds tables that the role cannot use despite its table privileges. PostgreSQL silently skips a
-/// schema in the search path if the role lacks `USAGE` on it.
-const HIDDEN_TABLES: &str = "SELECT 'USAGE on schema ' || nspname \
-    FROM unnest(string_to_array(current_setting('search_path'), ',')) AS path (name) \
-    JOIN pg_namespace AS n ON nspname = replace(btrim(name, ' \"'), '$user', current_user) \
-    WHERE NOT has_schema_privilege(n.oid, 'USAGE') AND to_regclass('oncekey_schema') IS NULL \
-        AND (current_schema() IS NULL \
-            OR EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid AND relname = 'oncekey_schema')) \
-    UNION ALL SELECT 'a row security policy on ' || name FROM unnest($1) AS name \
-    WHERE row_security_active(to_regclass(name)) \
-        AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid = to_regclass(name))";
+    WHERE NOT has_sequence_privilege((SELECT oid FROM own WHERE relname = name), wanted)";
 
 /// Lists the tables that do not exist.
-const ABSENT_TABLES: &str = "SELECT 'the table ' || name FROM unnest($1) AS name WHERE to_regclass(name) IS NULL";
+const ABSENT_TABLES: &str =
+    "SELECT 'the table ' || name FROM unnest($2) AS name WHERE name NOT IN (SELECT relname FROM own)";
 
-/// Lists the existing tables that the role does not own.
-const UNOWNED_TABLES: &str = "SELECT 'ownership of ' || name \
-    FROM unnest($1) AS name JOIN pg_class ON oid = to_regclass(name) WHERE NOT pg_has_role(relowner, 'USAGE')";
+/// Names the privilege that the role lacks to create tables in the schema, which may not exist yet.
+const MISSING_TO_CREATE: &str = "SELECT 'CREATE on schema ' || nspname FROM pg_namespace \
+    WHERE nspname = $1 AND NOT has_schema_privilege(oid, 'CREATE') \
+    UNION ALL SELECT format('CREATE on database %s (to create the schema %s)', current_database(), $1) \
+    WHERE NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = $1) AND NOT has_database_privilege(current_database(), 'CREATE')";
 
 /// Lists the missing privileges for building the scope index, unless it already exists.
-const MISSING_FOR_QUOTAS: &str = "SELECT wanted FROM pg_class, LATERAL (VALUES \
+const MISSING_FOR_QUOTAS: &str = "SELECT wanted FROM own, LATERAL (VALUES \
         ('ownership of idempotency_keys', pg_has_role(relowner, 'USAGE')), \
         ('CREATE on the schema', has_schema_privilege(relnamespace, 'CREATE'))) AS needs (wanted, held) \
-    WHERE oid = to_regclass('idempotency_keys') AND NOT held \
-        AND NOT EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('idempotency_keys_scope') AND indisvalid)";
+    WHERE relname = 'idempotency_keys' AND NOT held AND NOT EXISTS ( \
+        SELECT FROM own JOIN pg_index ON indexrelid = own.oid WHERE relname = 'idempotency_keys_scope' AND indisvalid)";
 
 /// Lists the missing privileges for creating and using the table of shadow mode counts.
 const MISSING_FOR_SHADOW_MODE: &str = "SELECT wanted || ' on oncekey_shadow_counts' \
     FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS wanted \
-    WHERE NOT has_table_privilege(to_regclass('oncekey_shadow_counts'), wanted) \
-    UNION ALL SELECT 'CREATE on the schema' WHERE to_regclass('oncekey_shadow_counts') IS NULL \
-        AND has_schema_privilege(current_schema(), 'CREATE') IS NOT TRUE";
+    WHERE NOT has_table_privilege((SELECT oid FROM own WHERE relname = 'oncekey_shadow_counts'), wanted) \
+    UNION ALL SELECT 'CREATE on the schema' FROM pg_namespace WHERE nspname = $1 \
+        AND NOT has_schema_privilege(oid, 'CREATE') AND NOT EXISTS (SELECT FROM own WHERE relname = 'oncekey_shadow_counts')";
 
 /// Lists direct grants, and the members of the predefined roles that can access every table.
 const OTHER_ROLES: &str = "SELECT DISTINCT coalesce(rolname::text, 'PUBLIC') \
-    FROM unnest($1) AS name JOIN pg_class AS c ON c.oid = to_regclass(name), \
-        LATERAL (SELECT grantee FROM aclexplode(relacl) \
-            UNION SELECT grantee FROM pg_attribute, aclexplode(attacl) WHERE attrelid = c.oid \
+    FROM own, LATERAL (SELECT grantee FROM aclexplode(relacl) \
+            UNION SELECT grantee FROM pg_attribute, aclexplode(attacl) WHERE attrelid = own.oid \
             UNION SELECT member FROM pg_auth_members \
                 WHERE roleid IN (to_regrole('pg_read_all_data'), to_regrole('pg_write_all_data'))) AS grants \
         LEFT JOIN pg_roles AS r ON r.oid = grantee \
-    WHERE grantee <> relowner AND rolname IS DISTINCT FROM current_user AND rolsuper IS NOT TRUE ORDER BY 1";
+    WHERE relname = ANY ($2) AND grantee <> relowner AND rolname IS DISTINCT FROM current_user AND rolsuper IS NOT TRUE \
+    ORDER BY 1";
 
 /// Lists the other schemas that contain oncekey's tables.
-const OTHER_SCHEMAS: &str = "SELECT nspname::text FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace \
-    WHERE relname = 'oncekey_schema' AND c.oid IS DISTINCT FROM to_regclass('oncekey_schema') ORDER BY 1";
+const OTHER_SCHEMAS: &str = "SELECT nspname::text FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace \
+    WHERE relname = 'oncekey_schema' AND nspname <> $1 ORDER BY 1";
 
-/// Selects the current time and whether the role can create tables. Here `$1` is a test's simulated
-/// time, or NULL.
-const CLOCK_AND_CREATE: &str = "SELECT coalesce($1, clock_timestamp()), \
-    coalesce(has_schema_privilege(current_schema(), 'CREATE'), false)";
+/// Selects the current time. Here `$1` is a test's simulated time, or NULL.
+const CLOCK: &str = "SELECT coalesce($1, clock_timestamp())";
 
 /// The result of [`preflight()`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,18 +109,16 @@ pub async fn preflight(options: &PostgresOptions) -> Result<PreflightReport, Sto
 async fn inspect(options: &PostgresOptions) -> Result<PreflightReport, PgError> {
     let session = Session::for_scans(&Server::new(options.clone())?);
     let clock_override = session.server().clock_override();
-    let rows = session.read(CLOCK_AND_CREATE, &[(&clock_override, Type::TIMESTAMPTZ)]).await?;
+    let rows = session.read(CLOCK, &[(&clock_override, Type::TIMESTAMPTZ)]).await?;
     let row = rows.first().ok_or(PgError::Other("clock query returned no rows"))?;
     let now = row.try_get::<_, PgTimestamp>(0)?.0;
-    let may_create: bool = row.try_get(1)?;
-    let mut missing = [list(&session, HIDDEN_TABLES).await?, list(&session, MISSING_PRIVILEGES).await?].concat();
+    let missing_to_create = list(&session, MISSING_TO_CREATE).await?;
+    let may_create = missing_to_create.is_empty();
+    let mut missing = list(&session, MISSING_PRIVILEGES).await?;
     let mut missing_for_migration = Vec::new();
     match current_version(&session).await {
         Ok(VERSION) => missing.extend(list(&session, ABSENT_TABLES).await?),
-        Ok(_) => {
-            missing_for_migration = list(&session, UNOWNED_TABLES).await?;
-            missing_for_migration.extend((!may_create).then(|| "CREATE on a schema in its search_path".to_owned()));
-        }
+        Ok(_) => missing_for_migration = missing_to_create,
         // Opening the store reports an unreadable or incompatible schema.
         Err(_) => {}
     }
@@ -141,6 +137,8 @@ async fn inspect(options: &PostgresOptions) -> Result<PreflightReport, PgError> 
 
 /// Returns the first column of each row.
 async fn list(session: &Session, sql: &str) -> Result<Vec<String>, PgError> {
-    let rows = session.read(sql, &[(&&TABLES[..], Type::TEXT_ARRAY)]).await?;
+    let schema = session.server().options().schema.to_string();
+    let sql = format!("{OWN_RELATIONS} {sql}");
+    let rows = session.read(&sql, &[(&schema, Type::TEXT), (&&TABLES[..], Type::TEXT_ARRAY)]).await?;
     Ok(rows.iter().map(|row| row.try_get(0)).collect::<Result<_, _>>()?)
 }

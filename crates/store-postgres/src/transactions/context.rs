@@ -54,14 +54,14 @@ impl TransactionContext {
     }
 
     /// Inserts a marker through the store and reads it through the pool. This proves that both use
-    /// the same tables, regardless of URLs, poolers and search paths. The marker is a node with an
+    /// the same tables, regardless of URLs and poolers. The marker is a node with an
     /// unexpired lease, so that sweeps do not delete it.
     async fn verify(&self, pool: &impl Pool) -> Result<(), StoreError> {
         const INSERT_MARKER: &str = "\
-            INSERT INTO idempotency_nodes (owner, alive_until) \
+            INSERT INTO oncekey.idempotency_nodes (owner, alive_until) \
             VALUES (uuid_send(gen_random_uuid()), coalesce($1, clock_timestamp()) + interval '10 minutes') \
             RETURNING encode(owner, 'hex')";
-        const DELETE_MARKER: &str = "DELETE FROM idempotency_nodes WHERE owner = decode($1, 'hex')";
+        const DELETE_MARKER: &str = "DELETE FROM oncekey.idempotency_nodes WHERE owner = decode($1, 'hex')";
         let now = self.server.clock_override();
         let inserted =
             self.control.query(INSERT_MARKER, &[(&now, Type::TIMESTAMPTZ)]).await.map_err(PgError::into_open_error)?;
@@ -71,15 +71,16 @@ impl TransactionContext {
             .ok_or(PgError::Other("marker insert returned no rows"))
             .map_err(PgError::not_applied)?;
         let check = format!(
-            "SELECT EXISTS (SELECT FROM idempotency_nodes WHERE owner = decode('{marker}', 'hex'))::text, \
-                 (has_table_privilege('idempotency_keys', 'SELECT') AND has_table_privilege('idempotency_keys', 'INSERT') \
-                     AND has_table_privilege('idempotency_keys', 'UPDATE') \
-                     AND has_table_privilege('idempotency_nodes', 'UPDATE') \
-                     AND has_table_privilege('idempotency_queue', 'SELECT') \
-                     AND has_table_privilege('idempotency_queue', 'DELETE') \
-                     AND has_sequence_privilege('idempotency_claims', 'USAGE'))::text"
+            "SELECT EXISTS (SELECT FROM oncekey.idempotency_nodes WHERE owner = decode('{marker}', 'hex'))::text, \
+                 (has_table_privilege('oncekey.idempotency_keys', 'SELECT') \
+                     AND has_table_privilege('oncekey.idempotency_keys', 'INSERT') \
+                     AND has_table_privilege('oncekey.idempotency_keys', 'UPDATE') \
+                     AND has_table_privilege('oncekey.idempotency_nodes', 'UPDATE') \
+                     AND has_table_privilege('oncekey.idempotency_queue', 'SELECT') \
+                     AND has_table_privilege('oncekey.idempotency_queue', 'DELETE') \
+                     AND has_sequence_privilege('oncekey.idempotency_claims', 'USAGE'))::text"
         );
-        let result = self.with_pool_timeout(pool.query_text(check)).await;
+        let result = self.with_pool_timeout(pool.query_text(self.server.qualify(&check).into_owned())).await;
         self.control.query(DELETE_MARKER, &[(&marker, Type::TEXT)]).await.map_err(PgError::into_open_error)?;
         let misconfigured = |reason| Err(StoreError::Misconfigured(TransactionError::Misconfigured(reason).into()));
         match result {
@@ -90,14 +91,11 @@ impl TransactionContext {
                      idempotency_keys, SELECT and UPDATE on idempotency_nodes, SELECT and DELETE on \
                      idempotency_queue, and USAGE on the sequence idempotency_claims",
                 ),
-                _ => misconfigured(
-                    "the pool and the store see different tables; use the same database, with the same schema \
-                     first in search_path",
-                ),
+                _ => misconfigured("the pool and the store see different tables; use the same database"),
             },
-            Err(error) if error.is_missing_table() => misconfigured(
-                "the pool cannot see oncekey's tables; use the store's database and add its schema to search_path",
-            ),
+            Err(error) if error.is_missing_table() => {
+                misconfigured("the pool cannot see oncekey's tables; use the store's database")
+            }
             Err(error) => Err(error.not_applied()),
         }
     }
@@ -136,7 +134,7 @@ impl TransactionContext {
 
     /// See [`oncekey_store::TransactionalStore::begin`].
     pub(super) async fn begin<P: Pool>(self: &Arc<Self>, pool: &P, claim: Claim) -> Result<BeginResult, StoreError> {
-        let script = Script::new(&claim, &self.options, self.now());
+        let script = Script::new(&claim, &self.options, self.now(), self.server.options().schema.clone());
         let (connection, rows) =
             self.with_reconnect(|| pool.begin(&script)).await.map_err(TransactionError::not_applied)?;
         let LockResult { locked, pid, now: started } =

@@ -171,6 +171,7 @@ impl<B: BorrowedConnection> OpenTransaction<B> {
             savepoint_sql,
             lock_timeout: millis(self.context.server.options().lock_timeout).to_string(),
             write: pending.statement(),
+            schema: &self.context.server.options().schema,
             values: pending.values(self.context.now(), Some(&self.script.guard)),
         };
         let committed = timeout(self.context.timeout(), connection.commit(&commit)).await;

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use async_trait::async_trait;
 use deadpool_postgres::{Manager, ManagerConfig, Object, RecyclingMethod};
 use oncekey_core::Timestamp;
+use oncekey_core::sql::Schema;
 use oncekey_store::{BeginResult, Claim, StoreError, TransactionalStore, fault};
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
@@ -165,7 +166,7 @@ impl Pool for ClientPool {
 
     async fn begin(&self, script: &Script) -> Result<(PooledClient, Rows), TransactionError> {
         let mut client = self.get().await?;
-        client.insert = client.prepare().await?;
+        client.insert = client.prepare(&script.schema).await?;
         // Pipelined in one round trip.
         let (reset, opened) = tokio::join!(self.reset(&client), client.open(script));
         reset?;
@@ -199,13 +200,13 @@ impl PooledClient {
     /// Prepares the statements unless they are cached. If the server rejects them, the pool stops
     /// using prepared statements. Errors are reported as `ConnectionLost`, because that makes the
     /// caller retry on another connection.
-    async fn prepare(&self) -> Result<Option<Statement>, TransactionError> {
+    async fn prepare(&self, schema: &Schema) -> Result<Option<Statement>, TransactionError> {
         if !self.use_prepared.load(Ordering::Relaxed) {
             return Ok(None);
         }
         let client = self.get()?;
         let cache_size = client.statement_cache.size();
-        let mut insert = client.prepare_typed_cached(&INSERT, &INSERT_TYPES).await;
+        let mut insert = client.prepare_typed_cached(&schema.qualify(&INSERT), &INSERT_TYPES).await;
         // If the driver's cache grew, `INSERT` was new to this connection, so `PREPARE` must run too.
         // A duplicate is harmless: an application that clears the driver's cache removes `INSERT` but
         // leaves the statements of `PREPARE` on the server.
@@ -249,7 +250,7 @@ impl PooledClient {
     async fn write(&self, commit: &Commit<'_>) -> Result<Vec<Row>, TransactionError> {
         let params: Vec<_> = commit.values.iter().map(Value::param).collect();
         let Some(insert) = self.insert.as_ref().filter(|_| commit.is_insert()) else {
-            return Ok(self.get()?.query_typed(commit.write, &params).await?);
+            return Ok(self.get()?.query_typed(&commit.schema.qualify(commit.write), &params).await?);
         };
         let values: Vec<&(dyn ToSql + Sync)> = params.iter().map(|(value, _)| *value).collect();
         self.track_deallocation(self.get()?.query(insert, &values).await.map_err(TransactionError::from))

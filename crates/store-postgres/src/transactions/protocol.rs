@@ -6,7 +6,7 @@
 //! A transaction has three stages:
 //!
 //! - Before the handler, it takes an advisory lock, which serves as the claim, and sets a savepoint.
-//!   It stores the claim's token (the *guard*) in the transaction-local setting `oncekey.claim`.
+//!   It stores the claim's token (the *guard*) in the transaction-local setting `oncekey_transaction.claim`.
 //! - The handler runs. If it sends its own `COMMIT` or `ROLLBACK`, the savepoint and the guard
 //!   disappear, so the next stage fails.
 //! - After the handler, it releases or rolls back the savepoint, restores the settings, writes the
@@ -16,6 +16,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use oncekey_core::Timestamp;
+use oncekey_core::sql::Schema;
 use oncekey_store::Claim;
 use uuid::Uuid;
 
@@ -46,11 +47,12 @@ pub(super) struct Script {
     pub(super) guard: String,
     /// The test clock override. `None` uses the server's clock.
     pub(super) now: Option<Timestamp>,
+    pub(super) schema: Schema,
     savepoint: String,
 }
 
 impl Script {
-    pub(super) fn new(claim: &Claim, options: &TransactionOptions, now: Option<Timestamp>) -> Self {
+    pub(super) fn new(claim: &Claim, options: &TransactionOptions, now: Option<Timestamp>, schema: Schema) -> Self {
         let mut id_prefix = [0; 8];
         id_prefix.copy_from_slice(&claim.identity.id().as_bytes()[..8]);
         let guard = Uuid::from_bytes(*claim.token.as_bytes()).simple().to_string();
@@ -62,6 +64,7 @@ impl Script {
             savepoint: format!("oncekey_{guard}"),
             guard,
             now,
+            schema,
         }
     }
 
@@ -145,31 +148,29 @@ fn open(lock: &str, guard: &str, now: &str) -> String {
     let server_time = as_micros("clock_timestamp()");
     format!(
         "SELECT pg_try_advisory_xact_lock({lock})::text, pg_backend_pid()::text,
-             coalesce({now}::bigint, {server_time})::text, set_config('oncekey.claim', {guard}, true), {SAVE_SETTINGS}"
+             coalesce({now}::bigint, {server_time})::text, set_config('oncekey_transaction.claim', {guard}, true), {SAVE_SETTINGS}"
     )
 }
 
 /// Saves the settings that a handler might change.
 pub(super) const SAVE_SETTINGS: &str = "\
-    set_config('oncekey.role', current_setting('role'), true), \
-    set_config('oncekey.search_path', current_setting('search_path'), true), \
-    set_config('oncekey.synchronous_commit', current_setting('synchronous_commit'), true)";
+    set_config('oncekey_transaction.role', current_setting('role'), true), \
+    set_config('oncekey_transaction.synchronous_commit', current_setting('synchronous_commit'), true)";
 
 /// Restores the saved settings and sets the lock timeout before the record is written.
 ///
 /// The statement timeout is disabled because an interrupted COMMIT could succeed without reaching a
 /// standby. `synchronous_commit` is restored because the record must be durable even if the
-/// handler's rows need not be. Unchanged settings are skipped, because setting the role or the
-/// search path makes the server look them up again.
+/// handler's rows need not be. Unchanged settings are skipped, because setting the role makes the
+/// server look it up again.
 pub(super) fn restore_settings(lock_timeout: &str) -> String {
     let set = |name: &str, to: &str| {
         format!("CASE WHEN current_setting('{name}') <> {to} THEN set_config('{name}', {to}, true) END")
     };
-    let restore = |name: &str| set(name, &format!("current_setting('oncekey.{name}')"));
+    let restore = |name: &str| set(name, &format!("current_setting('oncekey_transaction.{name}')"));
     format!(
-        "SELECT {}, {}, {}, {}, set_config('lock_timeout', {lock_timeout}, true)",
+        "SELECT {}, {}, {}, set_config('lock_timeout', {lock_timeout}, true)",
         restore("role"),
-        restore("search_path"),
         restore("synchronous_commit"),
         set("statement_timeout", "'0'"),
     )
@@ -200,6 +201,7 @@ pub(super) struct Commit<'a> {
     pub(super) lock_timeout: String,
     /// [`INSERT`] or `record::REPLACE`.
     pub(super) write: &'static str,
+    pub(super) schema: &'a Schema,
     pub(super) values: Vec<Value<'a>>,
 }
 

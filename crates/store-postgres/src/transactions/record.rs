@@ -6,7 +6,7 @@
 //! `PendingRecord::values` supplies these parameters, with times and durations in microseconds:
 //!
 //! - `$1`: a test's simulated time, or NULL to use the server's clock.
-//! - `$2`: the tag that the transaction stored in the setting `oncekey.claim` when it began.
+//! - `$2`: the tag that the transaction stored in the setting `oncekey_transaction.claim` when it began.
 //! - `$3` to `$14`: the ID and the columns up to `path`, in the order of [`COLUMNS`].
 //! - `$15` to `$17`: the claim's time limit, the TTL, and the TTL of an unknown outcome.
 //! - `$18` to `$20`: the new state, the attempt's start time and its number.
@@ -33,7 +33,7 @@ const COLUMNS: &str = "\
 const VALUES: &str = "\
     $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14,
     $15, $16, $17, $18, started, started, now, deadline, expires,
-    nextval('idempotency_claims'), $20, $21, $22, $23, CASE $18 WHEN 'unknown' THEN 'handler failed' END";
+    nextval('oncekey.idempotency_claims'), $20, $21, $22, $23, CASE $18 WHEN 'unknown' THEN 'handler failed' END";
 
 /// The record's ID. It is passed as bytes, which every driver supports.
 const ID: &str = "encode($3, 'hex')::uuid";
@@ -54,7 +54,7 @@ fn times_sql(clock: &str) -> String {
 /// `COMMIT` or `ROLLBACK`, and the record would then commit apart from the handler's writes. NULL
 /// skips the check, so that another connection can record an unknown outcome.
 const IS_SAME_TRANSACTION: &str =
-    "($2::text IS NULL OR current_setting('oncekey.claim', true) IS NOT DISTINCT FROM $2)";
+    "($2::text IS NULL OR current_setting('oncekey_transaction.claim', true) IS NOT DISTINCT FROM $2)";
 
 /// Inserts a new record and returns its expiry and completion times. An existing record violates
 /// the primary key, and a wrong transaction causes a division by zero. Both abort the transaction.
@@ -64,7 +64,7 @@ const IS_SAME_TRANSACTION: &str =
 /// one row.
 pub(super) static INSERT: Statement = Statement::new(|| {
     format!(
-        "INSERT INTO idempotency_keys (id, {COLUMNS})
+        "INSERT INTO oncekey.idempotency_keys (id, {COLUMNS})
          SELECT {ID}, {VALUES} FROM ({times}) AS times WHERE 1 / {IS_SAME_TRANSACTION}::int = 1
          RETURNING {expires_at}, {completed_at}",
         times = times_sql("statement_timestamp()"),
@@ -84,12 +84,12 @@ static REPLACE: Statement = Statement::new(|| {
         "WITH times AS MATERIALIZED (
              {times} WHERE {IS_SAME_TRANSACTION}
          ), leases AS MATERIALIZED (
-             SELECT owner, alive_until FROM idempotency_nodes WHERE owner = (
-                 SELECT k.owner FROM idempotency_keys AS k WHERE k.id = {ID} AND k.token = $24 AND k.status = 'processing')
+             SELECT owner, alive_until FROM oncekey.idempotency_nodes WHERE owner = (
+                 SELECT k.owner FROM oncekey.idempotency_keys AS k WHERE k.id = {ID} AND k.token = $24 AND k.status = 'processing')
              FOR SHARE
          ), replaced AS (
-             UPDATE idempotency_keys AS k
-             SET status = $18, token = $8, owner = $9, transactional = false, claim_no = nextval('idempotency_claims'),
+             UPDATE oncekey.idempotency_keys AS k
+             SET status = $18, token = $8, owner = $9, transactional = false, claim_no = nextval('oncekey.idempotency_claims'),
                  route = $12, method = $13, path = $14,
                  claim_ttl_micros = $15, ttl_micros = $16, unknown_ttl_micros = $17,
                  started_at = started, completed_at = now, deadline = times.deadline, expires_at = expires,
@@ -106,13 +106,13 @@ static REPLACE: Statement = Statement::new(|| {
                      SELECT FROM leases WHERE leases.owner = k.owner AND leases.alive_until > now))
              RETURNING expires_at, completed_at
          ), inserted AS (
-             INSERT INTO idempotency_keys (id, {COLUMNS})
+             INSERT INTO oncekey.idempotency_keys (id, {COLUMNS})
              SELECT {ID}, {VALUES} FROM times WHERE NOT $27 AND NOT EXISTS (SELECT FROM replaced)
              ON CONFLICT (id) DO NOTHING RETURNING expires_at, completed_at
          ), written AS (
              SELECT * FROM replaced UNION ALL SELECT * FROM inserted
          ), deleted_request AS (
-             DELETE FROM idempotency_queue WHERE id = {ID} AND $18 <> 'unknown' AND EXISTS (SELECT FROM written)
+             DELETE FROM oncekey.idempotency_queue WHERE id = {ID} AND $18 <> 'unknown' AND EXISTS (SELECT FROM written)
          )
          SELECT {expires_at}, {completed_at}, 1 / count(*) FROM written",
         times = times_sql("clock_timestamp()"),

@@ -128,7 +128,7 @@ impl Connection for PooledTransaction {
 
     async fn commit(&mut self, commit: &Commit<'_>) -> Result<Times, TransactionError> {
         self.run(&commit.preamble(false)).await?;
-        let mut write = ::sqlx::query(commit.write).persistent(false);
+        let mut write = ::sqlx::query(AssertSqlSafe(commit.schema.qualify(commit.write))).persistent(false);
         for value in &commit.values {
             write = match *value {
                 Value::Bytes(bytes) => write.bind(bytes.map(<[u8]>::to_vec)),

@@ -81,10 +81,10 @@ impl PgRecoveryPoints {
 
     async fn new(store: &PostgresStore, pool: ClientPool, options: TransactionOptions) -> Result<Self, StoreError> {
         let context = TransactionContext::new(store, options, &pool).await?;
-        let sql = "SELECT (has_table_privilege('idempotency_steps', 'SELECT') \
-                           AND has_table_privilege('idempotency_steps', 'INSERT'))::text";
-        let rows =
-            context.with_pool_timeout(pool.query_text(sql.to_owned())).await.map_err(TransactionError::not_applied)?;
+        let sql = "SELECT (has_table_privilege('oncekey.idempotency_steps', 'SELECT') \
+                           AND has_table_privilege('oncekey.idempotency_steps', 'INSERT'))::text";
+        let sql = context.server.qualify(sql).into_owned();
+        let rows = context.with_pool_timeout(pool.query_text(sql)).await.map_err(TransactionError::not_applied)?;
         if rows != [[Some("true".to_owned())]] {
             let error = TransactionError::Misconfigured("the pool's role needs SELECT and INSERT on idempotency_steps");
             return Err(StoreError::Misconfigured(error.into()));
@@ -192,7 +192,7 @@ impl PgSteps {
                 return Err(error);
             }
         };
-        let commit = step.commit(&connection, context.server.options().lock_timeout);
+        let commit = step.commit(&connection, &context.server);
         timeout(context.timeout(), commit).await.map_err(|_| TransactionError::Timeout.into_write_error())??;
         connection.release().await;
         Ok(value)
@@ -233,7 +233,8 @@ where
 impl Shared {
     /// Runs a standalone statement that is safe to retry.
     async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, TransactionError> {
-        self.context.with_reconnect(|| self.pool.query(sql, params)).await
+        let sql = self.context.server.qualify(sql);
+        self.context.with_reconnect(|| self.pool.query(&sql, params)).await
     }
 
     async fn begin(&self) -> Result<PooledClient, StoreError> {

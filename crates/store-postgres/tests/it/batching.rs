@@ -45,7 +45,7 @@ async fn locked_row_does_not_block_batch() {
     let store = open_with_lock_timeout(&POSTGRES_15.url(&database), clock(), Duration::from_millis(200)).await;
     let db = SqlClient::connect(&database).await;
     let locked = store.grant("held").await;
-    db.execute("BEGIN; UPDATE idempotency_keys SET replays = 1").await;
+    db.execute("BEGIN; UPDATE oncekey.idempotency_keys SET replays = 1").await;
     let claim = claim_for("free");
     let free = store.grant("other").await;
     // All three are submitted before the writer runs, so they form one batch.
@@ -72,7 +72,7 @@ async fn blocked_claim_does_not_delay_outcomes() {
     for claim in [&deleted, &first, &second] {
         granted(&store.claim(claim.clone()).await);
     }
-    let delete = "BEGIN; DELETE FROM idempotency_keys WHERE idempotency_key = 'gone'";
+    let delete = "BEGIN; DELETE FROM oncekey.idempotency_keys WHERE idempotency_key = 'gone'";
     db.execute(delete).await;
     let outcomes = async {
         for claim in [&first, &second] {
@@ -122,7 +122,7 @@ async fn concurrent_writes_share_commits() {
         claims.spawn(async move { store.grant(&format!("key-{n}")).await });
     }
     let claims = claims.join_all().await;
-    let transactions = "SELECT count(DISTINCT xmin::text) FROM idempotency_keys";
+    let transactions = "SELECT count(DISTINCT xmin::text) FROM oncekey.idempotency_keys";
     assert!(db.count(transactions).await <= 10, "{} transactions for 200 claims", db.count(transactions).await);
     let mut outcomes = JoinSet::new();
     for claim in claims {
@@ -152,7 +152,8 @@ async fn claims_and_outcomes_share_commits() {
         });
     }
     calls.join_all().await;
-    let shared = "SELECT count(*) FROM (SELECT FROM idempotency_keys GROUP BY xmin::text HAVING count(DISTINCT status) = 2) AS t";
+    let shared = "SELECT count(*) FROM (SELECT FROM oncekey.idempotency_keys \
+        GROUP BY xmin::text HAVING count(DISTINCT status) = 2) AS t";
     assert!(db.count(shared).await > 0, "no transaction wrote claims and outcomes");
 }
 
@@ -168,12 +169,12 @@ async fn records_are_stored_densely() {
         let claim = store.grant(&format!("key-{n}")).await;
         written(&store.finish(&claim, samples::completed("an answer")).await);
         if n % 50 == 0 {
-            db.execute("VACUUM idempotency_keys").await;
+            db.execute("VACUUM oncekey.idempotency_keys").await;
         }
     }
 
-    let rows = db.count("SELECT sum(pg_column_size(k)) FROM idempotency_keys AS k").await;
-    let table = db.count("SELECT pg_relation_size('idempotency_keys')").await;
+    let rows = db.count("SELECT sum(pg_column_size(k)) FROM oncekey.idempotency_keys AS k").await;
+    let table = db.count("SELECT pg_relation_size('oncekey.idempotency_keys')").await;
     assert!(table < rows * 3 / 2, "{rows} bytes of rows take {table} bytes");
 }
 
@@ -182,7 +183,7 @@ async fn records_are_stored_densely() {
 async fn duplicate_writes_nothing() {
     let (store, db) = store_and_client().await;
     let claim = store.grant("k").await;
-    let row = "SELECT (ctid, xmin, xmax)::text FROM idempotency_keys";
+    let row = "SELECT (ctid, xmin, xmax)::text FROM oncekey.idempotency_keys";
     let before: String = db.client.query_one(row, &[]).await.expect("query should succeed").get(0);
     for _ in 0..10 {
         let duplicate = samples::claim(&claim.identity, samples::owner());
@@ -199,7 +200,7 @@ async fn batched_reads_return_individual_results() {
     for n in 0..50 {
         granted(&store.claim(samples::claim(&identity(n), samples::owner())).await);
     }
-    let damage = "UPDATE idempotency_keys SET recipe = 'none' WHERE idempotency_key IN ('key-7', 'key-33')";
+    let damage = "UPDATE oncekey.idempotency_keys SET recipe = 'none' WHERE idempotency_key IN ('key-7', 'key-33')";
     db.execute(damage).await;
     // Each batch mixes intact, corrupt and missing records (keys 50 to 59), and repeats keys.
     let mut reads = JoinSet::new();
@@ -227,7 +228,7 @@ async fn frequent_duplicates_are_read_before_insert() {
     let completed = store.grant("ended").await;
     store.grant("damaged").await;
     written(&store.finish(&completed, samples::completed("x")).await);
-    let damage = "UPDATE idempotency_keys SET recipe = 'none' WHERE idempotency_key = 'damaged'";
+    let damage = "UPDATE oncekey.idempotency_keys SET recipe = 'none' WHERE idempotency_key = 'damaged'";
     db.execute(damage).await;
     // The first 20 duplicates raise the store's duplicate rate until it reads before inserting.
     let duplicate = async || existing_record(store.claim(claim_for("ended")).await);
@@ -235,7 +236,7 @@ async fn frequent_duplicates_are_read_before_insert() {
         duplicate().await;
     }
 
-    let last_claim_no = "SELECT last_value FROM idempotency_claims";
+    let last_claim_no = "SELECT last_value FROM oncekey.idempotency_claims";
     let before = db.count(last_claim_no).await;
     for _ in 0..20 {
         assert_eq!(duplicate().await.response, Some(samples::response("x")));

@@ -31,11 +31,11 @@ async fn unreadable_after(damage: &str) -> [bool; 2] {
 async fn tampered_rows_are_unreadable() {
     let swap = |column| {
         format!(
-            "UPDATE idempotency_keys AS k SET {column} = o.{column} FROM idempotency_keys AS o \
+            "UPDATE oncekey.idempotency_keys AS k SET {column} = o.{column} FROM oncekey.idempotency_keys AS o \
              WHERE o.idempotency_key <> k.idempotency_key"
         )
     };
-    let edit = |set: &str| format!("UPDATE idempotency_keys SET {set} WHERE idempotency_key = 'one'");
+    let edit = |set: &str| format!("UPDATE oncekey.idempotency_keys SET {set} WHERE idempotency_key = 'one'");
     for (damage, expected) in [
         (swap("response_body"), [true, true]),
         (swap("recipe"), [true, true]),

@@ -29,9 +29,9 @@ async fn lose_acknowledgement<T: Debug>(
 ) {
     // `pg_locks` covers the whole server, and the table has the same OID in other tests' databases.
     // Without the database filter, their waiters would be counted too.
-    const LOCK_WAITERS: &str = "SELECT count(*) FROM pg_locks WHERE NOT granted AND relation = 'idempotency_keys'::regclass \
+    const LOCK_WAITERS: &str = "SELECT count(*) FROM pg_locks WHERE NOT granted AND relation = 'oncekey.idempotency_keys'::regclass \
         AND database = (SELECT oid FROM pg_database WHERE datname = current_database())";
-    db.execute("BEGIN; LOCK TABLE idempotency_keys IN SHARE MODE").await;
+    db.execute("BEGIN; LOCK TABLE oncekey.idempotency_keys IN SHARE MODE").await;
     let cut = async {
         db.wait_for_count(LOCK_WAITERS, 1).await;
         proxy.cut(CloseMode::Rst);
@@ -61,7 +61,7 @@ async fn claim_survives_lost_acknowledgement() {
 
     let own = claim_for("k");
     lose_acknowledgement(&proxy, &db, store.claim(own.clone())).await;
-    db.wait_for_count("SELECT count(*) FROM idempotency_keys WHERE idempotency_key = 'k'", 1).await;
+    db.wait_for_count("SELECT count(*) FROM oncekey.idempotency_keys WHERE idempotency_key = 'k'", 1).await;
     granted(&store.claim(own.clone()).await);
     assert!(matches!(store.claim(claim_for("k")).await, Ok(ClaimResult::Exists(_))));
     written(&store.finish(&own, samples::completed("x")).await);
@@ -181,7 +181,7 @@ async fn control_crash_loses_asynchronous_commits() {
 #[tokio::test]
 async fn open_distinguishes_misconfigured_from_unavailable() {
     let database = migrated(&POSTGRES_15).await;
-    let sql = format!("CREATE ROLE {database}_guest LOGIN; REVOKE ALL ON SCHEMA public FROM {database}_guest");
+    let sql = format!("CREATE ROLE {database}_guest LOGIN");
     POSTGRES_15.execute(&database, &sql).await.expect("role should be created");
     let misconfigured = [
         POSTGRES_15.url("no_such_database"),
@@ -203,9 +203,10 @@ async fn open_distinguishes_misconfigured_from_unavailable() {
 async fn login_failure_after_open_is_retryable() {
     let database = migrated(&POSTGRES_15).await;
     let role = format!("{database}_app");
-    let grant = "GRANT ALL ON ALL TABLES IN SCHEMA public TO";
-    let create_role =
-        format!("CREATE ROLE {role} LOGIN; {grant} {role}; GRANT USAGE ON SEQUENCE idempotency_claims TO {role}");
+    let create_role = format!(
+        "CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA oncekey TO {role}; \
+         GRANT ALL ON ALL TABLES IN SCHEMA oncekey TO {role}; GRANT USAGE ON SEQUENCE oncekey.idempotency_claims TO {role}"
+    );
     POSTGRES_15.execute(&database, &create_role).await.expect("role should be created");
     let url = POSTGRES_15.url(&database).replace("postgres@", &format!("{role}@"));
     let store = open(&url, clock()).await;
@@ -240,17 +241,18 @@ async fn corrupt_record_is_reported_and_purgeable() {
         "recipe = 'v9'",
         "attempts = -1",
     ] {
-        let backup = "CREATE TABLE kept AS TABLE idempotency_keys";
+        let backup = "CREATE TABLE kept AS TABLE oncekey.idempotency_keys";
         db.execute(backup).await;
-        db.execute(&format!("UPDATE idempotency_keys SET {damage}")).await;
+        db.execute(&format!("UPDATE oncekey.idempotency_keys SET {damage}")).await;
         for result in [store.get(own.identity.id()).await.map(drop), store.claim(claim_for("k")).await.map(drop)] {
             assert!(matches!(result, Err(StoreError::Corrupt(_))), "{damage}: {result:?}");
         }
-        let restore = "TRUNCATE idempotency_keys; INSERT INTO idempotency_keys TABLE kept; DROP TABLE kept";
+        let restore =
+            "TRUNCATE oncekey.idempotency_keys; INSERT INTO oncekey.idempotency_keys TABLE kept; DROP TABLE kept";
         db.execute(restore).await;
         assert!(matches!(store.claim(claim_for("k")).await, Ok(ClaimResult::Exists(_))), "{damage}");
     }
-    db.execute("UPDATE idempotency_keys SET recipe = 'v9'").await;
+    db.execute("UPDATE oncekey.idempotency_keys SET recipe = 'v9'").await;
     assert_eq!(store.purge(own.identity.id()).await.expect("purged"), oncekey_store::PurgeResult::Done);
     store.grant("k").await;
 }
@@ -268,7 +270,7 @@ async fn takeover_waits_for_concurrent_heartbeat() {
     clock.advance(Duration::from_secs(31));
 
     let db = SqlClient::connect(&database).await;
-    db.execute("BEGIN; UPDATE idempotency_nodes SET alive_until = 'infinity'").await;
+    db.execute("BEGIN; UPDATE oncekey.idempotency_nodes SET alive_until = 'infinity'").await;
     let takeover = store.claim(retry_of(&owned, State::Processing));
     let heartbeat = async {
         SqlClient::connect(&database).await.wait_for_session("wait_event_type = 'Lock'").await;

@@ -54,6 +54,14 @@ pub(crate) async fn open_with_server_clock(url: &str) -> PostgresStore {
     PostgresStore::open(options(url)).await.expect("the store opens")
 }
 
+/// Installs the schema `custom` and opens a store in it.
+#[cfg(feature = "tower")]
+pub(crate) async fn open_in_custom_schema(url: &str) -> PostgresStore {
+    let url = format!("{url}?oncekey_schema=custom");
+    migrate(&options(&url)).await.expect("migrated");
+    open(&url, clock()).await
+}
+
 /// Opens a store and an SQL client on a new database.
 pub(crate) async fn store_and_client() -> (Arc<PostgresStore>, SqlClient) {
     let database = migrated(&POSTGRES_15).await;
@@ -164,7 +172,11 @@ pub(crate) struct TestDatabase {
 
 impl TestDatabase {
     pub(crate) fn new(server: &'static Postgres) -> Self {
-        Self { server, name: block_on(migrated(server)) }
+        block_on(Self::create(server))
+    }
+
+    pub(crate) async fn create(server: &'static Postgres) -> Self {
+        Self { server, name: migrated(server).await }
     }
 }
 
@@ -220,6 +232,14 @@ pub(crate) fn encrypted() -> Fixture {
     fixture.store = EncryptedStore::new(fixture.store, keys(&[OLD_KEY, NEW_KEY]), PlaintextPolicy::Allow).into();
     fixture.other = EncryptedStore::new(fixture.other, keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow).into();
     fixture
+}
+
+/// A store in another schema, in a database without the default one.
+pub(crate) fn custom_schema() -> Fixture {
+    let url = |database: &TestDatabase| format!("{}?oncekey_schema=custom", POSTGRES_15.url(&database.name));
+    let database = TestDatabase { server: &POSTGRES_15, name: block_on(POSTGRES_15.database()).expect("new database") };
+    block_on(migrate(&options(&url(&database)))).expect("migrated");
+    Fixture::shared(database, |database, clock| block_on(open(&url(database), clock)))
 }
 
 pub(crate) fn pooled() -> Fixture {

@@ -6,13 +6,13 @@ mod disconnects;
 mod encryption;
 mod faults;
 mod fixture;
-mod legacy;
 mod plans;
 mod prepared;
 mod queue;
 mod schema;
 mod scopes;
 mod sql_completion;
+mod sql_interface;
 mod standbys;
 #[cfg(feature = "tower")]
 mod steps;
@@ -29,6 +29,11 @@ mod postgres_15 {
 mod postgres_18 {
     use crate::fixture::direct_18;
     oncekey_store_test::suite!(direct_18);
+}
+
+mod custom_schema {
+    use crate::fixture::custom_schema;
+    oncekey_store_test::suite!(custom_schema);
 }
 
 mod encrypted {

@@ -23,18 +23,18 @@ const ROWS_FETCHED: &str =
     "SELECT coalesce(idx_tup_fetch, 0) FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
 
 /// Inserts 5,000 completed records with placeholder values.
-const FILL: &str = "INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, status, \
+const FILL: &str = "INSERT INTO oncekey.idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, status, \
         token, owner, claim_no, request_hash, recipe, route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, \
         created_at, started_at, deadline, completed_at, expires_at, attempts) \
     SELECT md5(n::text)::uuid, 'default', 'static', 'filler', n::text, 'completed', \
-        'token of 16 byte', 'owner of 16 byte', nextval('idempotency_claims'), sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, \
+        'token of 16 byte', 'owner of 16 byte', nextval('oncekey.idempotency_claims'), sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, \
         now(), now(), now(), now(), now(), 1 \
     FROM generate_series(1, 5000) AS n";
 
 async fn unanalyzed_database() -> (String, SqlClient) {
     let database = migrated(&POSTGRES_15).await;
     let db = SqlClient::connect(&database).await;
-    db.execute("ALTER TABLE idempotency_keys SET (autovacuum_enabled = off)").await;
+    db.execute("ALTER TABLE oncekey.idempotency_keys SET (autovacuum_enabled = off)").await;
     (database, db)
 }
 
@@ -82,14 +82,14 @@ async fn prepared_plans_survive_table_growth() {
     let before = db.flushed_count(SCANS).await;
     let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     store.grant("first").await;
-    db.execute("VACUUM ANALYZE idempotency_keys").await;
+    db.execute("VACUUM ANALYZE oncekey.idempotency_keys").await;
     // Run every prepared statement. Replay counting is not prepared and may scan a tiny table.
     let claim = store.grant("second").await;
     store.get_metadata(&[claim.identity.id()]).await.expect("metadata read");
     written(&store.finish(&claim, samples::completed("x")).await);
     store.get(claim.identity.id()).await.expect("read");
     let prepare = "SET plan_cache_mode = force_generic_plan; \
-        PREPARE lookup (uuid[]) AS SELECT * FROM idempotency_keys WHERE id = ANY ($1); EXPLAIN EXECUTE lookup ('{}')";
+        PREPARE lookup (uuid[]) AS SELECT * FROM oncekey.idempotency_keys WHERE id = ANY ($1); EXPLAIN EXECUTE lookup ('{}')";
     db.execute(prepare).await;
 
     db.execute(FILL).await;
@@ -119,7 +119,7 @@ async fn gauges_sample_large_table() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn gauges_read_bounded_number_of_rows() {
     const COUNT_UNKNOWN: &str = "SET max_parallel_workers_per_gather = 0; SET enable_indexscan = off; \
-        SET enable_bitmapscan = off; SELECT count(*) FROM idempotency_keys WHERE status = 'unknown'";
+        SET enable_bitmapscan = off; SELECT count(*) FROM oncekey.idempotency_keys WHERE status = 'unknown'";
     // The gauges read at most 50,000 running claims and 1,000 expired records.
     for (target, change, expected_fetches) in [
         (Target::Postgres15, "status = 'processing', completed_at = NULL, expires_at = NULL", 50_000),
@@ -128,7 +128,7 @@ async fn gauges_read_bounded_number_of_rows() {
     ] {
         let (database, db) = unanalyzed_database().await;
         db.execute(&FILL.replace("5000", "100000")).await;
-        db.execute(&format!("UPDATE idempotency_keys SET {change}")).await;
+        db.execute(&format!("UPDATE oncekey.idempotency_keys SET {change}")).await;
         let scans = db.flushed_count(SCANS).await;
         let fetched = db.count(ROWS_FETCHED).await;
         let store = open(&target.url(&database), clock()).await;
@@ -151,7 +151,7 @@ async fn listings_and_exports_never_scan_table() {
     let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
     run_requests(&store, 0..20).await;
     store.grant("running").await;
-    for prepare in ["", "ANALYZE idempotency_keys"] {
+    for prepare in ["", "ANALYZE oncekey.idempotency_keys"] {
         db.execute(prepare).await;
         let scans = db.flushed_count(SCANS).await;
         let fetched = db.count(ROWS_FETCHED).await;
@@ -180,7 +180,7 @@ async fn sweeps_visit_finished_claims_once() {
     let url = server.url(&migrated(&server).await);
     let db = SqlClient::connect_to(&url).await;
     db.execute(&FILL.replace("'completed'", "'processing'")).await;
-    db.execute("UPDATE idempotency_keys SET status = 'completed', expires_at = '2100-01-01'").await;
+    db.execute("UPDATE oncekey.idempotency_keys SET status = 'completed', expires_at = '2100-01-01'").await;
     open(&url, clock()).await.sweep(START, 1000).await.expect("swept");
     let after_first_sweep = db.flushed_count(ENTRIES_READ).await;
     assert!(after_first_sweep >= 5000, "{after_first_sweep}");
@@ -209,6 +209,6 @@ async fn sweep_is_not_jit_compiled() {
 
     store.sweep(START, 100).await.expect("the sweep does not use JIT");
 
-    let control = db.client.batch_execute("SELECT count(*) FROM idempotency_keys").await;
+    let control = db.client.batch_execute("SELECT count(*) FROM oncekey.idempotency_keys").await;
     assert!(format!("{control:?}").contains("_PG_jit_provider_init"), "an ordinary session uses JIT: {control:?}");
 }

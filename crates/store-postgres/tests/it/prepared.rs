@@ -80,7 +80,7 @@ async fn stale_statement_is_resent() {
     let proxy = CommitFaultProxy::start(POSTGRES_15.address()).await;
     let store = open(&proxy.url(&database), clock()).await;
     run_requests(&store).await;
-    let alter = "ALTER TABLE idempotency_keys ALTER COLUMN namespace TYPE varchar, ADD COLUMN later integer";
+    let alter = "ALTER TABLE oncekey.idempotency_keys ALTER COLUMN namespace TYPE varchar, ADD COLUMN later integer";
     POSTGRES_15.execute(&database, alter).await.expect("altered");
     let before = proxy.statements(READ);
     for n in 0..10 {

@@ -51,21 +51,21 @@ async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
     const ID: &str = "substring(sha256('oncekey/operation/v1'::bytea || int8send(7) || 'default' || int8send(19) || 'header:X-Account-Id' \
         || int8send(length(scope)) || scope::bytea || int8send(length(key)) || key::bytea) FROM 1 FOR 16)";
     let fill = format!(
-        "ALTER TABLE idempotency_keys SET (autovacuum_enabled = off); \
-         ALTER TABLE idempotency_queue SET (autovacuum_enabled = off); \
+        "ALTER TABLE oncekey.idempotency_keys SET (autovacuum_enabled = off); \
+         ALTER TABLE oncekey.idempotency_queue SET (autovacuum_enabled = off); \
          CREATE TEMPORARY TABLE filling AS \
              SELECT n, scope, key, encode( \
                  set_byte(set_byte(name, 6, get_byte(name, 6) & 15 | 128), 8, get_byte(name, 8) & 63 | 128), 'hex')::uuid AS id \
              FROM (SELECT *, {ID} AS name FROM ( \
                  SELECT n, 'acc-' || n % 1000 AS scope, 'k-' || n AS key FROM generate_series(0, {operations} - 1) AS n) AS n) AS n; \
-         INSERT INTO idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, status, \
+         INSERT INTO oncekey.idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, status, \
              token, owner, claim_no, request_hash, recipe, route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, \
              created_at, started_at, deadline, attempts) \
          SELECT id, 'default', 'header:X-Account-Id', scope, key, 'processing', \
-             decode(md5(key), 'hex'), 'accepted, queued', nextval('idempotency_claims'), sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, \
+             decode(md5(key), 'hex'), 'accepted, queued', nextval('oncekey.idempotency_claims'), sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, \
              t, t, t + interval '2190000 hours', 0 \
              FROM filling, (VALUES (timestamptz '2026-11-30')) AS v (t); \
-         INSERT INTO idempotency_queue SELECT id, decode(md5(key), 'hex'), 'a request', timestamptz '2026-11-30', n % 1000, n / 1000, \
+         INSERT INTO oncekey.idempotency_queue SELECT id, decode(md5(key), 'hex'), 'a request', timestamptz '2026-11-30', n % 1000, n / 1000, \
              NULL, 'default' FROM filling"
     );
     let database = migrated(server).await;
@@ -119,7 +119,7 @@ async fn cost_is_independent_of_queue_length() {
         assert!((320..1000).contains(&reads), "read {reads} entries to reserve 320, pooled: {pooled}");
 
         // Control: the counter detects a scan.
-        db.execute("SELECT max(enqueued_at) FROM idempotency_queue").await;
+        db.execute("SELECT max(enqueued_at) FROM oncekey.idempotency_queue").await;
         assert_eq!(db.flushed_count(SCANS).await, scans + 1);
     }
 }
@@ -134,14 +134,14 @@ async fn skipping_scope_does_not_read_its_backlog() {
     // Move all operations to the scope `many`, except that of scope 1 in turn 4. With 5,000 operations
     // in 1,000 scopes, turn 4 is the last, so at least 4,000 are ahead of it.
     db.execute(
-        "UPDATE idempotency_queue SET scope = hashtextextended('default header:X-Account-Id many', 0) \
+        "UPDATE oncekey.idempotency_queue SET scope = hashtextextended('default header:X-Account-Id many', 0) \
          WHERE (scope, turn) <> (1, 4)",
     )
     .await;
     // Rewrite the table, so that dead rows from the update do not count as reads.
     db.execute(
-        "CREATE TABLE saved AS TABLE idempotency_queue; TRUNCATE idempotency_queue; \
-         INSERT INTO idempotency_queue TABLE saved",
+        "CREATE TABLE saved AS TABLE oncekey.idempotency_queue; TRUNCATE oncekey.idempotency_queue; \
+         INSERT INTO oncekey.idempotency_queue TABLE saved",
     )
     .await;
     let before = db.flushed_count(READS).await;
@@ -173,7 +173,7 @@ async fn long_transaction_does_not_slow_polling() {
     let (database, db) = fill_queue(&POSTGRES_15, 5000).await;
     let clock = clock();
     let dump = SqlClient::connect(&database).await;
-    dump.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM idempotency_keys").await;
+    dump.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM oncekey.idempotency_keys").await;
     let store = open(&POSTGRES_15.url(&database), clock.clone()).await;
     // Reserve all 5,000 operations. Each leaves a dead index entry that `dump` keeps from being
     // removed.
@@ -200,7 +200,7 @@ async fn finishing_operation_deletes_request() {
     let database = migrated(&POSTGRES_15).await;
     let store = open_with_server_clock(&POSTGRES_15.url(&database)).await;
     let db = SqlClient::connect(&database).await;
-    let count_requests = "SELECT count(*) FROM idempotency_queue";
+    let count_requests = "SELECT count(*) FROM oncekey.idempotency_queue";
     for outcome in ["completed", "failed", "purged", "resolved", "swept"] {
         granted(&store.enqueue(queued_claim("acc-1", outcome), request()).await);
         let reserved = reserve(&store, 1).await.pop().expect("operation is queued");
@@ -270,11 +270,10 @@ async fn concurrent_enqueues_share_commits() {
         }
     }
     // `xmin` identifies the transaction that wrote a row.
-    let same_commit =
-        "SELECT count(*) FROM idempotency_queue AS a JOIN idempotency_keys AS k USING (id) WHERE a.xmin = k.xmin";
+    let same_commit = "SELECT count(*) FROM oncekey.idempotency_queue AS a JOIN oncekey.idempotency_keys AS k USING (id) WHERE a.xmin = k.xmin";
     assert_eq!(db.count(same_commit).await, 196, "a request is committed with its record");
-    let commits = db.count("SELECT count(DISTINCT xmin::text) FROM idempotency_queue").await;
+    let commits = db.count("SELECT count(DISTINCT xmin::text) FROM oncekey.idempotency_queue").await;
     assert!(commits <= 50, "{commits} commits for 196 valid and 4 rejected operations");
-    let turns = "SELECT count(DISTINCT turn) FROM idempotency_queue";
+    let turns = "SELECT count(DISTINCT turn) FROM oncekey.idempotency_queue";
     assert_eq!(db.count(turns).await, 196, "turns are distinct");
 }

@@ -1,35 +1,36 @@
 //! Migrations, schema checks, privileges and the audit table.
 
 use oncekey_core::OwnerId;
+use oncekey_core::sql::VERSION;
 use oncekey_store::{
     ActionResult, AdminAction, AuditFilter, MAX_AUDIT_ENTRIES, OperationQueue, QueuedRequest, Resolution, Store,
     StoreAdmin, StoreError, SweepStats,
 };
-use oncekey_store_postgres::{PostgresStore, SchemaError, migrate, migration_sql, preflight};
+use oncekey_store_postgres::{
+    FunctionStatus, PostgresStore, SchemaError, inspect_functions, migrate, migration_sql, preflight,
+};
 use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{START, granted, samples, written};
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 use tokio::task::JoinSet;
+use tokio_postgres::error::SqlState;
 
 use crate::fixture::{SqlClient, StoreExt, migrated, open_with_server_clock, options, store_and_client};
 
 /// Creates an unmigrated database and runs `sql` in it.
-pub(crate) async fn database_with(sql: &str) -> String {
+async fn database_with(sql: &str) -> String {
     let database = POSTGRES_15.database().await.expect("new database should be created");
     POSTGRES_15.execute(&database, sql).await.expect(sql);
     database
 }
 
 /// Returns the errors from migrating and from opening a database that both must reject.
-pub(crate) async fn startup_errors(database: &str) -> [StoreError; 2] {
+async fn startup_errors(database: &str) -> [StoreError; 2] {
     let options = options(&POSTGRES_15.url(database));
     [migrate(&options).await.expect_err("rejected"), PostgresStore::open(options).await.expect_err("rejected")]
 }
 
-/// The current schema version.
-pub(crate) const SCHEMA_VERSION: u32 = 10;
-
-pub(crate) fn schema_error(error: &StoreError) -> &SchemaError {
+fn schema_error(error: &StoreError) -> &SchemaError {
     match error {
         StoreError::Misconfigured(cause) => cause.downcast_ref().expect("cause should be a SchemaError"),
         other => panic!("{other:?}"),
@@ -45,17 +46,18 @@ async fn concurrent_migrations_succeed() {
         nodes.spawn(async move { migrate(&options(&url)).await.expect("migrated") });
     }
     for report in nodes.join_all().await {
-        assert_eq!(report.to, SCHEMA_VERSION);
+        assert_eq!(report.to, VERSION);
     }
     let again = migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
-    assert_eq!((again.from, again.to), (SCHEMA_VERSION, SCHEMA_VERSION));
+    assert_eq!((again.from, again.to), (VERSION, VERSION));
 }
 
 #[tokio::test]
 async fn migration_sql_creates_schema() {
-    let database = database_with(&migration_sql()).await;
+    let sql = migration_sql(&options("postgres://unused"));
+    let database = database_with(&sql.repeat(2)).await;
     let report = migrate(&options(&POSTGRES_15.url(&database))).await.expect("nothing is left to do");
-    assert_eq!((report.from, report.to), (SCHEMA_VERSION, SCHEMA_VERSION));
+    assert_eq!((report.from, report.to), (VERSION, VERSION));
     let store = open_with_server_clock(&POSTGRES_15.url(&database)).await;
     store.grant("k").await;
 }
@@ -64,55 +66,129 @@ async fn migration_sql_creates_schema() {
 async fn open_fails_without_schema() {
     let database = POSTGRES_15.database().await.expect("new database should be created");
     let error = PostgresStore::open(options(&POSTGRES_15.url(&database))).await.expect_err("rejected");
-    assert_eq!(*schema_error(&error), SchemaError::Older { found: 0, known: SCHEMA_VERSION });
+    assert_eq!(*schema_error(&error), SchemaError::Older { found: 0, known: VERSION });
 }
 
 #[tokio::test]
 async fn newer_schema_is_rejected() {
     let database = migrated(&POSTGRES_15).await;
-    POSTGRES_15.execute(&database, "UPDATE oncekey_schema SET version = 99").await.expect("upgraded");
+    POSTGRES_15.execute(&database, "UPDATE oncekey.oncekey_schema SET version = 99").await.expect("upgraded");
     for error in startup_errors(&database).await {
-        assert_eq!(*schema_error(&error), SchemaError::Newer { found: 99, known: SCHEMA_VERSION });
+        assert_eq!(*schema_error(&error), SchemaError::Newer { found: 99, known: VERSION });
     }
 }
 
 #[tokio::test]
 async fn schema_of_development_build_is_refused_and_untouched() {
-    let database = database_with(
-        "CREATE TABLE oncekey_schema (version INTEGER); INSERT INTO oncekey_schema VALUES (9); \
-         CREATE TABLE idempotency_keys (id BYTEA PRIMARY KEY); INSERT INTO idempotency_keys VALUES ('record')",
-    )
-    .await;
-    for error in startup_errors(&database).await {
-        assert_eq!(*schema_error(&error), SchemaError::Unsupported { found: 9 });
-        assert!(error.to_string().contains("keep using that build"), "{error}");
+    for schema in ["public", "oncekey", "elsewhere"] {
+        let database = database_with(&format!(
+            "CREATE SCHEMA IF NOT EXISTS {schema}; SET LOCAL search_path = {schema}; \
+             CREATE TABLE oncekey_schema (version INTEGER); INSERT INTO oncekey_schema VALUES (10); \
+             CREATE TABLE idempotency_keys (id BYTEA PRIMARY KEY); INSERT INTO idempotency_keys VALUES ('record')"
+        ))
+        .await;
+        for error in startup_errors(&database).await {
+            assert_eq!(*schema_error(&error), SchemaError::Unsupported(schema.to_owned()));
+            assert!(error.to_string().contains("keep using the build"), "{error}");
+        }
+        let db = SqlClient::connect(&database).await;
+        let manual = db.client.batch_execute(&migration_sql(&options("postgres://unused"))).await;
+        assert_eq!(manual.expect_err("refused").code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
+        let records =
+            format!("SELECT count(*) FROM {schema}.idempotency_keys, {schema}.oncekey_schema WHERE version = 10");
+        assert_eq!(db.count(&records).await, 1);
     }
-    let db = SqlClient::connect(&database).await;
-    assert_eq!(db.count("SELECT count(*) FROM idempotency_keys, oncekey_schema WHERE version = 9").await, 1);
 }
 
 #[tokio::test]
 async fn foreign_table_is_reported_and_untouched() {
-    let create_table = "CREATE TABLE idempotency_keys (id INTEGER); INSERT INTO idempotency_keys VALUES (1)";
-    let database = database_with(create_table).await;
+    let database = database_with("CREATE SCHEMA oncekey CREATE TABLE idempotency_keys (id INTEGER)").await;
     for error in startup_errors(&database).await {
-        assert!(matches!(schema_error(&error), SchemaError::Incompatible { .. }), "{error:?}");
-        assert!(error.to_string().contains("`idempotency_keys`"), "{error}");
+        assert_eq!(*schema_error(&error), SchemaError::Foreign("oncekey.idempotency_keys".to_owned()));
     }
-    let untouched = "SELECT id FROM idempotency_keys; CREATE TABLE oncekey_schema (mine INTEGER)";
+    let untouched = "SELECT id FROM oncekey.idempotency_keys; CREATE TABLE oncekey.oncekey_schema (mine INTEGER)";
     POSTGRES_15.execute(&database, untouched).await.expect("the migration changed nothing");
+}
+
+#[tokio::test]
+async fn application_schema_is_left_alone() {
+    let database =
+        database_with("CREATE TABLE idempotency_keys (id INTEGER); INSERT INTO idempotency_keys VALUES (1)").await;
+    let url = format!("{}?options=-csearch_path%3Dpublic", POSTGRES_15.url(&database));
+    migrate(&options(&url)).await.expect("migrated");
+    open_with_server_clock(&url).await.grant("k").await;
+    let db = SqlClient::connect(&database).await;
+    assert_eq!(db.count("SELECT count(*) FROM public.idempotency_keys WHERE id = 1").await, 1);
+    assert_eq!(db.count("SELECT count(*) FROM pg_class WHERE relnamespace = 'public'::regnamespace").await, 1);
+    assert_eq!(db.count("SELECT count(*) FROM pg_proc WHERE pronamespace = 'public'::regnamespace").await, 0);
+}
+
+#[tokio::test]
+async fn schemas_keep_separate_records() {
+    let database = migrated(&POSTGRES_15).await;
+    open_with_server_clock(&POSTGRES_15.url(&database)).await.grant("k").await;
+    // `user` is a reserved word, and the namespace looks like a qualified name.
+    let other = options(&format!("{}?oncekey_schema=user", PGBOUNCER.url(&database)));
+    assert_eq!(migrate(&other).await.expect("migrated").from, 0);
+    PostgresStore::open(other.clone()).await.expect("opens").grant("k").await;
+    assert_eq!(preflight(&other).await.expect("inspected").other_schemas, ["oncekey"]);
+    assert_eq!(inspect_functions(&other).await.expect("inspected"), FunctionStatus::Installed);
+
+    let db = SqlClient::connect(&database).await;
+    db.execute("UPDATE \"user\".idempotency_keys SET namespace = 'oncekey.eu', transactional = true").await;
+    let store = PostgresStore::open(other.with_namespace("oncekey.eu".parse().expect("valid"))).await.expect("opens");
+    assert!(store.gauges().await.expect("gauges").oldest_processing.is_some());
+}
+
+#[tokio::test]
+async fn role_needs_to_create_or_own_the_schema() {
+    let database = POSTGRES_15.database().await.expect("new database should be created");
+    let db = SqlClient::connect(&database).await;
+    db.execute(&format!("CREATE ROLE {database}_app LOGIN")).await;
+    let options = options(&format!("{}?user={database}_app", POSTGRES_15.url(&database)));
+    let error = migrate(&options).await.expect_err("rejected");
+    assert_eq!(*schema_error(&error), SchemaError::NotCreatable("oncekey".to_owned()));
+    let missing = format!("CREATE on database {database} (to create the schema oncekey)");
+    assert_eq!(preflight(&options).await.expect("inspected").missing_for_migration, [missing]);
+
+    db.execute(&format!("CREATE SCHEMA oncekey AUTHORIZATION {database}_app")).await;
+    assert!(preflight(&options).await.expect("inspected").may_create);
+    migrate(&options).await.expect("migrated");
+}
+
+#[tokio::test]
+async fn inspection_finds_changed_functions() {
+    let database = migrated(&POSTGRES_15).await;
+    let (db, options) = (SqlClient::connect(&database).await, options(&POSTGRES_15.url(&database)));
+    db.execute(&format!("CREATE ROLE {database}_app")).await;
+    let broken = |reason: &str| FunctionStatus::Broken(format!("the function oncekey.{reason}"));
+    // Each change affects a function that is inspected before those of the earlier changes.
+    for (change, expected) in [
+        ("", FunctionStatus::Installed),
+        ("GRANT EXECUTE ON FUNCTION oncekey.sweep TO PUBLIC", FunctionStatus::Public(vec!["oncekey.sweep".to_owned()])),
+        ("DROP FUNCTION oncekey.stats", broken("stats is missing")),
+        ("ALTER FUNCTION oncekey.release SECURITY INVOKER", broken("release is not SECURITY DEFINER")),
+        ("ALTER FUNCTION oncekey.complete_text RESET ALL", broken("complete_text has a changed search_path")),
+        (
+            &format!("ALTER FUNCTION oncekey.claim OWNER TO {database}_app"),
+            broken("claim has an owner who cannot write idempotency_keys"),
+        ),
+    ] {
+        db.execute(change).await;
+        assert_eq!(inspect_functions(&options).await.expect("inspected"), expected, "{change}");
+    }
 }
 
 #[tokio::test]
 async fn role_without_ddl_can_serve() {
     let database = migrated(&POSTGRES_15).await;
     let role = format!(
-        "CREATE ROLE {database}_app LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC; \
-         GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, \
-         idempotency_audit, idempotency_steps, idempotency_queue TO {database}_app; \
-         GRANT SELECT ON oncekey_schema TO {database}_app; \
-         GRANT USAGE ON SEQUENCE idempotency_claims TO {database}_app; \
-         GRANT SELECT, UPDATE ON SEQUENCE idempotency_turns TO {database}_app"
+        "CREATE ROLE {database}_app LOGIN; GRANT USAGE ON SCHEMA oncekey TO {database}_app; \
+         GRANT SELECT, INSERT, UPDATE, DELETE ON oncekey.idempotency_keys, oncekey.idempotency_nodes, \
+         oncekey.idempotency_audit, oncekey.idempotency_steps, oncekey.idempotency_queue TO {database}_app; \
+         GRANT SELECT ON oncekey.oncekey_schema TO {database}_app; \
+         GRANT USAGE ON SEQUENCE oncekey.idempotency_claims TO {database}_app; \
+         GRANT SELECT, UPDATE ON SEQUENCE oncekey.idempotency_turns TO {database}_app"
     );
     POSTGRES_15.execute(&database, &role).await.expect("role should be created");
     let options = options(&POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_app@")));
@@ -131,7 +207,7 @@ async fn role_without_ddl_can_serve() {
     assert_eq!(store.reserve_due(1, samples::LIFETIMES.run).await.expect("reserve succeeds").len(), 1);
     assert_eq!(preflight(&options).await.expect("inspected").missing, Vec::<String>::new());
 
-    let revoke = format!("REVOKE DELETE ON idempotency_steps FROM {database}_app");
+    let revoke = format!("REVOKE DELETE ON oncekey.idempotency_steps FROM {database}_app");
     POSTGRES_15.execute(&database, &revoke).await.expect("revoked");
     store.sweep(now, 10).await.expect_err("a sweep deletes recovery points");
     assert_eq!(preflight(&options).await.expect("inspected").missing, ["DELETE on idempotency_steps"]);
@@ -147,7 +223,7 @@ async fn failed_audit_write_rolls_back_change() {
         written(&store.finish(&claim, samples::unknown()).await);
         ids.push(claim.identity.id());
     }
-    let rename = |from: &str, to: &str| format!("ALTER TABLE {from} RENAME TO {to}");
+    let rename = |from: &str, to: &str| format!("ALTER TABLE oncekey.{from} RENAME TO {to}");
     POSTGRES_15.execute(&database, &rename("idempotency_audit", "set_aside")).await.expect("renamed");
     for action in [AdminAction::Purge, AdminAction::Resolve(Resolution::Failed)] {
         let rejected = store.apply(&ids, &samples::command(action)).await;
@@ -171,35 +247,27 @@ async fn audit_log_size_limit_applies_per_namespace() {
     // Move `first` to another namespace and fill this one to one entry over the limit. The sweep must
     // then delete only `second`, which is this namespace's oldest entry.
     let fill = format!(
-        "UPDATE idempotency_audit SET namespace = 'other' WHERE call_id = 'first'; \
+        "UPDATE oncekey.idempotency_audit SET namespace = 'other' WHERE call_id = 'first'; \
          WITH RECURSIVE series (n) AS (SELECT 2 UNION ALL SELECT n + 1 FROM series WHERE n < {MAX_AUDIT_ENTRIES}) \
-         INSERT INTO idempotency_audit (created_at, action, namespace, operator_name, interface, call_id) \
-         SELECT created_at, action, namespace, '', '', '' FROM idempotency_audit, series WHERE call_id = 'third'"
+         INSERT INTO oncekey.idempotency_audit (created_at, action, namespace, operator_name, interface, call_id) \
+         SELECT created_at, action, namespace, '', '', '' FROM oncekey.idempotency_audit, series WHERE call_id = 'third'"
     );
     db.execute(&fill).await;
     while store.sweep(START, 1).await.expect("sweep").has_more {}
-    assert_eq!(db.count("SELECT count(*) FROM idempotency_audit WHERE call_id = 'second'").await, 0);
-    assert_eq!(db.count("SELECT count(*) FROM idempotency_audit").await.cast_unsigned(), MAX_AUDIT_ENTRIES + 1);
+    assert_eq!(db.count("SELECT count(*) FROM oncekey.idempotency_audit WHERE call_id = 'second'").await, 0);
+    assert_eq!(db.count("SELECT count(*) FROM oncekey.idempotency_audit").await.cast_unsigned(), MAX_AUDIT_ENTRIES + 1);
 }
 
 #[tokio::test]
 async fn inaccessible_schema_is_not_mistaken_for_empty_store() {
-    let database = database_with("CREATE SCHEMA private; GRANT CREATE ON SCHEMA public TO PUBLIC").await;
-    let role = format!("{database}_app");
-    POSTGRES_15.execute(&database, &format!("CREATE ROLE {role} LOGIN")).await.expect("role should be created");
-    let connect = |user: &str, path: &str| {
-        options(&format!("{}?user={user}&options=-csearch_path%3D{path}", POSTGRES_15.url(&database)))
-    };
-    let inaccessible = SchemaError::Inaccessible("private".to_owned());
-    migrate(&connect("postgres", "private")).await.expect("migrated");
-    for path in ["private,public", "public,PRIVATE", "%22private%22,public"] {
-        assert_eq!(*schema_error(&migrate(&connect(&role, path)).await.expect_err(path)), inaccessible);
+    let database = migrated(&POSTGRES_15).await;
+    let role = format!("CREATE ROLE {database}_app LOGIN; GRANT CREATE ON DATABASE {database} TO {database}_app");
+    POSTGRES_15.execute(&database, &role).await.expect("role should be created");
+    let options = options(&format!("{}?user={database}_app", POSTGRES_15.url(&database)));
+    assert_eq!(preflight(&options).await.expect("inspected").missing[0], "USAGE on schema oncekey");
+    for error in
+        [migrate(&options).await.expect_err("rejected"), PostgresStore::open(options).await.expect_err("rejected")]
+    {
+        assert_eq!(*schema_error(&error), SchemaError::Inaccessible("oncekey".to_owned()));
     }
-
-    // The role may have its own tables in `public`. It must not fall back to them if the inaccessible
-    // schema comes first in its search path.
-    assert_eq!(migrate(&connect(&role, "public")).await.expect("migrated").from, 0);
-    PostgresStore::open(connect(&role, "public,private")).await.expect("opens");
-    let error = PostgresStore::open(connect(&role, "private,public")).await.expect_err("rejected");
-    assert_eq!(*schema_error(&error), inaccessible);
 }

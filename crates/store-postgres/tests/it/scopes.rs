@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use crate::fixture::{SqlClient, StoreExt, clock, migrated, open, store_and_client};
 
 const VALID_INDEXES: &str =
-    "SELECT count(*) FROM pg_index WHERE indexrelid = to_regclass('idempotency_keys_scope') AND indisvalid";
+    "SELECT count(*) FROM pg_index WHERE indexrelid = to_regclass('oncekey.idempotency_keys_scope') AND indisvalid";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn first_count_creates_index() {
@@ -40,9 +40,9 @@ async fn invalid_index_is_rebuilt() {
     let claim = store.grant("k").await;
     // Building a unique index over duplicate values fails and leaves an invalid index.
     store.grant("other").await;
-    let broken = "CREATE UNIQUE INDEX CONCURRENTLY idempotency_keys_scope ON idempotency_keys (account_id)";
+    let broken = "CREATE UNIQUE INDEX CONCURRENTLY idempotency_keys_scope ON oncekey.idempotency_keys (account_id)";
     db.client.batch_execute(broken).await.expect_err("duplicate account_id");
-    let exists = "SELECT count(*) FROM pg_index WHERE indexrelid = to_regclass('idempotency_keys_scope')";
+    let exists = "SELECT count(*) FROM pg_index WHERE indexrelid = to_regclass('oncekey.idempotency_keys_scope')";
     assert_eq!((db.count(exists).await, db.count(VALID_INDEXES).await), (1, 0));
     let count = store.count_scope(claim.identity.scope(), 5).await;
     assert_eq!(count.expect("counted"), 2);

@@ -1,4 +1,4 @@
-//! The `oncekey_complete` function, and how the store treats the rows that it locks.
+//! The `oncekey.complete` function, and how the store treats the rows that it locks.
 //!
 //! On a transactional gateway route, the application receives the claim in a header and passes it to
 //! this SQL function, which records the response in the application's own transaction. Here `db`
@@ -15,14 +15,14 @@ use oncekey_store::{
     Claim, OperationQueue, Outcome, PurgeResult, QueuedRequest, RetrySchedule, Store, StoreAdmin, StoreError,
     SystemClock,
 };
-use oncekey_store_postgres::{PostgresStore, migrate};
+use oncekey_store_postgres::PostgresStore;
 use oncekey_store_test::{existing_record, fenced, granted, samples, written};
 use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::shared::POSTGRES_15;
 
-use crate::fixture::{SqlClient, StoreExt, Target, migrated, open_with_lock_timeout, options, retry_of};
+use crate::fixture::{SqlClient, StoreExt, Target, migrated, open_with_lock_timeout, retry_of};
 
-// The SQLSTATE codes with which a call to `oncekey_complete` can fail.
+// The SQLSTATE codes with which a call to `oncekey.complete` can fail.
 const STALE_CLAIM: &str = "55000";
 const SERIALIZATION_FAILURE: &str = "40001";
 const INVALID_PARAMETER_VALUE: &str = "22023";
@@ -57,10 +57,10 @@ fn claim_literal(claim: &Claim) -> String {
     format!("'{}'", claim_header::encode(claim.identity.id(), claim.token, &policy()).to_str().expect("ASCII"))
 }
 
-/// Calls `oncekey_complete` and returns the SQLSTATE if it fails. The arguments are the claim, status,
+/// Calls `oncekey.complete` and returns the SQLSTATE if it fails. The arguments are the claim, status,
 /// headers and body, and optionally whether to allow a transaction that has written nothing.
 async fn call(db: &SqlClient, arguments: &str) -> Result<(), String> {
-    let result = db.client.batch_execute(&format!("SELECT oncekey_complete({arguments})")).await;
+    let result = db.client.batch_execute(&format!("SELECT oncekey.complete({arguments})")).await;
     result.map_err(|error| error.code().expect("server error").code().to_owned())
 }
 
@@ -164,6 +164,17 @@ async fn invalid_calls_are_rejected() {
 }
 
 #[tokio::test]
+async fn text_completes_the_claim_and_release_leaves_it_to_the_gateway() {
+    let (store, db) = setup(Target::Postgres15).await;
+    let claim = grant_transactional(&store, "k").await;
+    let literal = claim_literal(&claim);
+    assert_eq!(db.count(&format!("SELECT count(*) WHERE NOT oncekey.release({literal})")).await, 1);
+    let headers = r#"{"Content-Type": "text/plain"}"#;
+    db.execute(&format!(r"SELECT oncekey.complete_text({literal}, 201, '{headers}', 'é\x00', true)")).await;
+    assert_eq!(store.snapshot(&claim).await.response, Some(samples::response(r"é\x00")));
+}
+
+#[tokio::test]
 async fn headers_are_filtered_like_those_of_a_live_response() {
     let (store, db) = setup(Target::Postgres15).await;
     let claim = grant_transactional(&store, "k").await;
@@ -183,26 +194,21 @@ async fn headers_are_filtered_like_those_of_a_live_response() {
     assert_eq!(store.snapshot(&claim).await.response.as_deref(), Some(&expected));
 }
 
-/// Like [`setup`], but the application uses a role without privileges, and the tables are in a custom
-/// schema. Also returns the name of the database.
+/// Like [`setup`], but the application uses a role without privileges. Also returns the name of the database.
 async fn setup_unprivileged() -> (PostgresStore, SqlClient, String) {
-    let database = POSTGRES_15.database().await.expect("database");
+    let database = migrated(&POSTGRES_15).await;
     let role = format!("{database}_shop");
-    let prepare = format!(
-        r#"CREATE SCHEMA "Our Keys"; ALTER DATABASE {database} SET search_path = "Our Keys";
-           CREATE ROLE {role}; GRANT USAGE ON SCHEMA "Our Keys" TO {role}"#
-    );
-    POSTGRES_15.execute(&database, &prepare).await.expect("schema and role");
-    migrate(&options(&POSTGRES_15.url(&database))).await.expect("migration");
+    let prepare = format!("CREATE ROLE {role}; GRANT USAGE ON SCHEMA oncekey TO {role}");
+    POSTGRES_15.execute(&database, &prepare).await.expect("role");
     let (store, db) = connect(&POSTGRES_15.url(&database)).await;
     // The caller's temporary table must not hide the real one from the function.
     db.execute(&format!("SET ROLE {role}; SET synchronous_commit = off; CREATE TEMP TABLE idempotency_keys ()")).await;
     (store, db, database)
 }
 
-/// Allows the role that [`setup_unprivileged`] created to call `oncekey_complete`.
+/// Allows the role that [`setup_unprivileged`] created to call `oncekey.complete`.
 async fn allow_execute(database: &str) {
-    let statement = format!("GRANT EXECUTE ON FUNCTION oncekey_complete TO {database}_shop");
+    let statement = format!("GRANT EXECUTE ON FUNCTION oncekey.complete TO {database}_shop");
     POSTGRES_15.execute(database, &statement).await.expect("grant");
 }
 

@@ -81,7 +81,7 @@ impl Harness {
         let is_applied = Cell::new(false);
         let commits = async {
             while !is_applied.get() {
-                self.execute("UPDATE oncekey_schema SET version = version").await;
+                self.execute("UPDATE oncekey.oncekey_schema SET version = version").await;
             }
         };
         let observe = async {

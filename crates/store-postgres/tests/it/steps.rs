@@ -18,7 +18,7 @@ use oncekey_store_test::samples::claim_for;
 use oncekey_store_test::{granted, samples, written};
 use oncekey_testkit::shared::POSTGRES_15;
 
-use crate::fixture::{SqlClient, StoreExt, Target, clock, migrated, open, options, retry_of};
+use crate::fixture::{SqlClient, StoreExt, Target, clock, migrated, open, open_in_custom_schema, options, retry_of};
 
 /// A database with an application table, a store and recovery points.
 struct Harness {
@@ -29,7 +29,7 @@ struct Harness {
 }
 
 const ROWS: &str = "SELECT count(*) FROM ledger";
-const STEPS: &str = "SELECT count(*) FROM idempotency_steps";
+const STEPS: &str = "SELECT count(*) FROM oncekey.idempotency_steps";
 
 impl Harness {
     async fn new(target: Target) -> Self {
@@ -206,8 +206,7 @@ async fn superseded_attempt_cannot_write(harness: Harness) {
     written(&harness.store.finish(&second, samples::completed("done")).await);
     assert!(matches!(retry.save("settled", &1).await, Err(PgStepsError::TakenOver)));
     // Control: the insert succeeds without the fencing check.
-    let unfenced =
-        "INSERT INTO idempotency_steps SELECT id, created_at, 'settled', 1, '1', now() FROM idempotency_keys";
+    let unfenced = "INSERT INTO oncekey.idempotency_steps SELECT id, created_at, 'settled', 1, '1', now() FROM oncekey.idempotency_keys";
     assert_eq!(harness.db.client.execute(unfenced, &[]).await.expect("inserted"), 1);
 }
 
@@ -229,7 +228,7 @@ async fn takeover_during_transaction_prevents_commit(harness: Harness) {
 async fn takeover_waits_for_save(harness: Harness) {
     let pause_saves = "CREATE FUNCTION slowly() RETURNS trigger LANGUAGE plpgsql AS \
                     'BEGIN PERFORM pg_advisory_xact_lock(7); RETURN NEW; END'; \
-                CREATE TRIGGER slowly BEFORE INSERT ON idempotency_steps FOR EACH ROW EXECUTE FUNCTION slowly()";
+                CREATE TRIGGER slowly BEFORE INSERT ON oncekey.idempotency_steps FOR EACH ROW EXECUTE FUNCTION slowly()";
     harness.db.execute(pause_saves).await;
     let first = claim_for("order");
     let steps = harness.start(&first).await;
@@ -330,13 +329,26 @@ async fn steps_require_claim() {
 }
 
 #[tokio::test]
+async fn steps_use_the_schema_of_the_store() {
+    let url = POSTGRES_15.url(&POSTGRES_15.database().await.expect("new database"));
+    let (store, db) = (open_in_custom_schema(&url).await, SqlClient::connect_to(&url).await);
+    db.execute("CREATE TABLE ledger (entry TEXT NOT NULL)").await;
+    let recovery_points = PgRecoveryPoints::open(&store, 1, TransactionOptions::default()).await.expect("pool opens");
+    let claim = store.grant("k").await;
+    let steps = recovery_points.steps(Fence { id: claim.identity.id(), token: claim.token });
+    steps.transaction("inserted", insert_entry).await.expect("saved");
+    assert_eq!(db.count("SELECT count(*) FROM custom.idempotency_steps").await, 1);
+}
+
+#[tokio::test]
 async fn role_without_step_privileges_is_rejected() {
     let database = migrated(&POSTGRES_15).await;
     let role = format!(
         "CREATE ROLE {database}_app LOGIN; \
-         GRANT SELECT, INSERT, UPDATE, DELETE ON idempotency_keys, idempotency_nodes, idempotency_queue TO {database}_app; \
-         GRANT SELECT ON oncekey_schema, idempotency_steps TO {database}_app; \
-         GRANT USAGE ON SEQUENCE idempotency_claims TO {database}_app"
+         GRANT SELECT, INSERT, UPDATE, DELETE ON oncekey.idempotency_keys, oncekey.idempotency_nodes, oncekey.idempotency_queue TO {database}_app; \
+         GRANT USAGE ON SCHEMA oncekey TO {database}_app; \
+         GRANT SELECT ON oncekey.oncekey_schema, oncekey.idempotency_steps TO {database}_app; \
+         GRANT USAGE ON SEQUENCE oncekey.idempotency_claims TO {database}_app"
     );
     POSTGRES_15.execute(&database, &role).await.expect("role should be created");
     let options = options(&POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_app@")));

@@ -146,7 +146,7 @@ impl Harness {
         self.db
             .count(
                 "SELECT count(*) FROM (SELECT key, count(*) FROM ledger GROUP BY key) AS l (key, rows) \
-                 FULL JOIN (SELECT idempotency_key AS key FROM idempotency_keys WHERE status = 'completed') AS k USING (key) \
+                 FULL JOIN (SELECT idempotency_key AS key FROM oncekey.idempotency_keys WHERE status = 'completed') AS k USING (key) \
                  WHERE k.key IS NULL OR coalesce(l.rows, 0) <> 1",
             )
             .await

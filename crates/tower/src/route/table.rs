@@ -21,7 +21,7 @@ pub enum RouteError {
     /// A transactional route is in shadow mode, which would leave its handler without a transaction.
     #[error("route {0} cannot use `mode = \"shadow\"` in transactional mode")]
     ShadowTransaction(String),
-    /// A route that uses `oncekey_complete` has a setting that would bypass or contradict the commit.
+    /// A route that uses `oncekey.complete` has a setting that would bypass or contradict the commit.
     #[error("route {0} cannot use `{1}` with `transactional = true`; remove one of them")]
     SqlCompletionConflict(String, &'static str),
     /// Only one of the store and the route's transactions is encrypted.
@@ -36,8 +36,8 @@ pub enum RouteError {
     /// The path pattern is invalid.
     #[error("invalid path pattern `{0}`: {1}")]
     Pattern(String, String),
-    /// The name of a scope source cannot be stored in a record.
-    #[error("invalid scope source name `{0}`; use 1 to 255 characters and no control characters")]
+    /// The name of a scope source cannot be stored in a record, or is reserved for the SQL interface.
+    #[error("invalid scope source name `{0}`; use 1 to 255 characters and no control characters, and not `sql`")]
     ScopeSource(String),
     /// Two routes have the same method and normalized path.
     #[error("{0} {1} is protected by two routes")]
@@ -93,7 +93,9 @@ impl Routes {
             }
             for source in route.scope.sources() {
                 // Source names have the same storage constraints as scope values.
-                Scope::new("source", source).map_err(|_| RouteError::ScopeSource(source.to_owned()))?;
+                if source == oncekey_core::sql::SCOPE_SOURCE || Scope::new("source", source).is_err() {
+                    return Err(RouteError::ScopeSource(source.to_owned()));
+                }
             }
             for method in &route.methods {
                 table.add(method, route.path.as_deref())?;

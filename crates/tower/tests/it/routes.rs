@@ -85,7 +85,7 @@ fn invalid_routes_are_rejected() {
 
 #[test]
 fn invalid_scope_source_name_is_rejected() {
-    for name in ["", "a\nb", &"x".repeat(256)] {
+    for name in ["", "a\nb", "sql", &"x".repeat(256)] {
         let invalid = Route::all().scope(ScopeExtractor::new(name, |_| Ok(None)));
         assert_eq!(Routes::new(vec![invalid]).unwrap_err(), RouteError::ScopeSource(name.to_owned()));
     }
@@ -136,7 +136,7 @@ async fn completing_in_sql_requires_a_store_with_the_function() {
         oncekey_tower::ScopeExtractor::authorization(),
     );
     let error = builder.route(Route::post("/orders").complete_in_sql()).build().await.expect_err("unsupported store");
-    assert!(error.to_string().contains("does not support `oncekey_complete`"), "{error}");
+    assert!(error.to_string().contains("does not support `oncekey.complete`"), "{error}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -94,7 +94,7 @@ impl TestDatabase {
             return connection.query_row(&counts("records WHERE state"), [], read).unwrap();
         };
         let (client, connection) = tokio_postgres::connect(url, NoTls).await.unwrap();
-        let sql = counts("idempotency_keys WHERE status");
+        let sql = counts("oncekey.idempotency_keys WHERE status");
         tokio::select! {
             row = client.query_one(&sql, &[]) => {
                 let row = row.unwrap();

@@ -31,7 +31,12 @@ const POINTS: [KillPoint; 4] = [
     // Blocks the update that settles the payment.
     KillPoint { card: "visa", lock: "SELECT FROM payments FOR UPDATE", reached: WAITING_ON_LOCK, saved: 2 },
     // Blocks oncekey from recording the response.
-    KillPoint { card: "visa", lock: "SELECT FROM idempotency_keys FOR SHARE", reached: WAITING_ON_LOCK, saved: 3 },
+    KillPoint {
+        card: "visa",
+        lock: "SELECT FROM oncekey.idempotency_keys FOR SHARE",
+        reached: WAITING_ON_LOCK,
+        saved: 3,
+    },
 ];
 
 async fn assert_resumes(server: &Postgres, point: KillPoint) {
@@ -64,7 +69,7 @@ async fn assert_resumes(server: &Postgres, point: KillPoint) {
     drop((lock_holder, driver));
     // Wait for PostgreSQL to notice the dead client and end the session that was blocked.
     fixture.wait_for_sql("SELECT count(*) = 1 FROM pg_stat_activity WHERE datname = current_database()").await;
-    let steps = "SELECT count(*) FROM idempotency_steps";
+    let steps = "SELECT count(*) FROM oncekey.idempotency_steps";
     let saved_steps = async || fixture.database.query_one(steps, &[]).await.unwrap().get::<_, i64>(0);
     assert_eq!(saved_steps().await, point.saved);
 
@@ -111,6 +116,6 @@ async fn superseded_process_changes_nothing() {
     assert_eq!(first.body, second.body);
     assert!(first.is_replay(), "expected a replay of the second process's response: {first:?}");
     assert_eq!(fixture.counts().await, Counts::all(1));
-    let charged = "SELECT count(*) = 1 AND min(attempt) = 2 FROM idempotency_steps WHERE name = 'charged'";
+    let charged = "SELECT count(*) = 1 AND min(attempt) = 2 FROM oncekey.idempotency_steps WHERE name = 'charged'";
     fixture.wait_for_sql(charged).await;
 }

@@ -352,12 +352,12 @@ async fn claim_is_visible_only_to_the_upstream() {
 }
 
 #[tokio::test]
-async fn check_verifies_the_function() {
+async fn check_verifies_the_functions() {
     let fixture = Fixture::start(ROUTE).await;
     let upstream = fixture.upstream.url();
     let check = || fixture.gateway.run_cli_with_env(&[("ONCEKEY_UPSTREAM", &upstream)], &["check"]);
     for (change, code, message) in [
-        ("", 0, "the function is installed"),
+        ("", 0, "installed; an application"),
         ("GRANT EXECUTE ON FUNCTION oncekey.complete TO PUBLIC", 0, "every role can call"),
         ("ALTER FUNCTION oncekey.complete RESET search_path", EXIT_USAGE, "search_path"),
         ("ALTER FUNCTION oncekey.complete SECURITY INVOKER", EXIT_USAGE, "SECURITY DEFINER"),

@@ -156,7 +156,7 @@ async fn checks_postgres_privileges_clock_and_schema() {
     assert_eq!(report.get("store").result.as_str(), "warning", "{report:?}");
     assert_eq!(report.get("clock").result.as_str(), "ok", "{report:?}");
     let assert_no_table =
-        "DO $$ BEGIN IF to_regclass('oncekey_schema') IS NOT NULL THEN RAISE 'a table'; END IF; END $$";
+        "DO $$ BEGIN IF to_regclass('oncekey.oncekey_schema') IS NOT NULL THEN RAISE 'a table'; END IF; END $$";
     POSTGRES_15.execute(&database, assert_no_table).await.expect("check should not create tables");
     assert_eq!(run(&url, &[("ONCEKEY_AUTO_MIGRATE", "false")]).await.status.code(), Some(EXIT_UNAVAILABLE));
 
@@ -168,8 +168,8 @@ async fn checks_postgres_privileges_clock_and_schema() {
     // A role that lacks a privilege fails the check, which names that privilege.
     let role = format!("restricted_{database}");
     let create_role = format!(
-        "CREATE ROLE {role} LOGIN; GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO {role}; \
-         GRANT USAGE ON ALL SEQUENCES IN SCHEMA public TO {role}"
+        "CREATE ROLE {role} LOGIN; GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA oncekey TO {role}; \
+         GRANT USAGE ON SCHEMA oncekey TO {role}; GRANT USAGE ON ALL SEQUENCES IN SCHEMA oncekey TO {role}"
     );
     POSTGRES_15.execute(&database, &create_role).await.expect("create role");
     let restricted = run(&url.replacen("postgres@", &format!("{role}@"), 1), &[]).await;
@@ -214,24 +214,19 @@ async fn fails_when_postgres_role_cannot_serve_and_warns_about_shared_tables() {
     let role = format!("gateway_{database}");
     let execute = async |sql: &str| POSTGRES_15.execute(&database, &sql.replace("GATEWAY", &role)).await.expect(sql);
     let migrate = |url: &str| assert!(oncekey().args(["migrate", "--store", url]).status().expect("run").success());
-    let owner_url = format!("{}?options=-csearch_path%3Dprivate", POSTGRES_15.url(&database));
+    let owner_url = format!("{}?oncekey_schema=private", POSTGRES_15.url(&database));
     let url = format!("{owner_url}&user={role}");
     let store = ["--store", &url];
 
     // Grant the missing privileges one at a time. `GATEWAY` stands for the role's name.
-    execute("CREATE ROLE GATEWAY LOGIN; CREATE SCHEMA private").await;
-    assert_check_and_serve_fail(&store, &[], "CREATE on").await;
+    execute("CREATE ROLE GATEWAY LOGIN").await;
+    assert_check_and_serve_fail(&store, &[], "to create the schema private").await;
+    execute("CREATE SCHEMA private").await;
+    assert_check_and_serve_fail(&store, &[], "CREATE on schema private").await;
     migrate(&owner_url);
     execute("GRANT ALL ON ALL TABLES IN SCHEMA private TO GATEWAY").await;
     execute("GRANT ALL ON ALL SEQUENCES IN SCHEMA private TO GATEWAY").await;
     assert_check_and_serve_fail(&store, &[], "USAGE on schema private").await;
-    execute("GRANT CREATE ON SCHEMA public TO GATEWAY").await;
-    assert_check_and_serve_fail(
-        &["--store", &url.replace("private", "private,public")],
-        &[],
-        "USAGE on schema private",
-    )
-    .await;
     execute("GRANT USAGE ON SCHEMA private TO GATEWAY").await;
     assert_check_and_serve_fail(&store, &[("ONCEKEY_MAX_RECORDS_PER_SCOPE", "10")], "max_records_per_scope").await;
     assert_check_and_serve_fail(&store, &[("ONCEKEY_MODE", "shadow")], "shadow mode").await;
@@ -243,7 +238,7 @@ async fn fails_when_postgres_role_cannot_serve_and_warns_about_shared_tables() {
         let output = check(&["--json", "--upstream", &upstream.url(), "--store", &url], &[]).await;
         assert!(output.status.success(), "{output:?}");
         let report = Report::parse(&output);
-        ["tables: PUBLIC", "tables: public", "`fsync` cannot be read"].map(|text| report.mentions("warning", text))
+        ["tables: PUBLIC", "tables: oncekey", "`fsync` cannot be read"].map(|text| report.mentions("warning", text))
     };
     assert_eq!(has_warnings().await, [false; 3]);
     execute("GRANT SELECT ON private.idempotency_keys TO PUBLIC; REVOKE SELECT ON pg_settings FROM PUBLIC").await;
@@ -253,7 +248,7 @@ async fn fails_when_postgres_role_cannot_serve_and_warns_about_shared_tables() {
     for (change, expected) in [
         ("ALTER TABLE private.idempotency_nodes ENABLE ROW LEVEL SECURITY", "row security"),
         ("DROP TABLE private.idempotency_nodes CASCADE", "the table idempotency_nodes"),
-        ("UPDATE private.oncekey_schema SET version = version - 1", "development build"),
+        ("UPDATE private.oncekey_schema SET version = version - 1", "older format"),
     ] {
         execute(change).await;
         assert_check_and_serve_fail(&store, &[], expected).await;

@@ -274,10 +274,11 @@ async fn recovery_points_are_copied_between_databases() {
     let (old, new) = (database().await, database().await);
     let source = open(&POSTGRES_15.url(&old), "default").await;
     insert(&*source, identity(&*source, "k"), samples::unknown()).await;
-    let save = "INSERT INTO idempotency_steps SELECT id, created_at, 'charged', 1, '{ \"id\": 7 }', now() FROM idempotency_keys";
+    let save = "INSERT INTO oncekey.idempotency_steps SELECT id, created_at, 'charged', 1, '{ \"id\": 7 }', now() \
+        FROM oncekey.idempotency_keys";
     POSTGRES_15.execute(&old, save).await.expect("save recovery point");
     stdout_json(&copy(&POSTGRES_15.url(&old), &POSTGRES_15.url(&new)));
-    let count = "SELECT count(*) FROM idempotency_steps JOIN idempotency_keys AS k USING (id) \
+    let count = "SELECT count(*) FROM oncekey.idempotency_steps JOIN oncekey.idempotency_keys AS k USING (id) \
         WHERE record_created_at = k.created_at AND value = '{ \"id\": 7 }'";
     assert_eq!(POSTGRES_15.number(&new, count).await.expect("count"), 1);
 }
@@ -297,7 +298,7 @@ async fn attempt_that_can_still_commit_is_copied_as_unknown() {
     let (application, connection) = tokio_postgres::connect(&old, NoTls).await.expect("connect");
     let mut driver = JoinSet::new();
     driver.spawn(connection);
-    let lock = "BEGIN; SELECT FROM idempotency_keys WHERE idempotency_key = 'open' FOR UPDATE";
+    let lock = "BEGIN; SELECT FROM oncekey.idempotency_keys WHERE idempotency_key = 'open' FOR UPDATE";
     application.batch_execute(lock).await.expect("lock record");
     stdout_json(&copy(&old, &new));
     let records = export(&*open(&new, "default").await).await;
@@ -330,7 +331,7 @@ async fn large_copy_uses_bounded_memory_and_survives_a_kill() {
     // The trigger holds the copy at the middle record, so that the kill never comes too late.
     let trigger = format!(
         "CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(600); END'; \
-         CREATE TRIGGER hold BEFORE INSERT ON idempotency_keys FOR EACH ROW \
+         CREATE TRIGGER hold BEFORE INSERT ON oncekey.idempotency_keys FOR EACH ROW \
              WHEN (NEW.idempotency_key = '{}') EXECUTE FUNCTION hold()",
         size / 2
     );

@@ -45,7 +45,7 @@ async fn guarantee_downgrade_is_reported_without_exit() {
 /// Creates a database and a role that cannot see standbys. Returns the database name and URL.
 async fn create_restricted_role(server: &PostgresServer) -> (String, String) {
     let database = server.database().await.expect("create database");
-    let hide = "CREATE ROLE limited LOGIN; GRANT CREATE ON SCHEMA public TO limited; \
+    let hide = "CREATE ROLE limited LOGIN; CREATE SCHEMA oncekey AUTHORIZATION limited; \
                 REVOKE SELECT ON pg_stat_replication, pg_replication_slots FROM PUBLIC";
     server.execute(&database, hide).await.expect("revoke privileges");
     let url = server.url(&database).replace("//postgres@", "//limited@");

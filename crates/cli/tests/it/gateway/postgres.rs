@@ -74,10 +74,10 @@ async fn store_outage_fails_closed_and_recovers() {
 async fn migrate_prints_and_applies_schema_without_leaking_password() {
     let store = postgres_url().await.replace("postgres@", "postgres:s3cret@");
     let printed = run(&["migrate", "--store", &store, "--print-sql"]);
-    assert!(printed.status.success() && stdout(&printed).contains("CREATE TABLE idempotency_keys ("));
+    assert!(printed.status.success() && stdout(&printed).contains("CREATE TABLE oncekey.idempotency_keys ("));
     let stats = run(&["stats", "--store", &store]);
     assert_eq!(stats.status.code(), Some(EXIT_UNAVAILABLE), "--print-sql should not migrate: {}", stderr(&stats));
-    for expected in ["created schema version 10", "version 10 is up to date"] {
+    for expected in ["created schema version 11", "version 11 is up to date"] {
         let migrated = run(&["migrate", "--store", &store]);
         assert!(migrated.status.success() && stderr(&migrated).contains(expected), "{}", stderr(&migrated));
         assert!(!stderr(&migrated).contains("s3cret"));
@@ -91,11 +91,15 @@ async fn migrate_prints_and_applies_schema_without_leaking_password() {
 #[tokio::test]
 async fn unusable_store_fails_startup_with_reason() {
     let foreign = server::database().await;
-    POSTGRES_15.execute(&foreign, "CREATE TABLE idempotency_keys (id INTEGER)").await.expect("create foreign table");
+    let create = "CREATE SCHEMA oncekey CREATE TABLE idempotency_keys (id INTEGER)";
+    POSTGRES_15.execute(&foreign, create).await.expect("create foreign table");
+    let outdated = server::database().await;
+    POSTGRES_15.execute(&outdated, "CREATE TABLE oncekey_schema AS SELECT 10 AS version").await.expect("create table");
     let closed_port = free_address().expect("address");
     let empty = postgres_url().await;
     for (store, code, expected) in [
-        (POSTGRES_15.url(&foreign), EXIT_USAGE, "`idempotency_keys`"),
+        (POSTGRES_15.url(&foreign), EXIT_USAGE, "`oncekey.idempotency_keys`"),
+        (POSTGRES_15.url(&outdated), EXIT_USAGE, "schema public has records in an older format"),
         (POSTGRES_15.url("no_such_database"), EXIT_USAGE, "no_such_database"),
         (PostgresServer::url_at(closed_port, "x"), EXIT_UNAVAILABLE, "connect"),
         (empty, EXIT_UNAVAILABLE, "oncekey migrate"),

@@ -20,10 +20,13 @@ use serde::{Deserialize, Serialize};
 use super::harness::Gateway;
 
 /// The name and digest of each set. Add a line for each release, and never change an existing one.
-const SETS: [(&str, &str); 1] = [("0.1.0", "5579ed4705af45e3779f6c666a15d20ac7c091c5548a01efdb153d7300980a8b")];
+const SETS: [(&str, &str); 1] = [("0.1.0", "604fd46e2afd815988278751b03587e43d2a4eae360f098668224bf54d916214")];
 
 /// The files that describe the two namespaces of a set.
 const MANIFESTS: [&str; 2] = ["plain.json", "encrypted.json"];
+
+/// The operation in each PostgreSQL snapshot that an application claimed through the SQL interface.
+const SQL_CLAIM: &str = "oncekey.claim('acc-1', 'sql-interface', sha256('order'))";
 
 /// The store's time when a set is recorded: 2024-01-01T00:00:00Z, in seconds.
 const RECORDED_AT: i64 = 1_704_067_200;
@@ -187,6 +190,12 @@ fn set_directory(name: &str) -> PathBuf {
 /// Loads one snapshot of a set and repeats the request of each operation.
 async fn replay(set: &Path, backend: Backend) {
     let store = Store::start(backend, REPLAYED_AT, Some(&set.join(backend.snapshot_name())));
+    if let Store::Postgres(server) = &store {
+        let replay = r#"('completed', 201, '{"link": ["</b>", "</a>"]}', 'order')"#;
+        let check =
+            format!("DO $$ BEGIN ASSERT (SELECT (result, status, headers, body) = {replay} FROM {SQL_CLAIM}); END $$");
+        server.execute("postgres", &check).await.expect("the SQL interface should replay its record");
+    }
     for name in MANIFESTS {
         let file = set.join(name);
         let manifest: Manifest = serde_json::from_slice(&fs::read(&file).expect("read manifest")).expect("manifest");

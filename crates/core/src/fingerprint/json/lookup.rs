@@ -18,7 +18,7 @@ type Lookup = Result<Option<String>, KeyError>;
 /// one to use. The rest of the document is checked only for syntax and depth.
 pub(in crate::fingerprint) fn read(body: &[u8], pointer: &Pointer) -> Lookup {
     let input = std::str::from_utf8(body).map_err(|_| KeyError::UnreadableBody)?;
-    let mut parser = Parser::new(input, None);
+    let mut parser = Parser::new(input);
     let found = parser.find(0, PointerCursor::root(std::slice::from_ref(pointer)));
     parser.skip_whitespace();
     match found {

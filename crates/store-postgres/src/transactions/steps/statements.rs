@@ -20,7 +20,7 @@ use serde::Serialize;
 use tokio_postgres::types::Type;
 
 use super::error::{self, PgStepsError};
-use crate::connection::Param;
+use crate::connection::{Param, Server};
 use crate::records::outcomes::states_accepting;
 use crate::schema::row::{PgId, PgTimestamp};
 use crate::sql::Statement;
@@ -37,7 +37,7 @@ pub(super) const IDLE_TIMEOUT: Duration = Duration::from_mins(1);
 /// Runs after BEGIN. Sets a transaction-local marker and a savepoint. If either is gone at commit, the
 /// handler ended the transaction itself.
 pub(super) static SETUP: LazyLock<String> = LazyLock::new(|| {
-    format!("SELECT set_config('oncekey.step', 'open', true), {SAVE_SETTINGS}; SAVEPOINT oncekey_step")
+    format!("SELECT set_config('oncekey_transaction.step', 'open', true), {SAVE_SETTINGS}; SAVEPOINT oncekey_step")
 });
 
 /// The states in which a record accepts this attempt's outcome, and therefore its steps.
@@ -51,7 +51,7 @@ const OWNS_RECORD: &str = "k.id = $1 AND k.token = $2 AND k.status = ANY (string
 pub(super) static READ: Statement = Statement::new(|| {
     format!(
         "SELECT step.value
-         FROM idempotency_keys AS k LEFT JOIN idempotency_steps AS step
+         FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_steps AS step
              ON step.id = k.id AND step.record_created_at = k.created_at AND step.name = $4
          WHERE {OWNS_RECORD}"
     )
@@ -65,11 +65,11 @@ pub(super) static READ: Statement = Statement::new(|| {
 pub(super) static SAVE: Statement = Statement::new(|| {
     format!(
         "WITH owned AS MATERIALIZED (
-             SELECT k.created_at, k.attempts FROM idempotency_keys AS k
-             WHERE {OWNS_RECORD} AND (NOT $7 OR current_setting('oncekey.step', true) = 'open')
+             SELECT k.created_at, k.attempts FROM oncekey.idempotency_keys AS k
+             WHERE {OWNS_RECORD} AND (NOT $7 OR current_setting('oncekey_transaction.step', true) = 'open')
              FOR SHARE
          )
-         INSERT INTO idempotency_steps (id, record_created_at, name, attempt, value, created_at)
+         INSERT INTO oncekey.idempotency_steps (id, record_created_at, name, attempt, value, created_at)
          VALUES ($1, (SELECT created_at FROM owned), $4, coalesce((SELECT attempts FROM owned), 0), $5,
              coalesce($6, statement_timestamp()))"
     )
@@ -135,14 +135,14 @@ impl<'a> PendingStep<'a> {
 
     /// Saves the step and commits. The statements are pipelined, so the record is never locked
     /// during a round trip. If one fails, later ones have no effect.
-    pub(super) async fn commit(&self, connection: &PooledClient, lock_timeout: Duration) -> Result<(), PgStepsError> {
+    pub(super) async fn commit(&self, connection: &PooledClient, server: &Server) -> Result<(), PgStepsError> {
         let client = connection.get().map_err(TransactionError::not_applied)?;
-        let restore = restore_settings(&format!("'{}'", millis(lock_timeout)));
+        let restore = restore_settings(&format!("'{}'", millis(server.options().lock_timeout)));
         let preamble = format!("RELEASE SAVEPOINT oncekey_step; {restore}; {FORCE_INDEXES}");
-        let params = self.params_with(&true);
+        let (save, params) = (server.qualify(&SAVE), self.params_with(&true));
         let (preamble_result, saved, committed) = tokio::join!(
             client.batch_execute(&preamble),
-            client.query_typed(&SAVE, &params),
+            client.query_typed(&save, &params),
             client.batch_execute("COMMIT")
         );
         preamble_result.map_err(|failure| preamble_error(failure.into()))?;

@@ -56,7 +56,7 @@ async fn harness_with_proxy(driver: Driver, target: Target) -> (Harness, CommitF
 /// a record with its token. Only a cut after `COMMIT` has run leaves one.
 async fn interrupted_commit_is_resolved(driver: Driver, target: Target) {
     let (harness, proxy) = harness_with_proxy(driver, target).await;
-    for statement in ["COMMIT", "INSERT INTO idempotency_keys", "RELEASE SAVEPOINT"] {
+    for statement in ["COMMIT", "INSERT INTO oncekey.idempotency_keys", "RELEASE SAVEPOINT"] {
         for at in [CutPoint::BeforeCommit, CutPoint::AfterCommit] {
             let key = format!("{statement} {at:?}");
             let claim = claim_for(&key.replace(' ', "-"));

@@ -94,7 +94,7 @@ async fn deallocate_causes_one_retry(driver: Driver, target: Target) {
         let mut tx = harness.open(&claim_for("order")).await;
         if let (Handle::TokioPostgres(handle), true) = (&tx.handle, runs_again) {
             // The pattern is split so that this query does not match its own text.
-            let count = "SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE '%INSERT INTO idempotency' || '_keys%'";
+            let count = "SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE '%INSERT INTO oncekey.idempotency' || '_keys%'";
             assert_eq!(handle.query_one(count, &[]).await.expect("query should succeed").get::<_, i64>(0), 1);
         }
         tx.pay("order").await;
@@ -140,7 +140,7 @@ async fn marking_unknown_is_retried(driver: Driver, target: Target) {
     let sql = "CREATE SEQUENCE tries; \
          CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS \
              $$ BEGIN IF nextval('tries') < 3 THEN RAISE 'not yet'; END IF; RETURN NEW; END $$; \
-         CREATE TRIGGER refuse BEFORE INSERT ON idempotency_keys FOR EACH ROW EXECUTE FUNCTION refuse()";
+         CREATE TRIGGER refuse BEFORE INSERT ON oncekey.idempotency_keys FOR EACH ROW EXECUTE FUNCTION refuse()";
     harness.db.execute(sql).await;
     let own = claim_for("order");
     let mut tx = harness.open_and_pay(&own).await;

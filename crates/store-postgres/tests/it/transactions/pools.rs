@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use tokio_postgres::NoTls;
 
 use super::{Driver, Harness, Target, assert_recorded, describe, retry_not_applied, test_matrix, transactions};
-use crate::fixture::{clock, migrated, open};
+use crate::fixture::{clock, migrated, open, open_in_custom_schema};
 
 test_matrix! {
     pool_wait_times_out
@@ -85,7 +85,7 @@ async fn misconfigured_pool_is_rejected(driver: Driver, target: Target) {
     // Roles are shared by the whole server, so the database's ID keeps the name unique across tests.
     let database_id = harness.db.count("SELECT oid::bigint FROM pg_database WHERE datname = current_database()").await;
     let role = format!("bare_{database_id}");
-    harness.db.execute(&format!("CREATE ROLE {role} LOGIN; GRANT SELECT ON idempotency_nodes TO {role}")).await;
+    harness.db.execute(&format!("CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA oncekey TO {role}; GRANT SELECT ON oncekey.idempotency_nodes TO {role}")).await;
     // PgBouncer is configured with only one user.
     if target != Target::Pooled {
         assert!(open_error(&harness.url.replace("postgres@", &format!("{role}@"))).await.contains("cannot write"));
@@ -134,5 +134,16 @@ async fn owned_pool_resets_session_state() {
             .await
             .expect("command should succeed");
         assert_recorded(&tx.finish(TransactionAction::Commit(samples::completed("done"))).await);
+    }
+}
+
+#[tokio::test]
+async fn pool_uses_the_schema_of_the_store() {
+    for driver in [Driver::TokioPostgres, Driver::Sqlx] {
+        let url = POSTGRES_15.url(&POSTGRES_15.database().await.expect("new database"));
+        let store = open_in_custom_schema(&url).await;
+        let harness = Harness::with_store(driver, store, &url, &url, 1, TransactionOptions::default()).await;
+        harness.open_and_pay(&claim_for("order")).await.commit().await.expect("committed");
+        assert_eq!(harness.db.count("SELECT count(*) FROM custom.idempotency_keys").await, 1);
     }
 }

@@ -92,7 +92,7 @@ async fn control_sweeping_live_records() {
     let sweep = async {
         fixture.upstream.wait_for_requests(40).await;
         POSTGRES_15
-            .execute(&database, "DELETE FROM idempotency_keys WHERE status = 'completed'")
+            .execute(&database, "DELETE FROM oncekey.idempotency_keys WHERE status = 'completed'")
             .await
             .expect("delete records");
     };

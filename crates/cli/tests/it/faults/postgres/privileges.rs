@@ -17,7 +17,7 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
     let database = database().await;
     let role = format!("role_of_{database}");
     let sql = async |sql: String| POSTGRES_15.execute(&database, &sql).await.expect("execute SQL");
-    sql(format!("CREATE ROLE {role} LOGIN; GRANT CREATE ON SCHEMA public TO {role}")).await;
+    sql(format!("CREATE ROLE {role} LOGIN; CREATE SCHEMA oncekey AUTHORIZATION {role}")).await;
     let url = POSTGRES_15.url(&database).replace("//postgres@", &format!("//{role}@"));
     let fixture = Fixture::on_store(url).await;
     // A lost outcome shows only when its claim expires, so the control uses a short lease. The short
@@ -27,7 +27,8 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     // The role owns the tables it created. Change the owner so that access depends on grants.
     sql(format!(
-        "ALTER TABLE idempotency_keys OWNER TO postgres; GRANT ALL ON idempotency_keys, idempotency_claims TO {role}"
+        "ALTER TABLE oncekey.idempotency_keys OWNER TO postgres; \
+         GRANT ALL ON oncekey.idempotency_keys, oncekey.idempotency_claims TO {role}"
     ))
     .await;
 
@@ -36,7 +37,7 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
         join_all(keys.iter().map(|key| fixture.send(gateway_a.address, key, &[("x-test-gate", "response")])));
     let revoke = async {
         fixture.upstream.wait_for_requests(8).await;
-        sql(format!("REVOKE UPDATE ON idempotency_keys FROM {role}")).await;
+        sql(format!("REVOKE UPDATE ON oncekey.idempotency_keys FROM {role}")).await;
         fixture.upstream.open_gate("response");
     };
     let (responses, ()) = tokio::join!(requests, revoke);
@@ -44,7 +45,7 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
     for key in &keys {
         assert_eq!(gateway_a.records().await.state(key), "processing", "nothing was recorded yet");
     }
-    sql(format!("GRANT UPDATE ON idempotency_keys TO {role}")).await;
+    sql(format!("GRANT UPDATE ON oncekey.idempotency_keys TO {role}")).await;
     if !broken_rules.is_empty() {
         // Stop the gateway that dropped the outcomes, so that its claims expire and become unknown.
         drop(gateway_a);

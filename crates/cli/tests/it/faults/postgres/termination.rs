@@ -54,14 +54,15 @@ async fn repeated_termination_preserves_outcomes() {
 /// Locks the table, terminates the first blocked writer and unlocks. The pattern excludes background
 /// writes (replay counts and sweeps): if one of them blocked first, it would be terminated instead of
 /// the write under test.
-const TERMINATE_BLOCKED_WRITER: &str = "BEGIN; LOCK TABLE idempotency_keys IN SHARE MODE; DO $$ BEGIN \
+const TERMINATE_BLOCKED_WRITER: &str = "BEGIN; LOCK TABLE oncekey.idempotency_keys IN SHARE MODE; DO $$ BEGIN \
     WHILE NOT EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid) \
-        WHERE relation = 'idempotency_keys'::regclass AND NOT granted AND datname = current_database() \
+        WHERE relation = 'oncekey.idempotency_keys'::regclass AND NOT granted AND datname = current_database() \
         AND CASE WHEN query ~ 'SET replays = k.replays|FROM lapsed|USING expired' THEN FALSE ELSE pg_terminate_backend(pid) END) \
     LOOP PERFORM pg_sleep(0.005); PERFORM pg_stat_clear_snapshot(); END LOOP; END $$; COMMIT";
 
 /// Waits until `TERMINATE_BLOCKED_WRITER` holds its lock.
-const WAIT_FOR_LOCK: &str = "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'idempotency_keys'::regclass \
+const WAIT_FOR_LOCK: &str = "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks \
+    WHERE relation = 'oncekey.idempotency_keys'::regclass \
     AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) \
     AND mode = 'ShareLock' AND granted) LOOP PERFORM pg_sleep(0.005); END LOOP; END $$";
 

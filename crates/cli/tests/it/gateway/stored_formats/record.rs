@@ -8,7 +8,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use oncekey_testkit::CountingUpstream;
 
-use super::{Backend, MANIFESTS, Manifest, Operation, RECORDED_AT, Response, Retry, Store};
+use super::{Backend, MANIFESTS, Manifest, Operation, RECORDED_AT, Response, Retry, SQL_CLAIM, Store};
 use super::{digest, replay, to_bytes, to_text};
 use crate::gateway::encryption::KEY_1;
 
@@ -159,6 +159,11 @@ async fn new_set_can_be_replayed() {
             // Each store gives the same responses. The replays below would fail otherwise.
             let json = serde_json::to_string_pretty(&manifest).expect("JSON");
             fs::write(set.join(name), json + "\n").expect("write manifest");
+        }
+        if let Store::Postgres(server) = &store {
+            let headers = r#"{"Link": ["</b>", "</a>"]}"#;
+            let complete = format!("SELECT oncekey.complete_text(claim, 201, '{headers}', 'order') FROM {SQL_CLAIM}");
+            server.execute("postgres", &complete).await.expect("complete a claim");
         }
         fs::write(set.join(backend.snapshot_name()), snapshot(&store)).expect("write snapshot");
     }

@@ -1,11 +1,19 @@
 -- The tables of oncekey. Durations are in microseconds. All times come from the server's clock.
 
+-- The version of the schema. This table also identifies the others as oncekey's.
+CREATE TABLE oncekey.oncekey_schema (
+    one BOOLEAN NOT NULL PRIMARY KEY DEFAULT TRUE CHECK (one),
+    version INTEGER NOT NULL,
+    -- NULL unless the store has taken part in `oncekey copy`.
+    copy_marker TEXT
+);
+
 -- One row per operation.
 --
 -- The columns are ordered by alignment, so that rows need no padding. The table has no CHECK
 -- constraints, because PostgreSQL prepares them again for every statement. The store validates each
 -- row when it reads it instead.
-CREATE TABLE idempotency_keys (
+CREATE TABLE oncekey.idempotency_keys (
     -- The operation ID. It is derived from the namespace, scope and key, and verified on every read.
     id UUID NOT NULL PRIMARY KEY,
     -- The sequence number of the current claim, which orders listings.
@@ -27,12 +35,13 @@ CREATE TABLE idempotency_keys (
     replays BIGINT,
     attempts INTEGER NOT NULL,
     response_status SMALLINT,
-    -- Whether the current attempt commits through `oncekey_complete`.
+    -- Whether the current attempt commits through `oncekey.complete`.
     transactional BOOLEAN NOT NULL DEFAULT FALSE,
     -- One of `processing`, `completed`, `failed` and `unknown`.
     status TEXT COLLATE "C" NOT NULL,
     -- The current claim and the node that made it. Every later write checks the token. The owner of
-    -- a queued record is the 16 bytes `accepted, queued`.
+    -- a queued record is the 16 bytes `accepted, queued`. A claim of `oncekey.claim` has no node, so
+    -- its owner is 16 zero bytes.
     token BYTEA NOT NULL,
     owner BYTEA NOT NULL,
 
@@ -67,33 +76,33 @@ CREATE TABLE idempotency_keys (
 );
 
 -- Bodies are often compressed already, so compression would cost more than it saves.
-ALTER TABLE idempotency_keys ALTER COLUMN response_body SET STORAGE EXTERNAL;
+ALTER TABLE oncekey.idempotency_keys ALTER COLUMN response_body SET STORAGE EXTERNAL;
 
-CREATE SEQUENCE idempotency_claims OWNED BY idempotency_keys.claim_no;
+CREATE SEQUENCE oncekey.idempotency_claims OWNED BY oncekey.idempotency_keys.claim_no;
 
 -- The indexes are partial, so that a claim adds an entry to the first one and its outcome to the
 -- next two. A query can use them only if it repeats their conditions.
 
 -- Running claims, for sweeps, gauges and listings.
-CREATE INDEX idempotency_keys_running ON idempotency_keys (deadline)
+CREATE INDEX idempotency_keys_running ON oncekey.idempotency_keys (deadline)
     WHERE status = 'processing' AND owner <> 'accepted, queued';
 -- All other records, in the order of listings.
-CREATE INDEX idempotency_keys_not_running ON idempotency_keys (claim_no)
+CREATE INDEX idempotency_keys_not_running ON oncekey.idempotency_keys (claim_no)
     WHERE status <> 'processing' OR owner = 'accepted, queued';
 -- Finished records, in the order in which sweeps delete them.
-CREATE INDEX idempotency_keys_expiry ON idempotency_keys (expires_at) WHERE expires_at IS NOT NULL;
+CREATE INDEX idempotency_keys_expiry ON oncekey.idempotency_keys (expires_at) WHERE expires_at IS NOT NULL;
 -- The few records that need an operator's attention.
-CREATE INDEX idempotency_keys_unknown ON idempotency_keys (claim_no) WHERE status = 'unknown';
+CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys (claim_no) WHERE status = 'unknown';
 
 -- Node leases. A missing row is equivalent to an expired lease.
-CREATE TABLE idempotency_nodes (
+CREATE TABLE oncekey.idempotency_nodes (
     owner BYTEA NOT NULL PRIMARY KEY CHECK (octet_length(owner) = 16),
     alive_until TIMESTAMPTZ NOT NULL
 ) WITH (fillfactor = 50);
 
 -- The audit log. Each entry is written by the statement that makes the change. It copies the
 -- record's identity because the record may be deleted.
-CREATE TABLE idempotency_audit (
+CREATE TABLE oncekey.idempotency_audit (
     -- The sequence number, which orders listings.
     seq BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     -- When the change was made.
@@ -139,11 +148,11 @@ CREATE TABLE idempotency_audit (
 );
 
 -- The history of one record.
-CREATE INDEX idempotency_audit_record ON idempotency_audit (id) WHERE id IS NOT NULL;
+CREATE INDEX idempotency_audit_record ON oncekey.idempotency_audit (id) WHERE id IS NOT NULL;
 
 -- Recovery points: named steps from which the next attempt resumes. A row is written only while the
 -- record has the attempt's token, and is deleted with the record.
-CREATE TABLE idempotency_steps (
+CREATE TABLE oncekey.idempotency_steps (
     -- The operation ID.
     id UUID NOT NULL,
     -- The record's `created_at`, so that a key reused after expiry starts without steps.
@@ -159,7 +168,7 @@ CREATE TABLE idempotency_steps (
 
 -- The queue: the requests and schedule of unfinished queued operations. Each namespace has its own
 -- queue. The record, not this table, determines who owns an operation.
-CREATE TABLE idempotency_queue (
+CREATE TABLE oncekey.idempotency_queue (
     -- The operation ID and the token of the claim that enqueued it.
     id UUID NOT NULL PRIMARY KEY,
     token BYTEA NOT NULL CHECK (octet_length(token) = 16),
@@ -189,18 +198,18 @@ CREATE TABLE idempotency_queue (
 );
 
 -- Requests are often compressed or encrypted, and are read once.
-ALTER TABLE idempotency_queue ALTER COLUMN request SET STORAGE EXTERNAL;
+ALTER TABLE oncekey.idempotency_queue ALTER COLUMN request SET STORAGE EXTERNAL;
 
 -- Queue order: by turn, then by age. Deduplication is off because scans reread a posting list until
 -- all its entries are dead, and here they die one at a time.
-CREATE INDEX idempotency_queue_turn ON idempotency_queue (namespace, turn, enqueued_at)
+CREATE INDEX idempotency_queue_turn ON oncekey.idempotency_queue (namespace, turn, enqueued_at)
     WITH (deduplicate_items = off) WHERE turn IS NOT NULL;
 -- The last turn of a scope.
-CREATE INDEX idempotency_queue_scope ON idempotency_queue (scope, turn) WHERE turn IS NOT NULL;
+CREATE INDEX idempotency_queue_scope ON oncekey.idempotency_queue (scope, turn) WHERE turn IS NOT NULL;
 -- Reserved and rescheduled operations.
-CREATE INDEX idempotency_queue_due ON idempotency_queue (namespace, due_at)
+CREATE INDEX idempotency_queue_due ON oncekey.idempotency_queue (namespace, due_at)
     WITH (deduplicate_items = off) WHERE due_at IS NOT NULL;
 
 -- The turn for a scope with nothing queued: one after the last reserved turn. It is a sequence
 -- because it changes constantly and small errors affect only fairness.
-CREATE SEQUENCE idempotency_turns MINVALUE 0 OWNED BY idempotency_queue.turn;
+CREATE SEQUENCE oncekey.idempotency_turns MINVALUE 0 OWNED BY oncekey.idempotency_queue.turn;

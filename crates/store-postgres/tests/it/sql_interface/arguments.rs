@@ -1,0 +1,123 @@
+//! Valid and invalid arguments, and how responses and operation IDs are encoded.
+
+use oncekey_core::{Identity, Key, Scope, sql};
+use tokio_postgres::error::SqlState;
+use tokio_postgres::types::Type;
+
+use super::{Shop, TARGETS, claim_call};
+use crate::fixture::SqlClient;
+
+/// The arguments of a function: each one's name, a valid value and invalid values. Null is always invalid.
+type Arguments<'a> = [(&'a str, &'a str, &'a [&'a str])];
+
+/// Calls `function` with one invalid argument at a time, and then with none.
+async fn assert_rejections(db: &SqlClient, function: &str, arguments: &Arguments<'_>) {
+    let call = |changed: &str, invalid: &str| {
+        let assign = |&(name, valid, _): &(&str, &str, _)| {
+            format!("{name} => {}", if name == changed { invalid } else { valid })
+        };
+        let assignments: Vec<_> = arguments.iter().map(assign).collect();
+        format!("SAVEPOINT call; SELECT oncekey.{function}({})", assignments.join(", "))
+    };
+    for (name, _, values) in arguments {
+        for value in values.iter().chain(&["NULL"]) {
+            let error = db.assert_error(&call(name, value), &SqlState::INVALID_PARAMETER_VALUE).await;
+            assert!(error.message().contains(&format!("\"{name}\"")), "{name} => {value}: {error}");
+            db.execute("ROLLBACK TO call").await;
+        }
+    }
+    db.execute(&format!("{}; ROLLBACK TO call", call("", ""))).await;
+}
+
+#[tokio::test]
+async fn invalid_argument_is_named() {
+    for target in TARGETS {
+        let shop = Shop::open(target).await;
+        let db = shop.connect().await;
+        db.execute("BEGIN").await;
+        let arguments: &Arguments<'_> = &[
+            ("scope", "repeat('é', 255)", &["''", "repeat('a', 256)", r"E'a\nb'", "chr(133)"]),
+            ("key", "repeat('~', 255)", &["''", "repeat('a', 256)", "'a b'", "'é'", r"E'a\n'"]),
+            ("fingerprint", "sha256('')", &["''", "sha224('')", "sha512('')"]),
+            ("ttl", "'100 years'", &["'0'", "'-1 hour'", "'101 years'"]),
+            ("namespace", "repeat('n', 64)", &["''", "repeat('n', 65)", "'a~shadow'"]),
+            ("route", "'/orders'", &["repeat('a', 1025)"]),
+            ("method", "'POST'", &["repeat('a', 1025)"]),
+            ("path", "'/orders'", &["repeat('a', 1025)"]),
+            ("recipe", "'v3 headers=a ignore=/b'", &["''", "'v9'", "'v3 other=a'"]),
+            ("idle_timeout", "'24 days'", &["'0'", "'25 days'"]),
+        ];
+        assert_rejections(&db, "claim", arguments).await;
+
+        let claim = db.place_order("k").await;
+        let claim = ("claim", &*claim, &["''", "'sql:'", "'forged'", "'sql:--------------------------------0000'"][..]);
+        let invalid_headers = [
+            "'[]'",
+            r#"'{"a b": "c"}'"#,
+            r#"'{"a": "b\nc: d"}'"#,
+            r#"'{"a": 1}'"#,
+            "jsonb_build_object('a', repeat('b', 65536))",
+        ];
+        let arguments: &Arguments<'_> = &[
+            claim,
+            ("status", "599", &["199", "600"]),
+            ("headers", "'{}'", &invalid_headers),
+            ("body", "''", &[]),
+            ("allow_empty", "false", &[]),
+        ];
+        assert_rejections(&db, "complete", arguments).await;
+        assert_rejections(&db, "complete_text", arguments).await;
+        assert_rejections(&db, "release", &[claim]).await;
+        assert_rejections(&db, "sweep", &[("batch_size", "1", &["0", "-1"])]).await;
+        assert_rejections(&db, "stats", &[("namespace", "'default'", &[])]).await;
+        assert_rejections(&db, "recipe", &[("operation_id", "gen_random_uuid()", &[])]).await;
+    }
+}
+
+#[tokio::test]
+async fn text_body_is_stored_as_utf8() {
+    for target in TARGETS {
+        let shop = Shop::open(target).await;
+        let db = shop.connect().await;
+        let bodies = ["", r#"{"name": "it's \"quoted\""}"#, r#"{"user": "DOMAIN\\user"}"#, r"\x00ff", "Zoë 東京 🎉\n"];
+        for (index, body) in bodies.into_iter().enumerate() {
+            let call = claim_call(&index.to_string(), "order");
+            let complete = format!("SELECT oncekey.complete_text(claim, 201, '{{}}', $1) FROM {call}");
+            db.client.query_typed(&complete, &[(&body, Type::TEXT)]).await.expect(body);
+            assert_eq!(db.row(&format!("SELECT body FROM {call}")).await.get::<_, &[u8]>(0), body.as_bytes());
+        }
+    }
+}
+
+#[tokio::test]
+async fn replay_has_the_recorded_headers_and_bytes() {
+    for target in TARGETS {
+        let shop = Shop::open(target).await;
+        let db = shop.connect().await;
+        let headers =
+            r#"{"Link": ["</b>", "</a>"], "Location": " http://h/é ", "X-Empty": "", "Set-Cookie": "a", "Date": "b"}"#;
+        let recorded = r#"{"link": ["</b>", "</a>"], "location": "http://h/é", "x-empty": ""}"#;
+        for (status, body) in [(402, r"\x00ff"), (204, "")] {
+            let call = claim_call(&status.to_string(), "order");
+            db.assert(&format!(r"oncekey.complete(claim, {status}, '{headers}', '\x00ff') FROM {call}")).await;
+            db.assert(&format!("(status, headers, body) = ({status}, '{recorded}', '{body}') FROM {call}")).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn operation_id_is_the_same_as_in_rust() {
+    for target in TARGETS {
+        let shop = Shop::open(target).await;
+        let db = shop.connect().await;
+        db.execute("BEGIN").await;
+        for (namespace, scope, key) in [("default", "acc-1", "k"), ("shop.eu_1", "Zoë 東京", r#"\"'%"#)] {
+            let call = "SELECT uuid_send(operation_id) FROM oncekey.claim($1, $2, sha256(''), namespace => $3)";
+            let parameters = [(&scope as _, Type::TEXT), (&key as _, Type::TEXT), (&namespace as _, Type::TEXT)];
+            let row = db.client.query_typed(call, &parameters).await.unwrap().remove(0);
+            let scope = Scope::new(sql::SCOPE_SOURCE, scope).unwrap();
+            let identity = Identity::new(namespace.parse().unwrap(), scope, Key::from_decoded(key).unwrap());
+            assert_eq!(row.get::<_, &[u8]>(0), identity.id().as_bytes());
+        }
+    }
+}
