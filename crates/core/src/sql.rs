@@ -47,6 +47,7 @@ impl Schema {
         let statement = format!(
             "DO $install$
 DECLARE
+    installed integer;
     other name;
 BEGIN
 PERFORM pg_advisory_xact_lock({INSTALL_LOCK});
@@ -54,10 +55,15 @@ IF EXISTS (
     SELECT FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
     WHERE relname = 'oncekey_schema' AND nspname = '{self}'
 ) THEN
-    IF (SELECT version FROM oncekey.oncekey_schema) IS DISTINCT FROM {VERSION} THEN
+    -- An application's role may only be allowed to call the functions.
+    IF has_table_privilege('oncekey.oncekey_schema', 'SELECT') THEN
+        SELECT version INTO installed FROM oncekey.oncekey_schema;
+    ELSE
+        installed := oncekey.schema_version();
+    END IF;
+    IF installed IS DISTINCT FROM {VERSION} THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format(
-            'oncekey: the schema {self} has version %s, but this release needs version {VERSION}',
-            (SELECT version FROM oncekey.oncekey_schema)),
+            'oncekey: the schema {self} has version %s, but this release needs version {VERSION}', installed),
             HINT = 'Use the release that created it, or drop it once its records are no longer needed.';
     END IF;
     RETURN;

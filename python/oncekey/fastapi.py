@@ -1,0 +1,419 @@
+"""Idempotency keys for FastAPI.
+
+```python
+idempotency = Idempotency(engine, scope=current_account_id)
+idempotency.init_app(app)
+
+
+@app.post("/orders", dependencies=[Depends(idempotency)])
+async def create_order(order: NewOrder, db: Db) -> Order: ...
+```
+"""
+
+import asyncio
+import copy
+import inspect
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
+from contextvars import Context
+from typing import Any, Self, TypeVar, Unpack
+from urllib.parse import quote
+
+import anyio
+import fastapi.routing
+from anyio.lowlevel import RunVar
+from fastapi import Depends, FastAPI, HTTPException
+from fastapi.dependencies.models import Dependant
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import HTTPConnection
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+from oncekey import _openapi, _shared
+from oncekey._database import Database, run_sync
+from oncekey._drivers import adapt
+from oncekey._errors import ConfigurationError
+from oncekey._http import SAFE_METHODS, Exchange, ProblemError, Request, body_too_large, is_protected
+from oncekey._options import Options, RouteOptions, Settings
+from oncekey._store import Response, Store
+
+__all__ = ["Idempotency"]
+
+T = TypeVar("T")
+
+# Keys of the ASGI scope.
+_EXCHANGE = "oncekey.exchange"
+_UNHANDLED = "oncekey.unhandled"
+
+_ADMISSION_TIMEOUT_SECONDS = 30
+_MAX_DATABASE_THREADS = 1000
+
+
+class Idempotency:
+    """A dependency that makes its routes execute each operation once.
+
+    `database` is a SQLAlchemy engine, or an asyncpg or psycopg pool. Everything that a protected request
+    does through it joins one transaction, which also holds the key and the response. If the pool is
+    created later, as in a lifespan, leave it out and call `bind`.
+
+    `scope` is a dependency that authenticates the caller and returns the ID of the account that owns the
+    key: a `str`, an `int` or a `UUID`. It also runs before every replay.
+
+    Invalid options raise `oncekey.ConfigurationError`.
+    """
+
+    def __init__(self, database: object = None, *, scope: Callable[..., Any], **options: Unpack[Options]) -> None:
+        if not callable(scope):
+            raise ConfigurationError(f"scope must be a dependency that returns the caller's ID, not {scope!r}")
+        self._settings = Settings().update(options)
+        self._root = self
+        self._store: Store | None = None
+        self._sweeper: asyncio.Task[None] | None = None
+        # FastAPI finds the dependencies of a dependency in its signature.
+        self.__signature__ = inspect.Signature(
+            [
+                inspect.Parameter("connection", inspect.Parameter.KEYWORD_ONLY, annotation=HTTPConnection),
+                inspect.Parameter("scope", inspect.Parameter.KEYWORD_ONLY, default=Depends(scope)),
+            ]
+        )
+        if database is not None:
+            self.bind(database)
+
+    def bind(self, database: object) -> None:
+        """Sets or replaces the engine or pool."""
+        adapted = adapt(database)
+        if adapted.pool is None:
+            raise ConfigurationError("concurrent requests cannot share one connection; pass a pool or an engine")
+        self._root._store = Store(adapted, self._settings)
+
+    def with_options(self, **options: Unpack[RouteOptions]) -> Self:
+        """Returns a dependency for routes that need other options."""
+        other = copy.copy(self)
+        other._settings = self._settings.update(options, RouteOptions)
+        return other
+
+    def init_app(self, app: FastAPI) -> None:
+        """Prepares `app`, and the applications mounted in it. Call it before the application starts."""
+        build_middleware_stack, openapi = app.build_middleware_stack, app.openapi
+
+        def documented_openapi() -> dict[str, Any]:
+            document = openapi()
+            for route, idempotency in _protected_routes(app.routes):
+                _openapi.document_route(document, route.path_format, route.methods, idempotency._settings)
+            return document
+
+        app.build_middleware_stack = lambda: _Application(app, build_middleware_stack(), self._root)  # type: ignore[method-assign]
+        app.openapi = documented_openapi  # type: ignore[method-assign]
+
+    async def __call__(self, *, connection: HTTPConnection, scope: object) -> None:
+        if connection.scope.get("method", "GET") in SAFE_METHODS:
+            return
+        if _EXCHANGE not in connection.scope:
+            raise ConfigurationError("call `idempotency.init_app(app)`, and add all routes before the first request")
+        exchange: Exchange | None = connection.scope[_EXCHANGE]
+        if exchange is not None and not exchange.has_claimed and await exchange.claim(scope) in ("wait", "reject"):
+            raise _stop(exchange)
+
+    def _start_sweeper(self) -> None:
+        interval, task = self._settings.sweep_interval, self._sweeper
+        if interval is not None and (task is None or task.done() or task.get_loop().is_closed()):
+            self._sweeper = asyncio.create_task(self._sweep(interval.total_seconds()), context=Context())
+
+    async def _sweep(self, interval: float) -> None:
+        while True:
+            await asyncio.sleep(interval)
+            if (store := self._store) is not None:
+                await _RUNTIME.run(store.database, store.maintain())
+
+    async def _stop_sweeper(self) -> None:
+        if (task := self._sweeper) is not None and task.get_loop() is asyncio.get_running_loop():
+            task.cancel()
+            await asyncio.wait([task])
+
+
+def _stop(exchange: Exchange) -> HTTPException:
+    """Returns the exception that keeps a handler from running. Dependencies do not take its type for a failure."""
+    exchange.stop()
+    return HTTPException(409, "The handler was skipped because of its idempotency key.")
+
+
+async def _stop_replay(connection: HTTPConnection) -> None:
+    """The last dependency of a protected route. All access checks have passed by now."""
+    exchange: Exchange | None = connection.scope.get(_EXCHANGE)
+    if exchange is not None and not exchange.is_executing:
+        raise _stop(exchange)
+
+
+def _protected_routes(routes: Sequence[Any], *, in_mounts: bool = False) -> Iterator[tuple[Any, Idempotency]]:
+    """Yields each route that depends on an `Idempotency`, as FastAPI will run it."""
+    # Recent versions of FastAPI keep included routers, and give each inclusion its own copy of a route.
+    for context in getattr(fastapi.routing, "iter_route_contexts", iter)(routes):
+        route = getattr(context, "_effective_route", context)
+        if getattr(route, "methods", None) and (dependant := getattr(route, "dependant", None)):
+            # If both a router and its route have one, the route's options apply.
+            if found := list(_find_idempotency(dependant)):
+                yield route, found[-1]
+        elif in_mounts:
+            yield from _protected_routes(getattr(route, "routes", None) or (), in_mounts=True)
+
+
+def _find_idempotency(dependant: Dependant) -> Iterator[Idempotency]:
+    for dependency in dependant.dependencies:
+        if isinstance(dependency.call, Idempotency):
+            yield dependency.call
+        yield from _find_idempotency(dependency)
+
+
+class _Application:
+    """Surrounds all middleware. It wraps the routes, sweeps, and sees the status of every response."""
+
+    def __init__(self, app: FastAPI, stack: ASGIApp, idempotency: Idempotency) -> None:
+        self.app = stack
+        self._routes = app.routes
+        self._idempotency = idempotency
+        self._has_wrapped_routes = False
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        self._idempotency._start_sweeper()
+        if scope["type"] == "lifespan":
+
+            async def receive_lifespan() -> Message:
+                message = await receive()
+                if message["type"] == "lifespan.shutdown":
+                    await self._idempotency._stop_sweeper()
+                return message
+
+            return await self.app(scope, receive_lifespan, send)
+        if not self._has_wrapped_routes:
+            self._wrap_routes()
+        if scope.get("method", "GET") in SAFE_METHODS or _UNHANDLED in scope:
+            return await self.app(scope, receive, send)
+
+        # Middleware may turn a route's exception into a response. Its status then decides.
+        unhandled: list[_Capture] = []
+        scope[_UNHANDLED] = unhandled
+
+        async def send_or_capture(message: Message) -> None:
+            await (unhandled[0].send_handled_error(message, send) if unhandled else send(message))
+
+        try:
+            await self.app(scope, receive, send_or_capture)
+        finally:
+            for capture in unhandled:
+                await capture.abandon()
+        return None
+
+    def _wrap_routes(self) -> None:
+        for route, idempotency in _protected_routes(self._routes, in_mounts=True):
+            if not isinstance(route.app, _Route):
+                route.app = _Route(route.app, route.path_format, idempotency)
+                gate = Dependant(call=_stop_replay, http_connection_param_name="connection", path=route.path_format)
+                route.dependant.dependencies.append(gate)
+        self._has_wrapped_routes = True
+
+
+class _Route:
+    """Surrounds a protected route's dependencies, handler and exception handlers."""
+
+    def __init__(self, app: ASGIApp, path: str, idempotency: Idempotency) -> None:
+        self._app = app
+        self._path = path
+        self._idempotency = idempotency
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        settings, store = self._idempotency._settings, self._idempotency._root._store
+        path = scope["raw_path"].decode("latin-1") if scope.get("raw_path") else quote(scope["path"])
+        request = Request(scope["method"], path, scope["query_string"].decode("latin-1"), scope["headers"])
+        if request.method in SAFE_METHODS or not is_protected(request, settings, self._path):
+            scope[_EXCHANGE] = None
+            return await self._app(scope, receive, send)
+        if store is None:
+            raise ConfigurationError("call `idempotency.bind(pool)` when the pool has been created")
+
+        exchange = scope[_EXCHANGE] = Exchange(store, settings, _RUNTIME, request, self._path)
+        try:
+            request.body = await _read_body(receive, settings.max_request_size)
+            while request.body is not None and not await self._attempt(exchange, scope, request.body, send):
+                exchange.restart()
+        except ProblemError as problem:
+            await _send_response(exchange.reject(problem), send)
+        return None
+
+    async def _attempt(self, exchange: Exchange, scope: Scope, body: bytes, send: Send) -> bool:
+        """Calls the route once. Returns False if the request is a duplicate whose wait has ended."""
+        capture = _Capture(exchange, scope, send)
+        await capture.wait_for_admission()
+        token = _shared.current.set(exchange.attempt.shared)
+        is_deferred = False
+        try:
+            await self._app(scope, _replay_body(body), capture.send)
+            if not capture.is_sent:
+                return await capture.finish(send)
+        except _SkipBackgroundTasks:
+            pass
+        except Exception:
+            if is_deferred := exchange.is_executing and not capture.has_response:
+                scope[_UNHANDLED].append(capture)
+            raise
+        finally:
+            _shared.current.reset(token)
+            if not is_deferred:
+                await capture.abandon()
+        return True
+
+
+class _SkipBackgroundTasks(BaseException):
+    """Ends a request that did not commit. It is no `Exception`, so that exception handlers do not see it."""
+
+
+class _Capture:
+    """Holds the response of one attempt back until its transaction has ended."""
+
+    def __init__(self, exchange: Exchange, scope: Scope, send: Send) -> None:
+        self.has_response = self.is_sent = False
+        self._exchange = exchange
+        self._scope = scope
+        self._send = send
+        self._response = Response(500, [], b"")
+        self._admission: anyio.Semaphore | None = None
+
+    async def wait_for_admission(self) -> None:
+        """Keeps a synchronous pool from deadlocking.
+
+        A request needs a thread to make progress while it holds a connection. If all threads were waiting
+        for a connection, none would be left. So requests wait here, where they hold neither.
+        """
+        database = self._exchange.attempt.store.database
+        if (capacity := database.capacity) is not None:
+            semaphores = _per_event_loop(_admission, dict)
+            # Leave a connection for unprotected routes, unless the pool is tiny.
+            semaphore = semaphores.setdefault(database, anyio.Semaphore(capacity - 1 if capacity > 2 else capacity))
+            with anyio.move_on_after(_ADMISSION_TIMEOUT_SECONDS):
+                await semaphore.acquire()
+                self._admission = semaphore
+            if self._admission is None:
+                raise ProblemError("overloaded")
+
+    def _leave(self) -> None:
+        if self._admission is not None:
+            self._admission.release()
+            self._admission = None
+
+    async def send(self, message: Message) -> None:
+        exchange = self._exchange
+        self.has_response = True
+        if not exchange.has_claimed:
+            # The request was refused before the claim, so oncekey has no part in its response.
+            self.is_sent = True
+            return await self._send(message)
+        if self._collect(message):
+            if message["type"] != "http.response.start":
+                raise exchange.streaming_error()
+            return None
+        if exchange.is_executing:
+            # FastAPI would run the exit code of `yield` dependencies, which often commits, after sending the
+            # response and running the background tasks. Both must follow the real commit instead.
+            if (dependencies := self._scope.get("fastapi_inner_astack")) is not None:
+                await dependencies.aclose()
+            await self.finish(self._send)
+            if not exchange.attempt.has_committed:
+                raise _SkipBackgroundTasks
+        return None
+
+    async def send_handled_error(self, message: Message, send: Send) -> None:
+        if self._collect(message):
+            self._exchange.check_size(len(self._response.body))
+        else:
+            await self.finish(send)
+
+    def _collect(self, message: Message) -> bool:
+        """Adds a message to the response. Returns whether more are needed."""
+        if message["type"] == "http.response.start":
+            headers = [(name.decode("latin-1").lower(), value.decode("latin-1")) for name, value in message["headers"]]
+            self._response = Response(message["status"], headers, b"")
+            return True
+        self._response.body += message.get("body", b"")
+        return message["type"] != "http.response.body" or bool(message.get("more_body"))
+
+    async def finish(self, send: Send) -> bool:
+        """Ends the attempt and sends the reply. Returns False if there is none yet."""
+        exchange = self._exchange
+        if not exchange.is_executing:
+            self._leave()
+        reply = await exchange.finish(self._response)
+        self._leave()
+        if reply is None:
+            return False
+        self.is_sent = True
+        try:
+            await _send_response(reply, send)
+        finally:
+            await exchange.attempt.run_callbacks(run_in_threadpool)
+        return True
+
+    async def abandon(self) -> None:
+        try:
+            if not self._exchange.is_closed:
+                with anyio.CancelScope(shield=True):
+                    await self._exchange.abandon()
+        finally:
+            self._leave()
+
+
+async def _read_body(receive: Receive, limit: int) -> bytes | None:
+    """Returns None if the client disconnects first."""
+    body = bytearray()
+    while (message := await receive())["type"] == "http.request":
+        body += message.get("body", b"")
+        if len(body) > limit:
+            raise body_too_large(limit)
+        if not message.get("more_body"):
+            return bytes(body)
+    return None
+
+
+def _replay_body(body: bytes) -> Receive:
+    """Returns a `receive` that never reports a disconnect, because the operation must finish regardless."""
+    messages = [{"type": "http.request", "body": body, "more_body": False}]
+
+    async def receive() -> Message:
+        if not messages:
+            await anyio.sleep_forever()
+        return messages.pop()
+
+    return receive
+
+
+async def _send_response(response: Response, send: Send) -> None:
+    headers = [(name.encode(), value.encode("latin-1")) for name, value in response.headers if name != "content-length"]
+    if response.status not in (204, 304):
+        headers.append((b"content-length", b"%d" % len(response.body)))
+    await send({"type": "http.response.start", "status": response.status, "headers": headers})
+    await send({"type": "http.response.body", "body": response.body})
+
+
+_admission: RunVar[dict[Database, anyio.Semaphore]] = RunVar("oncekey_admission")
+_database_threads: RunVar[anyio.CapacityLimiter] = RunVar("oncekey_database_threads")
+
+
+def _per_event_loop(variable: RunVar[T], create: Callable[[], T]) -> T:
+    try:
+        return variable.get()
+    except LookupError:
+        variable.set(create())
+        return variable.get()
+
+
+class _EventLoop:
+    """Runs a synchronous driver in threads."""
+
+    def run(self, database: Database, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
+        if database.is_async:
+            return database.run(coroutine)
+        # A commit must not queue for a thread behind handlers that are waiting for its connection.
+        limiter = _per_event_loop(_database_threads, lambda: anyio.CapacityLimiter(_MAX_DATABASE_THREADS))
+        return anyio.to_thread.run_sync(run_sync, coroutine, limiter=limiter)
+
+    def sleep(self, seconds: float) -> Awaitable[None]:
+        return anyio.sleep(seconds)
+
+
+_RUNTIME = _EventLoop()

@@ -1,0 +1,172 @@
+"""Runs the steps of `steps.py` on Django and REST Framework. `/atomic` is a viewset under `ATOMIC_REQUESTS`."""
+
+import json
+import time
+import uuid
+from contextlib import suppress
+from typing import Any
+
+import django
+import steps
+from asgiref.sync import sync_to_async
+from django.conf import settings
+from django.core.asgi import get_asgi_application
+from django.core.wsgi import get_wsgi_application
+from django.db import IntegrityError, connection, transaction
+from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
+from django.urls import path
+from prometheus_client import generate_latest
+from psycopg.conninfo import conninfo_to_dict
+
+import oncekey
+
+parameters = conninfo_to_dict(steps.DATABASE_URL)
+settings.configure(
+    ROOT_URLCONF=__name__,
+    SECRET_KEY="test",
+    ALLOWED_HOSTS=["*"],
+    INSTALLED_APPS=["oncekey.django"],
+    MIDDLEWARE=["django.middleware.gzip.GZipMiddleware", "oncekey.django.IdempotencyMiddleware"],
+    DATABASES={
+        "default": {
+            "ENGINE": "django.db.backends.postgresql",
+            "NAME": parameters.pop("dbname"),
+            "OPTIONS": parameters,
+            "ATOMIC_REQUESTS": True,
+        }
+    },
+    REST_FRAMEWORK={"UNAUTHENTICATED_USER": None, "DEFAULT_AUTHENTICATION_CLASSES": []},
+    ONCEKEY={name.upper(): value for name, value in steps.options().items()},
+    LOGGING_CONFIG=None,  # Python then prints errors to stderr.
+)
+django.setup()
+
+from rest_framework.exceptions import APIException  # noqa: E402
+from rest_framework.response import Response  # noqa: E402
+from rest_framework.views import APIView  # noqa: E402
+from rest_framework.viewsets import ViewSet  # noqa: E402
+
+from oncekey.django import IdempotentMixin, idempotent  # noqa: E402
+
+
+def execute(statement: str) -> list[Any]:
+    with connection.cursor() as cursor:
+        cursor.execute(statement)
+        return cursor.fetchall() if cursor.description else []
+
+
+def error(status: int) -> APIException:
+    exception = APIException(uuid.uuid4().hex)
+    exception.status_code = status
+    return exception
+
+
+class Rollback(Exception):  # noqa: N818
+    pass
+
+
+def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any]) -> Any:
+    """Runs steps until one ends the transaction or the handler."""
+    while script:
+        step, argument = script.pop(0)
+        match step:
+            case "insert":
+                execute(steps.INSERT.format(tag, argument))
+            case "nested":
+                with suppress(Rollback), transaction.atomic():
+                    execute(steps.INSERT.format(tag, argument))
+                    raise Rollback
+            case "violate":
+                with suppress(IntegrityError):
+                    execute(steps.VIOLATE)
+            case "commit":
+                return None
+            case "rollback":
+                raise Rollback
+            case "hook":
+                oncekey.after_commit(lambda: steps.hook(tag))
+            case "task":
+                transaction.on_commit(lambda: steps.hook(tag))
+            case "derive":
+                result["provider_key"] = oncekey.current_operation().derive_key(argument)
+            case "sleep":
+                time.sleep(float(argument))
+            case "return":
+                return JsonResponse(result, status=int(argument))
+            case "raise":
+                raise error(int(argument))
+            case "crash":
+                raise RuntimeError("crash")
+            case "stream":
+                return StreamingHttpResponse(iter([b"a", b"b"]))
+            case "large":
+                return HttpResponse(bytes(1024 * 1024 + 1))
+            case _:
+                execute(argument if step == "sql" else steps.STATEMENTS[step])
+    return None
+
+
+def run_without_blocks(body: Any) -> Any:
+    result = {"id": uuid.uuid4().hex, "provider_key": None}
+    return run_steps(body["tag"], steps.parse(body["steps"]), result) or JsonResponse(result, status=201)
+
+
+class Checked(APIView):
+    def initialize_request(self, request: Any, *args: Any, **kwargs: Any) -> Any:
+        assert not hasattr(request, "user"), "session authentication would trust this user"
+        return super().initialize_request(request, *args, **kwargs)
+
+    def check_permissions(self, request: Any) -> None:
+        for (what,) in execute(steps.REVOKED.format(request.headers.get("X-Account"))):
+            raise error(401 if what == "login" else 403)
+
+    def get_idempotency_scope(self, request: Any) -> str | None:
+        return request.headers.get("X-Account")
+
+
+class Plain(Checked):
+    def post(self, request: Any) -> Any:
+        script, result = steps.parse(request.data["steps"]), {"id": uuid.uuid4().hex, "provider_key": None}
+        while script:
+            with suppress(Rollback), transaction.atomic(durable=True):
+                if response := run_steps(request.data["tag"], script, result):
+                    return response
+        response = Response(result, 201, headers={"Location": "/entries/1"})
+        response.set_cookie("session", "secret")
+        return response
+
+
+class Protected(IdempotentMixin, Plain):
+    pass
+
+
+class Atomic(IdempotentMixin, ViewSet, Checked):
+    def list(self, request: Any) -> Any:
+        return Response({"in_atomic_block": connection.in_atomic_block})
+
+    def create(self, request: Any) -> Any:
+        return run_without_blocks(request.data)
+
+
+@transaction.non_atomic_requests
+@idempotent(scope=lambda request: request.headers.get("X-Account"))
+def autocommit(request: Any) -> Any:
+    return run_without_blocks(request.POST or json.loads(request.body))
+
+
+@transaction.non_atomic_requests
+@idempotent(scope=lambda request: request.headers.get("X-Account"))
+async def asynchronous(request: Any) -> Any:
+    return await sync_to_async(run_without_blocks)(json.loads(request.body))
+
+
+urlpatterns = [
+    path("run", transaction.non_atomic_requests(Protected.as_view())),
+    path("plain", transaction.non_atomic_requests(Plain.as_view())),
+    path("atomic", Atomic.as_view({"get": "list", "post": "create"})),
+    path("autocommit", autocommit),
+    path("async", asynchronous),
+    path("metrics", transaction.non_atomic_requests(lambda request: HttpResponse(generate_latest()))),
+]
+
+wsgi, asgi = get_wsgi_application(), get_asgi_application()

@@ -1,0 +1,198 @@
+"""Databases and application servers for the tests."""
+
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import uuid
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, Self
+
+import httpx
+import psycopg
+from prometheus_client.parser import text_string_to_metric_families
+
+import oncekey
+
+APPS = Path(__file__).parent / "apps"
+PACKAGE = Path(oncekey.__file__).parent.parent
+TIMEOUT = 60
+
+_threads = ThreadPoolExecutor(200)
+
+
+def unique() -> str:
+    return uuid.uuid4().hex
+
+
+def wait_until(what: str, condition: Callable[[], Any]) -> Any:
+    deadline = time.monotonic() + TIMEOUT
+    while not (result := condition()):
+        assert time.monotonic() < deadline, f"timed out waiting for {what}"
+        time.sleep(0.01)
+    return result
+
+
+def in_background(call: Callable[..., Any], *args: Any, **kwargs: Any) -> Future[Any]:
+    return _threads.submit(call, *args, **kwargs)
+
+
+def _address(server: str) -> str:
+    variable = f"ONCEKEYTEST_{server}"
+    assert variable in os.environ, f"{variable} is not set; run `cargo xtask test --only python`"
+    return os.environ[variable]
+
+
+@dataclass
+class Database:
+    name: str
+    address: str
+
+    @classmethod
+    def create(cls, *, install: bool = True) -> Self:
+        database = cls(f"python_{unique()}", _address("POSTGRES_15"))
+        cls("postgres", database.address).execute(f"CREATE DATABASE {database.name}")
+        database.execute(
+            "CREATE TABLE entries (id serial PRIMARY KEY, tag text NOT NULL, name text NOT NULL);"
+            "CREATE TABLE taken (name text PRIMARY KEY); INSERT INTO taken VALUES ('taken');"
+            "CREATE TABLE children (parent text REFERENCES taken DEFERRABLE INITIALLY DEFERRED);"
+            "CREATE TABLE revoked (account text, what text)"
+        )
+        if install:
+            with database.connect() as connection:
+                oncekey.install_schema(connection)
+        return database
+
+    def through_pgbouncer(self) -> Self:
+        return replace(self, address=_address("PGBOUNCER"))
+
+    def url(self, scheme: str = "postgresql") -> str:
+        return f"{scheme}://postgres@{self.address}/{self.name}"
+
+    def connect(self) -> psycopg.Connection[Any]:
+        return psycopg.connect(self.url(), autocommit=True, application_name="test")
+
+    def execute(self, statement: Any, *parameters: object) -> list[Any]:
+        with self.connect() as connection:
+            cursor = connection.execute(statement, parameters or None)
+            return cursor.fetchall() if cursor.description else []
+
+    def count(self, rows: str, *parameters: object) -> int:
+        return self.execute(f"SELECT count(*) FROM {rows}", *parameters)[0][0]
+
+    def entries(self, tag: str) -> list[str]:
+        return [name for (name,) in self.execute("SELECT name FROM entries WHERE tag = %s ORDER BY id", tag)]
+
+    def open_transactions(self) -> int:
+        """Counts the application's transactions."""
+        sessions = "datname = current_database() AND backend_type = 'client backend' AND application_name <> 'test'"
+        return self.count(f"pg_stat_activity WHERE {sessions} AND xact_start IS NOT NULL")
+
+    @contextmanager
+    def gate(self) -> Iterator[Callable[[], None]]:
+        """Blocks the step `wait` until the block ends. Yields a function that returns once a handler is blocked."""
+        blocked = "pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'"
+        with self.connect() as connection:
+            connection.execute("SELECT pg_advisory_lock(1)")
+            yield lambda: wait_until("a blocked handler", lambda: self.count(blocked))
+
+
+class Server:
+    """A test application in its own process. `apps/steps.py` describes its requests."""
+
+    def __init__(self, database: Database, command: list[str], environment: dict[str, str]) -> None:
+        self.database = database
+        self._log = tempfile.TemporaryFile()  # noqa: SIM115
+        with socket.create_server(("127.0.0.1", 0), backlog=1024) as listener:
+            self.address = listener.getsockname()
+            self.process = subprocess.Popen(
+                [sys.executable, "-m", *(part.format(fd=listener.fileno()) for part in command)],
+                cwd=APPS,
+                env={**os.environ, "PYTHONPATH": str(PACKAGE), "DATABASE_URL": database.url(), **environment},
+                pass_fds=[listener.fileno()],
+                stdout=self._log,
+                stderr=self._log,
+                start_new_session=True,
+            )
+        # Servers close a connection after an error, which could fail the next request on it.
+        limits = httpx.Limits(max_connections=None, max_keepalive_connections=0)
+        url = f"http://127.0.0.1:{self.address[1]}"
+        self.client = httpx.Client(base_url=url, timeout=TIMEOUT, limits=limits, trust_env=False)
+        try:
+            self.client.get("/metrics").raise_for_status()
+        except httpx.HTTPError:
+            self.__exit__()
+            raise
+
+    @classmethod
+    def start(cls, database: Database, kind: str, **options: object) -> Self:
+        """Starts Django if `kind` is a server's name, and FastAPI if it is a driver's. Durations are in seconds."""
+        return (cls.django if kind in ("gunicorn", "uvicorn") else cls.fastapi)(database, kind, **options)
+
+    @classmethod
+    def fastapi(cls, database: Database, driver: str, **options: object) -> Self:
+        command = ["uvicorn", "fastapi_app:app", "--fd", "{fd}", "--no-access-log"]
+        return cls(database, command, {"DRIVER": driver, "OPTIONS": json.dumps(options)})
+
+    @classmethod
+    def django(cls, database: Database, server: str, **options: object) -> Self:
+        command = {
+            "gunicorn": [
+                "gunicorn",
+                "django_app:wsgi",
+                "--bind",
+                "fd://{fd}",
+                "--threads",
+                "16",
+                "--no-control-socket",
+            ],
+            "uvicorn": ["uvicorn", "django_app:asgi", "--fd", "{fd}", "--no-access-log", "--lifespan", "off"],
+        }
+        return cls(database, command[server], {"OPTIONS": json.dumps(options)})
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.signal(signal.SIGKILL)
+        self.process.wait()
+        print(self.log()[-5000:])
+        self.client.close()
+        self._log.close()
+
+    def signal(self, number: int) -> None:
+        """Signals the server and its workers."""
+        with suppress(ProcessLookupError):
+            os.killpg(self.process.pid, number)
+
+    def log(self) -> str:
+        size = os.fstat(self._log.fileno()).st_size
+        return os.pread(self._log.fileno(), size, 0).decode()
+
+    def post(self, key: str, steps: str, path: str = "/run", **headers: str | None) -> httpx.Response:
+        """Runs comma-separated steps, which tag their rows with the key. A header that is None is left out."""
+        headers = {"x_account": "alice", "idempotency_key": key, **headers}
+        sent = {name.replace("_", "-"): value for name, value in headers.items() if value is not None}
+        return self.client.post(path, headers=sent, json={"tag": key, "steps": steps})
+
+    def metric(self, name: str, **labels: str) -> float:
+        """Returns the sum of the samples with these labels."""
+        families = text_string_to_metric_families(self.client.get("/metrics").text)
+        samples = [sample for family in families for sample in family.samples if sample.name == name]
+        return sum(sample.value for sample in samples if labels.items() <= sample.labels.items())
+
+
+def is_replay(response: Any) -> bool:
+    return response.headers.get("idempotent-replayed") == "true"
+
+
+def problem(response: Any) -> tuple[int, str | None]:
+    return response.status_code, response.headers.get("oncekey-problem")

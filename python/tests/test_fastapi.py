@@ -1,0 +1,359 @@
+"""What is particular to FastAPI and its drivers."""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, suppress
+from datetime import timedelta
+from typing import Annotated, Any
+
+import asyncpg
+import psycopg
+import pytest
+from fastapi import APIRouter, Depends, FastAPI, Header, HTTPException, Request, Response, UploadFile
+from fastapi.responses import JSONResponse
+from fastapi.testclient import TestClient
+from harness import Database, Server, in_background, is_replay, problem, unique
+from psycopg.rows import dict_row
+from psycopg_pool import ConnectionPool
+from sqlalchemy import Engine, NullPool, create_engine, text
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlmodel import Field, Session, SQLModel
+from starlette.background import BackgroundTask
+
+import oncekey
+from oncekey.fastapi import Idempotency
+
+KEY = {"Idempotency-Key": "key"}
+
+
+class Entry(SQLModel, table=True):
+    __tablename__ = "entries"
+    id: int | None = Field(default=None, primary_key=True)
+    tag: str = "key"
+    name: str
+
+
+def account(x_account: Annotated[str, Header()] = "alice") -> str:
+    return x_account
+
+
+@pytest.fixture
+def engine(database: Database) -> Iterator[Engine]:
+    engine = create_engine(database.url("postgresql+psycopg"), pool_size=1, max_overflow=0, pool_timeout=5)
+    yield engine
+    engine.dispose()
+
+
+def protect(source: object, handler: Callable[..., Any], **options: Any) -> FastAPI:
+    """Returns an application that has `handler` at `POST /`."""
+    app, idempotency = FastAPI(), Idempotency(source, scope=account, **options)
+    idempotency.init_app(app)
+    app.post("/", dependencies=[Depends(idempotency)])(handler)
+    return app
+
+
+def post_twice(app: FastAPI, status: int = 200) -> Any:
+    client = TestClient(app)
+    first, retry = client.post("/", headers=KEY), client.post("/", headers=KEY)
+    assert (first.status_code, retry.status_code, retry.content, is_replay(retry)) == (
+        status,
+        status,
+        first.content,
+        True,
+    )
+    return first
+
+
+def add(engine: Engine, name: str) -> None:
+    with Session(engine) as session:
+        session.add(Entry(name=name))
+        session.commit()
+
+
+def test_sqlmodel_handler_is_unchanged(database: Database, engine: Engine) -> None:
+    def get_session() -> Iterator[Session]:
+        with Session(engine) as session:
+            yield session
+
+    def create(session: Annotated[Session, Depends(get_session)]) -> Entry:
+        entry = Entry(name="order")
+        session.add(entry)
+        session.commit()
+        session.refresh(entry)
+        return entry
+
+    assert post_twice(protect(engine, create)).json() == {"id": 1, "tag": "key", "name": "order"}
+    assert database.entries("key") == ["order"]
+
+
+def test_commit_in_exit_code_is_part_of_the_operation(database: Database) -> None:
+    engine = create_async_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+
+    async def get_session() -> AsyncIterator[Any]:
+        async with async_sessionmaker(engine)() as session:
+            yield session
+            await session.commit()
+
+    seen = []
+
+    async def create(session: Annotated[Any, Depends(get_session)]) -> Response:
+        session.add(Entry(name="order"))
+        return Response(background=BackgroundTask(lambda: seen.extend(database.entries("key"))))
+
+    post_twice(protect(engine, create))
+    assert seen == database.entries("key") == ["order"]
+
+
+def test_sessions_and_connections_of_the_handlers_own_join(database: Database, engine: Engine) -> None:
+    def create() -> None:
+        with Session(engine) as reader:
+            reader.exec(text("SELECT 1"))
+            add(engine, "session")
+            with engine.begin() as connection:
+                connection.execute(text("INSERT INTO entries (tag, name) VALUES ('key', 'core')"))
+        with Session(engine) as writer:
+            writer.add(Entry(name="outer"))
+            writer.flush()
+            with Session(engine) as reader:
+                reader.exec(text("SELECT 1"))
+            add(engine, "inner")
+            writer.commit()
+        assert database.entries("key") == []
+
+    post_twice(protect(engine, create))
+    assert database.entries("key") == ["session", "core", "outer", "inner"]
+
+
+def test_rollback_across_another_sessions_commit_is_an_error(database: Database, engine: Engine) -> None:
+    def create() -> None:
+        with suppress(Exception), Session(engine) as session:
+            session.add(Entry(name="order"))
+            session.flush()
+            add(engine, "audit")
+
+    with pytest.raises(oncekey.TransactionError, match="two sessions wrote at the same time"):
+        TestClient(protect(engine, create)).post("/", headers=KEY)
+    assert database.entries("key") == []
+
+
+@pytest.mark.parametrize("flush", [False, True])
+def test_commit_in_middleware_is_an_error(database: Database, engine: Engine, flush: bool) -> None:
+    def create(request: Request) -> None:
+        request.state.session.add(Entry(name="order"))
+        if flush:
+            request.state.session.flush()
+
+    app = protect(engine, create)
+
+    @app.middleware("http")
+    async def session_per_request(request: Request, call_next: Any) -> Any:
+        with Session(engine) as request.state.session:
+            response = await call_next(request)
+            request.state.session.commit()
+        return response
+
+    with pytest.raises(oncekey.TransactionError, match="uncommitted writes"):
+        TestClient(app).post("/", headers=KEY)
+    assert database.entries("key") == []
+
+
+def test_exception_that_middleware_handles_is_recorded(database: Database, engine: Engine) -> None:
+    def create() -> None:
+        add(engine, "declined")
+        raise LookupError
+
+    app = protect(engine, create)
+
+    @app.middleware("http")
+    async def handle_errors(request: Request, call_next: Any) -> Any:
+        try:
+            return await call_next(request)
+        except LookupError:
+            return JSONResponse({"error": unique()}, 402)
+
+    post_twice(app, 402)
+    assert database.entries("key") == ["declined"]
+
+
+def test_dependencies_neither_repeat_their_writes_nor_hide_the_replay(database: Database, engine: Engine) -> None:
+    def charge_quota() -> None:
+        add(engine, "quota")
+
+    def require_unpaid() -> None:
+        if "paid" in database.entries("key"):
+            raise HTTPException(409)
+
+    def pay(quota: Annotated[None, Depends(charge_quota)], unpaid: Annotated[None, Depends(require_unpaid)]) -> None:
+        add(engine, "paid")
+
+    post_twice(protect(engine, pay))
+    assert database.entries("key") == ["quota", "paid"]
+
+
+def test_refusal_keeps_what_authentication_committed(database: Database, engine: Engine) -> None:
+    def refuse() -> str:
+        add(engine, "failed login")
+        raise HTTPException(400)
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=refuse)
+    idempotency.init_app(app)
+    app.post("/", dependencies=[Depends(idempotency)])(lambda: None)
+    assert [TestClient(app).post("/", headers=KEY).status_code for _ in range(2)] == [400, 400]
+    assert database.entries("key") == ["failed login"] * 2
+
+
+def test_routers_mounts_and_route_options(database: Database, engine: Engine) -> None:
+    idempotency = Idempotency(engine, scope=account)
+    router = APIRouter(dependencies=[Depends(idempotency)])
+    router.api_route("/orders/{id}", methods=["GET", "POST", "DELETE"])(lambda id: unique())
+    optional = idempotency.with_options(require_key=False, ttl=timedelta(hours=1))
+    router.post("/notes", dependencies=[Depends(optional)])(lambda: unique())
+    app, mounted = FastAPI(), FastAPI()
+    idempotency.init_app(app)
+    app.include_router(router, prefix="/v1")
+    mounted.include_router(router)
+    app.mount("/v2", mounted)
+    client = TestClient(app)
+
+    for method, path in [("POST", "/v1/orders/1"), ("DELETE", "/v2/orders/1"), ("POST", "/v1/notes")]:
+        headers = {"Idempotency-Key": unique()}
+        assert [is_replay(client.request(method, path, headers=headers)) for _ in range(2)] == [False, True]
+    assert problem(client.post("/v1/orders/1")) == (400, "key-missing")
+    assert all(client.request(*request).is_success for request in [("DELETE", "/v1/orders/1"), ("POST", "/v1/notes")])
+    assert not any(is_replay(client.get("/v1/orders/1", headers=KEY)) for _ in range(2))
+    lifetimes = "SELECT expires_at - completed_at FROM oncekey.idempotency_keys WHERE route = '/v1/notes'"
+    assert database.execute(lifetimes) == [(timedelta(hours=1),)]
+
+
+def test_upload_is_compared_without_its_boundary(engine: Engine) -> None:
+    def upload(file: UploadFile) -> int:
+        return len(file.file.read())
+
+    client = TestClient(protect(engine, upload, profile="ietf"))
+    responses = [client.post("/", headers=KEY, files={"file": content}) for content in (b"abc", b"abc", b"abd")]
+    assert (responses[0].json(), is_replay(responses[1]), problem(responses[2])) == (3, True, (422, "key-reused"))
+
+
+def test_openapi_has_the_key_and_the_problems(engine: Engine) -> None:
+    app = protect(engine, lambda: None)
+    app.post("/plain")(lambda: None)
+    app.openapi()
+    paths = app.openapi()["paths"]
+    headers = [(header["name"], header["required"]) for header in paths["/"]["post"]["parameters"]]
+    assert headers == [("x-account", False), ("Idempotency-Key", True)]
+    responses = paths["/"]["post"]["responses"]
+    assert responses.keys() == {"200", "202", "400", "409", "413", "422", "503"}
+    assert responses["409"]["description"].count("key-reused") == 1
+    assert responses["409"]["content"]["application/problem+json"]["example"]["code"] == "key-reused"
+    assert paths["/plain"]["post"]["responses"].keys() == {"200"}
+
+
+def test_misuse_is_reported(engine: Engine) -> None:
+    with pytest.raises(oncekey.ConfigurationError, match="needs PostgreSQL, but this engine uses sqlite"):
+        Idempotency(create_engine("sqlite://"), scope=account)
+    with pytest.raises(oncekey.ConfigurationError, match=r"ttl must be a positive datetime\.timedelta, not 48"):
+        Idempotency(engine, scope=account, ttl=48)
+    with pytest.raises(oncekey.ConfigurationError, match="unknown option 'wait'"):
+        Idempotency(engine, scope=account, wait=1)
+    with pytest.raises(oncekey.ConfigurationError, match=r"idempotency\.bind"):
+        TestClient(protect(None, lambda: None)).post("/", headers=KEY)
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=lambda: object())
+    app.post("/", dependencies=[Depends(idempotency)])(lambda: None)
+    with pytest.raises(oncekey.ConfigurationError, match="init_app"):
+        TestClient(app).post("/", headers=KEY)
+    app = FastAPI(routes=app.routes)
+    idempotency.init_app(app)
+    with pytest.raises(TypeError, match="the scope must be a str, an int or a UUID, not object"):
+        TestClient(app).post("/", headers=KEY)
+
+
+def test_engine_in_autocommit_mode_commits_nothing(database: Database) -> None:
+    engine = create_engine(database.url("postgresql+psycopg"), isolation_level="AUTOCOMMIT", poolclass=NullPool)
+    with pytest.raises(oncekey.ConfigurationError, match="autocommit"):
+        TestClient(protect(engine, lambda: add(engine, "order"))).post("/", headers=KEY)
+    assert database.entries("key") == []
+
+
+def test_isolation_level_is_never_silently_lowered(database: Database, engine: Engine) -> None:
+    serializable = engine.execution_options(isolation_level="SERIALIZABLE")
+
+    def create() -> str:
+        with serializable.begin() as connection:
+            return connection.scalar(text("SHOW transaction_isolation"))
+
+    with pytest.raises(oncekey.TransactionError, match="isolation level SERIALIZABLE"):
+        TestClient(protect(engine, create)).post("/", headers=KEY)
+    assert post_twice(protect(serializable, create)).json() == "serializable"
+
+
+def test_asyncpg_statements_commit_by_themselves(database: Database) -> None:
+    idempotency = Idempotency(scope=account)
+
+    @asynccontextmanager
+    async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Any]]:
+        async with asyncpg.create_pool(database.url(), min_size=1, max_size=1) as pool:
+            idempotency.bind(pool)
+            yield {"pool": pool}
+
+    app = FastAPI(lifespan=lifespan)
+    idempotency.init_app(app)
+
+    @app.post("/", dependencies=[Depends(idempotency)])
+    async def create(request: Request) -> None:
+        pool, insert = request.state.pool, "INSERT INTO entries (tag, name) VALUES ('key', $1)"
+        await asyncio.gather(pool.execute(insert, "a"), pool.execute(insert, "a"))
+        with suppress(asyncpg.UniqueViolationError):
+            await pool.execute("INSERT INTO taken VALUES ('taken')")
+        async with pool.acquire() as connection:
+            await connection.copy_records_to_table("entries", records=[("key", "b")], columns=["tag", "name"])
+            with suppress(LookupError):
+                async with connection.transaction():
+                    await (await connection.prepare(insert)).fetch("rolled back")
+                    assert [row async for row in connection.cursor("SELECT 1")]
+                    raise LookupError
+        raise HTTPException(402)
+
+    with TestClient(app) as client:
+        assert [is_replay(client.post("/", headers=KEY)) for _ in range(2)] == [False, True]
+    assert database.entries("key") == ["a", "a", "b"]
+
+
+@pytest.mark.parametrize("autocommit", [False, True])
+def test_psycopg_idioms_keep_their_meaning(database: Database, autocommit: bool) -> None:
+    def create() -> None:
+        with pool.connection() as connection:
+            with connection.transaction(), connection.cursor() as cursor:
+                cursor.executemany("INSERT INTO entries (tag, name) VALUES ('key', %s)", [["a"], ["b"]])
+                with cursor.copy("COPY entries (tag, name) FROM STDIN") as copy:
+                    copy.write_row(("key", "c"))
+                assert list(cursor.execute("SELECT 1 AS one")) == [{"one": 1}]
+            with connection.transaction():
+                connection.execute("DELETE FROM entries")
+                raise psycopg.Rollback
+            raise HTTPException(402)
+
+    with ConnectionPool(database.url(), min_size=1, kwargs={"autocommit": autocommit, "row_factory": dict_row}) as pool:
+        post_twice(protect(pool, create), 402)
+    assert database.entries("key") == ["a", "b", "c"]
+
+
+def test_more_requests_than_threads_do_not_deadlock_a_synchronous_pool(database: Database) -> None:
+    with Server.fastapi(database, "sqlalchemy+psycopg") as server:
+        requests = [in_background(server.post, unique(), "insert order, commit") for _ in range(120)]
+        assert {request.result().status_code for request in requests} == {201}
+
+
+@pytest.mark.parametrize("kind", ["sqlalchemy+psycopg2", "gunicorn"])
+def test_pgbouncer_in_transaction_mode_works(database: Database, kind: str) -> None:
+    with Server.start(database.through_pgbouncer(), kind) as server:
+        requests = [in_background(server.post, key, "insert order, commit") for key in "ab" * 8]
+        assert len({request.result().content for request in requests}) == 2
+    assert database.entries("a") == database.entries("b") == ["order"]
+
+
+def test_replay_gets_cors_headers_for_its_own_origin(database: Database) -> None:
+    with Server.fastapi(database, "asyncpg") as server:
+        server.post("key", "insert order")
+        retry = server.post("key", "insert order", origin="https://shop.example")
+    assert (is_replay(retry), retry.headers["access-control-allow-origin"]) == (True, "https://shop.example")

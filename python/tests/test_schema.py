@@ -1,0 +1,62 @@
+"""Installing the schema, and living next to an application's migrations."""
+
+import io
+
+import pytest
+from alembic.autogenerate import compare_metadata
+from alembic.migration import MigrationContext
+from alembic.operations import Operations
+from harness import Database, in_background
+from sqlalchemy import MetaData, NullPool, create_engine
+
+import oncekey
+import oncekey.alembic
+
+FUNCTIONS = "SELECT proname, prosrc FROM pg_proc WHERE pronamespace = 'oncekey'::regnamespace ORDER BY 1"
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+def test_alembic_installs_the_schema_and_then_ignores_it(database: Database, driver: str) -> None:
+    empty, models = Database.create(install=False), MetaData()
+    with create_engine(empty.url(f"postgresql+{driver}"), poolclass=NullPool).begin() as connection:
+        models.reflect(connection)
+        with Operations.context(MigrationContext.configure(connection)):
+            oncekey.alembic.install_schema()
+        for options in ({}, {"include_schemas": True, "include_name": oncekey.alembic.include_name}):
+            assert compare_metadata(MigrationContext.configure(connection, opts=options), models) == []
+        assert compare_metadata(MigrationContext.configure(connection, opts={"include_schemas": True}), models) != []
+    assert empty.execute(FUNCTIONS) == database.execute(FUNCTIONS)
+
+
+def test_alembic_prints_the_schema_in_offline_mode(database: Database) -> None:
+    empty, script = Database.create(install=False), io.StringIO()
+    options = {"as_sql": True, "output_buffer": script}
+    context = MigrationContext.configure(dialect_name="postgresql", dialect_opts={"paramstyle": "named"}, opts=options)
+    with Operations.context(context):
+        oncekey.alembic.install_schema()
+    empty.execute(script.getvalue())
+    assert empty.execute(FUNCTIONS) == database.execute(FUNCTIONS)
+
+
+def test_installation_is_concurrent_and_refuses_another_version() -> None:
+    database = Database.create(install=False)
+    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+    for installation in [in_background(oncekey.install_schema, engine) for _ in range(4)]:
+        installation.result()
+    database.execute("UPDATE oncekey.oncekey_schema SET version = 3")
+    with pytest.raises(oncekey.ConfigurationError, match="has version 3"):
+        oncekey.install_schema(engine)
+
+
+def test_role_needs_only_the_documented_grant(database: Database) -> None:
+    role = f"{database.name}_shop"
+    database.execute(f"CREATE ROLE {role} LOGIN")
+    engine = create_engine(database.url("postgresql+psycopg").replace("postgres@", f"{role}@"), poolclass=NullPool)
+    with pytest.raises(oncekey.ConfigurationError, match="GRANT USAGE"), oncekey.once(engine, scope="a", key="b"):
+        pass
+    database.execute(
+        f"GRANT USAGE ON SCHEMA oncekey TO {role}; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}"
+    )
+    oncekey.install_schema(engine)
+    with oncekey.once(engine, scope="a", key="b"):
+        pass

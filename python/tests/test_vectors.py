@@ -1,0 +1,85 @@
+"""Sends the gateway's key and fingerprint vectors through a protected route."""
+
+import asyncio
+import base64
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from fastapi import Depends, FastAPI
+from harness import Database, unique
+from sqlalchemy import Engine, create_engine
+
+from oncekey.fastapi import Idempotency
+
+VECTORS = Path(__file__).parents[2] / "crates/core/tests/vectors"
+
+
+def cases(name: str) -> list[Any]:
+    return [pytest.param(case, id=case["name"]) for case in json.loads((VECTORS / name).read_text())["cases"]]
+
+
+@pytest.fixture(scope="module")
+def database() -> Database:
+    return Database.create()
+
+
+@pytest.fixture(scope="module")
+def engine(database: Database) -> Iterator[Engine]:
+    engine = create_engine(database.url("postgresql+psycopg"))
+    yield engine
+    engine.dispose()
+
+
+def send(engine: Engine, scope: str, key: str, request: dict[str, Any]) -> dict[bytes, bytes]:
+    """Returns the response's headers. It calls the application directly, because clients refuse some vectors."""
+    options = {
+        "fingerprint_ignore": request.get("ignore", []),
+        "fingerprint_headers": request.get("fingerprint_headers", []),
+    }
+    app, idempotency = FastAPI(), Idempotency(engine, scope=lambda: scope, **options)
+    idempotency.init_app(app)
+    app.api_route("/{path:path}", methods=[request["method"]], dependencies=[Depends(idempotency)])(lambda: None)
+    headers = [("idempotency-key", key), *request.get("headers", [])]
+    headers += [
+        (name.replace("_", "-"), request[name]) for name in ("content_type", "content_encoding") if name in request
+    ]
+    asgi_scope = {
+        "type": "http",
+        "method": request["method"],
+        "path": request["path"],
+        "raw_path": request["path"].encode(),
+        "query_string": request.get("query", "").encode(),
+        "headers": [(name.lower().encode(), value.encode()) for name, value in headers],
+    }
+    messages = []
+
+    async def receive() -> dict[str, Any]:
+        return {"type": "http.request", "body": base64.b64decode(request.get("body_base64", ""))}
+
+    async def record(message: Any) -> None:
+        messages.append(message)
+
+    asyncio.run(app(asgi_scope, receive, record))
+    return dict(messages[0]["headers"])
+
+
+@pytest.mark.parametrize("case", cases("keys.json"))
+def test_key(database: Database, engine: Engine, case: dict[str, Any]) -> None:
+    scope = unique()
+    response = send(engine, scope, case["sent"], {"method": "POST", "path": "/"})
+    stored = database.execute("SELECT idempotency_key FROM oncekey.idempotency_keys WHERE account_id = %s", scope)
+    expected = (b"key-invalid", []) if case["key"] is None else (None, [(case["key"],)])
+    assert (response.get(b"oncekey-problem"), stored) == expected
+
+
+@pytest.mark.parametrize("case", cases("fingerprint.json"))
+def test_fingerprint(engine: Engine, case: dict[str, Any]) -> None:
+    scope = unique()
+    send(engine, scope, "key", case["same"][0])
+    for request in case["same"]:
+        assert send(engine, scope, "key", request).get(b"idempotent-replayed") == b"true"
+    for request in case["different"]:
+        assert send(engine, scope, "key", request).get(b"oncekey-problem") == b"key-reused"
