@@ -8,6 +8,7 @@
 mod bench;
 mod dist;
 mod fuzz;
+mod python;
 mod test;
 mod tidy;
 mod tools;
@@ -36,7 +37,7 @@ Options of `fuzz`:
 Options of `test`:
   --quick       Run only the fast tests that need no external server
   --full        Add every version combination, per-feature builds and long runs
-  --only STEP   Run one step: fmt, tidy, deny, clippy, build, tests, doctests, doc or features
+  --only STEP   Run one step: fmt, tidy, deny, clippy, build, tests, python, doctests, doc or features
   --keep-going  Continue after a failed step
 
 Other arguments are passed to `cargo nextest run` and imply `--only tests`:

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use crate::workspace::{self, cargo, root};
-use crate::{Result, tidy, tools};
+use crate::{Result, python, tidy, tools};
 
 /// Every step selects the same packages and features, so that all steps and tiers share one build.
 const WORKSPACE: [&str; 3] = ["--workspace", "--all-features", "--locked"];
@@ -50,13 +50,14 @@ struct Step {
     run: fn(&Options) -> Result,
 }
 
-const STEPS: [Step; 9] = [
+const STEPS: [Step; 10] = [
     Step { name: "fmt", tier: Tier::Quick, run: |_| workspace::run(cargo().args(["fmt", "--all", "--check"])) },
     Step { name: "tidy", tier: Tier::Quick, run: |_| tidy::run() },
     Step { name: "deny", tier: Tier::Default, run: |_| deny() },
     Step { name: "clippy", tier: Tier::Default, run: |_| clippy() },
     Step { name: "build", tier: Tier::Quick, run: |_| build() },
     Step { name: "tests", tier: Tier::Quick, run: tests },
+    Step { name: "python", tier: Tier::Default, run: |_| python::check() },
     Step { name: "doctests", tier: Tier::Default, run: |_| doctests() },
     Step { name: "doc", tier: Tier::Default, run: |_| doc() },
     Step { name: "features", tier: Tier::Full, run: |_| features() },
@@ -107,7 +108,7 @@ impl<'a> Options<'a> {
 
     fn includes(&self, step: &Step) -> bool {
         match self.only {
-            Some("tests") => ["build", "tests"].contains(&step.name),
+            Some(name @ ("tests" | "python")) => ["build", name].contains(&step.name),
             Some(name) => step.name == name,
             None => step.tier <= self.tier,
         }
@@ -117,7 +118,7 @@ impl<'a> Options<'a> {
 /// Runs the selected steps and prints how long each one took.
 pub(crate) fn run(options: &Options) -> Result {
     // Install first, so that a password prompt or a missing package does not wait for the build.
-    if matches!(options.only, None | Some("tests")) {
+    if matches!(options.only, None | Some("tests" | "python")) {
         match options.tier {
             Tier::Quick => drop(tools::nextest()?),
             Tier::Default | Tier::Full => tools::install_all()?,
@@ -162,7 +163,9 @@ fn clippy() -> Result {
 }
 
 fn build() -> Result {
-    workspace::run(cargo().arg("build").args(WORKSPACE).arg("--tests"))
+    // No test depends on the Python extension, so only `--lib` builds it.
+    workspace::run(cargo().arg("build").args(WORKSPACE).args(["--tests", "--lib"]))?;
+    python::place_extension()
 }
 
 fn tests(options: &Options) -> Result {
@@ -254,12 +257,13 @@ mod tests {
 
     #[test]
     fn arguments_select_steps() {
-        let cases: [(&[&str], &str); 6] = [
+        let cases: [(&[&str], &str); 7] = [
             (&["--quick"], "fmt tidy build tests"),
-            (&[], "fmt tidy deny clippy build tests doctests doc"),
-            (&["--full"], "fmt tidy deny clippy build tests doctests doc features"),
+            (&[], "fmt tidy deny clippy build tests python doctests doc"),
+            (&["--full"], "fmt tidy deny clippy build tests python doctests doc features"),
             (&["--only", "features"], "features"),
             (&["--only=tests"], "build tests"),
+            (&["--only", "python"], "build python"),
             (&["--full", "-E", "test(x)"], "build tests"),
         ];
         for (args, expected) in cases {

@@ -87,7 +87,7 @@ pub(crate) fn install_all() -> Result {
     install_browser(&node, &node_apps)
 }
 
-/// Installs the servers and the Node.js baseline. Only the `fastapi` benchmark needs Python.
+/// Installs the servers and the Node.js baseline. Only the `python` benchmark needs Python.
 pub(crate) fn install_for_benchmarks(needs_python: bool) -> Result {
     install_servers()?;
     if needs_python {
@@ -129,7 +129,8 @@ pub(crate) fn cargo_deny() -> Result<PathBuf> {
     Ok(conda_install("cargo-deny", "cargo-deny=0.19.0")?.join("bin/cargo-deny"))
 }
 
-fn install_python_apps() -> Result<PathBuf> {
+/// Returns the Python environment of the tests, installing it if necessary.
+pub(crate) fn install_python_apps() -> Result<PathBuf> {
     let requirements = root().join(APPS).join("requirements.txt");
     let spec = "python=3.12";
     let python = conda_install("cpython", spec)?.join("bin/python");

@@ -48,7 +48,7 @@ pub use raw_client::{RawClient, RawResponse};
 pub use redis::{Redis, RedisCluster, RedisRelease, RedisSentinels, RedisServer};
 pub use tempfile::TempDir;
 pub use tier::by_tier;
-pub use tools::{directory as tool_directory, node, python};
+pub use tools::{directory as tool_directory, node, python, python_with_oncekey};
 pub use upstream::{CountingUpstream, Options, RecordedRequest, payload};
 pub use wait::{block_until, try_wait_until, wait_until};
 

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const TOOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/test-tools");
+const PYTHON_PACKAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../python");
 
 /// Returns the installation directory of a tool.
 ///
@@ -22,6 +23,19 @@ pub fn directory(name: &str) -> io::Result<PathBuf> {
 /// Returns the Python interpreter that has the packages in `apps/requirements.txt`.
 pub fn python() -> io::Result<PathBuf> {
     Ok(directory("python")?.join("bin/python"))
+}
+
+/// Returns a command for [`python`] that can also import the `oncekey` package of this workspace.
+///
+/// Fails if `cargo xtask test` has not built the package's extension module.
+pub fn python_with_oncekey() -> io::Result<Command> {
+    let package = Path::new(PYTHON_PACKAGE).canonicalize()?;
+    if !package.join("oncekey/_core.abi3.so").exists() {
+        return Err(io::Error::other("the Python package is not built; run `cargo xtask test --only build`"));
+    }
+    let mut command = Command::new(python()?);
+    command.env("PYTHONPATH", package);
+    Ok(command)
 }
 
 /// Returns a Node.js command that can load the packages in `apps/package.json`.

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 /// Each workspace crate and the workspace crates that it may depend on.
-const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 30] = [
+const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 31] = [
     ("oncekey-core", &[]),
     ("oncekey-store-tls", &[]),
     ("oncekey-store", &["oncekey-core"]),
@@ -83,6 +83,7 @@ const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 30] = [
     ("example-sqlx", &["oncekey"]),
     ("example-orders", &["oncekey"]),
     ("example-tonic", &["oncekey"]),
+    ("oncekey-python", &["oncekey-core"]),
     ("oncekey-testkit", &[]),
     ("oncekey-model-test", &["oncekey-core", "oncekey-engine", "oncekey-store", "oncekey-store-redis"]),
     ("oncekey-bench", &["oncekey-testkit"]),
