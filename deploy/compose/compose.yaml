@@ -35,6 +35,8 @@ services:
     build:
       context: ../../examples/fastapi
       dockerfile: ../../deploy/compose/app.Dockerfile
+      additional_contexts:
+        packages: ../../target/packages
     command: [python, -m, uvicorn, "main:app", --host, 0.0.0.0, --port, "8000"]
     environment:
       DATABASE_URL: postgres://shop:shop@postgres/shop
@@ -52,11 +54,10 @@ services:
       POSTGRES_DB: shop
       POSTGRES_PASSWORD: postgres
     volumes:
-      - ../../examples/fastapi/schema.sql:/docker-entrypoint-initdb.d/1-schema.sql:ro
-      - ./roles.sql:/docker-entrypoint-initdb.d/2-roles.sql:ro
+      - ./roles.sql:/docker-entrypoint-initdb.d/roles.sql:ro
       - postgres:/var/lib/postgresql
     healthcheck:
-      # Use TCP, because the temporary server that runs the SQL files listens only on a socket.
+      # Use TCP, because the temporary server that runs the SQL file listens only on a socket.
       test: [CMD, pg_isready, --host, 127.0.0.1, --username, postgres]
       interval: 2s
       start_period: 60s

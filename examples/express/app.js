@@ -1,23 +1,103 @@
-// An Express application that runs behind an oncekey gateway and places each order exactly once.
+// An orders API that places each order exactly once, with oncekey's SQL interface.
+const { createHash } = require("node:crypto");
+const { setTimeout: sleep } = require("node:timers/promises");
 const express = require("express");
 const { Pool } = require("pg");
-const { exactlyOnce } = require("./exactly-once");
+
+const DUPLICATE_WAIT_MS = 10_000;
+const POLL_INTERVAL_MS = 50;
+const SWEEP_INTERVAL_MS = 30_000;
+const SWEEP_BATCH_SIZE = 1000;
 
 const pool = new Pool({ connectionString: process.env.DATABASE_URL });
-pool.on("error", (error) => console.error(`lost an idle database connection: ${error.message}`));
-
-async function placeOrder(request, client) {
-  const items = request.body?.items;
-  if (!items?.length) {
-    return { status: 422, json: { error: "an order must have items" } };
-  }
-  const { rows } = await client.query(
-    "INSERT INTO orders (account_id, operation_id, content) VALUES ($1, $2, $3) RETURNING order_id",
-    [request.get("X-Account-Id"), request.get("Oncekey-Operation-Id"), JSON.stringify(request.body)],
-  );
-  return { status: 201, json: { order_id: rows[0].order_id, items, status: "created" } };
-}
+// Without these listeners, a lost connection would end the process.
+pool.on("connect", (client) => client.on("error", (error) => console.error(`database: ${error.message}`)));
+pool.on("error", () => {});
 
 const app = express();
-app.post("/orders", express.json(), exactlyOnce(pool, placeOrder));
+
+app.post("/orders", express.json(), async (request, response) => {
+  // A real API would take the account from a session or a token.
+  const account = request.get("X-Account-Id");
+  if (!account) return send(response, json(401, { error: "send an X-Account-Id header" }));
+
+  const reply = await once(account, request, async (client) => {
+    const items = request.body?.items;
+    if (!items?.length) return json(422, { error: "an order must have items" });
+    const { rows } = await client.query(
+      "INSERT INTO orders (account_id, content) VALUES ($1, $2) RETURNING order_id",
+      [account, JSON.stringify(request.body)],
+    );
+    return json(201, { order_id: rows[0].order_id, items, status: "created" });
+  });
+  send(response, reply);
+});
+
+// Runs `handler(client)` once for the request's key, and commits its writes together with the reply that it returns.
+// An exception rolls everything back. Send every query to `client`: `pool.query` runs outside the transaction.
+async function once(scope, request, handler) {
+  const key = request.get("Idempotency-Key") ?? "";
+  if (!/^[!-~]{1,255}$/.test(key)) return json(400, { error: "send a unique key in the Idempotency-Key header" });
+  const { method, route, params, query, body } = request;
+  const fingerprint = createHash("sha256").update(JSON.stringify([method, route.path, params, query, body])).digest();
+
+  const attempt = async (client) => {
+    const { rows } = await client.query("SELECT * FROM oncekey.claim($1, $2, $3)", [scope, key, fingerprint]);
+    const record = rows[0];
+    switch (record.result) {
+      case "claimed": {
+        const reply = await handler(client);
+        const values = [record.claim, reply.status, reply.headers, reply.body];
+        await client.query("SELECT oncekey.complete_text($1, $2, $3, $4)", values);
+        return reply;
+      }
+      case "completed":
+        return { ...record, headers: { ...record.headers, "Idempotent-Replayed": "true" } };
+      case "key_reused":
+        return json(409, { error: "this key was used for another request" });
+      case "in_progress":
+        return null;
+    }
+  };
+
+  // A duplicate waits for the first request, and holds no connection between its attempts.
+  for (const deadline = Date.now() + DUPLICATE_WAIT_MS; Date.now() < deadline; await sleep(POLL_INTERVAL_MS)) {
+    const reply = await transaction(attempt);
+    if (reply) return reply;
+  }
+  return json(503, { error: "the first request is still running; retry with the same key" }, { "Retry-After": "2" });
+}
+
+async function transaction(work) {
+  const client = await pool.connect();
+  try {
+    await client.query("BEGIN");
+    const result = await work(client);
+    await client.query("COMMIT");
+    client.release();
+    return result;
+  } catch (error) {
+    // Releasing a client with an error closes its connection, which rolls the transaction back.
+    client.release(error);
+    throw error;
+  }
+}
+
+function json(status, value, headers = {}) {
+  return { status, headers: { "Content-Type": "application/json", ...headers }, body: JSON.stringify(value) };
+}
+
+function send(response, { status, headers, body }) {
+  response.status(status).set(headers).end(body);
+}
+
+async function deleteExpiredRecords() {
+  let deleted;
+  do {
+    const { rows } = await pool.query("SELECT oncekey.sweep($1) AS deleted", [SWEEP_BATCH_SIZE]);
+    deleted = rows[0].deleted;
+  } while (deleted === SWEEP_BATCH_SIZE);
+}
+
+setInterval(() => deleteExpiredRecords().catch(console.error), SWEEP_INTERVAL_MS);
 app.listen(process.env.PORT ?? 8000, "127.0.0.1");

@@ -1,79 +1,93 @@
-"""An orders API that runs behind an oncekey gateway and places each order exactly once."""
+"""An orders API that places each order exactly once."""
 
 import asyncio
 import os
 from contextlib import asynccontextmanager
+from datetime import timedelta
+from typing import Annotated
 from urllib.parse import quote
 
-import asyncpg
 import httpx
-from fastapi import FastAPI, Request, Response
+import prometheus_client
+import uvicorn
+from fastapi import Depends, FastAPI, Header, Request, Response
 from fastapi.responses import JSONResponse
+from sqlalchemy import or_, select
 
-from exactly_once import exactly_once
-from order import InvalidOrder, Order, order_json
+import oncekey
+from database import Db, OrderRow, create_tables, engine
+from oncekey.fastapi import Idempotency
+from schemas import InvalidOrderError, Order, order_json
 
-GATEWAY_URL = os.environ.get("GATEWAY_URL", "http://127.0.0.1:8080")
+TTL = timedelta(hours=float(os.environ.get("IDEMPOTENCY_TTL_HOURS", "48")))
+# A gateway is optional. It can queue orders, and it installs oncekey's schema and claims the keys itself.
+GATEWAY_URL = os.environ.get("GATEWAY_URL")
 
 
 @asynccontextmanager
-async def lifespan(app):
-    async with asyncpg.create_pool(os.environ["DATABASE_URL"], min_size=0, max_size=10) as pool:
+async def lifespan(app: FastAPI):
+    await create_tables()
+    if GATEWAY_URL:
         async with httpx.AsyncClient(base_url=GATEWAY_URL, trust_env=False) as gateway:
-            yield {"pool": pool, "gateway": gateway}
+            yield {"gateway": gateway}
+    else:
+        await oncekey.ainstall_schema(engine)
+        yield
+    await engine.dispose()
 
 
-app = FastAPI(lifespan=lifespan)
+async def current_account(x_account_id: Annotated[str, Header()] = "") -> str:
+    """A real API would take the account from a session or a token. oncekey rejects an empty one."""
+    return x_account_id
 
 
-@app.post("/orders")
-async def place_order(request: Request):
+Account = Annotated[str, Depends(current_account)]
+
+app = FastAPI(title="Orders", lifespan=lifespan)
+idempotency = Idempotency(engine, scope=current_account, ttl=TTL, gateway=bool(GATEWAY_URL))
+idempotency.init_app(app)
+
+
+@app.post("/orders", status_code=201, dependencies=[Depends(idempotency)])
+async def place_order(request: Request, account_id: Account, db: Db) -> Response:
     order = Order.parse(await request.body())
     if any(item.sku == "made-to-order" for item in order.items):
         await asyncio.sleep(2)  # Simulates slow work.
-
-    async def handler(connection):
-        return await insert_order(connection, account(request), request.headers["Oncekey-Operation-Id"], order)
-
-    return await exactly_once(request.state.pool, request, handler)
-
-
-async def insert_order(connection, account_id, operation_id, order):
-    content = order.to_json()
-    order_id = await connection.fetchval(
-        "INSERT INTO orders (account_id, operation_id, content) VALUES ($1, $2, $3) RETURNING order_id",
-        account_id, operation_id, content,
-    )
-    body = order_json(order_id, account_id, content)
-    return Response(body, 201, {"Location": f"/orders/{order_id}"}, "application/json")
+    row = OrderRow(account_id=account_id, operation_id=str(oncekey.current_operation().id), content=order.to_json())
+    db.add(row)
+    await db.commit()
+    return Response(order_json(row), 201, {"Location": f"/orders/{row.order_id}"}, "application/json")
 
 
 @app.get("/orders/{order_id}")
-async def find_order(order_id: str, request: Request):
+async def find_order(order_id: str, request: Request, account_id: Account, db: Db) -> Response:
     """Accepts an order ID, or the operation ID that a client receives when its order is queued."""
-    # Ask the gateway first. Otherwise an order that commits between the two lookups would be missed.
-    operation = await request.state.gateway.get(
-        f"/oncekey/operations/{quote(order_id)}", headers={"X-Account-Id": account(request)}
-    )
-    row = await request.state.pool.fetchrow(
-        "SELECT order_id, account_id, content FROM orders WHERE $1 IN (order_id, operation_id) AND account_id = $2",
-        order_id, account(request),
-    )
-    if row:
-        return Response(order_json(*row), media_type="application/json")
-    if operation.is_server_error:
+    operation = None
+    if GATEWAY_URL:
+        # Ask the gateway first. Otherwise an order that commits between the two lookups would be missed.
+        path = f"/oncekey/operations/{quote(order_id)}"
+        operation = await request.state.gateway.get(path, headers={"X-Account-Id": account_id})
+
+    has_id = or_(OrderRow.order_id == order_id, OrderRow.operation_id == order_id)
+    if row := await db.scalar(select(OrderRow).where(has_id, OrderRow.account_id == account_id)):
+        return Response(order_json(row), media_type="application/json")
+    if operation and operation.is_server_error:
         return JSONResponse({"error": "cannot look up the order"}, 503)
-    if operation.is_success and operation.json()["status"] == "processing":
-        return {"order_id": order_id, "status": "processing"}
+    if operation and operation.is_success and operation.json()["status"] == "processing":
+        return JSONResponse({"order_id": order_id, "status": "processing"})
     return JSONResponse({"error": "no such order"}, 404)
 
 
-@app.exception_handler(InvalidOrder)
-async def reject_order(request, error):
-    """A rejection writes nothing and needs no SQL call. The gateway records and replays it."""
+@app.get("/metrics", include_in_schema=False)
+async def metrics() -> Response:
+    return Response(prometheus_client.generate_latest(), media_type=prometheus_client.CONTENT_TYPE_LATEST)
+
+
+@app.exception_handler(InvalidOrderError)
+async def reject_order(request: Request, error: InvalidOrderError) -> Response:
+    """oncekey records this response too, so a retry gets the same rejection."""
     return JSONResponse({"error": str(error)}, 422)
 
 
-def account(request):
-    """A real API would take the account from a session or a token."""
-    return request.headers.get("X-Account-Id", "")
+if __name__ == "__main__":
+    uvicorn.run(app, port=int(os.environ.get("PORT", "8000")))

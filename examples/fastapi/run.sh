@@ -1,8 +1,14 @@
 #!/usr/bin/env bash
-# Starts PostgreSQL, the application and its gateway. Ctrl-C stops them and deletes the database.
+# Starts PostgreSQL and the application, and with --gateway also a gateway in front of it.
+# Ctrl-C stops them and deletes the database.
 set -euo pipefail
 cd "$(dirname "$0")"
 : "${PORT:=8080}" "${ADMIN_PORT:=9464}" "${APP_PORT:=8000}" "${DATABASE_PORT:=54320}"
+case $* in
+    "") has_gateway=false ;;
+    --gateway) has_gateway=true ;;
+    *) echo "usage: run.sh [--gateway]" >&2; exit 64 ;;
+esac
 
 # Debian and Ubuntu keep the server's programs outside PATH.
 for directory in /usr/lib/postgresql/*/bin ../../target/test-tools/postgres-18/bin; do
@@ -17,7 +23,7 @@ if [[ -z ${PYTHON:-} ]]; then
     .venv/bin/pip install --quiet --requirement requirements.txt
     PYTHON=.venv/bin/python
 fi
-if [[ -z ${GATEWAY:-} ]] && ! GATEWAY=$(command -v oncekey); then
+if $has_gateway && [[ -z ${GATEWAY:-} ]] && ! GATEWAY=$(command -v oncekey); then
     cargo build --package oncekey-cli
     GATEWAY=${CARGO_TARGET_DIR:-../../target}/debug/oncekey
 fi
@@ -44,19 +50,33 @@ as_owner pg_ctl start --pgdata "$data" --log "$data/log" --silent -o "-h 127.0.0
     { cat "$data/log" >&2; exit 1; }
 database=127.0.0.1:$DATABASE_PORT/postgres
 
-# The application's role can call the function but cannot access oncekey's tables.
-"$GATEWAY" migrate --store "postgres://postgres@$database"
-psql "postgres://postgres@$database" --quiet --set ON_ERROR_STOP=1 --file schema.sql --command "
-    CREATE ROLE shop LOGIN;
-    GRANT SELECT, INSERT ON orders TO shop;
-    GRANT EXECUTE ON FUNCTION oncekey_complete TO shop"
+# Runs the application, and starts it again after `kill -9`.
+serve() {
+    trap 'kill $!; wait; exit' TERM
+    while true; do
+        env "$@" "$PYTHON" main.py &
+        wait $! && return
+        (($? == 128 + 9)) || return
+    done
+}
 
-DATABASE_URL=postgres://shop@$database GATEWAY_URL=http://127.0.0.1:$PORT \
-    "$PYTHON" -m uvicorn main:app --port "$APP_PORT" &
-until (: <"/dev/tcp/127.0.0.1/$APP_PORT") 2>/dev/null; do
-    kill -0 $! # Stops the script if the application failed to start.
-    sleep 0.1
-done
-"$GATEWAY" serve --config oncekey.toml --store "postgres://postgres@$database" \
-    --upstream "http://127.0.0.1:$APP_PORT" --listen "127.0.0.1:$PORT" --admin "127.0.0.1:$ADMIN_PORT" &
-wait
+if $has_gateway; then
+    # The gateway owns oncekey's schema. The application's role can call the functions but cannot read the tables.
+    "$GATEWAY" migrate --store "postgres://postgres@$database"
+    psql "postgres://postgres@$database" --quiet --command "
+        CREATE ROLE shop LOGIN;
+        GRANT CREATE ON SCHEMA public TO shop;
+        GRANT USAGE ON SCHEMA oncekey TO shop;
+        GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO shop"
+
+    serve DATABASE_URL="postgres://shop@$database" GATEWAY_URL="http://127.0.0.1:$PORT" PORT="$APP_PORT" &
+    until (: <"/dev/tcp/127.0.0.1/$APP_PORT") 2>/dev/null; do
+        kill -0 $! # Stops the script if the application failed to start.
+        sleep 0.1
+    done
+    "$GATEWAY" serve --config oncekey.toml --store "postgres://postgres@$database" \
+        --upstream "http://127.0.0.1:$APP_PORT" --listen "127.0.0.1:$PORT" --admin "127.0.0.1:$ADMIN_PORT" &
+else
+    serve DATABASE_URL="postgres://postgres@$database" PORT="$PORT" &
+fi
+wait $!

@@ -1,59 +1,60 @@
-"""The FastAPI example with additional endpoints that use `oncekey_complete` incorrectly."""
+"""Endpoints behind a gateway that use `oncekey.complete_text` incorrectly."""
 
-from contextlib import suppress
+import os
+from contextlib import asynccontextmanager, suppress
 
 import asyncpg
-from fastapi import Request, Response
+from fastapi import FastAPI, Request, Response
 
-from exactly_once import exactly_once
-from main import app, insert_order
-from order import Order
-
-# The arguments are the claim, and the response's status, headers and body.
-COMPLETE = "SELECT oncekey_complete($1, 201, $2, $3)"
+INSERT = "INSERT INTO orders DEFAULT VALUES"
 
 
-async def insert(connection, request):
-    return await insert_order(connection, "", request.headers["Oncekey-Operation-Id"], Order.parse(await request.body()))
+@asynccontextmanager
+async def lifespan(app):
+    async with asyncpg.create_pool(os.environ["DATABASE_URL"], min_size=0) as pool:
+        await pool.execute("CREATE TABLE orders (order_id serial)")
+        yield {"pool": pool}
+
+
+app = FastAPI(lifespan=lifespan)
+
+
+async def complete(connection, request, headers="{}"):
+    claim = request.headers["Oncekey-Claim"]
+    await connection.execute("SELECT oncekey.complete_text($1, 201, $2, '')", claim, headers)
 
 
 # There is no transaction, so the order commits before the record is completed.
-@app.post("/autocommit")
+@app.post("/autocommit", status_code=201)
 async def autocommit(request: Request):
     async with request.state.pool.acquire() as connection:
-        response = await insert(connection, request)
-        await connection.execute(COMPLETE, request.headers["Oncekey-Claim"], "{}", response.body)
-    return response
+        await connection.execute(INSERT)
+        await complete(connection, request)
 
 
 # The headers argument must be a JSON object, so "[]" fails and aborts the transaction. The handler
 # ignores the error and still reports success.
-@app.post("/swallowed-completion-error")
+@app.post("/swallowed-completion-error", status_code=201)
 async def swallowed_completion_error(request: Request):
     async with request.state.pool.acquire() as connection, connection.transaction():
-        response = await insert(connection, request)
+        await connection.execute(INSERT)
         with suppress(asyncpg.PostgresError):
-            await connection.execute(COMPLETE, request.headers["Oncekey-Claim"], "[]", response.body)
-    return response
+            await complete(connection, request, headers="[]")
 
 
 # A failed query aborts the transaction, but the handler ignores the error.
-@app.post("/swallowed-query-error")
+@app.post("/swallowed-query-error", status_code=201)
 async def swallowed_query_error(request: Request):
-    async def handler(connection):
-        response = await insert(connection, request)
+    async with request.state.pool.acquire() as connection, connection.transaction():
+        await connection.execute(INSERT)
         with suppress(asyncpg.PostgresError):
             await connection.execute("SELECT 1 / 0")
-        return response
-
-    return await exactly_once(request.state.pool, request, handler)
+        await complete(connection, request)
 
 
-# The handler inserts an order and then responds with 500.
+# The handler inserts an order, rolls back and responds with 500.
 @app.post("/error-after-write")
 async def error_after_write(request: Request):
-    async def handler(connection):
-        await insert(connection, request)
-        return Response(status_code=500)
-
-    return await exactly_once(request.state.pool, request, handler)
+    async with request.state.pool.acquire() as connection:
+        await connection.execute(f"BEGIN; {INSERT}; ROLLBACK")
+    return Response(status_code=500)

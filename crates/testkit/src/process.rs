@@ -94,6 +94,25 @@ impl Process {
         self.wait_for_exit(TEST_TIMEOUT).await
     }
 
+    /// Sends SIGKILL to the process's children, such as a server's workers, and returns their number.
+    pub fn kill9_children(&mut self) -> io::Result<usize> {
+        self.kill_children_then(Signal::CONT)
+    }
+
+    /// Sends SIGKILL to the process and its children, without waiting for them to exit.
+    pub fn kill9_with_children(&mut self) -> io::Result<()> {
+        self.kill_children_then(Signal::KILL).map(drop)
+    }
+
+    fn kill_children_then(&mut self, signal: Signal) -> io::Result<usize> {
+        // A paused process can neither start a child nor reap one, whose PID could then be reused.
+        self.pause()?;
+        let children = children(self.id())?;
+        children.iter().try_for_each(|&child| kill_process(child, Signal::KILL))?;
+        self.signal(signal)?;
+        Ok(children.len())
+    }
+
     /// Sends SIGTERM. Use [`wait_for_exit`](Self::wait_for_exit) to get the exit status.
     pub fn terminate(&mut self) -> io::Result<()> {
         self.signal(Signal::TERM)
@@ -130,9 +149,9 @@ impl Process {
         usage::memory(self.id())
     }
 
-    /// Returns the user and system CPU time of all threads, with a resolution of 10 ms.
+    /// Returns the user and system CPU time of all threads and child processes, with a resolution of 10 ms.
     pub fn cpu_time(&self) -> io::Result<Duration> {
-        usage::cpu_time(self.id())
+        usage::cpu_time_with_children(self.id())
     }
 
     fn signal(&mut self, signal: Signal) -> io::Result<()> {

@@ -36,6 +36,12 @@ pub(crate) async fn assert_verified(url: &str) {
     assert!(with_status(&report, "inconclusive").into_iter().all(depends_on_timing), "{report:#}");
 }
 
+/// Asserts that all checks pass, including those that depend on timing.
+pub(crate) async fn assert_verified_strictly(url: &str) {
+    let output = verify(&[url, "--strict"], &[]).await;
+    assert!(output.status.success(), "{}", stdout(&output));
+}
+
 #[tokio::test]
 async fn gateway_passes_with_each_profile() {
     let profiles = [("default", 7), ("ietf", 7), ("stripe", 7), ("yookassa", 7), ("webhook", 4)];

@@ -27,10 +27,6 @@ pub(super) fn memory(pid: i32) -> io::Result<MemoryUsage> {
     Ok(MemoryUsage { resident: bytes("VmRSS:")?, peak: bytes("VmHWM:")?, peak_virtual: bytes("VmPeak:")? })
 }
 
-pub(super) fn cpu_time(pid: i32) -> io::Result<Duration> {
-    Ok(ticks_to_duration(Stat::read(pid)?.own_ticks))
-}
-
 /// Returns the CPU time of a process and its running and reaped children.
 pub(crate) fn cpu_time_with_children(pid: i32) -> io::Result<Duration> {
     let parent = Stat::read(pid)?;

@@ -1,137 +1,50 @@
-//! Places orders through each example while the application, two gateways and PostgreSQL crash and pause.
-//!
-//! The full test tier is `cargo xtask test --full`; `by_tier(default, full)` picks a value for the run.
+//! Places orders through two instances of each example, without a gateway, while they and PostgreSQL crash.
 
-use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
 
-use oncekey_testkit::{Client, PostgresServer, Process, TEST_TIMEOUT, by_tier, free_address};
-use parking_lot::Mutex;
-use serde_json::Value;
-use tokio::sync::{Semaphore, watch};
-use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use oncekey_testkit::{PostgresServer, by_tier};
 
-use super::{Example, Sql, order};
-use crate::gateway::harness::Gateway;
+use super::Sql;
+use super::application::{Application, Example};
+use super::load::Load;
 use crate::server::{blocking, start_postgres};
-
-const CLIENTS: usize = 16;
-
-/// A short lease, so that takeovers happen quickly. It may also expire on a busy machine, which is
-/// harmless: the assertions must hold under that fault too.
-const LEASE: &str = "lease = \"1s\"\n";
-const LONGER_THAN_LEASE: Duration = Duration::from_millis(1300);
-
-/// Breaks `oncekey_complete` for the negative control, so that a replaced attempt can still commit.
-const REMOVE_TOKEN_CHECK: &str = "DO $$ BEGIN \
-    EXECUTE replace(pg_get_functiondef('oncekey_complete'::regproc), 'IF NOT FOUND THEN', 'IF false THEN'); END $$";
 
 #[derive(Clone, Copy, Debug)]
 enum Fault {
-    KillApplication,
-    KillGateway(usize),
-    PauseApplication,
-    PauseGateway(usize),
+    /// Sends SIGKILL to the process that handles an instance's requests.
+    Kill(usize),
+    /// Blocks the instances' transactions, kills both instances, and unblocks the transactions.
+    KillBothMidTransaction,
     CrashDatabase,
-    /// Blocks the application's transactions, kills both gateways, and unblocks the transactions once a
-    /// retry has taken over one of their keys.
-    KillGatewaysMidTransaction,
+    RestartDatabase,
 }
 
-const EVERY_FAULT: [Fault; 6] = [
-    Fault::KillGatewaysMidTransaction,
-    Fault::KillApplication,
-    Fault::PauseGateway(0),
-    Fault::CrashDatabase,
-    Fault::KillGateway(1),
-    Fault::PauseApplication,
-];
+const EVERY_FAULT: [Fault; 5] =
+    [Fault::KillBothMidTransaction, Fault::CrashDatabase, Fault::Kill(0), Fault::RestartDatabase, Fault::Kill(1)];
 
-/// Returns 20 faults, which send SIGKILL 18 times.
+/// Returns 21 faults, which send SIGKILL 20 times.
 fn round_of_faults() -> Vec<Fault> {
-    let kills = [Fault::KillGateway(0), Fault::KillApplication, Fault::KillGateway(1)];
-    EVERY_FAULT.into_iter().chain(kills.into_iter().cycle().take(14)).collect()
-}
-
-/// The state that the clients share.
-struct Load {
-    gateways: Mutex<[SocketAddr; 2]>,
-    /// One permit for each order that may start. It keeps the clients from finishing before the faults.
-    permits: Semaphore,
-    next_key: AtomicUsize,
-    /// The success response for each key.
-    placed: watch::Sender<BTreeMap<String, Value>>,
-}
-
-impl Load {
-    async fn run_client(self: Arc<Self>) {
-        while let Ok(permit) = self.permits.acquire().await {
-            permit.forget();
-            let number = self.next_key.fetch_add(1, Ordering::Relaxed);
-            let key = format!("key-{number}");
-            let (first, duplicate) = tokio::join!(self.place(&key, number), self.place(&key, number + 1));
-            assert_eq!(first, duplicate, "{key}");
-            self.placed.send_modify(|placed| _ = placed.insert(key, first));
-        }
-    }
-
-    /// Retries an order at alternating gateways until it succeeds.
-    async fn place(&self, key: &str, mut gateway_index: usize) -> Value {
-        loop {
-            let client = Client::new(self.gateways.lock()[gateway_index % 2]);
-            if let Ok(response) = client.call(&order("/orders", key)).await {
-                if response.status == 201 {
-                    return response.json();
-                }
-                assert_ne!(response.problem(), Some("outcome-unknown"), "{key}");
-                assert!(response.status.is_server_error() || response.problem() == Some("in-progress"), "{response:?}");
-            }
-            gateway_index += 1;
-            sleep(Duration::from_millis(200)).await;
-        }
-    }
-
-    async fn wait_for_orders(&self, count: usize) {
-        let mut placed = self.placed.subscribe();
-        let reached = timeout(TEST_TIMEOUT, placed.wait_for(|placed| placed.len() >= count)).await.is_ok();
-        assert!(reached, "only {} of {count} orders were placed", self.placed.borrow().len());
-    }
+    EVERY_FAULT.into_iter().chain([Fault::Kill(0), Fault::Kill(1)].repeat(8)).collect()
 }
 
 struct Deployment {
     example: Example,
+    // The instances are declared first, so that they stop before their database.
+    instances: [Application; 2],
     postgres: Arc<PostgresServer>,
-    address: SocketAddr,
-    application: Process,
-    gateways: [Gateway; 2],
     load: Arc<Load>,
     kills: usize,
-}
-
-async fn start_gateway(example: Example, postgres: &PostgresServer, upstream: SocketAddr) -> Gateway {
-    let settings = format!("{LEASE}{}", example.read("oncekey.toml"));
-    Gateway::on_store(&postgres.url("postgres"), &format!("http://{upstream}"), &settings).await
+    database_restarts: usize,
 }
 
 impl Deployment {
     async fn start(example: Example) -> Self {
         let postgres = start_postgres("").await;
-        postgres.execute("postgres", &example.read("schema.sql")).await.expect("create the table");
-        let address = free_address().expect("allocate port");
-        let application = example.start(&postgres.url("postgres"), address).await;
-        let gateways =
-            [start_gateway(example, &postgres, address).await, start_gateway(example, &postgres, address).await];
-        let load = Arc::new(Load {
-            gateways: Mutex::new(gateways.each_ref().map(|gateway| gateway.address)),
-            permits: Semaphore::new(0),
-            next_key: AtomicUsize::new(0),
-            placed: watch::Sender::default(),
-        });
-        Self { example, postgres, address, application, gateways, load, kills: 0 }
+        let database = postgres.url("postgres");
+        example.migrate(&database).await;
+        let instances: [_; 2] = tokio::join!(example.start(&database), example.start(&database)).into();
+        let load = Load::new(instances.each_ref().map(|instance| instance.address));
+        Self { example, instances, postgres, load, kills: 0, database_restarts: 0 }
     }
 
     async fn sql(&self) -> Sql {
@@ -140,107 +53,83 @@ impl Deployment {
 
     /// Injects each fault while a new batch of orders is in flight.
     async fn run(&mut self, faults: &[Fault], orders_per_fault: usize) {
-        let clients: JoinSet<_> = (0..CLIENTS).map(|_| Arc::clone(&self.load).run_client()).collect();
-        let inject_all = async {
-            for (index, &fault) in faults.iter().enumerate() {
-                // `KillGatewaysMidTransaction` starts its batch itself, after it has locked the table.
-                if matches!(fault, Fault::KillGatewaysMidTransaction) {
-                    self.load.wait_for_orders(index * orders_per_fault).await;
-                } else {
-                    self.load.permits.add_permits(orders_per_fault);
-                    self.load.wait_for_orders(index * orders_per_fault + 1).await;
-                }
+        let load = Arc::clone(&self.load);
+        load.run(async {
+            for &fault in faults {
                 self.inject(fault, orders_per_fault).await;
             }
-            self.load.wait_for_orders(faults.len() * orders_per_fault).await;
-            self.load.permits.close();
-        };
-        tokio::join!(inject_all, clients.join_all());
+        })
+        .await;
     }
 
-    async fn inject(&mut self, fault: Fault, orders_per_fault: usize) {
+    async fn inject(&mut self, fault: Fault, orders: usize) {
         match fault {
-            Fault::KillApplication => {
-                self.application.kill9().await.expect("SIGKILL");
-                self.kills += 1;
-                self.application = self.example.start(&self.postgres.url("postgres"), self.address).await;
+            Fault::Kill(index) => {
+                self.load.start_batch(orders).await;
+                self.kill(index).await;
+                self.instances[index].wait_until_serving().await;
             }
-            Fault::KillGateway(index) => self.kill_gateway(index).await,
-            Fault::PauseApplication => pause(&mut self.application).await,
-            Fault::PauseGateway(index) => pause(&mut self.gateways[index].process).await,
-            Fault::CrashDatabase => {
-                let postgres = Arc::clone(&self.postgres);
-                blocking(move || postgres.crash()).await.expect("crash PostgreSQL");
-            }
-            Fault::KillGatewaysMidTransaction => {
+            Fault::KillBothMidTransaction => {
                 let sql = self.sql().await;
-                sql.execute("BEGIN; LOCK TABLE orders").await;
-                self.load.permits.add_permits(orders_per_fault);
-                sql.wait_for_any("pg_locks WHERE relation = 'orders'::regclass AND NOT granted").await;
-                self.kill_gateway(0).await;
-                self.kill_gateway(1).await;
-                sql.wait_for_any("idempotency_keys WHERE status = 'processing' AND attempts > 1").await;
+                self.load.start_blocked_batch(&sql, orders).await;
+                self.kill(0).await;
+                self.kill(1).await;
                 sql.execute("COMMIT").await;
+                for instance in &self.instances {
+                    instance.wait_until_serving().await;
+                }
+            }
+            Fault::CrashDatabase => self.restart_database(orders, PostgresServer::crash).await,
+            Fault::RestartDatabase => {
+                self.restart_database(orders, |postgres| postgres.stop().and_then(|()| postgres.restart())).await;
             }
         }
     }
 
-    async fn kill_gateway(&mut self, index: usize) {
-        self.gateways[index].process.kill9().await.expect("SIGKILL");
+    async fn kill(&mut self, index: usize) {
+        let instance = &mut self.instances[index];
+        if self.example == Example::Express {
+            instance.process.kill9().await.expect("SIGKILL");
+            *instance = self.example.start_at(instance.address, &self.postgres.url("postgres"), &[]).await;
+        } else {
+            // gunicorn starts another worker.
+            assert_eq!(instance.process.kill9_children().expect("SIGKILL"), 1);
+        }
         self.kills += 1;
-        self.gateways[index] = start_gateway(self.example, &self.postgres, self.address).await;
-        self.load.gateways.lock()[index] = self.gateways[index].address;
     }
 
-    /// Returns the keys that do not have exactly one row with the order ID that their clients received.
-    async fn violations(&self) -> Vec<String> {
-        let sql = self.sql().await;
-        // Wait for any transaction of an abandoned attempt.
-        sql.execute("BEGIN; LOCK TABLE orders; COMMIT").await;
-        assert_eq!(sql.count("idempotency_keys WHERE status <> 'completed'").await, 0);
-        let select = "SELECT content::json #>> '{items,0,sku}', array_agg(order_id) FROM orders GROUP BY 1";
-        let rows = sql.client.query(select, &[]).await.expect("read orders");
-        let placed = self.load.placed.borrow();
-        assert_eq!(rows.len(), placed.len());
-        let orders = rows.iter().map(|row| (row.get::<_, &str>(0), row.get::<_, Vec<&str>>(1)));
-        orders
-            .filter(|(key, ids)| ids.len() != 1 || placed[*key]["order_id"] != ids[0])
-            .map(|(key, ids)| format!("{key} has {} rows {ids:?} and the response {}", ids.len(), placed[key]))
-            .collect()
+    async fn restart_database(&mut self, orders: usize, restart: fn(&PostgresServer) -> std::io::Result<()>) {
+        self.load.start_batch(orders).await;
+        let postgres = Arc::clone(&self.postgres);
+        blocking(move || restart(&postgres)).await.expect("restart PostgreSQL");
+        self.database_restarts += 1;
     }
 }
 
-async fn pause(process: &mut Process) {
-    process.pause().expect("SIGSTOP");
-    sleep(LONGER_THAN_LEASE).await;
-    process.resume().expect("SIGCONT");
-}
-
-/// The default tier injects each kind of fault once, with 6 orders per fault. The full tier runs
-/// `rounds` rounds of 20 faults, with 42 orders per fault.
+/// The default tier injects each kind of fault once. The full tier runs `rounds` rounds, each with 1,008 orders
+/// and 20 kills.
 async fn assert_exactly_once(example: Example, rounds: usize) {
-    let faults = by_tier(EVERY_FAULT.to_vec(), round_of_faults().repeat(rounds));
-    let orders_per_fault = by_tier(6, 42);
+    let (faults, orders_per_fault) = by_tier((EVERY_FAULT.to_vec(), 20), (round_of_faults().repeat(rounds), 48));
     let mut deployment = Deployment::start(example).await;
     deployment.run(&faults, orders_per_fault).await;
-    assert_eq!(deployment.violations().await, Vec::<String>::new());
-    let retried = deployment.sql().await.count("idempotency_keys WHERE attempts > 1").await;
-    eprintln!(
-        "{} orders, {retried} with several attempts, {} kills",
-        faults.len() * orders_per_fault,
-        deployment.kills
-    );
+
+    let sql = deployment.sql().await;
+    let Deployment { load, kills, database_restarts, .. } = &deployment;
+    assert_eq!(load.violations(&sql, example).await, Vec::<String>::new());
+    load.assert_records_are_completed(&sql).await;
+    let (orders, failures) = (sql.count("orders").await, load.failures());
+    assert!(failures > 0, "no fault interrupted a request");
+    eprintln!("{orders} orders, {kills} kills, {database_restarts} database restarts, {failures} failed requests");
 }
 
 #[tokio::test]
 async fn fastapi_places_each_order_once() {
-    // Twelve rounds add up to more than 10,000 orders and 200 kills.
-    assert_exactly_once(Example::FastApi, 12).await;
+    assert_exactly_once(Example::FastApiInWorker, 10).await;
 }
 
 #[tokio::test]
 async fn django_places_each_order_once() {
-    assert_exactly_once(Example::Django, 1).await;
+    assert_exactly_once(Example::Django, 10).await;
 }
 
 #[tokio::test]
@@ -249,10 +138,11 @@ async fn express_places_each_order_once() {
 }
 
 #[tokio::test]
-async fn control_without_token_check_places_duplicates() {
-    let mut deployment = Deployment::start(Example::FastApi).await;
-    deployment.sql().await.execute(REMOVE_TOKEN_CHECK).await;
-    deployment.run(&[Fault::KillGatewaysMidTransaction], 1).await;
-    deployment.sql().await.wait_for_any("(SELECT FROM orders OFFSET 1) AS duplicates").await;
-    assert_eq!(deployment.violations().await.len(), 1);
+async fn control_without_the_package_places_duplicates() {
+    const ORDERS: usize = 6;
+    let mut deployment = Deployment::start(Example::UnprotectedFastApi).await;
+    deployment.run(&[Fault::KillBothMidTransaction], ORDERS).await;
+    let sql = deployment.sql().await;
+    assert_eq!(deployment.load.violations(&sql, deployment.example).await.len(), ORDERS);
+    assert!(usize::try_from(sql.count("orders").await).expect("a count") >= 2 * ORDERS);
 }

@@ -1,39 +1,64 @@
-//! The FastAPI example's endpoints, and common integration mistakes.
-//!
-//! The admin API calls a guarantee level a `class`.
+//! The examples' endpoints and start commands, and common mistakes with hand-written SQL.
 
-use std::process::Command;
+use futures_util::FutureExt as _;
+use oncekey_testkit::{
+    Client, Process, TEST_TIMEOUT, TestRequest, free_address, python, python_with_oncekey, wait_until,
+};
 
-use oncekey_testkit::{Client, Process, TEST_TIMEOUT, TestRequest, by_tier, free_address, python, wait_until};
-
-use super::{EXAMPLES, Example, Sql, order};
+use super::application::{Application, Example};
+use super::{Sql, order};
 use crate::gateway::harness::{Gateway, assert_problem};
 use crate::server::postgres_url;
 
-#[tokio::test]
-async fn one_command_starts_the_orders_api() {
+/// Runs `run.sh`, and calls `checks` with clients for the API and for the gateway's admin listener.
+async fn with_script(arguments: &[&str], checks: impl AsyncFnOnce(&Client, &Client)) {
     let [address, admin, application, database] = [(); 4].map(|()| free_address().expect("allocate port"));
-    let mut command = Command::new(format!("{EXAMPLES}/fastapi/run.sh"));
+    let mut command = std::process::Command::new(format!("{}/run.sh", Example::FastApi.directory()));
     for (name, address) in
         [("PORT", address), ("ADMIN_PORT", admin), ("APP_PORT", application), ("DATABASE_PORT", database)]
     {
         command.env(name, address.port().to_string());
     }
-    command.env("GATEWAY", env!("CARGO_BIN_EXE_oncekey")).env("PYTHON", python().expect("Python"));
+    command.args(arguments).env("GATEWAY", env!("CARGO_BIN_EXE_oncekey")).env("PYTHON", python().expect("Python"));
+    command.envs(python_with_oncekey().expect("Python").get_envs().filter_map(|(name, value)| Some((name, value?))));
     let mut script = Process::start(command.env("PYTHONDONTWRITEBYTECODE", "1")).expect("start the script");
     let checks = async {
-        script.wait_until_ready(admin, "/readyz").await.expect("the gateway should become ready");
-        let stats = Client::new(admin).call(&TestRequest::get("/api/stats")).await.expect("response");
-        assert_eq!(stats.json()["class"], "exactly_once");
-        check_endpoints(&Client::new(address)).await;
+        script.wait_until_ready(address, "/docs").await.expect("the API should become ready");
+        checks(&Client::new(address), &Client::new(admin)).await;
     };
     // Catch a failed assertion, because unwinding would kill the script before it stops its servers.
-    let result = futures_util::FutureExt::catch_unwind(std::panic::AssertUnwindSafe(checks)).await;
+    let result = std::panic::AssertUnwindSafe(checks).catch_unwind().await;
     script.terminate().expect("SIGTERM");
     assert!(script.wait_for_exit(TEST_TIMEOUT).await.expect("the script should exit").success());
     assert!(result.is_ok());
+    for address in [address, application, database] {
+        assert!(tokio::net::TcpStream::connect(address).await.is_err(), "{address} is still open");
+    }
 }
 
+#[tokio::test]
+async fn one_command_starts_the_orders_api() {
+    with_script(&[], async |client, _| {
+        check_endpoints(client).await;
+        let metrics = client.call(&TestRequest::get("/metrics")).await.expect("response");
+        let metrics = String::from_utf8_lossy(&metrics.body);
+        assert!(metrics.contains(r#"oncekey_requests_total{outcome="replayed",route="/orders"} 2"#), "{metrics}");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn one_command_starts_the_orders_api_behind_a_gateway() {
+    with_script(&["--gateway"], async |client, admin| {
+        check_endpoints(client).await;
+        check_queued_order(client).await;
+        let stats = admin.call(&TestRequest::get("/api/stats")).await.expect("response");
+        assert_eq!(stats.json()["class"], "exactly_once");
+    })
+    .await;
+}
+
+/// Clients see the same API with and without a gateway.
 async fn check_endpoints(client: &Client) {
     let send = async |request: TestRequest| client.call(&request).await.expect("response");
 
@@ -54,9 +79,24 @@ async fn check_endpoints(client: &Client) {
     for is_replay in [false, true] {
         let rejected = send(order("/orders", "invalid").body("{}")).await;
         assert_eq!((rejected.status.as_u16(), rejected.is_replay()), (422, is_replay));
+        assert_eq!(rejected.body, r#"{"error":"items: Field required"}"#);
     }
 
-    // A queued order can be read at once, and is created later.
+    let request = || TestRequest::post("/orders").json("{}");
+    for (request, status, code) in [
+        (request().scope("acc-1"), 400, "key-missing"),
+        (request().scope("acc-1").key(&"k".repeat(256)), 400, "key-invalid"),
+        (request().key("tea"), 400, "scope-missing"),
+        (request().key("tea").scope(&"a".repeat(256)), 400, "scope-invalid"),
+        (request().key("tea").scope("acc-1"), 409, "key-reused"),
+    ] {
+        assert_problem(&send(request).await, status, code);
+    }
+}
+
+/// A queued order can be read at once, and is created later.
+async fn check_queued_order(client: &Client) {
+    let send = async |request: TestRequest| client.call(&request).await.expect("response");
     let accepted = send(order("/orders", "made-to-order").header("prefer", "respond-async")).await;
     assert_eq!(accepted.status, 202);
     let id = accepted.header("oncekey-operation-id").expect("operation ID");
@@ -67,45 +107,76 @@ async fn check_endpoints(client: &Client) {
 }
 
 #[tokio::test]
-async fn examples_pass_verify() {
-    for &example in by_tier(&[Example::Express][..], &[Example::Express, Example::FastApi, Example::Django]) {
-        let (store, address) = (postgres_url().await, free_address().expect("allocate port"));
-        Sql::connect(&store).await.execute(&example.read("schema.sql")).await;
-        let _application = example.start(&store, address).await;
-        let gateway = Gateway::on_store(&store, &format!("http://{address}"), &example.read("oncekey.toml")).await;
-        crate::verify::assert_verified(&format!("http://{}/orders", gateway.address)).await;
+async fn fastapi_instances_start_together_and_share_expiring_keys() {
+    let database = postgres_url().await;
+    let (_, location) = database.split_once("://").expect("scheme");
+    let instances = ["postgres", "postgresql", "postgresql+asyncpg"].map(async |scheme| {
+        let (url, address) = (format!("{scheme}://{location}"), free_address().expect("allocate port"));
+        Example::FastApi.start_at(address, &url, &[("IDEMPOTENCY_TTL_HOURS", "0.25")]).await
+    });
+    for (index, instance) in futures_util::future::join_all(instances).await.iter().enumerate() {
+        let response = Client::new(instance.address).call(&order("/orders", "tea")).await.expect("response");
+        assert_eq!((response.status.as_u16(), response.is_replay()), (201, index > 0));
     }
+    let records = "oncekey.idempotency_keys WHERE expires_at - completed_at = '15 minutes'";
+    assert_eq!(Sql::connect(&database).await.count(records).await, 1);
+}
+
+async fn assert_passes_verify(example: Example) {
+    let database = postgres_url().await;
+    example.migrate(&database).await;
+    let application = example.start(&database).await;
+    // Two of the checks are conclusive only if they can act while an order is being placed.
+    let slow_down = "CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql \
+        AS 'BEGIN PERFORM pg_sleep(0.2); RETURN NULL; END'; \
+        CREATE TRIGGER slow AFTER INSERT ON orders EXECUTE FUNCTION slow()";
+    Sql::connect(&database).await.execute(slow_down).await;
+    crate::verify::assert_verified_strictly(&format!("http://{}/orders", application.address)).await;
+}
+
+#[tokio::test]
+async fn fastapi_passes_verify() {
+    assert_passes_verify(Example::FastApi).await;
+}
+
+#[tokio::test]
+async fn django_passes_verify() {
+    assert_passes_verify(Example::Django).await;
+}
+
+#[tokio::test]
+async fn express_passes_verify() {
+    assert_passes_verify(Example::Express).await;
 }
 
 #[tokio::test]
 async fn mistakes_are_never_reported_as_success() {
-    let (store, address) = (postgres_url().await, free_address().expect("allocate port"));
+    let store = postgres_url().await;
     let sql = Sql::connect(&store).await;
-    sql.execute(&Example::FastApi.read("schema.sql")).await;
-    let application = Example::FastApiWithMistakes.start(&store, address).await;
+    let Application { process: application, address, .. } = &Application::with_mistakes(&store).await;
     let settings = "[defaults]\ntransactional = true\nrecord_timeout = \"10s\"\n";
     let gateway = Gateway::on_store(&store, &format!("http://{address}"), settings).await;
 
-    // The application ignores an error from `oncekey_complete` and responds with 201, although
+    // The application ignores an error from `oncekey.complete_text` and responds with 201, although
     // PostgreSQL has turned its COMMIT into a rollback.
     assert_problem(&gateway.send(&order("/swallowed-completion-error", "a")).await, 504, "outcome-unknown");
     gateway.wait_for_metric("oncekey_integration_errors_total 1").await;
 
-    // The example's `exactly_once` helper rolls back when the handler returns an error response.
+    // The handler rolls back and returns an error response.
     assert_eq!(gateway.send(&order("/error-after-write", "returned")).await.status, 500);
     assert_eq!(sql.count("orders").await, 0);
 
-    // The handler ignores a failed query. That aborts the transaction, so `oncekey_complete` fails.
+    // The handler ignores a failed query. That aborts the transaction, so `oncekey.complete_text` fails.
     assert_eq!(gateway.send(&order("/swallowed-query-error", "b")).await.status, 500);
     application.stderr().wait_for("current transaction is aborted").await.expect("error in the log");
     assert_eq!(sql.count("orders").await, 0);
 
-    // The handler calls `oncekey_complete` outside a transaction. This request may need a retry,
+    // The handler calls `oncekey.complete_text` outside a transaction. This request may need a retry,
     // because uvicorn closes its connection after the previous exception.
     let response = wait_until("a response from the application", async || {
         Some(gateway.send(&order("/autocommit", "c")).await).filter(|response| response.problem().is_none())
     });
     assert_eq!(response.await.status, 500);
     application.stderr().wait_for("this transaction has written nothing").await.expect("error in the log");
-    assert_eq!(sql.count("idempotency_keys WHERE status = 'completed'").await, 0);
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE status = 'completed'").await, 0);
 }

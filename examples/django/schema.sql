@@ -1,7 +1,0 @@
--- No unique constraint prevents duplicate orders. oncekey does.
-CREATE TABLE orders (
-    order_id TEXT PRIMARY KEY,
-    account_id TEXT NOT NULL,
-    operation_id TEXT NOT NULL,
-    content TEXT NOT NULL -- The request body.
-);

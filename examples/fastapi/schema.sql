@@ -1,8 +1,0 @@
--- No unique constraint prevents duplicate orders. oncekey does.
-CREATE TABLE orders (
-    order_id TEXT PRIMARY KEY DEFAULT replace(gen_random_uuid()::text, '-', ''),
-    account_id TEXT NOT NULL,
-    operation_id TEXT NOT NULL,
-    content TEXT NOT NULL -- The items, amount and currency, as JSON.
-);
-CREATE INDEX ON orders (operation_id);
