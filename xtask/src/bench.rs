@@ -13,19 +13,25 @@ const CHARTS: &str = "docs/images/benchmarks";
 /// Builds and runs `oncekey-bench`, which finds the gateway in its own directory.
 pub(crate) fn run(args: &[&str]) -> Result {
     if !args.contains(&"--help") && !args.contains(&"-h") {
-        tools::install_for_benchmarks(args.contains(&"fastapi"))?;
+        tools::install_for_benchmarks(args.contains(&"python"))?;
     }
     let mut build = workspace::cargo();
     build.args(["build", "--release", "--package", "oncekey-bench"]);
     // One invocation compiles the shared dependencies only once. It enables no test-only feature,
     // because `oncekey-bench` depends on none of the gateway's crates.
-    if !args.iter().any(|arg| arg.starts_with("--gateway")) {
+    if needs_gateway(args) {
         build.args(["--package", "oncekey-cli"]);
     }
     workspace::run(&mut build)?;
     let metadata = workspace::metadata()?;
     let target = metadata["target_directory"].as_str().ok_or("Cargo did not report its target directory")?;
     workspace::run(Command::new(Path::new(target).join("release/oncekey-bench")).args(args))
+}
+
+/// The `python` scenario uses no gateway, and building one takes minutes.
+fn needs_gateway(args: &[&str]) -> bool {
+    let scenarios: Vec<_> = args.iter().filter(|arg| arg.starts_with(char::is_alphabetic)).collect();
+    scenarios != [&"python"] && !args.iter().any(|arg| arg.starts_with("--gateway"))
 }
 
 /// Copies the saved sections and charts into the documentation.

@@ -13,11 +13,6 @@ use crate::database::Database;
 use crate::load::{CACHE_EXPIRY, Clients, Keys, Load};
 use crate::server::Server;
 
-// Names of the targets that several scenarios have.
-pub(crate) const FIRST: &str = "gateway, first execution";
-pub(crate) const HOT_REPLAY: &str = "gateway, replay from memory";
-pub(crate) const COLD_REPLAY: &str = "gateway, replay from the store";
-
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Config {
     pub(crate) rounds: usize,

@@ -33,8 +33,8 @@ const REQUEST_HEAD: &str =
     "POST /orders HTTP/1.1\r\nhost: bench\r\ncontent-type: application/json\r\nx-account-id: acc-1\r\n";
 const REQUEST_BODY: &str = r#"{"items":[{"sku":"SKU-1","qty":2}],"amount":1200,"currency":"EUR"}"#;
 
-/// The end of the FastAPI example's response, which starts with a random order ID.
-const FASTAPI_RESPONSE_SUFFIX: &[u8] = br#""qty":2}],"amount":1200,"currency":"EUR","status":"created"}"#;
+/// The end of a Python application's response, which starts with the order ID.
+const PYTHON_RESPONSE_SUFFIX: &[u8] = br#""qty":2}],"amount":1200,"currency":"EUR","status":"created"}"#;
 
 /// A reproducible sequence of idempotency keys that look like random UUIDs.
 #[derive(Clone, Copy, Debug)]
@@ -240,7 +240,7 @@ fn check_response(bytes: &[u8], expect_replay: bool) -> Result<bool> {
     if body.len() < body_length {
         return Ok(false);
     }
-    let is_known_body = body == ORDER.as_bytes() || body == *LARGE || body.ends_with(FASTAPI_RESPONSE_SUFFIX);
+    let is_known_body = body == ORDER.as_bytes() || body == *LARGE || body.ends_with(PYTHON_RESPONSE_SUFFIX);
     let is_replay = header("idempotent-replayed").is_some();
     if response.code == Some(201) && is_known_body && is_replay == expect_replay {
         Ok(true)

@@ -10,7 +10,6 @@ mod chart;
 mod compare;
 mod database;
 mod delay;
-mod fastapi;
 mod floor;
 mod load;
 mod report;
@@ -85,8 +84,8 @@ enum Scenario {
     Large,
     /// Memory use when idle and with 10,000 concurrent clients.
     Memory,
-    /// The FastAPI example on a transactional route, compared with the same application storing its own keys.
-    Fastapi,
+    /// FastAPI and Django with the Python package, compared with the same applications storing their own keys.
+    Python,
     /// Transactional mode, compared with the same handler without oncekey.
     Transactions,
     /// First executions, replays and sweeps as a PostgreSQL database grows.
@@ -156,7 +155,7 @@ async fn measure(scenario: Scenario, programs: &Programs, arguments: &Arguments)
         Scenario::SlowStore => scenarios::throughput::slow_store(programs, config).await,
         Scenario::Large => scenarios::throughput::large(programs, config).await,
         Scenario::Memory => scenarios::memory::run(&programs.gateway, quick).await,
-        Scenario::Fastapi => fastapi::run(&programs.gateway, config).await,
+        Scenario::Python => scenarios::python::run(config).await,
         Scenario::Transactions => scenarios::transactions::run(config).await,
         Scenario::Growth if quick => scenarios::growth::run(&programs.gateway, 500, 5000).await,
         Scenario::Growth => scenarios::growth::run(&programs.gateway, 10_000, records).await,

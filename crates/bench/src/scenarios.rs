@@ -3,6 +3,7 @@
 pub(crate) mod growth;
 pub(crate) mod latency;
 pub(crate) mod memory;
+pub(crate) mod python;
 pub(crate) mod replay;
 mod sizing;
 pub(crate) mod soak;
