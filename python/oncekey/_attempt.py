@@ -8,6 +8,7 @@ import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextlib import contextmanager
+from functools import partial
 from typing import Any, Protocol, TypeVar
 from uuid import UUID
 
@@ -73,15 +74,19 @@ class Attempt:
         self.claim: str | None = None
         self.callbacks: list[Callback] = []
         """The `after_commit` callbacks, once the transaction has committed."""
-        self.has_committed = self._is_executing = False
+        self.has_committed = False
+
+    async def begin(self) -> None:
+        """Begins the transaction ahead of the claim."""
+        async with self.shared.lock:
+            await self.shared.begin()
 
     async def try_claim(
         self, identity: Identity, settings: Settings, fingerprint: Callable[[str], bytes] | None = None
     ) -> ClaimResult:
         """Begins the transaction and claims the key. `fingerprint` hashes the request with another recipe."""
-        await self.shared.begin()
         async with self.shared.lock:
-            connection = self.shared.connection
+            connection = await self.shared.begin()
             await self.store.check_version(connection)
             found = await self.store.claim(connection, identity, settings)
             if found.result == "key_reused" and fingerprint is not None:
@@ -90,47 +95,54 @@ class Attempt:
                 if recipe != identity.recipe:
                     identity = identity._replace(fingerprint=fingerprint(recipe), recipe=recipe)
                     found = await self.store.claim(connection, identity, settings)
-        self._start(found.claim, Operation(found.operation_id, identity.scope))
+            self._start(found.claim, Operation(found.operation_id, identity.scope))
+            if found.claim is not None:
+                self.shared.claim_again = partial(self.store.can_claim, connection, identity, settings)
         return found
 
     async def adopt_claim(self, claim: str, operation_id: str, scope: str) -> None:
         """Begins the transaction for a claim that a gateway has made."""
-        await self.shared.begin()
         async with self.shared.lock:
-            await self.store.check_version(self.shared.connection)
-        self._start(claim, Operation(operation_id, scope))
+            await self.store.check_version(await self.shared.begin())
+            self._start(claim, Operation(operation_id, scope))
 
     def _start(self, claim: str | None, operation: Operation) -> None:
         self.claim, self.shared.operation = claim, operation
-        if claim is not None and not self.shared.is_closed:
-            self._is_executing = True
+        if claim is not None:
             _metrics.executions_in_flight.inc()
 
-    async def commit(self, record: Response | None, *, is_success: bool) -> None:
+    async def commit(self, record: Response | None, *, is_success: bool, can_wait: bool = False) -> bool:
         """Commits what the application has committed, together with `record` or with no record, and closes.
 
+        With `can_wait`, it does nothing and returns False while the application has uncommitted writes.
         After an error, the transaction may or may not have committed.
         """
-        try:
-            await self.shared.settle(is_success=is_success)
-            if self.claim is not None:
-                async with self.shared.lock:
-                    if record is None:
-                        await self.store.release(self.shared.connection, self.claim)
-                    else:
-                        await self.store.complete(self.shared.connection, self.claim, record)
-            await self.shared.commit()
-            self.has_committed, self.callbacks = True, self.shared.callbacks
-        finally:
-            await self.close()
+        shared = self.shared
+        async with shared.lock:
+            if can_wait and shared.has_uncommitted_writes():
+                return False
+            try:
+                await shared.settle(is_success=is_success)
+                if self.claim is not None and record is not None:
+                    await self.store.complete(shared.connection, self.claim, record)
+                elif self.claim is not None:
+                    await self.store.release(shared.connection, self.claim)
+                await shared.commit()
+                self.has_committed, self.callbacks = True, shared.callbacks
+            finally:
+                await self._close()
+        return True
 
     async def close(self) -> None:
         """Rolls back unless the attempt has committed. It can be called again, and raises no database error."""
-        if self._is_executing:
-            self._is_executing = False
+        async with self.shared.lock:
+            await self._close()
+
+    async def _close(self) -> None:
+        if self.claim is not None and not self.shared.is_closed:
             _metrics.executions_in_flight.dec()
         try:
-            await self.shared.close()
+            await self.shared.close(holds_claim=self.claim is not None)
         except Exception as error:
             # The connection is broken, so the server rolls back.
             logger.debug("cannot roll back: %s", describe(error))

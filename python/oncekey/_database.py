@@ -7,7 +7,7 @@ suspending, so `run_sync` can run the same logic without an event loop.
 import asyncio
 import threading
 from abc import ABC, abstractmethod
-from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import cache
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -58,7 +58,12 @@ class Connection(ABC):
     async def close(self) -> None:
         """Gives the connection back to where it came from."""
 
-    def intercept(self, shared: "SharedConnection") -> None:  # noqa: B027
+    async def restart(self) -> None:
+        """Rolls back and begins another transaction."""
+        await self.rollback()
+        await self.begin()
+
+    async def intercept(self, shared: "SharedConnection") -> None:  # noqa: B027
         """Called when oncekey's transaction has begun, for a driver that has no checkouts to intercept."""
 
 
@@ -98,9 +103,9 @@ class Database(ABC):
         """Returns a lock that suits the driver's kind of concurrency."""
         return asyncio.Lock() if self.is_async else _ThreadLock()
 
-    async def run(self, coroutine: Coroutine[Any, Any, T]) -> T:
+    def run(self, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
         """Runs a coroutine that uses this database, in the calling task or thread."""
-        return await coroutine
+        return coroutine
 
     def rest(self) -> None:  # noqa: B027
         """Called before a waiter sleeps, for a driver that would otherwise keep its connection."""

@@ -28,6 +28,7 @@ T = TypeVar("T")
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS", "TRACE"})
 
 _RETRY_AFTER_SECONDS = "2"
+_UNCOMMITTED_GRACE_SECONDS = 1
 _UNCONFIRMED = "The result of this request could not be confirmed; retry shortly with the same key."
 # The outcome that a problem counts as in `oncekey_requests_total`. All others count as `rejected`.
 _OUTCOMES = {
@@ -56,13 +57,19 @@ class Request:
         return [value for candidate, value in self.headers if candidate == wanted]
 
 
-def is_protected(request: Request, settings: Settings, route: str) -> bool:
-    """Returns whether a request to a protected route needs an `Exchange`, and counts it if not."""
-    has_claim = settings.gateway and request.header("oncekey-claim")
-    if has_claim or request.header(settings.key_header) or settings.requires_key(request.method):
-        return True
-    _metrics.request_counter(route, "no_key").inc()
-    return False
+def respond_without_key(method: str, settings: Settings, route: str) -> Response | None:
+    """Returns the response for a write that has no key, or None if it may run unprotected."""
+    if not settings.requires_key(method):
+        _metrics.request_counter(route, "no_key").inc()
+        return None
+    _count_problem(route, "key-missing")
+    detail = f"Send a unique key in the {settings.key_header} header, and reuse it for every retry."
+    return problem_response("key-missing", settings.profile, detail)
+
+
+def _count_problem(route: str, code: str) -> None:
+    _metrics.request_counter(route, _OUTCOMES.get(code, "rejected")).inc()
+    _metrics.problems.labels(route, code).inc()
 
 
 def problem_response(code: str, profile: str, detail: str | None = None, operation_id: str | None = None) -> Response:
@@ -86,8 +93,10 @@ class Exchange:
         self.route = route
         self.attempt = Attempt(store)
         self._runtime = runtime
+        self._key_lines = request.header(settings.key_header)
         self.request = request
         self._state: Literal["new", "execute", "replay", "wait", "reject"] = "new"
+        self._scope: object = None
         self._reply: Response | None = None
         self._is_stopped = False
         self._identity: Identity | None = None
@@ -115,7 +124,11 @@ class Exchange:
         Unless it returns "execute", the handler must not run. After "replay", the application may first
         make further access checks.
         """
-        started = time.perf_counter()
+        if self._state != "new":
+            if scope != self._scope:
+                raise ConfigurationError(f"{self.route} is protected twice, with different scopes; keep one of them")
+            return self._state
+        self._scope, started = scope, time.perf_counter()
         try:
             await self._claim(scope)
         except ProblemError as problem:
@@ -154,13 +167,8 @@ class Exchange:
                 raise ProblemError("key-reused")
 
     def _key(self) -> str:
-        header = self.settings.key_header
-        if not (lines := self.request.header(header)):
-            raise ProblemError(
-                "key-missing", f"Send a unique key in the {header} header, and reuse it for every retry."
-            )
         try:
-            return _core.parse_key(lines)
+            return _core.parse_key(self._key_lines)
         except ValueError as error:
             raise ProblemError("key-invalid", f"Send a valid key: {error}.") from None
 
@@ -230,7 +238,14 @@ class Exchange:
         else:
             if record is not None:
                 self.check_size(len(record.body))
-            await self._call_store("complete", self.attempt.commit(record, is_success=response.status < 400))
+            # A task that the handler has started, but not awaited, may be in the middle of a transaction.
+            is_success = response.status < 400
+            while True:
+                can_wait = is_success and time.perf_counter() - started < _UNCOMMITTED_GRACE_SECONDS
+                commit = self.attempt.commit(record, is_success=is_success, can_wait=can_wait)
+                if await self._call_store("complete", commit):
+                    break
+                await self._runtime.sleep(0.005)
         overhead = self._claim_duration + time.perf_counter() - started
         _metrics.child(_metrics.overhead_duration, self.route).observe(overhead)
         self._count("failed" if record is None else "executed")
@@ -311,8 +326,7 @@ class Exchange:
 
     def reject(self, problem: ProblemError) -> Response:
         """Counts a problem and returns its response."""
-        self._count(_OUTCOMES.get(problem.code, "rejected"))
-        _metrics.problems.labels(self.route, problem.code).inc()
+        _count_problem(self.route, problem.code)
         response = problem_response(problem.code, self.settings.profile, problem.detail, self._operation_id)
         return self._add_headers(response)
 
@@ -324,7 +338,7 @@ class Exchange:
         if not self.settings.gateway and self._identity is not None:
             name = self.settings.key_header.lower()
             response.headers = [line for line in response.headers if line[0] != name]
-            response.headers.append((name, self.request.header(name)[0].decode("latin-1")))
+            response.headers.append((name, self._key_lines[0].decode("latin-1")))
             if self._operation_id is not None:
                 response.headers.append(("oncekey-operation-id", self._operation_id))
         return response

@@ -1,16 +1,17 @@
 """Runs all of a handler's database work in one transaction, while it believes that it has several.
 
 During an operation, each checkout from the application's pool returns a `Handle` to the same
-connection. One savepoint marks the application's last commit: a commit moves the savepoint, and a
-rollback returns to it. The claim precedes the savepoint, so no rollback can lose it.
+connection. Each of the application's transactions starts with a savepoint: its commit keeps the work
+since then, and its rollback undoes it. The claim precedes all savepoints, so a rollback keeps it.
 
-Before the transaction begins and after it ends, commits and rollbacks are real.
+Before oncekey's transaction begins and after it ends, commits and rollbacks are real.
 """
 
 import inspect
 import re
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
+from dataclasses import dataclass
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
@@ -20,45 +21,83 @@ from oncekey._errors import TransactionError, sqlstate
 if TYPE_CHECKING:
     from oncekey._operation import Operation
 
-_READS = re.compile(r"[\s(]*(SELECT|SHOW|SET)\b", re.IGNORECASE)
+_READS = re.compile(
+    r"(\s|\(|/\*.*?\*/|--[^\n]*)*+(SELECT|SHOW|SET|WITH(?!.*\b(INSERT|(?<!FOR )UPDATE|DELETE|MERGE)\b))\b",
+    re.IGNORECASE | re.DOTALL,
+)
 _ROLLS_BACK_TO_SAVEPOINT = re.compile(r"\s*ROLLBACK\s+TO\b", re.IGNORECASE)
 _ENDS_TRANSACTION = re.compile(r"\s*(COMMIT|END|ABORT|ROLLBACK(?!\s+TO\b))\b", re.IGNORECASE)
 _IN_FAILED_TRANSACTION = "25P02"
 
+# A savepoint gets a transaction ID when it first writes, and so does everything that encloses it.
+_TRANSACTION_IDS = "SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'transactionid'"
+
+_savepoint_numbers = count()
+
 current: ContextVar["SharedConnection | None"] = ContextVar("oncekey_connection", default=None)
+
+held_by_middleware: ContextVar[set[object] | None] = ContextVar("oncekey_held_by_middleware", default=None)
+"""The real connections that the current request has checked out, from pools whose statements we cannot see."""
 
 
 def shared_connection(pool: object) -> "SharedConnection | None":
     """Returns the connection that a checkout from `pool` must use in this context, if any."""
     shared = current.get()
-    return shared if shared is not None and shared.database.pool is pool and not shared.is_closed else None
+    if shared is None or shared.database.pool is not pool:
+        return None
+    return shared if not shared.is_closed or shared.error is not None else None
+
+
+def track_checkout(connection: object, *, is_held: bool) -> None:
+    if (held := held_by_middleware.get()) is not None:
+        (held.add if is_held else held.discard)(connection)
+
+
+def is_write(statement: str) -> bool:
+    """Returns whether a statement looks like a write. A SELECT can still write, by calling a function."""
+    return not _READS.match(statement)
+
+
+@dataclass(eq=False)
+class _Segment:
+    """Consecutive statements of one of the application's transactions."""
+
+    handle: "Handle"
+    savepoint: str | None
+    """None if the segment starts with the real transaction."""
+    has_written: bool = False
+    is_kept: bool = False
 
 
 class SharedConnection:
-    """The one connection of an operation. It is checked out on first use."""
+    """The one connection of an operation. It is checked out on first use.
+
+    Its methods, apart from `checkout` and `require_isolation_level`, expect their caller to hold `lock`.
+    """
 
     def __init__(self, database: Database) -> None:
         self.database = database
         self.lock = database.create_lock()
         self.operation: Operation | None = None
-        self.callbacks: list[Callback] = []
-        """What to call after the real commit."""
         self.is_closed = False
         self.in_transaction = False
         """Whether oncekey's transaction is open, so that the application's commits are not real."""
         self.was_used = False
         """Whether the application has run a statement in oncekey's transaction."""
-        self.unflushed_checks: list[Callable[[], bool]] = []
-        """Each returns whether an ORM holds changes that it has not yet sent."""
+        self.callbacks: list[Callback] = []
+        """What to call after the real commit."""
+        self.unflushed_checks: dict[object, Callable[[], bool]] = {}
+        """For each ORM session, whether it holds changes that it has not yet sent."""
+        self.claim_again: Callable[[], Awaitable[bool]] | None = None
+        """Repeats the claim after a rollback that had to undo it. Returns whether it succeeded."""
+        self.error: TransactionError | None = None
+        """Why the application can run no more statements."""
         self._connection: Connection | None = None
         self._handles: set[Handle] = set()
-        self._error: TransactionError | None = None
-        self._has_savepoint = False
-        # The handles that have run statements since the savepoint, those that have written, and those
-        # that have not yet committed their writes. With no users, the savepoint is out of date.
-        self._users: set[Handle] = set()
-        self._writers: set[Handle] = set()
-        self._uncommitted: set[Handle] = set()
+        # The work that can still be undone, oldest first. It has one segment unless transactions overlap.
+        self._segments: list[_Segment] = []
+        # The claim is in this segment if earlier writes, such as those of authentication, are uncommitted.
+        self._claim_segment: _Segment | None = None
 
     @property
     def connection(self) -> Connection:
@@ -68,132 +107,187 @@ class SharedConnection:
     async def checkout(self) -> "Handle":
         """Returns a new handle for the application."""
         async with self.lock:
+            if self.error is not None:
+                raise self.error
             if self._connection is None:
                 self._connection = await self.database.connect()
             return self.create_handle()
 
-    def create_handle(self) -> "Handle":
+    def create_handle(self, *, has_written: bool = False) -> "Handle":
         handle = Handle(self)
         self._handles.add(handle)
+        if has_written:
+            self._segments.append(_Segment(handle, None, has_written=True))
         return handle
 
-    async def begin(self) -> None:
-        """Begins oncekey's transaction. It takes over any that the application has open."""
-        async with self.lock:
-            if self.is_closed:
-                raise TransactionError("the operation was cancelled")
-            if self._connection is None:
-                self._connection = await self.database.connect()
-            self._forget_work()
-            if not self.in_transaction:
-                self.in_transaction = True
-                await self._connection.begin()
-                self._connection.intercept(self)
+    async def begin(self) -> Connection:
+        """Begins oncekey's transaction, which takes over any that the application has open."""
+        if self.is_closed:
+            raise TransactionError("the operation was cancelled")
+        if self._connection is None:
+            self._connection = await self.database.connect()
+        if not self.in_transaction:
+            self.in_transaction = True
+            await self._connection.begin()
+            await self._connection.intercept(self)
+        if self._open_writes():
+            self._claim_segment = self._segments[-1]
+        else:
+            for segment in self._segments:
+                segment.is_kept = True
+        return self._connection
+
+    def has_uncommitted_writes(self) -> bool:
+        return bool(self._open_writes()) or any(check() for check in self.unflushed_checks.values())
+
+    async def settle(self, *, is_success: bool) -> None:
+        """Rolls back what the application has not committed, which after a success is an error."""
+        if self.error is not None:
+            raise self.error
+        if is_success and self.has_uncommitted_writes():
+            raise TransactionError(
+                "the handler succeeded but has uncommitted writes; commit them in the handler or in a dependency, "
+                "because middleware is too late, and start background work with oncekey.after_commit"
+            )
+        for segment in self._segments[::-1]:
+            if not segment.is_kept and (segment.has_written or segment.handle.has_failed):
+                await self.rollback_handle(segment.handle)
+
+    async def commit(self) -> None:
+        """Commits oncekey's transaction."""
+        await self.connection.commit()
+        self.in_transaction = False
+        self._segments.clear()
+
+    async def close(self, *, holds_claim: bool) -> None:
+        """Rolls back oncekey's transaction if it is open. The connection is returned once no handle remains."""
+        self.is_closed = True
+        try:
+            if self.in_transaction:
+                self.in_transaction = False
+                self._segments.clear()
+                if holds_claim:
+                    # A task or thread that outlives its handler would commit writes that the retry repeats.
+                    self.fail("the operation that started this work was rolled back")
+                    self._handles.clear()
+                await self.connection.rollback()
+        finally:
+            await self._return_if_unused()
+
+    def fail(self, message: str) -> TransactionError:
+        """Returns an error that also prevents the commit, in case the application catches it."""
+        self.error = TransactionError(message)
+        return self.error
 
     async def require_isolation_level(self, level: str) -> None:
         """Fails the next statement unless the open transaction has this level, which can no longer be changed."""
         async with self.lock:
             (actual,) = await self.connection.fetch_row("SELECT current_setting('transaction_isolation')", ())
         if actual != level.lower().replace("_", " "):
-            self._fail(
+            self.fail(
                 f"the handler asks for the isolation level {level}, but its transaction has begun with {actual}; "
                 "set the level on the engine or pool that oncekey was given"
             )
 
-    async def settle(self, *, is_success: bool) -> None:
-        """Rolls back what the application has not committed. After a success, such writes are an error."""
-        async with self.lock:
-            if self._error is not None:
-                raise self._error
-            if is_success and (self._uncommitted or any(check() for check in self.unflushed_checks)):
-                raise TransactionError(
-                    "the handler succeeded but has uncommitted writes; commit them in the handler or in a "
-                    "dependency, because a commit in middleware comes too late to be part of the operation"
-                )
-            for handle in [handle for handle in self._users if handle in self._uncommitted or handle.has_failed]:
-                await self._rollback(handle)
+    def is_open(self, handle: "Handle") -> bool:
+        return handle in self._handles
 
-    async def commit(self) -> None:
-        """Commits oncekey's transaction."""
-        async with self.lock:
+    async def prepare(self, handle: "Handle", statement: str, *, autocommit: bool) -> None:
+        """Makes sure that the next statement can be undone together with the rest of its handle's transaction."""
+        if self.error is not None:
+            raise self.error
+        if handle not in self._handles:
+            raise TransactionError("the connection was returned to the pool; a background task must take its own")
+        segments = self._segments
+        if self.in_transaction:
+            self.was_used = True
+            if _ENDS_TRANSACTION.match(statement):
+                raise self.fail("a handler cannot end its transaction in SQL; use the driver's commit or rollback")
+        elif not autocommit:
+            await self.connection.begin()
+        if not self._is_last(handle):
+            await self._start_segment(handle)
+        segments[-1].has_written = segments[-1].has_written or is_write(statement)
+        if len(segments) > 1 and len(self._open_writes(handle)) > 1 and _ROLLS_BACK_TO_SAVEPOINT.match(statement):
+            raise self._overlap()
+
+    def _is_last(self, handle: "Handle") -> bool:
+        return bool(self._segments) and self._segments[-1].handle is handle and not self._segments[-1].is_kept
+
+    def _open_writes(self, handle: "Handle | None" = None) -> list[_Segment]:
+        """Returns the segments with uncommitted writes, of one handle or of all."""
+        return [s for s in self._segments if s.has_written and not s.is_kept and handle in (None, s.handle)]
+
+    async def _start_segment(self, handle: "Handle") -> None:
+        segments, statements = self._segments, []
+        if segments and self._open_writes():
+            if await self._drop_last_if_read_only() and self._is_last(handle):
+                return
+        elif self.in_transaction:
+            # Nothing needs to be undone any more.
+            statements = [f"RELEASE {segment.savepoint}" for segment in segments if segment.savepoint][:1]
+            segments.clear()
+        savepoint = f"oncekey_{len(segments)}" if self.in_transaction or segments else None
+        if savepoint is not None:
+            await self.connection.execute(*statements, f"SAVEPOINT {savepoint}")
+        segments.append(_Segment(handle, savepoint))
+
+    async def _drop_last_if_read_only(self) -> bool:
+        """Keeps a read from separating two parts of another transaction. Only the server knows what is a read."""
+        last = self._segments[-1]
+        if not last.has_written:
+            (transaction_ids,) = await self.connection.fetch_row(_TRANSACTION_IDS, ())
+            last.has_written = transaction_ids > sum(segment.savepoint is not None for segment in self._segments)
+        if not last.has_written:
+            await self.connection.execute(f"RELEASE {self._segments.pop().savepoint}")
+        return not last.has_written
+
+    async def commit_handle(self, handle: "Handle") -> None:
+        if handle.has_failed and await self._is_aborted():
+            # PostgreSQL, too, turns the commit of an aborted transaction into a rollback.
+            await self.rollback_handle(handle)
+            return
+        for segment in self._segments:
+            segment.is_kept = segment.is_kept or segment.handle is handle
+        if not self.in_transaction and not self._open_writes():
+            self._segments.clear()
             await self.connection.commit()
-            self.in_transaction = False
 
-    async def close(self) -> None:
-        """Rolls back oncekey's transaction if it is open. The connection is returned once no handle remains."""
-        async with self.lock:
-            self.is_closed = True
-            try:
-                if self.in_transaction:
-                    self.in_transaction = False
-                    await self.connection.rollback()
-            finally:
-                self._forget_work()
-                await self._return_if_unused()
+    async def rollback_handle(self, handle: "Handle") -> None:
+        while self._is_last(handle) or self._open_writes(handle):
+            if self._is_last(handle):
+                await self._undo_last()
+            elif not await self._drop_last_if_read_only():
+                raise self._overlap()
+        # What remains of its transaction has only read, and lies beneath the work of others.
+        handle.has_failed = False
+        if self.in_transaction or self._segments:
+            await self.commit_handle(handle)
+        else:
+            await self.connection.rollback()
+
+    async def _undo_last(self) -> None:
+        last = self._segments.pop()
+        if last.savepoint is not None:
+            await self.connection.execute(f"ROLLBACK TO {last.savepoint}", f"RELEASE {last.savepoint}")
+        elif self.in_transaction:
+            await self.connection.restart()
+        if last is self._claim_segment and self.in_transaction and self.claim_again is not None:
+            self._claim_segment = self._segments[-1] if self._segments else None
+            if not await self.claim_again():
+                raise self.fail(
+                    "a duplicate took the key while the application rolled back its authentication's writes"
+                )
+
+    async def release_handle(self, handle: "Handle") -> None:
+        self._handles.discard(handle)
+        await self._return_if_unused()
 
     async def _return_if_unused(self) -> None:
         if self._connection is not None and not self._handles and not self.in_transaction:
             connection, self._connection = self._connection, None
+            self._segments.clear()
             await connection.close()
-
-    def _forget_work(self) -> None:
-        self._users.clear()
-        self._writers.clear()
-        self._uncommitted.clear()
-
-    def _fail(self, message: str) -> TransactionError:
-        """Returns an error that also prevents the commit, in case the application catches it."""
-        self._error = TransactionError(message)
-        return self._error
-
-    async def _prepare(self, handle: "Handle", statement: str, *, autocommit: bool) -> None:
-        if self._error is not None and not self.is_closed:
-            raise self._error
-        if self.in_transaction:
-            if _ENDS_TRANSACTION.match(statement):
-                raise self._fail("a handler cannot end its transaction in SQL; use the driver's commit or rollback")
-            if not self._users:
-                release = ["RELEASE oncekey"] if self._has_savepoint else []
-                await self.connection.execute(*release, "SAVEPOINT oncekey")
-                self._has_savepoint = self.was_used = True
-        elif not autocommit:
-            await self.connection.begin()
-        if len(self._writers) > 1 and _ROLLS_BACK_TO_SAVEPOINT.match(statement):
-            raise self._overlap()
-        self._users.add(handle)
-        if not _READS.match(statement):
-            self._writers.add(handle)
-            self._uncommitted.add(handle)
-
-    async def _commit(self, handle: "Handle") -> None:
-        if handle.has_failed and await self._is_aborted():
-            # PostgreSQL, too, turns the commit of an aborted transaction into a rollback.
-            await self._rollback(handle)
-            return
-        self._uncommitted.discard(handle)
-        # The work of a handle that commits during another's transaction is kept when that one commits.
-        if not self._uncommitted:
-            self._forget_work()
-            if not self.in_transaction:
-                await self.connection.commit()
-
-    async def _rollback(self, handle: "Handle") -> None:
-        if handle not in self._users:
-            # Outside oncekey's transaction, the driver may have begun one for a statement that we did not see.
-            if not self.in_transaction and not self._users:
-                await self.connection.rollback()
-            return
-        if handle in self._uncommitted and len(self._writers) > 1:
-            raise self._overlap()
-        has_only_read = handle not in self._uncommitted
-        if has_only_read and (self._writers or (len(self._users) > 1 and not handle.has_failed)):
-            self._users.discard(handle)
-            return
-        self._forget_work()
-        if self.in_transaction:
-            await self.connection.execute("ROLLBACK TO oncekey")
-        else:
-            await self.connection.rollback()
 
     async def _is_aborted(self) -> bool:
         try:
@@ -205,16 +299,14 @@ class SharedConnection:
         return False
 
     def _overlap(self) -> TransactionError:
-        return self._fail(
-            "two sessions wrote at the same time and one of them rolled back, which a single transaction cannot "
+        return self.fail(
+            "a session rolled back writes that precede those of another session, which a single transaction cannot "
             "reproduce; end the first session's transaction before the second writes, or give the second its own engine"
         )
 
 
 class Handle:
     """What the application takes for a connection of its own."""
-
-    _savepoint_numbers = count()
 
     def __init__(self, shared: SharedConnection) -> None:
         self.shared = shared
@@ -232,9 +324,7 @@ class Handle:
         shared = self.shared
         autocommit = autocommit and not self.in_transaction
         async with shared.lock:
-            if self not in shared._handles:
-                raise TransactionError("the connection was returned to the pool; a background task must take its own")
-            await shared._prepare(self, statement if isinstance(statement, str) else "", autocommit=autocommit)
+            await shared.prepare(self, statement if isinstance(statement, str) else "", autocommit=autocommit)
             self.in_transaction = not autocommit
             self.has_failed = True
             try:
@@ -243,44 +333,48 @@ class Handle:
                     result = await result
             except Exception:
                 if autocommit:
-                    await shared._rollback(self)
+                    await shared.rollback_handle(self)
                 raise
             self.has_failed = False
             if autocommit:
-                await shared._commit(self)
+                await shared.commit_handle(self)
             return result
 
+    async def fetch(self, call: Callable[[], Any]) -> Any:
+        """Returns the result of `call`, which uses the native connection but changes nothing."""
+        async with self.shared.lock:
+            return call()
+
     async def commit(self) -> None:
-        await self._end(self.shared._commit)
+        async with self.shared.lock:
+            self.in_transaction = False
+            if self.shared.error is not None:
+                raise self.shared.error
+            if self.shared.is_open(self):
+                await self.shared.commit_handle(self)
 
     async def rollback(self) -> None:
-        await self._end(self.shared._rollback)
-
-    async def _end(self, end: Callable[["Handle"], Any]) -> None:
         async with self.shared.lock:
-            try:
-                if self in self.shared._handles:
-                    await end(self)
-            finally:
-                self.in_transaction = self.has_failed = False
+            self.in_transaction = False
+            if self.shared.is_open(self):
+                await self.shared.rollback_handle(self)
 
     async def close(self, *, is_broken: bool = False) -> None:
         """Rolls back and gives the handle up. A broken connection is not rolled back."""
-        try:
-            if not is_broken:
-                await self.rollback()
-        finally:
-            async with self.shared.lock:
-                self.shared._handles.discard(self)
-                await self.shared._return_if_unused()
+        async with self.shared.lock:
+            try:
+                if self.shared.is_open(self) and not is_broken:
+                    await self.shared.rollback_handle(self)
+            finally:
+                await self.shared.release_handle(self)
 
     async def enter_block(self) -> str | None:
         """Begins a transaction, or a savepoint if one is open. Returns the savepoint's name."""
         if not self.in_transaction:
-            # Running nothing sets the savepoint, so that the block can undo statements that we do not see.
+            # Running nothing starts a segment, so that the block can undo statements that we do not see.
             await self.execute("SELECT", lambda: None, autocommit=False)
             return None
-        savepoint = f"oncekey_{next(self._savepoint_numbers)}"
+        savepoint = f"oncekey_block_{next(_savepoint_numbers)}"
         await self._run(f"SAVEPOINT {savepoint}")
         return savepoint
 

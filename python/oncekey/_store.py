@@ -44,7 +44,7 @@ _CONFIGURATION_ERRORS = {
         "this role cannot call oncekey's functions; run `GRANT USAGE ON SCHEMA {schema} TO role; "
         "GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA {schema} TO role`"
     ),
-    "2D000": "the connection is in autocommit mode; give oncekey an engine that uses transactions",
+    "2D000": "the connection is in autocommit mode, which neither the engine nor the scope function's session may use",
 }
 
 _qualify = cache(_core.qualify)
@@ -114,6 +114,9 @@ class Store:
         response = None if status is None else Response(status, _decode_headers(headers), bytes(body))
         return ClaimResult(result, claim, operation_id, response)
 
+    async def can_claim(self, connection: Connection, identity: Identity, settings: Settings) -> bool:
+        return (await self.claim(connection, identity, settings)).result == "claimed"
+
     async def recipe(self, connection: Connection, operation_id: str) -> str | None:
         """Returns the fingerprint settings with which a record was created."""
         recipe: str | None = (await self._call(connection, _RECIPE, operation_id))[0]
@@ -165,7 +168,8 @@ def describe(error: BaseException) -> str:
 def _encode_headers(headers: list[tuple[str, str]]) -> str:
     lines: dict[str, list[str]] = {}
     for name, value in headers:
-        lines.setdefault(name, []).append(value)
+        if name != "content-length":  # PostgreSQL would drop it too, but more slowly.
+            lines.setdefault(name, []).append(value)
     return json.dumps(lines)
 
 

@@ -12,9 +12,10 @@ async def create_order(order: NewOrder, db: Db) -> Order: ...
 
 import asyncio
 import copy
+import functools
 import inspect
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
-from contextvars import Context
+from contextvars import Context, ContextVar
 from typing import Any, Self, TypeVar, Unpack
 from urllib.parse import quote
 
@@ -31,7 +32,7 @@ from oncekey import _openapi, _shared
 from oncekey._database import Database, run_sync
 from oncekey._drivers import adapt
 from oncekey._errors import ConfigurationError
-from oncekey._http import SAFE_METHODS, Exchange, ProblemError, Request, body_too_large, is_protected
+from oncekey._http import SAFE_METHODS, Exchange, ProblemError, Request, body_too_large, respond_without_key
 from oncekey._options import Options, RouteOptions, Settings
 from oncekey._store import Response, Store
 
@@ -39,8 +40,11 @@ __all__ = ["Idempotency"]
 
 T = TypeVar("T")
 
-# Keys of the ASGI scope.
-_EXCHANGE = "oncekey.exchange"
+# The exchange of a request to a protected route, or None if the request needs none.
+_exchange: ContextVar[Exchange | None] = ContextVar("oncekey_exchange")
+
+# Keys of the ASGI scope: a mark that the route is wrapped, and the attempts that have raised an exception.
+_PROTECTED = "oncekey.protected"
 _UNHANDLED = "oncekey.unhandled"
 
 _ADMISSION_TIMEOUT_SECONDS = 30
@@ -63,6 +67,8 @@ class Idempotency:
     def __init__(self, database: object = None, *, scope: Callable[..., Any], **options: Unpack[Options]) -> None:
         if not callable(scope):
             raise ConfigurationError(f"scope must be a dependency that returns the caller's ID, not {scope!r}")
+        if tuple(map(int, fastapi.__version__.split(".")[:2])) < (0, 110):
+            raise ConfigurationError(f"oncekey needs FastAPI 0.110 or later, not {fastapi.__version__}")
         self._settings = Settings().update(options)
         self._root = self
         self._store: Store | None = None
@@ -103,14 +109,21 @@ class Idempotency:
         app.build_middleware_stack = lambda: _Application(app, build_middleware_stack(), self._root)  # type: ignore[method-assign]
         app.openapi = documented_openapi  # type: ignore[method-assign]
 
-    async def __call__(self, *, connection: HTTPConnection, scope: object) -> None:
+    async def __call__(self, *, connection: HTTPConnection, scope: object) -> object:
+        """Claims the request's key and returns its scope."""
         if connection.scope.get("method", "GET") in SAFE_METHODS:
-            return
-        if _EXCHANGE not in connection.scope:
+            return scope
+        if _PROTECTED not in connection.scope:
             raise ConfigurationError("call `idempotency.init_app(app)`, and add all routes before the first request")
-        exchange: Exchange | None = connection.scope[_EXCHANGE]
-        if exchange is not None and not exchange.has_claimed and await exchange.claim(scope) in ("wait", "reject"):
+        exchange = _exchange.get()
+        if exchange is not None and await exchange.claim(scope) in ("wait", "reject"):
             raise _stop(exchange)
+        return scope
+
+    def _is_overridden(self, app: FastAPI) -> bool:
+        """Tests turn a dependency off by overriding it."""
+        overrides = getattr(app, "dependency_overrides", None)
+        return bool(overrides and (self in overrides or self._root in overrides))
 
     def _start_sweeper(self) -> None:
         interval, task = self._settings.sweep_interval, self._sweeper
@@ -135,11 +148,38 @@ def _stop(exchange: Exchange) -> HTTPException:
     return HTTPException(409, "The handler was skipped because of its idempotency key.")
 
 
-async def _stop_replay(connection: HTTPConnection) -> None:
-    """The last dependency of a protected route. All access checks have passed by now."""
-    exchange: Exchange | None = connection.scope.get(_EXCHANGE)
-    if exchange is not None and not exchange.is_executing:
-        raise _stop(exchange)
+def _guard(handler: Callable[..., Any]) -> Callable[..., Any]:
+    """Keeps a handler from running for a replay. FastAPI calls it when all access checks have passed.
+
+    The result is synchronous even if `handler` is not, because FastAPI has already decided whether to await it.
+    """
+
+    @functools.wraps(handler)
+    def guarded(**arguments: Any) -> Any:
+        exchange = _exchange.get()
+        if exchange is not None and not exchange.is_executing:
+            raise _stop(exchange)
+        return handler(**arguments)
+
+    return guarded
+
+
+def _share_scope(route: Dependant) -> None:
+    """Lets `Idempotency` supply a handler's argument that depends on the scope function.
+
+    FastAPI would otherwise solve all of that function's dependencies again before it finds the cached
+    result, which costs more than claiming the key.
+    """
+    for index, own in enumerate(route.dependencies):
+        if isinstance(own.call, Idempotency) and own.name is None:
+            (scope,) = own.dependencies
+            for later in route.dependencies[index + 1 :]:
+                is_plain = later.use_cache and not getattr(later, "own_oauth_scopes", None)
+                if later.call is scope.call and later.name is not None and is_plain:
+                    # With a copy, overriding `Idempotency` does not override the argument.
+                    own.name, own.call = later.name, copy.copy(own.call)
+                    route.dependencies.remove(later)
+                    return
 
 
 def _protected_routes(routes: Sequence[Any], *, in_mounts: bool = False) -> Iterator[tuple[Any, Idempotency]]:
@@ -190,6 +230,7 @@ class _Application:
         # Middleware may turn a route's exception into a response. Its status then decides.
         unhandled: list[_Capture] = []
         scope[_UNHANDLED] = unhandled
+        token = _shared.held_by_middleware.set(set())
 
         async def send_or_capture(message: Message) -> None:
             await (unhandled[0].send_handled_error(message, send) if unhandled else send(message))
@@ -197,6 +238,7 @@ class _Application:
         try:
             await self.app(scope, receive, send_or_capture)
         finally:
+            _shared.held_by_middleware.reset(token)
             for capture in unhandled:
                 await capture.abandon()
         return None
@@ -205,8 +247,8 @@ class _Application:
         for route, idempotency in _protected_routes(self._routes, in_mounts=True):
             if not isinstance(route.app, _Route):
                 route.app = _Route(route.app, route.path_format, idempotency)
-                gate = Dependant(call=_stop_replay, http_connection_param_name="connection", path=route.path_format)
-                route.dependant.dependencies.append(gate)
+                route.dependant.call = _guard(route.dependant.call)
+                _share_scope(route.dependant)
         self._has_wrapped_routes = True
 
 
@@ -222,20 +264,34 @@ class _Route:
         settings, store = self._idempotency._settings, self._idempotency._root._store
         path = scope["raw_path"].decode("latin-1") if scope.get("raw_path") else quote(scope["path"])
         request = Request(scope["method"], path, scope["query_string"].decode("latin-1"), scope["headers"])
-        if request.method in SAFE_METHODS or not is_protected(request, settings, self._path):
-            scope[_EXCHANGE] = None
-            return await self._app(scope, receive, send)
-        if store is None:
-            raise ConfigurationError("call `idempotency.bind(pool)` when the pool has been created")
-
-        exchange = scope[_EXCHANGE] = Exchange(store, settings, _RUNTIME, request, self._path)
+        scope[_PROTECTED], exchange = True, None
+        if request.method in SAFE_METHODS or self._idempotency._is_overridden(scope["app"]):
+            pass
+        elif request.header(settings.key_header) or (settings.gateway and request.header("oncekey-claim")):
+            if store is None:
+                raise ConfigurationError("call `idempotency.bind(pool)` when the pool has been created")
+            if _shared.held_by_middleware.get():
+                raise ConfigurationError(
+                    f"middleware holds a connection from the pool while {self._path} runs, and writes on it would "
+                    "not be part of the operation; acquire the connection in a dependency instead"
+                )
+            exchange = Exchange(store, settings, _RUNTIME, request, self._path)
+        elif reply := respond_without_key(request.method, settings, self._path):
+            await _send_response(reply, send)
+            return
+        token = _exchange.set(exchange)
         try:
-            request.body = await _read_body(receive, settings.max_request_size)
-            while request.body is not None and not await self._attempt(exchange, scope, request.body, send):
+            await (self._app(scope, receive, send) if exchange is None else self._serve(exchange, scope, receive, send))
+        finally:
+            _exchange.reset(token)
+
+    async def _serve(self, exchange: Exchange, scope: Scope, receive: Receive, send: Send) -> None:
+        try:
+            body = exchange.request.body = await _read_body(receive, exchange.settings.max_request_size)
+            while body is not None and not await self._attempt(exchange, scope, body, send):
                 exchange.restart()
         except ProblemError as problem:
             await _send_response(exchange.reject(problem), send)
-        return None
 
     async def _attempt(self, exchange: Exchange, scope: Scope, body: bytes, send: Send) -> bool:
         """Calls the route once. Returns False if the request is a duplicate whose wait has ended."""

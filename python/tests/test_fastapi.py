@@ -1,6 +1,7 @@
 """What is particular to FastAPI and its drivers."""
 
 import asyncio
+import contextvars
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, suppress
 from datetime import timedelta
@@ -124,15 +125,157 @@ def test_sessions_and_connections_of_the_handlers_own_join(database: Database, e
     assert database.entries("key") == ["session", "core", "outer", "inner"]
 
 
-def test_rollback_across_another_sessions_commit_is_an_error(database: Database, engine: Engine) -> None:
+def test_overlapping_sessions_commit_and_roll_back_independently(database: Database, engine: Engine) -> None:
+    database.execute(
+        "CREATE FUNCTION add(text) RETURNS int LANGUAGE sql AS "
+        "$$ INSERT INTO entries (tag, name) VALUES ('key', $1) RETURNING id $$"
+    )
+    insert = "INSERT INTO entries (tag, name) VALUES ('key', 'rolled back')"
+
+    def create() -> None:
+        with Session(engine) as reader, Session(engine) as writer:
+            # A SELECT can write, and a WITH can be a read.
+            reader.exec(text("WITH one AS (SELECT 1) SELECT * FROM one"))
+            writer.exec(text("SELECT add('function')"))
+            writer.commit()
+            reader.rollback()
+            # Reads of another session, even failed ones, do not keep a session from rolling back.
+            for statement in (insert, insert):
+                writer.exec(text(statement))
+                reader.exec(text("SELECT count(*) FROM entries"))
+            with suppress(Exception):
+                reader.exec(text("SELECT 1 / 0"))
+            reader.rollback()
+            reader.exec(text("SELECT 1"))
+            writer.rollback()
+            # The later of two writers can roll back.
+            writer.exec(text(insert.replace("rolled back", "first")))
+            reader.exec(text(insert))
+            reader.rollback()
+            writer.commit()
+
+    post_twice(protect(engine, create))
+    assert database.entries("key") == ["function", "first"]
+
+
+def test_write_through_a_function_is_never_undone_by_another_session(database: Database, engine: Engine) -> None:
+    database.execute(
+        "CREATE FUNCTION add() RETURNS int LANGUAGE sql AS $$ INSERT INTO taken VALUES ('a') RETURNING 1 $$"
+    )
+
+    def create() -> None:
+        with Session(engine) as first, Session(engine) as second:
+            first.exec(text("DELETE FROM entries"))
+            second.exec(text("SELECT add()"))
+            second.commit()
+
+    with pytest.raises(oncekey.TransactionError, match="precede those of another session"):
+        TestClient(protect(engine, create)).post("/", headers=KEY)
+    assert engine.pool.checkedout() == 0
+
+
+def test_rollback_includes_the_uncommitted_writes_of_authentication(database: Database, engine: Engine) -> None:
+    def get_session() -> Iterator[Session]:
+        with Session(engine) as session:
+            yield session
+            session.commit()
+
+    def authenticate(session: Annotated[Session, Depends(get_session)]) -> str:
+        session.add(Entry(name="credit used"))
+        session.flush()
+        return "alice"
+
+    def create() -> None:
+        raise HTTPException(400, unique())
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=authenticate)
+    idempotency.init_app(app)
+    app.post("/", dependencies=[Depends(idempotency)])(create)
+    post_twice(app, 400)
+    assert database.entries("key") == []
+
+
+def test_session_that_connected_before_the_operation_cannot_write(database: Database) -> None:
+    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+    with Session(engine) as session:
+        session.exec(text("SELECT 1"))
+
+        def create() -> None:
+            session.add(Entry(name="order"))
+            session.commit()
+
+        with pytest.raises(oncekey.TransactionError, match="before the operation began"):
+            TestClient(protect(engine, create)).post("/", headers=KEY)
+    assert database.entries("key") == []
+
+
+def test_connection_that_middleware_holds_is_refused(database: Database) -> None:
+    with ConnectionPool(database.url(), min_size=2) as pool:
+        app = protect(pool, lambda: None)
+
+        @app.middleware("http")
+        async def connection_per_request(request: Request, call_next: Any) -> Any:
+            with pool.connection() as request.state.connection:
+                return await call_next(request)
+
+        with pytest.raises(oncekey.ConfigurationError, match="middleware holds a connection"):
+            TestClient(app).post("/", headers=KEY)
+
+
+def test_tasks_share_the_connection(database: Database) -> None:
+    engine = create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool)
+    sessions, tasks = async_sessionmaker(engine), []
+
+    async def total() -> int:
+        async with sessions() as session:
+            return sum(
+                [number async for number in await session.stream_scalars(text("SELECT generate_series(1, 500)"))]
+            )
+
+    async def audit(has_written: asyncio.Event) -> None:
+        async with sessions.begin() as session:
+            await session.execute(text("INSERT INTO entries (tag, name) VALUES ('key', 'audit')"))
+            has_written.set()
+            await asyncio.sleep(0.01)
+
+    async def create() -> list[int]:
+        totals, has_written = await asyncio.gather(total(), total(), total()), asyncio.Event()
+        tasks.append(asyncio.create_task(audit(has_written)))
+        await has_written.wait()
+        return list(totals)
+
+    assert post_twice(protect(engine, create)).json() == [125250] * 3
+    assert database.entries("key") == ["audit"]
+
+
+@pytest.mark.parametrize("to_savepoint", [False, True])
+def test_rollback_across_another_sessions_commit_is_an_error(
+    database: Database, engine: Engine, to_savepoint: bool
+) -> None:
     def create() -> None:
         with suppress(Exception), Session(engine) as session:
+            transaction = session.begin_nested() if to_savepoint else session.begin()
             session.add(Entry(name="order"))
             session.flush()
             add(engine, "audit")
+            transaction.rollback()
+            session.commit()
 
-    with pytest.raises(oncekey.TransactionError, match="two sessions wrote at the same time"):
+    with pytest.raises(oncekey.TransactionError, match="precede those of another session"):
         TestClient(protect(engine, create)).post("/", headers=KEY)
+    assert database.entries("key") == []
+
+
+def test_work_that_outlives_a_failed_handler_cannot_commit(database: Database, engine: Engine) -> None:
+    contexts = []
+
+    def create() -> None:
+        contexts.append(contextvars.copy_context())  # As a task or `asyncio.to_thread` does.
+        raise HTTPException(504)
+
+    assert TestClient(protect(engine, create)).post("/", headers=KEY).status_code == 504
+    with pytest.raises(oncekey.TransactionError, match="was rolled back"):
+        contexts[0].run(add, engine, "late")
     assert database.entries("key") == []
 
 
@@ -200,6 +343,28 @@ def test_refusal_keeps_what_authentication_committed(database: Database, engine:
     app.post("/", dependencies=[Depends(idempotency)])(lambda: None)
     assert [TestClient(app).post("/", headers=KEY).status_code for _ in range(2)] == [400, 400]
     assert database.entries("key") == ["failed login"] * 2
+
+
+def test_scope_is_also_an_argument_and_can_be_overridden(engine: Engine) -> None:
+    def create(caller: Annotated[str, Depends(account)]) -> str:
+        return caller
+
+    app = protect(engine, create)
+    assert post_twice(app).json() == "alice"
+    app.dependency_overrides[account] = lambda: "bob"
+    assert post_twice(app).json() == "bob"
+
+
+def test_overriding_the_dependency_turns_it_off() -> None:
+    app, idempotency = FastAPI(), Idempotency(scope=account)
+    idempotency.init_app(app)
+
+    @app.post("/", dependencies=[Depends(idempotency)])
+    def create(caller: Annotated[str, Depends(account)]) -> str:
+        return caller
+
+    app.dependency_overrides[idempotency] = lambda: None
+    assert [TestClient(app).post("/", headers=headers).json() for headers in ({}, KEY)] == ["alice", "alice"]
 
 
 def test_routers_mounts_and_route_options(database: Database, engine: Engine) -> None:

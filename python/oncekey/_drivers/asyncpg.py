@@ -1,6 +1,7 @@
 """asyncpg pools and connections."""
 
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
 from typing import Any
 
 import asyncpg
@@ -35,12 +36,17 @@ class _Pool(Database):
 
         async def acquire(_: object, timeout: float | None) -> Any:  # noqa: ASYNC109
             shared = _shared.shared_connection(pool)
-            return await self._acquire(timeout) if shared is None else _PooledConnection(await shared.checkout())
+            if shared is not None:
+                return _PooledConnection(await shared.checkout())
+            connection = await self._acquire(timeout)
+            _shared.track_checkout(connection, is_held=True)
+            return connection
 
         async def release(_: object, connection: Any, **options: Any) -> None:
             if isinstance(connection, _PooledConnection):
                 await connection.handle.close(is_broken=_is_closed(connection.handle.native))
             else:
+                _shared.track_checkout(connection, is_held=False)
                 await self._release(connection, **options)
 
         # A pool has `__slots__`, so its methods can only be replaced through its class. Changing the pool
@@ -110,14 +116,11 @@ class _PooledConnection:
 
     def __getattr__(self, name: str) -> Any:
         attribute = getattr(self.handle.native, name)
-        if name not in _QUERY_METHODS and name not in _COPY_METHODS:
-            return attribute
+        return partial(self._run, attribute, name) if name in _QUERY_METHODS or name in _COPY_METHODS else attribute
 
-        async def run(*args: Any, **kwargs: Any) -> Any:
-            statement = (args[0] if args else kwargs.get("query", "")) if name in _QUERY_METHODS else "COPY"
-            return await self.handle.execute(statement, lambda: attribute(*args, **kwargs), autocommit=True)
-
-        return run
+    def _run(self, method: Any, name: str, /, *args: Any, **kwargs: Any) -> Awaitable[Any]:
+        statement = (args[0] if args else kwargs.get("query", "")) if name in _QUERY_METHODS else "COPY"
+        return self.handle.execute(statement, partial(method, *args, **kwargs), autocommit=True)
 
     def is_in_transaction(self) -> bool:
         return self.handle.in_transaction

@@ -7,7 +7,7 @@ own bookkeeping is unchanged, so `atomic(durable=True)`, `ATOMIC_REQUESTS` and `
 
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
 from django.db import connections
@@ -15,8 +15,13 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from django.utils.connection import ConnectionProxy
 
 from oncekey._database import Callback, Connection, Database, run_sync
-from oncekey._errors import ConfigurationError, TransactionError
+from oncekey._errors import ConfigurationError
 from oncekey._shared import SharedConnection
+
+# The cursor methods that run a statement without passing through `execute_wrappers`.
+_UNWRAPPED_METHODS = ("callproc", "copy", "copy_expert", "copy_from", "stream")
+
+_IDLE = 0  # libpq's PQTRANS_IDLE
 
 # The state of a connection outside any atomic block.
 _NO_ATOMIC_BLOCK: dict[str, Callable[[], object]] = {
@@ -116,6 +121,10 @@ class _Connection(Connection):
         finally:
             self._end()
 
+    async def restart(self) -> None:
+        with self._wrapper.wrap_database_errors:
+            self.native.rollback()
+
     def _end(self) -> None:
         self._is_open = False
         self._restore.close()
@@ -137,8 +146,14 @@ class _Connection(Connection):
     async def close(self) -> None:
         pass  # Django closes its connections itself.
 
-    def intercept(self, shared: SharedConnection) -> None:
-        wrapper, handle = self._wrapper, shared.create_handle()
+    async def _has_written(self) -> bool:
+        """Returns whether the atomic block that oncekey takes over has written anything."""
+        if self._is_nested or self.native.info.transaction_status == _IDLE:
+            return False
+        return bool((await self.fetch_row("SELECT pg_current_xact_id_if_assigned() IS NOT NULL", ()))[0])
+
+    async def intercept(self, shared: SharedConnection) -> None:
+        wrapper, handle = self._wrapper, shared.create_handle(has_written=await self._has_written())
         if self._is_nested:
             # Hide the enclosing blocks, so that the handler behaves in a test as it does in production.
             self._restore.callback(vars(wrapper).update, {name: getattr(wrapper, name) for name in _NO_ATOMIC_BLOCK})
@@ -161,8 +176,20 @@ class _Connection(Connection):
             else:
                 type(wrapper).on_commit(wrapper, func, robust)
 
-        def refuse_to_reconnect() -> None:
-            raise TransactionError("the operation's connection to PostgreSQL was closed")
+        def close() -> None:
+            """Has the effects of closing, but keeps the connection, which a pool would give to another request."""
+            wrapper.run_on_commit, wrapper.needs_rollback = [], wrapper.in_atomic_block
+            run_sync(handle.rollback())
+
+        def prepare_cursor(native: Any) -> Any:
+            cursor = type(wrapper)._prepare_cursor(wrapper, native)
+            for name in _UNWRAPPED_METHODS:
+                if hasattr(native, name):
+                    setattr(cursor, name, partial(call_unwrapped, getattr(cursor, name)))
+            return cursor
+
+        def call_unwrapped(method: Callable[..., Any], /, *args: object, **kwargs: object) -> Any:
+            return run_sync(handle.execute("CALL", partial(method, *args, **kwargs), autocommit=wrapper.autocommit))
 
         def execute(call: Callable[..., Any], statement: object, *args: object) -> Any:
             return run_sync(handle.execute(statement, lambda: call(statement, *args), autocommit=wrapper.autocommit))
@@ -173,7 +200,8 @@ class _Connection(Connection):
             "_set_autocommit": set_autocommit,
             "run_and_clear_commit_hooks": defer_commit_hooks,
             "on_commit": on_commit,
-            "connect": refuse_to_reconnect,
+            "close": close,
+            "_prepare_cursor": prepare_cursor,
         }
         for name, replacement in replacements.items():
             setattr(wrapper, name, replacement)

@@ -15,7 +15,7 @@ from psycopg.pq import TransactionStatus
 from psycopg.rows import tuple_row
 
 from oncekey._database import Connection, Database, run_sync
-from oncekey._shared import Handle, shared_connection
+from oncekey._shared import Handle, shared_connection, track_checkout
 
 Run = Callable[[Coroutine[Any, Any, Any]], Any]
 
@@ -53,14 +53,17 @@ class _Pool(Database):
 
         async def getconn(timeout: float | None) -> Any:  # noqa: ASYNC109
             shared = shared_connection(pool)
-            if shared is None:
-                return await _result(self._getconn(timeout))
-            return _PooledConnection(await shared.checkout(), run)
+            if shared is not None:
+                return _PooledConnection(await shared.checkout(), run)
+            connection = await _result(self._getconn(timeout))
+            track_checkout(connection, is_held=True)
+            return connection
 
         async def putconn(connection: Any) -> None:
             if isinstance(connection, _PooledConnection):
                 await connection._handle.close(is_broken=connection.closed)
             else:
+                track_checkout(connection, is_held=False)
                 await _result(self._putconn(connection))
 
         pool.getconn = lambda timeout=None: run(getconn(timeout))

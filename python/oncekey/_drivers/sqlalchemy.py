@@ -5,19 +5,19 @@ where they are given a handle instead.
 """
 
 import asyncio
-from collections.abc import Coroutine, Sequence
+from collections.abc import Awaitable, Coroutine, Sequence
 from contextlib import AbstractAsyncContextManager
 from typing import Any, TypeVar
 
 import sqlalchemy
 from sqlalchemy import Dialect, Engine, QueuePool, event
-from sqlalchemy.orm import Session, SessionTransaction
+from sqlalchemy.orm import Session
 from sqlalchemy.util import await_only, greenlet_spawn
 
 from oncekey import _shared
 from oncekey._database import Connection, Database, number_placeholders, run_sync
 from oncekey._errors import ConfigurationError, TransactionError
-from oncekey._shared import Handle, shared_connection
+from oncekey._shared import Handle, is_write, shared_connection
 
 T = TypeVar("T")
 
@@ -58,6 +58,18 @@ def _intercept_isolation_level(dialect: Dialect) -> None:
     dialect.set_isolation_level = set_or_check_level  # type: ignore[method-assign]
 
 
+def _refuse_outside_write(cursor: object, statement: str, *arguments: Any) -> None:
+    """A session that got its connection before the operation began would write outside it."""
+    context = arguments[-1]
+    if isinstance(cursor, _Cursor) or context is None or (shared := shared_connection(context.dialect)) is None:
+        return
+    if shared.operation is not None and is_write(statement) and not context.execution_options.get("is_oncekey"):
+        raise shared.fail(
+            "this session got its connection before the operation began, so its writes would not be part of it; "
+            "open the session in a dependency or in the handler, or end its earlier transaction first"
+        )
+
+
 class _Engine(Database):
     def __init__(self, engine: Engine) -> None:
         # The dialect stands for the pool. `dispose` replaces the pool, and `execution_options` copies the engine.
@@ -68,6 +80,8 @@ class _Engine(Database):
             _intercept_isolation_level(engine.dialect)
             _intercept_checkouts(engine)
             event.listen(getattr(engine, "_proxied", engine), "engine_disposed", _intercept_checkouts)
+            for name in ("do_execute", "do_executemany", "do_execute_no_params"):
+                event.listen(engine.dialect, name, _refuse_outside_write)
 
     @property
     def capacity(self) -> int | None:
@@ -86,9 +100,9 @@ class _Engine(Database):
     def create_lock(self) -> AbstractAsyncContextManager[Any]:
         return _GreenletLock() if self.is_async else super().create_lock()
 
-    async def run(self, coroutine: Coroutine[Any, Any, T]) -> T:
+    def run(self, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
         # SQLAlchemy makes an asynchronous driver look synchronous inside a greenlet.
-        return await greenlet_spawn(run_sync, coroutine) if self.is_async else await coroutine
+        return greenlet_spawn(run_sync, coroutine) if self.is_async else coroutine
 
 
 class _GreenletLock:
@@ -124,11 +138,15 @@ class _Connection(Connection):
     async def rollback(self) -> None:
         if self.native.is_valid:
             await self.begin()
-            self._connection.rollback()
+            try:
+                self._connection.rollback()
+            except BaseException:
+                self._connection.invalidate()  # The pool would hand it out with the transaction still open.
+                raise
 
     async def execute(self, *statements: str) -> None:
         for statement in statements:
-            self._usable().exec_driver_sql(statement, execution_options={"no_parameters": True})
+            self._usable().exec_driver_sql(statement, execution_options={"no_parameters": True, "is_oncekey": True})
 
     async def fetch_row(self, statement: str, parameters: Sequence[object]) -> Sequence[Any]:
         if self._connection.dialect.paramstyle == "numeric_dollar":
@@ -156,7 +174,9 @@ class _PooledConnection:
     def cursor(self, *args: Any, **kwargs: Any) -> "_Cursor":
         if not self._handle.native.is_valid:
             raise TransactionError("the operation's connection to PostgreSQL was lost")
-        return _Cursor(self._handle, self._handle.native.cursor(*args, **kwargs))
+        # Only server-side cursors take arguments.
+        create = _ServerSideCursor if args or kwargs else _Cursor
+        return create(self._handle, self._handle.native.cursor(*args, **kwargs))
 
     def commit(self) -> None:
         run_sync(self._handle.commit())
@@ -208,9 +228,19 @@ class _Cursor:
         return run_sync(self._handle.execute(statement, lambda: method(statement, *args, **kwargs), autocommit=False))
 
 
+class _ServerSideCursor(_Cursor):
+    """Fetches through the connection, which another session may be using."""
+
+    def __getattr__(self, name: str) -> Any:
+        attribute = getattr(self._cursor, name)
+        if name not in ("fetchone", "fetchmany", "fetchall", "close"):
+            return attribute
+        return lambda *args, **kwargs: run_sync(self._handle.fetch(lambda: attribute(*args, **kwargs)))
+
+
+@event.listens_for(Session, "after_attach")
 @event.listens_for(Session, "after_transaction_create")
-def _watch_session(session: Session, transaction: SessionTransaction) -> None:
+def _watch_session(session: Session, _: object) -> None:
     """A session sends its changes when it commits. If middleware does that, they would miss the operation."""
-    shared = shared_connection(session.bind.dialect) if session.bind else None
-    if shared is not None and transaction.parent is None:
-        shared.unflushed_checks.append(lambda: bool(session.new or session.deleted or session.dirty))
+    if session.bind is not None and (shared := shared_connection(session.bind.dialect)) is not None:
+        shared.unflushed_checks[session] = lambda: bool(session.new or session.deleted or session.dirty)

@@ -5,11 +5,14 @@ import os
 import threading
 import time
 from collections.abc import Callable
-from typing import Any
+from io import BytesIO
+from typing import Any, TypeVar
 
-from asgiref.sync import async_to_sync, iscoroutinefunction, markcoroutinefunction, sync_to_async
+from asgiref.sync import iscoroutinefunction, markcoroutinefunction, sync_to_async
 from django.core.exceptions import RequestDataTooBig
-from django.db import connections
+from django.core.signals import request_finished
+from django.db import close_old_connections, connections
+from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, RawPostDataException
 from django.utils.encoding import escape_uri_path
 
@@ -21,7 +24,7 @@ from oncekey._http import SAFE_METHODS, Exchange, Request
 from oncekey._store import Response, Store
 from oncekey.django import _conf
 
-GetResponse = Callable[[HttpRequest], HttpResponseBase]
+T = TypeVar("T")
 
 EXCHANGE = "_oncekey_exchange"
 """The attribute of a request that holds its `Exchange`."""
@@ -41,52 +44,69 @@ class IdempotencyMiddleware:
 
     def __call__(self, request: HttpRequest) -> Any:
         _start_sweeper()
-        if request.method in SAFE_METHODS:
+        # A single view may have the `gateway` option.
+        if request.method in SAFE_METHODS or not has_key(request, _conf.load()[1].key_header, or_claim=True):
             return self.get_response(request)
-        return self._call_async(request) if self._is_async else _handle(request, self.get_response)
+        return self._handle_to_the_end(request) if self._is_async else run_sync(self._handle(request))
 
-    async def _call_async(self, request: HttpRequest) -> HttpResponseBase:
-        # The ORM runs in the request's thread, so the transaction must too.
-        task = asyncio.ensure_future(sync_to_async(_handle)(request, async_to_sync(self.get_response)))
+    async def _handle_to_the_end(self, request: HttpRequest) -> HttpResponseBase:
+        """Django cancels a request whose client has disconnected, but the operation must finish."""
+        task = asyncio.ensure_future(self._handle(request))
         try:
             return await asyncio.shield(task)
         except asyncio.CancelledError:
-            # Django cancels a request whose client has disconnected, but the operation must finish.
             await asyncio.wait([task])
-            await sync_to_async(request.close)()
             raise
 
+    async def _handle(self, request: HttpRequest) -> HttpResponseBase:
+        exchange = await self._in_thread(_create_exchange, request)
+        pristine = vars(request).copy()
+        while True:
+            token = _shared.current.set(exchange.attempt.shared)
+            try:
+                await self._in_thread(_begin_if_enclosed, exchange)
+                response = await self.get_response(request) if self._is_async else self.get_response(request)
+                reply = await self._in_thread(_finish, exchange, request, response)
+            except BaseException:
+                await self._in_thread(run_sync, exchange.abandon())
+                raise
+            finally:
+                _shared.current.reset(token)
+            if reply is not None:
+                return reply
+            exchange.restart()
+            _rewind(request, pristine)
 
-def _handle(request: HttpRequest, get_response: GetResponse) -> HttpResponseBase:
-    alias, settings = _conf.load()
-    is_enclosed = connections[alias].in_atomic_block
-    store = Store(database(alias, adopts_atomic_blocks=not is_enclosed), settings)
+    async def _in_thread(self, function: Callable[..., T], *args: object) -> T:
+        """Calls a function in the thread that has the request's database connection."""
+        return await sync_to_async(function)(*args) if self._is_async else function(*args)
+
+
+def has_key(request: HttpRequest, key_header: str, *, or_claim: bool) -> bool:
+    return key_header in request.headers or (or_claim and "Oncekey-Claim" in request.headers)
+
+
+def _describe(request: HttpRequest) -> Request:
+    """Returns the request without its body."""
     headers = [(name.lower().encode(), value.encode("latin-1", "replace")) for name, value in request.headers.items()]
-    parts = Request(request.method or "", escape_uri_path(request.path), request.META.get("QUERY_STRING", ""), headers)
-    has_key = bool(parts.header(settings.key_header) or parts.header("oncekey-claim"))
-    if has_key:
-        # Other middleware may parse a form before the view runs, after which the body cannot be read.
-        parts.body = _read_body(request, settings.max_request_size)
+    return Request(request.method or "", escape_uri_path(request.path), request.META.get("QUERY_STRING", ""), headers)
+
+
+def _create_exchange(request: HttpRequest) -> Exchange:
+    alias, settings = _conf.load()
+    store = Store(database(alias, adopts_atomic_blocks=not connections[alias].in_atomic_block), settings)
+    parts = _describe(request)
+    # Other middleware may parse a form before the view runs, after which the body cannot be read.
+    parts.body = _read_body(request, settings.max_request_size)
     exchange = Exchange(store, settings, Blocking(), parts, route="")
     setattr(request, EXCHANGE, exchange)
-    pristine = vars(request).copy()
-    while True:
-        token = _shared.current.set(exchange.attempt.shared)
-        try:
-            if is_enclosed and has_key:
-                # Only here can the enclosing atomic blocks be told from those of the view.
-                run_sync(exchange.attempt.shared.begin())
-            response = _finish(exchange, get_response(request))
-        except BaseException:
-            run_sync(exchange.abandon())
-            raise
-        finally:
-            _shared.current.reset(token)
-        if response is not None:
-            _run_callbacks_on_close(request, exchange.attempt)
-            return response
-        exchange.restart()
-        _rewind(request, pristine)
+    return exchange
+
+
+def _begin_if_enclosed(exchange: Exchange) -> None:
+    """Only before the view can the atomic blocks of a `TestCase` or of other middleware be told from the view's."""
+    if connections[_conf.load()[0]].in_atomic_block:
+        run_sync(exchange.attempt.begin())
 
 
 def _rewind(request: HttpRequest, pristine: dict[str, Any]) -> None:
@@ -105,7 +125,12 @@ def _read_body(request: HttpRequest, limit: int) -> bytes | None:
     try:
         return request.body if len(request.body) <= limit else None
     except RequestDataTooBig:
-        return None
+        if request.content_type != "multipart/form-data" or length == "0":
+            return None
+        # Django's limit does not apply to uploaded files, unless the whole body is read. Ours has been checked.
+        body = request.read(limit)
+        vars(request).update(_body=body, _stream=BytesIO(body))
+        return body
     except RawPostDataException:
         return _parsed_form(request)
 
@@ -122,21 +147,29 @@ def _parsed_form(request: HttpRequest) -> bytes:
     return b"".join(template % (boundary, names.encode(), content) for names, content in parts) + b"--%s--" % boundary
 
 
-def _finish(exchange: Exchange, response: HttpResponseBase) -> HttpResponseBase | None:
+def _finish(exchange: Exchange, request: HttpRequest, response: HttpResponseBase) -> HttpResponseBase | None:
     """Returns the response to send, or None if the view must be called again."""
     if not exchange.has_claimed:
         if exchange.attempt.shared.in_transaction:
             run_sync(exchange.attempt.commit(None, is_success=False))
         run_sync(exchange.close())
-        return response
-    if not isinstance(response, HttpResponse):
+    elif not isinstance(response, HttpResponse):
         raise exchange.streaming_error()
-    headers = [(name.lower(), value) for name, value in response.items()]
-    original = Response(response.status_code, headers, response.content)
-    reply = run_sync(exchange.finish(original))
-    if reply is None:
-        return None
-    if reply is not original:
+    else:
+        headers = [(name.lower(), value) for name, value in response.items()]
+        original = Response(response.status_code, headers, response.content)
+        reply = run_sync(exchange.finish(original))
+        if reply is None:
+            return None
+        response = to_django(reply, response if reply is original else None)
+    if exchange.attempt.callbacks:
+        _run_callbacks_after_response(request, exchange.attempt)
+    return response
+
+
+def to_django(reply: Response, response: HttpResponse | None = None) -> HttpResponse:
+    """Adds the reply's headers to the view's own response, or to a new one."""
+    if response is None:
         response = HttpResponse(reply.body, status=reply.status)
         del response["Content-Type"]
     for name, value in reply.headers:
@@ -145,16 +178,28 @@ def _finish(exchange: Exchange, response: HttpResponseBase) -> HttpResponseBase 
     return response
 
 
-def _run_callbacks_on_close(request: HttpRequest, attempt: Attempt) -> None:
-    """Django closes a request after the server has sent its response."""
-    if attempt.callbacks:
-        close = request.close
+# The attempt of this thread's request, while its callbacks have yet to run.
+_pending = threading.local()
 
-        def run_callbacks_and_close() -> None:
-            run_sync(attempt.run_callbacks())
-            close()
 
-        request.close = run_callbacks_and_close  # type: ignore[method-assign]
+def _run_callbacks_after_response(request: HttpRequest, attempt: Attempt) -> None:
+    """Django closes a request after the server has sent its response, and before it closes the connections."""
+    _pending.attempt, close = attempt, request.close
+
+    def run_callbacks_and_close() -> None:
+        run_sync(attempt.run_callbacks())
+        close()
+
+    request.close = run_callbacks_and_close  # type: ignore[method-assign]
+
+
+@receiver(request_finished)
+def _run_remaining_callbacks(**_: object) -> None:
+    """A request that is cancelled by a disconnect is never closed."""
+    attempt: Attempt | None = vars(_pending).pop("attempt", None)
+    if attempt is not None and attempt.callbacks:
+        run_sync(attempt.run_callbacks())
+        close_old_connections()
 
 
 _sweeper_lock = threading.Lock()

@@ -11,33 +11,38 @@ from django.views import View
 from oncekey._attempt import Scope
 from oncekey._database import run_sync
 from oncekey._errors import ConfigurationError
-from oncekey._http import SAFE_METHODS, Exchange, is_protected
+from oncekey._http import SAFE_METHODS, Exchange, respond_without_key
 from oncekey._options import RouteOptions, Settings
-from oncekey.django._middleware import EXCHANGE
+from oncekey.django import _conf
+from oncekey.django._middleware import EXCHANGE, has_key, to_django
 
 ViewT = TypeVar("ViewT", bound=Callable[..., Any])
 
 
-def _may_run(request: Any, scope: Callable[[Any], Scope | None], options: Mapping[str, Any]) -> bool:
-    """Claims the request's key and returns whether the view may run. If not, the middleware responds."""
+# Marks a function that `idempotent` has decorated.
+_IS_PROTECTED = "_oncekey_is_protected"
+
+
+def _claim(request: Any, scope: Callable[[Any], Scope | None], options: Mapping[str, Any]) -> HttpResponse | None:
+    """Claims the request's key. Returns None if the view may run, and otherwise what it must return instead."""
     if request.method in SAFE_METHODS:
-        return True
+        return None
+    settings = _conf.load()[1].update(options, RouteOptions) if options else _conf.load()[1]
+    route = "/" + getattr(request.resolver_match, "route", "").removeprefix("^").removesuffix("$")
+    if not has_key(request, settings.key_header, or_claim=settings.gateway):
+        reply = respond_without_key(request.method, settings, route)
+        return None if reply is None else to_django(reply)
     exchange: Exchange | None = getattr(request, EXCHANGE, None)
     if exchange is None:
         raise ConfigurationError(
             "add oncekey.django.IdempotencyMiddleware to MIDDLEWARE; in tests, use a client, not a request factory"
         )
-    if exchange.has_claimed:
-        return exchange.is_executing
-    exchange.route = "/" + request.resolver_match.route.removeprefix("^").removesuffix("$")
-    if options:
-        exchange.settings = exchange.settings.update(options, RouteOptions)
-    if not is_protected(exchange.request, exchange.settings, exchange.route):
-        return True
+    if not exchange.has_claimed:
+        exchange.route, exchange.settings = route, settings
     if run_sync(exchange.claim(scope(request))) == "execute":
-        return True
+        return None
     exchange.stop()
-    return False
+    return HttpResponse()  # The middleware replaces it.
 
 
 def idempotent(*, scope: Callable[[Any], Scope | None], **options: Unpack[RouteOptions]) -> Callable[[ViewT], ViewT]:
@@ -52,21 +57,22 @@ def idempotent(*, scope: Callable[[Any], Scope | None], **options: Unpack[RouteO
     Settings().update(options, RouteOptions)
 
     def decorate(view: ViewT) -> ViewT:
-        # Django's access decorators set `login_url`. Class-based views and `api_view` set `view_class`.
-        if hasattr(view, "login_url") or hasattr(view, "view_class"):
+        # Django's access decorators set `login_url`. Class-based views check access in `dispatch`.
+        if hasattr(view, "login_url") or hasattr(view, "view_class") or getattr(view, "__name__", "") == "dispatch":
             raise ConfigurationError(
                 f"@idempotent would replay responses before {view.__name__} checks access; "
-                "make it the innermost decorator of the function or method that does the work"
+                "make it the innermost decorator of the function or the `post` method that does the work"
             )
 
         def sync_view(request: Any, *args: Any, **kwargs: Any) -> Any:
-            return view(request, *args, **kwargs) if _may_run(request, scope, options) else HttpResponse()
+            return _claim(request, scope, options) or view(request, *args, **kwargs)
 
         async def async_view(request: Any, *args: Any, **kwargs: Any) -> Any:
-            may_run = await sync_to_async(_may_run)(request, scope, options)
-            return await view(request, *args, **kwargs) if may_run else HttpResponse()
+            return await sync_to_async(_claim)(request, scope, options) or await view(request, *args, **kwargs)
 
-        return cast(ViewT, wraps(view)(async_view if iscoroutinefunction(view) else sync_view))
+        protected = wraps(view)(async_view if iscoroutinefunction(view) else sync_view)
+        setattr(protected, _IS_PROTECTED, True)
+        return cast(ViewT, protected)
 
     return decorate
 
@@ -76,6 +82,8 @@ class IdempotentMixin:
 
     List it before the view class, and define `get_idempotency_scope(self, request)`. That method returns
     the ID of the account that owns the key, such as `request.user.pk`, or None to refuse the request.
+
+    An action that has its own `idempotent` decorator uses that one's scope and options.
 
     Authentication, permissions and throttles also run before a replay. Object permissions do not,
     because the handler checks them.
@@ -98,13 +106,13 @@ class IdempotentMixin:
         super().initial(request, *args, **kwargs)  # type: ignore[misc]
         # REST Framework looks the handler up after this method, so it follows a subclass's own checks too.
         name = request.method.lower()
-        if request.method not in SAFE_METHODS and (handler := getattr(self, name, None)):
+        handler = getattr(self, name, None)
+        if request.method not in SAFE_METHODS and handler and not hasattr(handler, _IS_PROTECTED):
             scope = getattr(self, "get_idempotency_scope", None)
             if scope is None:
                 raise ConfigurationError(f"{type(self).__name__} must define get_idempotency_scope(self, request)")
 
             def protected_handler(*args: Any, **kwargs: Any) -> Any:
-                may_run = _may_run(request, scope, self.idempotency_options)
-                return handler(*args, **kwargs) if may_run else HttpResponse()
+                return _claim(request, scope, self.idempotency_options) or handler(*args, **kwargs)
 
             setattr(self, name, protected_handler)

@@ -1,5 +1,6 @@
 """Runs the steps of `steps.py` on Django and REST Framework. `/atomic` is a viewset under `ATOMIC_REQUESTS`."""
 
+import asyncio
 import json
 import time
 import uuid
@@ -8,17 +9,32 @@ from typing import Any
 
 import django
 import steps
-from asgiref.sync import sync_to_async
+from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.conf import settings
 from django.core.asgi import get_asgi_application
 from django.core.wsgi import get_wsgi_application
-from django.db import IntegrityError, connection, transaction
+from django.db import DataError, IntegrityError, connection, transaction
 from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
 from django.urls import path
+from django.utils.decorators import method_decorator, sync_and_async_middleware
 from prometheus_client import generate_latest
 from psycopg.conninfo import conninfo_to_dict
 
 import oncekey
+
+
+@sync_and_async_middleware
+def stall(get_response: Any) -> Any:
+    """Under ASGI, holds a response back for good if the request has `X-Stall`."""
+
+    async def middleware(request: Any) -> Any:
+        response = await get_response(request)
+        if "X-Stall" in request.headers:
+            await asyncio.Event().wait()
+        return response
+
+    return middleware if iscoroutinefunction(get_response) else get_response
+
 
 parameters = conninfo_to_dict(steps.DATABASE_URL)
 settings.configure(
@@ -26,7 +42,8 @@ settings.configure(
     SECRET_KEY="test",
     ALLOWED_HOSTS=["*"],
     INSTALLED_APPS=["oncekey.django"],
-    MIDDLEWARE=["django.middleware.gzip.GZipMiddleware", "oncekey.django.IdempotencyMiddleware"],
+    DATA_UPLOAD_MAX_MEMORY_SIZE=100_000,
+    MIDDLEWARE=["django.middleware.gzip.GZipMiddleware", f"{__name__}.stall", "oncekey.django.IdempotencyMiddleware"],
     DATABASES={
         "default": {
             "ENGINE": "django.db.backends.postgresql",
@@ -83,6 +100,14 @@ def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any]) -
                 return None
             case "rollback":
                 raise Rollback
+            case "close":
+                connection.close()
+            case "call":
+                with connection.cursor() as cursor, suppress(DataError):
+                    cursor.callproc(argument, ["x"])
+            case "copy":
+                with connection.cursor() as cursor, cursor.copy("COPY entries (tag, name) FROM STDIN") as copy:
+                    copy.write_row((tag, argument))
             case "hook":
                 oncekey.after_commit(lambda: steps.hook(tag))
             case "task":
@@ -119,6 +144,8 @@ class Checked(APIView):
     def check_permissions(self, request: Any) -> None:
         for (what,) in execute(steps.REVOKED.format(request.headers.get("X-Account"))):
             raise error(401 if what == "login" else 403)
+        if "charge" in request.query_params:
+            execute(steps.INSERT.format(request.data["tag"], "credit used"))
 
     def get_idempotency_scope(self, request: Any) -> str | None:
         return request.headers.get("X-Account")
@@ -147,6 +174,10 @@ class Atomic(IdempotentMixin, ViewSet, Checked):
     def create(self, request: Any) -> Any:
         return run_without_blocks(request.data)
 
+    @method_decorator(idempotent(scope=lambda request: request.headers["X-User"]))
+    def personal(self, request: Any) -> Any:
+        return run_without_blocks(request.data)
+
 
 @transaction.non_atomic_requests
 @idempotent(scope=lambda request: request.headers.get("X-Account"))
@@ -164,6 +195,7 @@ urlpatterns = [
     path("run", transaction.non_atomic_requests(Protected.as_view())),
     path("plain", transaction.non_atomic_requests(Plain.as_view())),
     path("atomic", Atomic.as_view({"get": "list", "post": "create"})),
+    path("personal", Atomic.as_view({"post": "personal"})),
     path("autocommit", autocommit),
     path("async", asynchronous),
     path("metrics", transaction.non_atomic_requests(lambda request: HttpResponse(generate_latest()))),

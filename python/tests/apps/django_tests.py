@@ -3,7 +3,9 @@
 import sys
 from contextlib import suppress
 
-import django_app
+import django_app  # It configures the settings, which REST Framework reads on import.
+
+# isort: split
 from django.contrib.auth.decorators import login_required
 from django.core.checks import run_checks
 from django.db import connection, transaction
@@ -52,6 +54,9 @@ class InTestCase(TestCase):
     def test_set_rollback(self) -> None:
         self.check_retry("/atomic", "insert a, raise 402", 402, [])
 
+    def test_rollback_includes_the_writes_of_permissions(self) -> None:
+        self.check_retry("/atomic?charge", "insert a, raise 402", 402, [])
+
     def test_caught_integrity_error(self) -> None:
         self.check_retry("/autocommit", "insert a, violate, insert b", 201, ["a", "b"])
 
@@ -98,6 +103,8 @@ class InTestCase(TestCase):
         for check in (login_required, api_view(["POST"])):
             with self.assertRaisesMessage(oncekey.ConfigurationError, "innermost"):
                 idempotent(scope=str)(check(lambda request: None))
+        with self.assertRaisesMessage(oncekey.ConfigurationError, "innermost"):
+            idempotent(scope=str)(View.dispatch)
 
 
 class OutsideTestCase(TransactionTestCase):

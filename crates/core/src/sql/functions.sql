@@ -132,6 +132,7 @@ CREATE FUNCTION oncekey.claim(
 DECLARE
     existing record;
     is_claimed boolean;
+    is_limited boolean; -- Unused, but an assignment is faster than PERFORM.
 BEGIN
     -- `IS NOT TRUE` also rejects null.
     IF (length(scope) BETWEEN 1 AND 255 AND scope !~ E'[\\x01-\\x1f\\x7f-\\x9f]') IS NOT TRUE THEN
@@ -179,7 +180,7 @@ BEGIN
         END IF;
         IF is_claimed THEN
             -- A frozen client would otherwise hold the key for as long as its connection lasts.
-            PERFORM oncekey._limit_idle_time(idle_timeout);
+            is_limited := oncekey._limit_idle_time(idle_timeout);
             result := 'claimed';
             claim := 'sql:' || operation_id::text;
             RETURN;
