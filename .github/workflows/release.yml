@@ -53,8 +53,53 @@ jobs:
           path: target/packages
           if-no-files-found: error
 
-  draft:
+  # The `packages` job builds the Python package for Linux. The gateway runs only there.
+  wheels:
     needs: packages
+    strategy:
+      matrix:
+        include:
+          - {name: macos-arm64, runner: macos-15}
+          - {name: macos-amd64, runner: macos-15-intel}
+          - {name: windows-amd64, runner: windows-2025}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - uses: actions/download-artifact@v5
+        with:
+          name: amd64
+          path: target/linux
+      # The Linux wheel links every crate that these wheels do. Windows may not check out symbolic links.
+      - name: Copy the licenses from the Linux wheel
+        run: |
+          python -m zipfile --extract target/linux/oncekey-*.whl target/linux/wheel
+          rm python/LICENSE-*
+          cp target/linux/wheel/*.dist-info/licenses/LICENSE-* python
+      - name: Build, install and import the wheel
+        run: |
+          rustup toolchain install stable --profile minimal --no-self-update
+          rustup default stable
+          python -m pip install maturin==1.17.0
+          (cd python && maturin build --out ../target/packages)
+          python -m pip install --only-binary :all: target/packages/*.whl
+          python -I -c 'import oncekey'
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.name }}
+          path: target/packages
+          if-no-files-found: error
+
+  draft:
+    needs: [packages, wheels]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -69,7 +114,7 @@ jobs:
           # Both builds contain the chart and the schema. Keep one copy.
           mkdir release
           cp arm64/oncekey* release
-          cp amd64/oncekey* release
+          cp amd64/oncekey* macos-*/*.whl windows-*/*.whl release
           (cd release && sha256sum oncekey* > SHA256SUMS)
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "oncekey ${GITHUB_REF_NAME#v}" \
             --notes "See CHANGELOG.md." release/*
@@ -83,7 +128,7 @@ jobs:
       id-token: write
     steps:
       - uses: actions/download-artifact@v5
-      - run: mkdir dist && cp amd64/*.whl arm64/*.whl dist
+      - run: mkdir dist && cp ./*/*.whl dist
       - uses: pypa/gh-action-pypi-publish@release/v1
 
   crates:

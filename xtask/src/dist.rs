@@ -1,12 +1,13 @@
 //! `cargo xtask dist`: builds the release packages for this machine's architecture.
 //!
-//! maturin compiles the binary once, into the wheel. The archive and the image contain a copy of
-//! that binary. Nothing is uploaded.
+//! maturin compiles the binary once, into the wheel `oncekey-cli`. The archive and the image contain a
+//! copy of that binary. Nothing is uploaded.
 
 mod archive;
 mod image;
 mod licenses;
 mod manifests;
+mod python;
 mod smoke_test;
 
 use std::fs;
@@ -28,7 +29,8 @@ const CONFIG_SCHEMA: &str = "docs/oncekey.schema.json";
 
 /// The files that [`build`] created.
 pub(crate) struct Packages {
-    wheel: PathBuf,
+    cli_wheel: PathBuf,
+    python_wheel: PathBuf,
     archive: PathBuf,
     image: PathBuf,
 }
@@ -39,12 +41,13 @@ pub(crate) fn build() -> Result<Packages> {
     let output = empty_dir(root().join("target/packages"))?;
 
     // The wheel's metadata can only refer to license files next to `pyproject.toml`.
-    fs::write(root().join(licenses::THIRD_PARTY_FILE), licenses::third_party_notices()?)?;
-    let wheel = build_wheel(&maturin, &output)?;
-    let binary = extract_binary(&wheel)?;
+    fs::write(root().join(licenses::THIRD_PARTY_FILE), licenses::third_party_notices("oncekey-cli")?)?;
+    let cli_wheel = build_wheel(&maturin, root(), "oncekey_cli", &output)?;
+    let binary = extract_binary(&cli_wheel)?;
     let archive = archive::build(&binary, &output)?;
     let image = image::build(&binary, &output)?;
     fs::remove_file(root().join(licenses::THIRD_PARTY_FILE))?;
+    let python_wheel = python::build(&maturin, &output)?;
     manifests::package_chart(&output)?;
     copy(&root().join(CONFIG_SCHEMA), &output.join("oncekey.schema.json"))?;
 
@@ -54,14 +57,21 @@ pub(crate) fn build() -> Result<Packages> {
     for name in names {
         println!("  {name} ({} kB)", output.join(&name).metadata()?.len().div_ceil(1000));
     }
-    Ok(Packages { wheel, archive, image })
+    Ok(Packages { cli_wheel, python_wheel, archive, image })
 }
 
-/// Installs and runs the wheel, the archive and the image, and checks the manifests and the crates.
+/// Builds and checks only the Python package, replacing the contents of `target/packages`.
+pub(crate) fn build_python_package() -> Result {
+    let wheel = python::build(&tools::install_for_packaging()?, &empty_dir(root().join("target/packages"))?)?;
+    python::check(&wheel, None)?;
+    println!("Built {}", wheel.display());
+    Ok(())
+}
+
+/// Installs and runs the wheels, the archive and the image, and checks the manifests and the crates.
 pub(crate) fn check(packages: &Packages) -> Result {
-    println!("== wheel ==");
-    let venv = scratch_dir("wheel-check")?;
-    run(tools::create_venv(Path::new("python3"), &venv)?.arg("--no-index").arg(&packages.wheel))?;
+    println!("== wheels ==");
+    let venv = python::check(&packages.python_wheel, Some(&packages.cli_wheel))?;
     smoke_test::run_binary(&venv.join("bin/oncekey"))?;
     println!("== archive ==");
     archive::check(&packages.archive)?;
@@ -75,11 +85,14 @@ pub(crate) fn check(packages: &Packages) -> Result {
     Ok(())
 }
 
-fn build_wheel(venv: &Path, output: &Path) -> Result<PathBuf> {
+/// Builds the `pyproject.toml` in the directory `project`. `name` is the first part of the wheel's file name.
+fn build_wheel(venv: &Path, project: &Path, name: &str, output: &Path) -> Result<PathBuf> {
     let mut maturin = Command::new(venv.join("bin/maturin"));
-    maturin.current_dir(root()).env("CARGO_ZIGBUILD_PYTHON_PATH", venv.join("bin/python"));
+    maturin.current_dir(project).env("CARGO_ZIGBUILD_PYTHON_PATH", venv.join("bin/python"));
     run(maturin.args(["build", "--zig", "--compatibility", WHEEL_PLATFORM, "--out"]).arg(output))?;
-    match file_names(output)?.as_slice() {
+    let mut wheels = file_names(output)?;
+    wheels.retain(|file| file.starts_with(&format!("{name}-{VERSION}-")) && file.rsplit('.').next() == Some("whl"));
+    match wheels.as_slice() {
         [wheel] => Ok(output.join(wheel)),
         files => Err(format!("expected maturin to build one wheel, but found {files:?}").into()),
     }
@@ -88,7 +101,7 @@ fn build_wheel(venv: &Path, output: &Path) -> Result<PathBuf> {
 fn extract_binary(wheel: &Path) -> Result<PathBuf> {
     let directory = scratch_dir("wheel")?;
     read(Command::new("python3").args(["-m", "zipfile", "--extract"]).arg(wheel).arg(&directory))?;
-    let binary = directory.join(format!("oncekey-{VERSION}.data/scripts/oncekey"));
+    let binary = directory.join(format!("oncekey_cli-{VERSION}.data/scripts/oncekey"));
     fs::set_permissions(&binary, fs::Permissions::from_mode(0o755))?;
     Ok(binary)
 }

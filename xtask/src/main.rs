@@ -25,7 +25,8 @@ Commands:
   test [OPTIONS] [NEXTEST_ARGS]  Install missing tools, then run the checks and tests
   setup                          Install the servers and tools that the tests need
   tidy                           Check crate dependencies and documentation links
-  dist [--check]                 Build the wheel, archive, image and chart; --check also tests them
+  dist [--check]                 Build the wheels, archive, image and chart; --check also tests them
+  dist python                    Build and check only the wheel of the Python package
   fuzz [TARGET] [OPTIONS]        Run one fuzz target, or each in turn
   bench [ARGS]                   Run the benchmarks (see `cargo xtask bench --help`)
   bench publish                  Copy the latest benchmark results into the documentation
@@ -63,6 +64,7 @@ fn main() -> ExitCode {
         },
         ["dist"] => dist::build().map(drop),
         ["dist", "--check"] => dist::build().and_then(|packages| dist::check(&packages)),
+        ["dist", "python"] => dist::build_python_package(),
         ["fuzz", args @ ..] => match fuzz::Options::parse(args) {
             Ok(options) => fuzz::run(&options),
             Err(message) => return usage_error(&message),

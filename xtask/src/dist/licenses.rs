@@ -1,4 +1,4 @@
-//! The license texts that must accompany the binary.
+//! The license texts that must accompany the binary and the Python extension module.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -22,14 +22,13 @@ pub(super) fn copy_to(directory: &Path) -> Result {
     files.iter().try_for_each(|file| copy(&root().join(file), &directory.join(file)))
 }
 
-/// Lists the crates that are linked into the binary, followed by each distinct license text.
+/// Lists the crates that are linked into a workspace package, followed by each distinct license text.
 ///
 /// Subdirectories are searched too, because some crates bundle C or JavaScript libraries.
-pub(super) fn third_party_notices() -> Result<String> {
-    let mut notices =
-        "The oncekey binary is built from these crates and the libraries that they bundle.\n\n".to_owned();
+pub(super) fn third_party_notices(package: &str) -> Result<String> {
+    let mut notices = format!("{package} is built from these crates and the libraries that they bundle.\n\n");
     let mut users_by_text = BTreeMap::<String, Vec<String>>::new();
-    for package in linked_packages()? {
+    for package in linked_packages(package)? {
         let field = |name| package[name].as_str().unwrap_or_default();
         let name = format!("{} {}", field("name"), field("version"));
         writeln!(notices, "{name}: {}", field("license"))?;
@@ -45,9 +44,9 @@ pub(super) fn third_party_notices() -> Result<String> {
     Ok(notices)
 }
 
-/// Returns the metadata of the binary's dependencies, without those needed only to build or test it.
-fn linked_packages() -> Result<Vec<Value>> {
-    let tree = ["tree", "--locked", "--package", "oncekey-cli", "--edges", "normal,no-proc-macro", "--prefix", "none"];
+/// Returns the metadata of a package's dependencies, without those needed only to build or test it.
+fn linked_packages(package: &str) -> Result<Vec<Value>> {
+    let tree = ["tree", "--locked", "--package", package, "--edges", "normal,no-proc-macro", "--prefix", "none"];
     let tree = read(cargo().args(tree))?;
     // Each line starts with a name and a version, as in `bytes v1.12.2`.
     let linked: BTreeSet<_> = tree.lines().filter_map(|line| line.split(" (").next()?.split_once(" v")).collect();
