@@ -150,7 +150,7 @@ class SharedConnection:
                 "because middleware is too late, and start background work with oncekey.after_commit"
             )
         for segment in self._segments[::-1]:
-            if not segment.is_kept and (segment.has_written or segment.handle.has_failed):
+            if not segment.is_kept:
                 await self.rollback_handle(segment.handle)
 
     async def commit(self) -> None:
@@ -220,10 +220,11 @@ class SharedConnection:
 
     async def _start_segment(self, handle: "Handle") -> None:
         segments, statements = self._segments, []
-        if segments and self._open_writes():
-            if await self._drop_last_if_read_only() and self._is_last(handle):
+        if self._open_writes() or (self.in_transaction and segments and not segments[-1].is_kept):
+            await self._drop_last_if_read_only()
+            if self._is_last(handle):
                 return
-        elif self.in_transaction:
+        if self.in_transaction and not self._open_writes():
             # Nothing needs to be undone any more.
             statements = [f"RELEASE {segment.savepoint}" for segment in segments if segment.savepoint][:1]
             segments.clear()

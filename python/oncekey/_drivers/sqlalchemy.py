@@ -5,8 +5,8 @@ where they are given a handle instead.
 """
 
 import asyncio
-from collections.abc import Awaitable, Coroutine, Sequence
-from contextlib import AbstractAsyncContextManager
+from collections.abc import Awaitable, Coroutine, Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, closing, contextmanager
 from typing import Any, TypeVar
 
 import sqlalchemy
@@ -63,7 +63,7 @@ def _refuse_outside_write(cursor: object, statement: str, *arguments: Any) -> No
     context = arguments[-1]
     if isinstance(cursor, _Cursor) or context is None or (shared := shared_connection(context.dialect)) is None:
         return
-    if shared.operation is not None and is_write(statement) and not context.execution_options.get("is_oncekey"):
+    if shared.operation is not None and is_write(statement):
         raise shared.fail(
             "this session got its connection before the operation began, so its writes would not be part of it; "
             "open the session in a dependency or in the handler, or end its earlier transaction first"
@@ -145,16 +145,36 @@ class _Connection(Connection):
                 raise
 
     async def execute(self, *statements: str) -> None:
-        for statement in statements:
-            self._usable().exec_driver_sql(statement, execution_options={"no_parameters": True, "is_oncekey": True})
+        if len(statements) > 1 and self._connection.dialect.driver == "asyncpg":
+            # SQLAlchemy would prepare the text, which allows only one statement.
+            with self._cursor():
+                await_only(self.native.driver_connection.execute("; ".join(statements)))
+        else:
+            with self._cursor() as cursor:
+                cursor.execute("; ".join(statements))
 
     async def fetch_row(self, statement: str, parameters: Sequence[object]) -> Sequence[Any]:
         if self._connection.dialect.paramstyle == "numeric_dollar":
             statement = number_placeholders(statement)
+        with self._cursor() as cursor:
+            cursor.execute(statement, parameters)
+            row: Sequence[Any] = cursor.fetchone()
+            return row
+
+    @contextmanager
+    def _cursor(self) -> Iterator[Any]:
+        """Bypasses SQLAlchemy's execution, which is slow and would log the key and the response."""
+        connection = self._usable()
         try:
-            return self._usable().exec_driver_sql(statement, tuple(parameters)).one()
-        except sqlalchemy.exc.StatementError as error:
-            error.hide_parameters = True  # They include the key and the response.
+            with closing(self.native.cursor()) as cursor:
+                yield cursor
+        except BaseException as error:
+            if not isinstance(error, Exception):
+                connection.invalidate(error)  # A cancelled statement leaves the connection in an unknown state.
+            elif connection.dialect.is_disconnect(error, self.native.dbapi_connection, None):  # type: ignore[arg-type]
+                # The server may have restarted, so replace the pool's other connections too, as SQLAlchemy does.
+                connection.engine.pool._invalidate(self.native, error)
+                connection.invalidate(error)
             raise
 
     async def close(self) -> None:
