@@ -87,8 +87,6 @@ enum Scenario {
     Memory,
     /// The FastAPI example on a transactional route, compared with the same application storing its own keys.
     Fastapi,
-    /// Transactional mode, compared with the same handler without oncekey.
-    Transactions,
     /// First executions, replays and sweeps as a PostgreSQL database grows.
     Growth,
     /// Checks that memory use and store size stay flat under a steady load.
@@ -157,7 +155,6 @@ async fn measure(scenario: Scenario, programs: &Programs, arguments: &Arguments)
         Scenario::Large => scenarios::throughput::large(programs, config).await,
         Scenario::Memory => scenarios::memory::run(&programs.gateway, quick).await,
         Scenario::Fastapi => fastapi::run(&programs.gateway, config).await,
-        Scenario::Transactions => scenarios::transactions::run(config).await,
         Scenario::Growth if quick => scenarios::growth::run(&programs.gateway, 500, 5000).await,
         Scenario::Growth => scenarios::growth::run(&programs.gateway, 10_000, records).await,
         Scenario::Soak if quick => scenarios::soak::run(&programs.gateway, Duration::from_secs(15)).await,

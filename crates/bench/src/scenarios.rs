@@ -7,4 +7,3 @@ pub(crate) mod replay;
 mod sizing;
 pub(crate) mod soak;
 pub(crate) mod throughput;
-pub(crate) mod transactions;

@@ -28,7 +28,7 @@ pub enum Cause {
     OwnerLost,
     /// The execution was still running at the end of a graceful shutdown.
     Shutdown,
-    /// A handler panicked, returned an error or misused its transaction.
+    /// The handler panicked.
     HandlerFailed,
     /// The application responded with success but did not commit the record in its transaction.
     NotCommitted,

@@ -185,7 +185,7 @@ impl RecordId {
         &self.0
     }
 
-    /// Derives an idempotency key for one step of the operation, such as a call to a provider.
+    /// Derives an idempotency key for a call to another service. `step` names the call, such as `charge`.
     ///
     /// The key differs between steps and is stable across attempts, even after the record expires.
     /// It is formatted as a version 4 UUID because providers check for that. Anyone who knows the

@@ -195,9 +195,6 @@ impl StatusSet {
 pub enum ResponseClass {
     /// Recorded and replayed.
     Completed,
-    /// Recorded and replayed like `Completed`, but the handler's writes are rolled back. Occurs
-    /// only in transactional mode.
-    Declined,
     /// Delivered to the client. A retry executes again.
     Failed,
     /// Delivered only to the client that sent the request. The key becomes free for any request.
@@ -248,37 +245,6 @@ impl RecordingPolicy {
             && self.listed_class(status).is_none()
             && location().is_some_and(|location| has_same_path(&location, path));
         if redirects_to_same_path { StatusCode::PERMANENT_REDIRECT } else { status }
-    }
-
-    /// Classifies a response in transactional mode (protocol rule G3).
-    ///
-    /// Uncommitted writes have no effect, so the result is never `Unknown`. A status in
-    /// `unknown_status` and an unlisted 5xx are `Failed`.
-    pub fn classify_in_transaction(&self, status: StatusCode) -> ResponseClass {
-        match self.listed_class(status) {
-            Some(ResponseClass::Released) => ResponseClass::Released,
-            None if !status.is_server_error() => Self::classify_recorded(status),
-            _ => ResponseClass::Failed,
-        }
-    }
-
-    /// Classifies a transactional response whose handler declared an outcome. This allows a 5xx to
-    /// be recorded.
-    pub fn classify_declared_in_transaction(declared: ResponseClass, status: StatusCode) -> ResponseClass {
-        match declared {
-            ResponseClass::Completed | ResponseClass::Declined => Self::classify_recorded(status),
-            ResponseClass::Failed | ResponseClass::Unknown => ResponseClass::Failed,
-            ResponseClass::Released => ResponseClass::Released,
-        }
-    }
-
-    /// A recorded response commits the handler's writes unless it has an error status.
-    fn classify_recorded(status: StatusCode) -> ResponseClass {
-        if status.is_client_error() || status.is_server_error() {
-            ResponseClass::Declined
-        } else {
-            ResponseClass::Completed
-        }
     }
 
     /// Parses `Oncekey-Outcome`, which takes precedence over [`Self::classify`].

@@ -17,8 +17,7 @@ pub enum Event {
     /// The owner records that nothing took effect, or a response that allows a retry.
     Fail,
     /// The owner frees the key for any request. This is allowed wherever [`Event::Fail`] is, but the
-    /// store deletes the record. If the handler has saved recovery points (finished steps that a retry
-    /// must not repeat), the record remains as `failed` so that they are not lost.
+    /// store deletes the record.
     Release,
     /// The owner records that the outcome is unknown.
     MarkUnknown(Cause),

@@ -6,9 +6,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use http::HeaderValue;
 use oncekey_core::policy::Policy;
-use oncekey_core::{EffectiveState, OwnerId, RecordId, State, Token, effective_state};
-use oncekey_store::{Clock, Fence, RecordSnapshot, StoreError, StoreHandle, TransactionHandle, fault};
+use oncekey_core::sql::Schema;
+use oncekey_core::{EffectiveState, OwnerId, RecordId, State, Token, claim_header, effective_state};
+use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle, fault};
 
 /// Proof that no part of the operation was executed. An error with this type in its source chain
 /// leaves the record `failed`. Any other error leaves the outcome unknown.
@@ -41,10 +43,7 @@ pub struct Attempt {
     pub previous_state: Option<State>,
     /// The route's policy.
     pub policy: Arc<Policy>,
-    /// The transaction, in transactional mode. The HTTP layer moves it to the request extensions.
-    pub transaction: Option<TransactionHandle>,
-    /// `None` in transactional mode, where the claim is valid while the transaction is open.
-    pub(crate) claim: Option<Arc<ConfirmedClaim>>,
+    pub(crate) claim: Arc<ConfirmedClaim>,
 }
 
 impl std::fmt::Debug for Attempt {
@@ -66,19 +65,21 @@ pub(crate) struct ConfirmedClaim {
 }
 
 impl Attempt {
-    /// Returns the operation ID and the claim's token, with which the store rejects a write from an
-    /// attempt that has been replaced. A handler needs them to save its progress as recovery points.
-    /// Returns `None` in transactional mode.
-    pub fn fence(&self) -> Option<Fence> {
-        self.claim.as_ref().map(|claim| Fence { id: self.id, token: claim.token })
+    /// Returns the claim to pass to `oncekey.complete`, or `None` if the route is not transactional.
+    pub fn claim_header(&self) -> Option<HeaderValue> {
+        self.policy.transactional.then(|| claim_header::encode(self.id, self.claim.token, &self.policy.recording))
+    }
+
+    /// Returns the PostgreSQL schema that holds the record, or `None` for any other store.
+    pub fn sql_schema(&self) -> Option<&Schema> {
+        self.claim.store.sql_schema()
     }
 
     /// Checks that this attempt may still execute. Call it immediately before sending the first
     /// byte. It can be called more than once.
     ///
     /// The check passes if the claim was confirmed less than one lease ago, counting time in
-    /// suspend. Otherwise it revalidates the claim with the store. It always passes in
-    /// transactional mode, where uncommitted work has no effect.
+    /// suspend. Otherwise it revalidates the claim with the store.
     ///
     /// The result holds for the remainder of the lease. If the process pauses for longer before
     /// sending, other nodes see the outcome as unknown. Under `on_unknown = "hold"`, they do not
@@ -86,9 +87,7 @@ impl Attempt {
     /// another node may take over, and the operation then executes twice with the same key.
     pub async fn begin(&self) -> Result<(), NotExecuted> {
         fault::point("before_send").await;
-        if let Some(claim) = &self.claim {
-            claim.confirm(self.id).await?;
-        }
+        self.claim.confirm(self.id).await?;
         fault::point("after_check").await;
         Ok(())
     }

@@ -17,7 +17,7 @@ const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);
 /// Keeps the multiplier from overflowing. Every delay reaches its maximum with fewer doublings.
 const MAX_DOUBLINGS: u32 = 16;
 
-/// Returns the delay before a transaction is tried again after `tries` conflicts or busy claims.
+/// Returns the delay before the next look for a commit, after `tries` looks have found none.
 pub(crate) fn contention(tries: u32) -> Duration {
     exponential(INITIAL_CONTENTION_DELAY, tries, MAX_CONTENTION_DELAY)
 }

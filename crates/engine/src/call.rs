@@ -4,14 +4,13 @@
 //! its own, which can differ from the route's current one. The type parameter `A` is the response
 //! that the executing call receives. Duplicates receive a `RecordedResponse` instead.
 
-use std::any::Any;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::record::Origin;
 use oncekey_core::{Cause, Fingerprint, Identity, Recipe, RecordedResponse};
-use oncekey_store::{QueuedRequest, TransactionalStore};
+use oncekey_store::QueuedRequest;
 use tokio::sync::oneshot;
 
 use crate::attempt::{Attempt, NotExecuted};
@@ -29,14 +28,10 @@ pub struct Call<A> {
     pub origin: Origin,
     /// The route's policy.
     pub policy: Arc<Policy>,
-    /// Executes the operation, once per granted claim. It is called again only after a
-    /// serialization failure or deadlock in transactional mode.
+    /// Executes the operation, once per granted claim.
     pub handler: Handler<A>,
-    /// Enables transactional mode, in which the handler's writes and the record commit atomically.
-    /// Otherwise the claim is written before execution and the outcome after it.
-    pub transactions: Option<Arc<dyn TransactionalStore>>,
-    /// Runs the request without a claim if the store is unavailable at claim time. With `None` or
-    /// in transactional mode, the request is rejected instead.
+    /// Runs the request without a claim if the store is unavailable at claim time. With `None`, the
+    /// request is rejected instead.
     pub fail_open: Option<FailOpenHandler<A>>,
     /// Queries the upstream about an unknown outcome under the `probe` policy.
     pub probe: Option<Probe>,
@@ -166,28 +161,15 @@ pub enum ExecutionResult<A> {
         /// Lets `continuation` supply the body for the record.
         capture: Option<StreamCapture>,
     },
-    /// The handler responded early and keeps running. Its final result is recorded. Transactional
-    /// mode does not support this and rolls back.
-    Continuing {
-        /// The immediate response for the original caller.
-        original: A,
-        /// The rest of the execution, within the same `upstream_timeout`.
-        continuation: BoxFuture<'static, ExecutionResult<A>>,
-    },
-    /// A callback produces the response inside the transaction
-    /// ([`oncekey_store::TransactionAction::BeforeCommit`]). Without a transaction, it never runs
-    /// and the outcome is unknown.
-    Deferred(DeferredExecution<A>),
     /// Nothing was executed.
     NotExecuted(NotExecuted),
-    /// The operation may have been executed. A transaction is rolled back and counts as not
-    /// executed. The cause is stored, and the details are logged.
+    /// The operation may have been executed. The cause is stored, and the details are logged.
     Ambiguous(Cause, String),
 }
 
 /// Delays the recording of a streamed response until its body is known (protocol rule R7).
 ///
-/// It is dropped unused in a transaction, and if the response does not complete the operation.
+/// It is dropped unused on a transactional route, and if the response does not complete the operation.
 #[derive(Debug)]
 pub struct StreamCapture {
     /// Receives the response with its body. If the sender is dropped, `upstream_timeout` passes or
@@ -198,17 +180,8 @@ pub struct StreamCapture {
     pub recorded: oneshot::Sender<()>,
 }
 
-/// Produces the result using the store's connection. It is called at most once, on a store thread,
-/// and may block.
-pub type DeferredExecution<A> = Box<dyn FnOnce(&dyn Any) -> ExecutionResult<A> + Send>;
-
 /// The outcome of a call.
 pub enum CallOutcome<A> {
-    /// This call's handler responded early and is still running. Retries get its final outcome.
-    Started {
-        /// The early response.
-        original: A,
-    },
     /// This call's handler ran and responded.
     Executed {
         /// The original response.

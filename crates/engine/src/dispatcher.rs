@@ -27,10 +27,7 @@ const MAX_COMMIT_CHECK_DELAY: Duration = Duration::from_secs(2);
 /// How long looking for a commit may delay an "in progress" reply.
 const COMMIT_CHECK_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Runs the calls of one response type on a node.
-///
-/// Dispatchers do not see each other's flights. If two of them get calls for the same record, the
-/// store grants one claim, exactly as it does for two nodes.
+/// Runs a node's calls.
 pub(crate) struct Dispatcher<A> {
     pub(crate) node: Arc<Node>,
     pub(crate) flights: Arc<SingleFlight<A>>,
@@ -114,7 +111,7 @@ impl<A: Send + 'static> Dispatcher<A> {
     async fn lead(&self, guard: LeaderGuard<A>, call: Box<Call<A>>, arrived: Instant) -> CallOutcome<A> {
         let deadline = Instant::now() + call.policy.timing.answer_timeout;
         let flight = Arc::clone(&guard.flight);
-        let recoverable = call.policy.can_recover(0) || call.transactions.is_some();
+        let recoverable = call.policy.can_recover(0);
         let commit_check = call.policy.transactional.then(|| (guard.id, call.fingerprint.clone()));
         let (leader, mut receiver) = Leader::new(Arc::clone(&self.node), guard, call, arrived, Span::current());
         // Boxed early because spawning would copy this large future several times.

@@ -10,7 +10,6 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::call::{Call, CallOutcome, SharedOutcome};
 use crate::dispatcher::Dispatcher;
-use crate::jobs::Jobs;
 use crate::node::Node;
 use crate::poller::PollResult;
 use crate::settings::Settings;
@@ -24,12 +23,11 @@ const POLL_RETRY_DELAY: Duration = Duration::from_millis(500);
 /// returned to the original caller.
 pub struct Engine<A> {
     dispatcher: Dispatcher<A>,
-    jobs: Jobs,
 }
 
 impl<A> Clone for Engine<A> {
     fn clone(&self) -> Self {
-        Self { dispatcher: self.dispatcher.clone(), jobs: self.jobs.clone() }
+        Self { dispatcher: self.dispatcher.clone() }
     }
 }
 
@@ -42,7 +40,7 @@ impl<A: Send + 'static> Engine<A> {
         settings: Settings,
     ) -> Result<Self, StoreError> {
         let node = Node::start(store.into(), clock, settings).await?;
-        Ok(Self { jobs: Jobs::new(Arc::clone(&node)), dispatcher: Dispatcher::new(node) })
+        Ok(Self { dispatcher: Dispatcher::new(node) })
     }
 
     /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.
@@ -58,12 +56,6 @@ impl<A: Send + 'static> Engine<A> {
     /// [`run`](Self::run) would return the same replay. Checking first only saves building a [`Call`].
     pub fn cached_replay(&self, id: RecordId, fingerprint: &Fingerprint) -> Option<SharedOutcome> {
         self.dispatcher.cached_replay(id, fingerprint)
-    }
-
-    /// Returns a handle for running jobs on this node. Jobs share its store, lease and limits, and
-    /// [`Engine::shutdown`] waits for them.
-    pub fn jobs(&self) -> Jobs {
-        self.jobs.clone()
     }
 
     /// Starts executing queued operations, at most `workers` at a time. Call this only once.

@@ -9,9 +9,6 @@
 //! the *waiters*. If the outcome applies only to the caller, as a 401 does, the leader *hands over*:
 //! the oldest waiter becomes the leader and executes its own request.
 //!
-//! There are two kinds of transactions. With `Call::transactions`, the engine opens one around the
-//! handler. With `Policy::transactional`, the application records the outcome in its own.
-//!
 //! The leader's future is allocated for every request, and is as large as the largest future that it
 //! awaits. To keep it small, the leader boxes the steps that an ordinary first execution does not need.
 //!
@@ -23,7 +20,6 @@ mod execute;
 mod fail_open;
 mod probe;
 mod sql_completion;
-mod transactional;
 
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
@@ -31,8 +27,7 @@ use std::time::Duration;
 
 use oncekey_core::{Cause, OwnerId, State, Token};
 use oncekey_store::{
-    BeginResult, Claim, ClaimResult, ExpectedRecord, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError,
-    TransactionalStore, fault,
+    Claim, ClaimResult, ExpectedRecord, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, fault,
 };
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -40,7 +35,6 @@ use tracing::{Instrument as _, Span};
 
 use self::context::{Caller, Context, Next, Replies};
 use self::execute::Granted;
-use self::transactional::Contention;
 use crate::attempt::{Attempt, ConfirmedClaim};
 use crate::call::{Call, CallOutcome, ExecutionMode, Handler, SharedOutcome};
 use crate::claim::{ClaimError, ClaimGuard, ClaimPurpose, ClaimReply, acquire_claim};
@@ -97,7 +91,6 @@ struct RetryState {
     attempts: u32,
     /// See [`Decision::may_have_run`]. Once set, it is never cleared.
     may_have_run: bool,
-    contention: Contention,
     /// The token of the record that a worker reserved. The worker may claim no other record.
     reserved: Option<Token>,
 }
@@ -157,17 +150,6 @@ impl<A: Send + 'static> Leader<A> {
             }
             Next::TryFailOpen if retry.may_have_run => Break(SharedOutcome::StoreUnavailable.into()),
             Next::TryFailOpen => Break(Box::pin(fail_open::run_if_allowed(&self.cx, self.call())).await),
-            Next::WaitForTransaction => {
-                drop(permit);
-                // This round does not count towards `MAX_CLAIMS`. The wait ends when the callers time out.
-                retry.claims -= 1;
-                retry.contention.wait_for_transaction(&mut self.cx).await
-            }
-            Next::RetryConflict => {
-                drop(permit);
-                retry.contention.back_off(&self.cx).await;
-                Continue(())
-            }
         }
     }
 
@@ -228,22 +210,13 @@ impl<A: Send + 'static> Leader<A> {
             }
         }
         fault::point("before_claim").await;
+        let ExecutionMode::Enqueue(request) = &call.mode else { return self.execute(retry).await };
         // If this node's lease has expired, `oncekey copy` may have moved the records to another store,
-        // and a write to the old store would be lost. An ordinary execution checks the lease in
-        // `Attempt::begin`. Enqueuing and transactions do not, so they are checked here.
-        let needs_lease_check = matches!(call.mode, ExecutionMode::Enqueue(_)) || call.transactions.is_some();
-        if needs_lease_check && !self.cx.node.confirm_store_in_service().await {
-            return if call.transactions.is_some() {
-                Next::reply(SharedOutcome::StoreUnavailable)
-            } else {
-                Next::TryFailOpen
-            };
+        // and a write to the old store would be lost. An execution checks the lease in `Attempt::begin`.
+        if !self.cx.node.confirm_store_in_service().await {
+            return Next::TryFailOpen;
         }
-        match (&call.mode, call.transactions.clone()) {
-            (ExecutionMode::Enqueue(request), _) => Box::pin(self.enqueue(request.clone(), retry)).await,
-            (_, Some(transactions)) => Box::pin(self.execute_in_transaction(&*transactions, retry)).await,
-            (_, None) => self.execute(retry).await,
-        }
+        Box::pin(self.enqueue(request.clone(), retry)).await
     }
 
     /// Stores the record and its request for a worker (protocol rule L2).
@@ -314,15 +287,15 @@ impl<A: Send + 'static> Leader<A> {
             self.cx.guard.recoverable = true;
         }
         self.count_record(retry);
-        let mut attempt = self.start_attempt(number, retry).await;
-        attempt.claim = Some(Arc::new(ConfirmedClaim {
+        let confirmed = ConfirmedClaim {
             store: node.store.clone(),
             clock: Arc::clone(&node.clock),
             token,
             owner: node.owner,
             heartbeat_at,
             lease: node.settings.lease,
-        }));
+        };
+        let attempt = self.start_attempt(number, Arc::new(confirmed), retry).await;
         let handler = Arc::clone(&self.call().handler);
         let granted = Granted { token, number, cause: retry.cause, is_dequeued, was_resent };
         let next = if self.cx.policy.transactional {
@@ -366,37 +339,6 @@ impl<A: Send + 'static> Leader<A> {
         self.call = None;
     }
 
-    /// Claims, runs the handler and records the outcome in one transaction.
-    async fn execute_in_transaction(&mut self, store: &dyn TransactionalStore, retry: &mut RetryState) -> Next<A> {
-        let claim = self.new_claim(retry);
-        let requested_at = self.cx.node.clock.elapsed();
-        let (number, transaction) = match transactional::begin(&self.cx, store, claim, &mut retry.contention).await {
-            Ok(BeginResult::Open { attempt, transaction }) => (attempt, transaction),
-            Ok(BeginResult::Exists(snapshot)) => return Next::Decide { snapshot, requested_at },
-            Ok(BeginResult::Busy) => return Next::WaitForTransaction,
-            Err(error) => return error.into(),
-        };
-        self.cx.guard.recoverable = true; // A retry finds out whether it committed.
-        let attempt = self.start_attempt(number, retry).await;
-        let handler = Arc::clone(&self.call().handler);
-        match transactional::run(
-            &mut self.cx,
-            transaction,
-            handler,
-            attempt,
-            retry.cause.is_some(),
-            &mut retry.contention,
-        )
-        .await
-        {
-            committed @ Next::Finish(Replies { waiters: SharedOutcome::Replayed { retryable: false, .. }, .. }) => {
-                self.count_record(retry);
-                committed
-            }
-            next => next,
-        }
-    }
-
     fn new_claim(&self, retry: &RetryState) -> Claim {
         let call = self.call();
         Claim {
@@ -423,7 +365,7 @@ impl<A: Send + 'static> Leader<A> {
     }
 
     /// Tells the waiters that a claim was granted, and describes the attempt for the handler.
-    async fn start_attempt(&self, number: u32, retry: &RetryState) -> Attempt {
+    async fn start_attempt(&self, number: u32, claim: Arc<ConfirmedClaim>, retry: &RetryState) -> Attempt {
         let id = self.cx.id();
         let mut previous_state = retry.replaces.filter(|expected| !expected.expired).map(|expected| expected.state);
         if retry.was_queued || retry.was_safe_to_retry {
@@ -448,7 +390,7 @@ impl<A: Send + 'static> Leader<A> {
         fault::point("after_claim").await;
         self.publish_fingerprint(retry);
         self.cx.guard.flight.set_phase(Phase::Running);
-        Attempt { id, number, previous_state, policy: Arc::clone(&self.cx.policy), transaction: None, claim: None }
+        Attempt { id, number, previous_state, policy: Arc::clone(&self.cx.policy), claim }
     }
 
     /// Sets the flight's fingerprint if the claim created a record. A retried record keeps its original one.

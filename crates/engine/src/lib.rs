@@ -5,8 +5,6 @@
 //! [`CallOutcome`]. Concurrent calls for one record cause one execution. Within a process, they
 //! wait for a single leader. Across processes, the store grants a single claim.
 //!
-//! [`Jobs`] is a simpler interface for background jobs and queue consumers, and has an example.
-//!
 //! # Terms
 //!
 //! A *node* is one running process. The concurrent calls for one record on a node form a *flight*.
@@ -25,7 +23,7 @@
 //! | Become the leader, or wait for it | `dispatcher`, `single_flight` |
 //! | Take a permit, check the quota and claim | `leader`, `claim` |
 //! | If a record exists, choose the next action | `decide` |
-//! | Run the handler and record its outcome | `leader::execute`, `leader::sql_completion`, `leader::transactional` |
+//! | Run the handler and record its outcome | `leader::execute`, `leader::sql_completion` |
 //! | Reply, or try again for a waiter if nothing ran | `leader` |
 //!
 //! # Cancellation
@@ -57,7 +55,6 @@ mod decide;
 mod dispatcher;
 mod engine;
 mod gauges;
-mod jobs;
 mod late_claims;
 mod leader;
 mod limiter;
@@ -81,11 +78,10 @@ mod worker;
 
 pub use attempt::{Attempt, NotExecuted};
 pub use call::{
-    Call, CallOutcome, DeferredExecution, ExecutionMode, ExecutionResult, FailOpenHandler, FailOpenResult, Handler,
-    Probe, ProbeResult, SharedOutcome, StreamCapture,
+    Call, CallOutcome, ExecutionMode, ExecutionResult, FailOpenHandler, FailOpenResult, Handler, Probe, ProbeResult,
+    SharedOutcome, StreamCapture,
 };
 pub use engine::Engine;
-pub use jobs::{InvalidJobError, Job, JobError, JobOutput, Jobs, JobsBuilder};
 pub use limiter::{FairLimiter, FairPermit, OVERLOAD_TIMEOUT, ScopeId};
 pub use node::sweep;
 pub use oncekey_store::fault;

@@ -200,8 +200,8 @@ impl Node {
         *self.last_heartbeat.lock()
     }
 
-    /// Returns whether the store is still in service. Call this before enqueuing or starting a
-    /// transaction, since neither verifies the lease. If the lease has expired, `oncekey copy` may
+    /// Returns whether the store is still in service. Call this before enqueuing, which does not
+    /// verify the lease. If the lease has expired, `oncekey copy` may
     /// have moved the records to another store, which would never see a new write.
     pub(crate) async fn confirm_store_in_service(&self) -> bool {
         let has_lease = || self.clock.elapsed().saturating_sub(self.last_heartbeat()) < self.settings.lease;

@@ -360,7 +360,7 @@ impl Shadow {
     async fn finish(&self, claim: ShadowClaim, class: ResponseClass) {
         let ShadowClaim { id, token, policy, on_outcome } = claim;
         let (predicted, outcome) = match class {
-            ResponseClass::Completed | ResponseClass::Declined => (ShadowOutcome::Execute, completed(KNOWN_STATUS)),
+            ResponseClass::Completed => (ShadowOutcome::Execute, completed(KNOWN_STATUS)),
             ResponseClass::Failed => (ShadowOutcome::Fail, failed()),
             ResponseClass::Released => (ShadowOutcome::Fail, Outcome { event: Event::Release, response: None }),
             // Under `on_unknown = "retry"`, the next request would execute again. Storing the shadow

@@ -3,14 +3,11 @@
 //! Attributes are limited to operation IDs, configured routes, numbers and fixed labels. They must
 //! never contain keys, scopes or body data.
 //!
-//! Each span reports its result in `oncekey.outcome`. Two of the values need an explanation: `busy`
-//! means that another open transaction holds the claim, and `declined` means that the response is
-//! recorded but the handler's writes are rolled back.
+//! Each span reports its result in `oncekey.outcome`.
 
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Event, RecordId};
-use oncekey_store::{BeginResult, ClaimResult, StoreError, TransactionResult};
-use tokio::time::error::Elapsed;
+use oncekey_store::ClaimResult;
 use tracing::Span;
 use tracing::field::Empty;
 
@@ -36,7 +33,7 @@ macro_rules! step_span {
     };
 }
 
-/// Covers a claim or the start of a transaction.
+/// Covers a claim.
 pub(crate) fn claim(parent: &Span, id: RecordId) -> Span {
     step_span!(parent, "claim", id, oncekey.attempt = Empty)
 }
@@ -68,10 +65,6 @@ pub(crate) fn record(parent: &Span, id: RecordId, event: Event) -> Span {
     step_span!(parent, "record", id, oncekey.event = event)
 }
 
-pub(crate) fn finish_transaction(parent: &Span, id: RecordId) -> Span {
-    step_span!(parent, "record", id, oncekey.event = Empty)
-}
-
 pub(crate) fn set_outcome(span: &Span, outcome: &'static str) {
     span.record("oncekey.outcome", outcome);
 }
@@ -86,26 +79,10 @@ pub(crate) fn on_claim(span: &Span, result: Result<&ClaimResult, &ClaimError>) {
     match result {
         Ok(ClaimResult::Granted { attempt, .. }) => set_outcome(span.record("oncekey.attempt", attempt), "granted"),
         Ok(ClaimResult::Exists(_)) => set_outcome(span, "exists"),
-        Err(error) => on_claim_error(span, *error),
-    }
-}
-
-/// Records the first result of `begin`, or the result that ends a wait for another transaction.
-pub(crate) fn on_begin(span: &Span, result: &Result<BeginResult, ClaimError>) {
-    match result {
-        Ok(BeginResult::Open { attempt, .. }) => set_outcome(span.record("oncekey.attempt", attempt), "granted"),
-        Ok(BeginResult::Exists(_)) => set_outcome(span, "exists"),
-        Ok(BeginResult::Busy) => set_outcome(span, "busy"),
-        Err(error) => on_claim_error(span, *error),
-    }
-}
-
-fn on_claim_error(span: &Span, error: ClaimError) {
-    match error {
-        ClaimError::Unavailable => set_error(span, "unavailable"),
-        ClaimError::Cancelled => set_outcome(span, "cancelled"),
-        ClaimError::Expired => set_error(span, "expired"),
-        ClaimError::Unreadable => set_error(span, "unreadable"),
+        Err(ClaimError::Unavailable) => set_error(span, "unavailable"),
+        Err(ClaimError::Cancelled) => set_outcome(span, "cancelled"),
+        Err(ClaimError::Expired) => set_error(span, "expired"),
+        Err(ClaimError::Unreadable) => set_error(span, "unreadable"),
     }
 }
 
@@ -127,61 +104,15 @@ pub(crate) fn on_execute<A>(span: &Span, result: &ExecutionResult<A>) {
             on_response(span, *class);
         }
         ExecutionResult::NotExecuted(_) => set_error(span, "not_executed"),
-        ExecutionResult::Continuing { .. } | ExecutionResult::Deferred(_) | ExecutionResult::Ambiguous(..) => {
-            set_error(span, "unknown");
-        }
+        ExecutionResult::Ambiguous(..) => set_error(span, "unknown"),
     }
 }
 
-pub(crate) fn on_response(span: &Span, class: ResponseClass) {
+fn on_response(span: &Span, class: ResponseClass) {
     match class {
         ResponseClass::Completed => set_outcome(span, "completed"),
-        ResponseClass::Declined => set_outcome(span, "declined"),
         ResponseClass::Failed => set_outcome(span, "failed"),
         ResponseClass::Released => set_outcome(span, "released"),
         ResponseClass::Unknown => set_error(span, "unknown"),
-    }
-}
-
-/// How the handler asked for its transaction to end.
-#[derive(Clone, Copy)]
-pub(crate) enum RequestedAction {
-    Commit,
-    RollBack,
-    /// The store has not run the deferred handler, so the transaction may still commit.
-    Undecided,
-}
-
-/// Records the requested action and the result of a transaction.
-///
-/// The span is an error if the result differs from the requested action. A conflict or an existing
-/// record is never an error, because the call then retries or uses that record.
-pub(crate) fn on_transaction_finish(
-    span: &Span,
-    result: &Result<Result<TransactionResult, StoreError>, Elapsed>,
-    requested: RequestedAction,
-) {
-    let event = match requested {
-        RequestedAction::Commit => Some("complete"),
-        RequestedAction::RollBack => Some("roll_back"),
-        RequestedAction::Undecided => None,
-    };
-    span.record("oncekey.event", event);
-
-    let wants_rollback = matches!(requested, RequestedAction::RollBack);
-    let (outcome, is_error) = match result {
-        Ok(Ok(TransactionResult::Recorded { .. })) => ("written", wants_rollback),
-        Ok(Ok(TransactionResult::RolledBack)) => ("rolled_back", !wants_rollback),
-        Ok(Ok(TransactionResult::RecordExists(_))) => ("exists", false),
-        Ok(Ok(TransactionResult::RetryableConflict)) => ("retry", false),
-        // A rollback needs no acknowledgement, because losing the connection also rolls back.
-        Ok(Err(_)) | Err(_) if wants_rollback => ("rolled_back", false),
-        Ok(Err(StoreError::MayHaveBeenApplied(_))) | Err(_) => ("unknown", true),
-        Ok(Err(_)) => ("unavailable", true),
-    };
-    if is_error {
-        set_error(span, outcome);
-    } else {
-        set_outcome(span, outcome);
     }
 }

@@ -13,8 +13,8 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
-use oncekey_core::{EffectiveState, Event, RecordedResponse, Scope, effective_state};
-use oncekey_store::{Outcome, ReservedOperation, RetrySchedule, StoreError};
+use oncekey_core::{EffectiveState, Scope, effective_state};
+use oncekey_store::{ReservedOperation, StoreError};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::Span;
@@ -179,9 +179,7 @@ async fn process<A: Send + 'static>(
         }
     };
     let Some(guard) = become_leader(&dispatcher, &call).await else { return };
-    let in_transaction = call.transactions.is_some();
     let completes_in_sql = call.policy.transactional;
-    let max_attempts = call.policy.max_attempts;
     let (leader, receiver) = Leader::new(Arc::clone(node), guard, Box::new(call), Instant::now(), Span::none());
     let shared = leader.run(Some(Reservation { snapshot: Box::new(reserved.snapshot.clone()), requested_at })).await;
     let outcome = receiver.await;
@@ -191,16 +189,6 @@ async fn process<A: Send + 'static>(
         // `oncekey.complete` completes the record but does not delete the queued request, so delete it
         // here.
         SharedOutcome::Replayed { retryable: false, .. } if completes_in_sql => discard(node, &reserved).await,
-        // The rollback also undid the claim and its attempt count. Count the attempt separately, or the
-        // operation would be retried forever.
-        SharedOutcome::Replayed { retryable: true, response, .. } if in_transaction => {
-            let is_final = outcome.as_ref().is_ok_and(|outcome| outcome.is_final_rejection(response));
-            // A rejection such as a 401 would recur with the same stored request. An attempt limit of
-            // zero makes `on_rollback` end the operation now.
-            let attempt_limit = if is_final { 0 } else { max_attempts };
-            on_rollback(node, &reserved, attempt_limit, Some(Arc::clone(response))).await;
-        }
-        SharedOutcome::NotExecuted if in_transaction => on_rollback(node, &reserved, max_attempts, None).await,
         _ => {}
     }
     if let Ok(CallOutcome::Shared(SharedOutcome::NotExecuted)) = outcome {
@@ -215,31 +203,6 @@ async fn discard(node: &Node, reserved: &ReservedOperation) {
         && let Err(error) = queue.discard(id, reserved.queue_token).await
     {
         tracing::warn!(operation = %id, %error, "cannot discard a queued request that will not be executed");
-    }
-}
-
-/// Counts a rolled-back attempt. Reschedules the operation or, at the attempt limit, fails it
-/// with its last response. If an earlier attempt may have taken effect, the record stays unknown.
-async fn on_rollback(
-    node: &Node,
-    reserved: &ReservedOperation,
-    max_attempts: u32,
-    response: Option<Arc<RecordedResponse>>,
-) {
-    let record = &reserved.snapshot.record;
-    let id = record.identity.id();
-    let attempts = record.attempts + 1;
-    if let Some(cause) = record.uncertainty() {
-        node.recorder.write(id, record.token, Outcome { event: Event::MarkUnknown(cause), response: None }).await;
-        // A rollback does not increase the attempt count of an unknown record, so workers would
-        // retry it forever. Leave further retries to the client.
-        discard(node, reserved).await;
-    } else if attempts < max_attempts {
-        node.recorder
-            .reschedule(id, record.token, RetrySchedule { delay: backoff::after_attempt(attempts), attempts })
-            .await;
-    } else {
-        node.recorder.write(id, record.token, Outcome { event: Event::Fail, response }).await;
     }
 }
 

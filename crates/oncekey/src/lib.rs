@@ -61,22 +61,9 @@
 //! - A handler runs to completion even if its client disconnects. The [`Attempt`] request extension
 //!   holds the operation ID and the attempt number.
 //! - gRPC calls send the key as `idempotency-key` metadata and receive oncekey's errors as gRPC statuses.
-//! - In [transactional mode](#transactional-mode), the handler's writes and the record commit
-//!   atomically, so an outcome never stays unknown for long.
-//! - Outside HTTP, [`Jobs`] runs any async operation once, such as handling a queue message.
-//!
-//! # Transactional mode
-//!
-//! [`Route::transactional`] and [`Job::transactional`] run the claim, the handler and the recording
-//! in one database transaction.
-//!
-//! - A 2xx or 3xx response commits together with the handler's writes.
-//! - A 4xx response is recorded, and the handler's writes are rolled back.
-//! - A 5xx or retryable response, a panic, an error or a crash rolls back everything. A retry executes again.
-//!
-//! Effects outside the database, such as a call to a payment provider, survive a rollback and are
-//! repeated on retry. Handlers with such effects should use recovery points (`postgres::PgSteps`)
-//! instead.
+//! - On a transactional route, the handler commits its rows and its response in one PostgreSQL
+//!   transaction, so a crash leaves no unknown outcome. Queue consumers can do the same without HTTP.
+//!   See the `postgres` module.
 //!
 //! # Caveats
 //!
@@ -94,26 +81,24 @@
 //! - `tower`: the HTTP layer without a dependency on axum.
 //! - `sqlite`: the embedded store.
 //! - `postgres`: a store shared by multiple nodes.
-//! - `sqlx`: PostgreSQL transactional mode with sqlx.
+//! - `sqlx`: claims in sqlx transactions.
 //! - `redis`: the Redis store, which has a weaker guarantee.
 //! - `tiered`: Redis as a cache in front of PostgreSQL.
 //! - `encryption`: encrypts recorded responses and fingerprints in any store.
 //!
-//! All features except `axum` and `tower` compile C code (SQLite or cryptography). Jobs and the
-//! memory store are always available.
+//! All features except `axum` and `tower` compile C code (SQLite or cryptography). The memory
+//! store is always available.
 
 pub use oncekey_core::{Namespace, RecordId, State};
-pub use oncekey_engine::{
-    Attempt, InvalidJobError, Job, JobError, JobOutput, Jobs, JobsBuilder, NotExecuted, Settings,
-};
-pub use oncekey_store::{MemoryStore, StoreError, StoreHandle, SystemClock, TransactionalStore};
+pub use oncekey_engine::{Attempt, NotExecuted, Settings};
+pub use oncekey_store::{MemoryStore, StoreError, StoreHandle, SystemClock};
 #[cfg(feature = "tower")]
 pub use oncekey_tower::{
-    AsyncMode, BuildError, CompletionHandle, DeferredResponse, ForwardAuth, Idempotency, IdempotencyLayer,
-    InvalidScope, Oncekey, OncekeyBuilder, RequestBody, ResponseBody, Route, RouteError, ScopeExtractor,
+    AsyncMode, BuildError, ForwardAuth, Idempotency, IdempotencyLayer, InvalidScope, Oncekey, OncekeyBuilder,
+    RequestBody, ResponseBody, Route, RouteError, ScopeExtractor,
 };
 
-/// Types for the less common options of routes and jobs.
+/// Types for the less common options of routes.
 pub mod policy {
     pub use oncekey_core::fingerprint::Field;
     pub use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
@@ -128,7 +113,7 @@ pub mod policy {
 /// Encryption at rest for any store. See `oncekey-store-sealed` for what is encrypted.
 #[cfg(feature = "encryption")]
 pub mod encryption {
-    pub use oncekey_store_sealed::{EncryptedStore, EncryptedTransactions, Keys, KeysError, PlaintextPolicy};
+    pub use oncekey_store_sealed::{EncryptedStore, Keys, KeysError, PlaintextPolicy};
 }
 
 #[cfg(feature = "postgres")]
@@ -152,12 +137,10 @@ mod guide {
     mod stores {}
     #[doc = include_str!("../../../docs/library/transactions.md")]
     mod transactions {}
-    #[doc = include_str!("../../../docs/library/recovery-points.md")]
-    mod recovery_points {}
     #[doc = include_str!("../../../docs/library/async.md")]
     mod async_routes {}
     #[doc = include_str!("../../../docs/library/grpc.md")]
     mod grpc {}
-    #[doc = include_str!("../../../docs/library/jobs.md")]
-    mod jobs {}
+    #[doc = include_str!("../../../docs/library/consumers.md")]
+    mod consumers {}
 }

@@ -59,7 +59,7 @@ static LOCK_TARGETS: Statement = Statement::new(|| {
 /// The columns that an audit entry copies from a changed record.
 const AUDITED_COLUMNS: &str = "namespace, scope_source, account_id, idempotency_key, route, before";
 
-/// Deletes the targets with their steps and queued requests. Writes audit entries if there is an
+/// Deletes the targets with their queued requests. Writes audit entries if there is an
 /// operator (`$5` to `$9`).
 static PURGE: Statement = Statement::new(|| {
     format!(
@@ -70,8 +70,6 @@ static PURGE: Statement = Statement::new(|| {
              INSERT INTO oncekey.idempotency_audit (
                  created_at, action, id, {AUDITED_COLUMNS}, operator_name, interface, source_address, reason, call_id)
              SELECT {NOW}, 'purge', id, {AUDITED_COLUMNS}, $5, $6, $7, $8, $9 FROM purged WHERE $5 IS NOT NULL
-         ), deleted_steps AS (
-             DELETE FROM oncekey.idempotency_steps AS step USING purged WHERE step.id = purged.id
          ), deleted_requests AS (
              DELETE FROM oncekey.idempotency_queue AS queued USING purged WHERE queued.id = purged.id
          )

@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use oncekey_core::Namespace;
+use oncekey_core::sql::Schema;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
@@ -77,6 +78,10 @@ impl Server {
 
     pub(crate) fn namespace(&self) -> &Namespace {
         &self.options.namespace
+    }
+
+    pub(crate) fn schema(&self) -> &Schema {
+        &self.options.schema
     }
 
     /// Adapts a statement to the store's schema.

@@ -142,18 +142,6 @@ impl PgError {
         matches!(self.rejection_code(), Some(&SqlState::T_R_DEADLOCK_DETECTED | &SqlState::T_R_SERIALIZATION_FAILURE))
     }
 
-    #[cfg(feature = "tower")]
-    pub(crate) fn is_lock_timeout(&self) -> bool {
-        self.rejection_code() == Some(&SqlState::LOCK_NOT_AVAILABLE)
-    }
-
-    /// Whether the statement that writes a transaction's record signalled a conflict. It may divide
-    /// by zero on purpose to abort the transaction (see `transactions/record.rs`).
-    #[cfg(feature = "tower")]
-    pub(crate) fn is_record_conflict(&self) -> bool {
-        matches!(self.rejection_code(), Some(&SqlState::UNIQUE_VIOLATION | &SqlState::DIVISION_BY_ZERO))
-    }
-
     /// Converts the error of a read, or of a write that was rejected or never sent.
     ///
     /// Authentication and privilege errors are retryable here. The password may be in rotation or

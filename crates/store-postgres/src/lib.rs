@@ -21,9 +21,6 @@
 //! # }
 //! ```
 //!
-//! With the `tower` feature, `PgTransactions` commits a handler's rows and its record in one
-//! transaction. With the `sqlx` feature, `SqlxTransactions` does the same for sqlx.
-//!
 //! # Limitations
 //!
 //! - The guarantee level is `at_most_once` only if commits are durable on every failover target.
@@ -45,8 +42,6 @@ mod schema;
 mod shadow;
 mod sql;
 mod store;
-#[cfg(feature = "tower")]
-mod transactions;
 mod transfer;
 
 pub use error::SchemaError;
@@ -56,10 +51,3 @@ pub use schema::functions::{FunctionStatus, inspect_functions};
 pub use schema::preflight::{PreflightReport, preflight};
 pub use schema::{MigrationReport, migrate, migration_sql};
 pub use store::PostgresStore;
-#[cfg(feature = "tower")]
-pub use transactions::{
-    Isolation, NoTransactionError, PgRecoveryPoints, PgSavepoint, PgSteps, PgStepsError, PgTransaction,
-    PgTransactionError, PgTransactions, TransactionOptions,
-};
-#[cfg(feature = "sqlx")]
-pub use transactions::{SqlxConnection, SqlxTransaction, SqlxTransactions};

@@ -26,12 +26,6 @@ use crate::sql::{FEW_ROWS_HINT, Statement};
 /// Maximum records per statement. Limits both latency and the memory used by bodies.
 pub(crate) const MAX_BATCH: usize = 32;
 
-/// Reads a record and its response.
-#[cfg(feature = "tower")]
-pub(crate) async fn get(session: &Session, id: RecordId) -> Result<Option<RecordSnapshot>, PgError> {
-    get_many(session, &[id]).await?.pop().unwrap_or(Ok(None))
-}
-
 /// Reads records and responses in the order of `ids`. A corrupt record does not fail the others.
 pub(crate) async fn get_many(
     session: &Session,

@@ -98,11 +98,6 @@ impl PostgresStore {
         schema::identity(&self.scans).await.map_err(PgError::into_open_error)
     }
 
-    #[cfg(feature = "tower")]
-    pub(crate) fn server(&self) -> &Arc<Server> {
-        self.scans.server()
-    }
-
     /// Picks a session for a short statement, round-robin.
     fn lookup_session(&self) -> &Session {
         let next = self.next.fetch_add(1, Ordering::Relaxed);
@@ -251,7 +246,8 @@ impl Store for PostgresStore {
     }
 
     fn into_handle(self: Arc<Self>) -> StoreHandle {
-        StoreHandle::full(self).with_sql_completion()
+        let schema = self.scans.server().schema().clone();
+        StoreHandle::full(self).with_sql_completion(schema)
     }
 }
 

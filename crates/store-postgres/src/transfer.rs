@@ -89,7 +89,6 @@ static EXPORT: Statement = Statement::new(|| {
              SELECT * FROM oncekey.idempotency_keys WHERE id = ANY (ARRAY({running_ids})) AND claim_no > $2 AND {in_namespace}
          ), page AS (
              SELECT {RECORD_COLUMNS}, k.response_headers, k.response_body, queue_entry.*,
-                 (SELECT json_agg(step)::text FROM oncekey.idempotency_steps AS step WHERE step.id = k.id) AS steps,
                  sum(coalesce(octet_length(k.response_body), 0) + coalesce(octet_length(queue_entry.request), 0))
                      OVER (ORDER BY k.claim_no ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes_before
              FROM (SELECT * FROM candidates ORDER BY claim_no LIMIT $4) AS k
@@ -128,7 +127,7 @@ fn decode(row: &Row) -> Result<ExportedRecord, PgError> {
         Ok::<_, PgError>(QueueEntry { request, token, since, due })
     };
     let queued = row.try_get::<_, Option<_>>("enqueued_at")?.map(queue_entry).transpose()?;
-    Ok(ExportedRecord { record, response, queued, recovery_points: row.try_get("steps")? })
+    Ok(ExportedRecord { record, response, queued })
 }
 
 /// Inserts the records that do not exist yet. Returns the IDs of conflicts: records that already exist
@@ -163,13 +162,12 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
     input.add("response_status", Type::INT2_ARRAY, |row| row.record.response_status.map(u16::cast_signed));
     input.add("response_headers", Type::BYTEA_ARRAY, |row| Some(row.response.as_ref()?.encode_head()));
     input.add("response_body", Type::BYTEA_ARRAY, |row| Some(&row.response.as_ref()?.body.stored_bytes()?[..]));
-    // The columns up to here belong to `idempotency_keys`. The rest describe the request and the steps.
+    // The columns up to here belong to `idempotency_keys`. The rest describe the request.
     let columns = input.names.join(", ");
     input.add("request", Type::BYTEA_ARRAY, |row| Some(&row.queued.as_ref()?.request.0[..]));
     input.add("queue_token", Type::BYTEA_ARRAY, |row| Some(&row.queued.as_ref()?.token.as_bytes()[..]));
     input.add("enqueued_at", Type::TIMESTAMPTZ_ARRAY, |row| Some(PgTimestamp(row.queued.as_ref()?.since)));
     input.add("due_at", Type::TIMESTAMPTZ_ARRAY, |row| row.queued.as_ref()?.due.map(PgTimestamp));
-    input.add("steps", Type::TEXT_ARRAY, |row| row.recovery_points.as_deref());
 
     // A request without a due time gets the next `turn` (round-robin position) of its scope, as in
     // `queue::enqueue`. The last SELECT finds the conflicts among the records that were not inserted.
@@ -180,7 +178,7 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
              ON CONFLICT (id) DO NOTHING RETURNING id
          ), added AS (
              SELECT *, hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0) AS scope FROM input
-             WHERE (request IS NOT NULL OR steps IS NOT NULL) AND (id IN (SELECT id FROM inserted)) IS TRUE
+             WHERE request IS NOT NULL AND (id IN (SELECT id FROM inserted)) IS TRUE
          ), stored_requests AS (
              INSERT INTO oncekey.idempotency_queue (namespace, id, token, request, enqueued_at, scope, due_at, turn)
              SELECT namespace, id, queue_token, request, greatest(enqueued_at, created_at), scope, due_at,
@@ -191,10 +189,6 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
              FROM added, oncekey.idempotency_turns WHERE request IS NOT NULL
              ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request,
                  enqueued_at = excluded.enqueued_at, turn = excluded.turn, due_at = excluded.due_at
-         ), stored_steps AS (
-             INSERT INTO oncekey.idempotency_steps
-             SELECT step.* FROM added, json_populate_recordset(NULL::oncekey.idempotency_steps, steps::json) AS step
-             ON CONFLICT DO NOTHING
          )
          SELECT id FROM input WHERE id NOT IN (SELECT id FROM inserted) AND (
              SELECT k.token <> input.token OR k.status <> input.status FROM oncekey.idempotency_keys AS k WHERE k.id = input.id)"

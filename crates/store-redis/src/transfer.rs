@@ -119,7 +119,7 @@ async fn export_record(client: &RedisClient, id: RecordId) -> Result<Option<Expo
         };
         queued = Some(QueueEntry { request, token: ticket.token, since: ticket.since, due });
     }
-    Ok(Some(ExportedRecord { record, response: value.response()?, queued, recovery_points: None }))
+    Ok(Some(ExportedRecord { record, response: value.response()?, queued }))
 }
 
 /// Inserts a record unless it exists. Returns `false` if the existing one has another token or state.

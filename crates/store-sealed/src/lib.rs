@@ -39,9 +39,7 @@ mod envelope;
 mod keys;
 mod rekey;
 mod store;
-mod transactions;
 
 pub use keys::{KeyId, Keys, KeysError};
 pub use rekey::RekeyStats;
 pub use store::{EncryptedStore, PlaintextPolicy};
-pub use transactions::EncryptedTransactions;

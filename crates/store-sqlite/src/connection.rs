@@ -2,7 +2,6 @@
 
 pub(crate) mod erase;
 pub(crate) mod reader;
-pub(crate) mod sandbox;
 pub(crate) mod writer;
 
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};

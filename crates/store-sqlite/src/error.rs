@@ -62,8 +62,6 @@ pub(crate) enum Error {
     /// An invalid argument or unsupported environment.
     #[error("{0}")]
     Rejected(&'static str),
-    #[error("a handler's statement rolled back the shared transaction (ON CONFLICT ROLLBACK or a full disk)")]
-    BatchAborted,
     #[error("{path}: {error}")]
     File { path: PathBuf, error: std::io::Error },
     #[error(transparent)]
@@ -107,7 +105,7 @@ impl Error {
 
     /// Converts the error of a failed COMMIT.
     ///
-    /// A busy database or a deferred constraint violation stops the commit before it is written. A
+    /// A busy database stops the commit before it is written. A
     /// full disk is also safe: SQLite writes the commit frame last, so that frame is either missing
     /// or torn and fails its checksum. After any other error, especially a failed fsync, the commit
     /// frame may be in the log and crash recovery would apply it.
@@ -115,7 +113,7 @@ impl Error {
         let applied_nothing = match &self {
             Self::Sqlite(error) => {
                 let code = error.sqlite_error_code();
-                is_busy(error) || matches!(code, Some(ErrorCode::DiskFull | ErrorCode::ConstraintViolation))
+                is_busy(error) || code == Some(ErrorCode::DiskFull)
             }
             _ => false,
         };

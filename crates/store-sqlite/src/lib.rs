@@ -37,13 +37,10 @@ mod schema;
 mod shadow;
 mod sql;
 mod store;
-mod transactions;
 mod transfer;
 
 pub use error::SchemaError;
 pub use guarantee::expected_guarantee;
 pub use options::SqliteOptions;
-pub use rusqlite;
 pub use schema::{MigrationReport, migrate};
 pub use store::SqliteStore;
-pub use transactions::handle::{NoTransactionError, SqliteTransaction};

@@ -20,7 +20,6 @@ pub struct SqliteOptions {
     pub(crate) busy_timeout: Duration,
     pub(crate) queue_capacity: usize,
     pub(crate) checkpoint_pages: u32,
-    pub(crate) work_timeout: Duration,
     /// Limits the database size, so that tests can fill it.
     pub(crate) max_pages: Option<u32>,
 }
@@ -35,7 +34,6 @@ impl SqliteOptions {
             busy_timeout: Duration::from_secs(5),
             queue_capacity: 8192,
             checkpoint_pages: 8000,
-            work_timeout: Duration::from_secs(1),
             max_pages: None,
         }
     }
@@ -72,15 +70,6 @@ impl SqliteOptions {
     #[must_use]
     pub fn with_checkpoint_pages(mut self, pages: u32) -> Self {
         self.checkpoint_pages = pages;
-        self
-    }
-
-    /// Sets how long an [`SqliteTransaction`](crate::SqliteTransaction) closure may occupy the shared
-    /// writer. After this time its statement is interrupted and the batch accepts no more closures.
-    /// Defaults to 1s.
-    #[must_use]
-    pub fn with_work_timeout(mut self, timeout: Duration) -> Self {
-        self.work_timeout = timeout;
         self
     }
 }

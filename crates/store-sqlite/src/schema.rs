@@ -17,18 +17,6 @@ const APPLICATION_ID: i64 = 0x6f6b_6579;
 /// The schema version. Versions 1 to 7 belong to development builds and are refused.
 pub(crate) const VERSION: u32 = 8;
 
-/// The tables of `schema/tables.sql`.
-const TABLES: [&str; 8] =
-    ["audit", "copy_marker", "nodes", "queue", "queued_bytes", "queued_requests", "records", "responses"];
-
-/// The table of shadow mode counts, which is created on first use.
-const SHADOW_COUNTS: &str = "shadow_counts";
-
-/// Returns whether `name` is one of oncekey's tables, which applications must not access.
-pub(crate) fn is_internal_table(name: &str) -> bool {
-    TABLES.iter().chain([&SHADOW_COUNTS]).any(|table| table.eq_ignore_ascii_case(name))
-}
-
 /// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MigrationReport {

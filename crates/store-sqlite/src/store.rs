@@ -1,6 +1,5 @@
 //! The store type and its trait implementations, which delegate to `records`, `admin`, `queue` and `shadow`.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -13,7 +12,6 @@ use oncekey_store::{
     Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
     StoreHandle, SweepStats, WriteResult, resolve_as_admin,
 };
-use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 use crate::admin::audit_log::{self, LogSweep};
@@ -40,17 +38,13 @@ pub struct SqliteStore {
     // Fields drop in order, and the writer must close after the readers. SQLite removes the
     // write-ahead log when the last connection closes, which a read-only connection cannot do.
     /// Threads for short reads.
-    pub(crate) lookups: Arc<ReaderPool>,
+    pub(crate) lookups: ReaderPool,
     /// A thread for slow reads, such as listings.
     pub(crate) scans: ReaderPool,
-    /// Started by the first call to [`SqliteStore::query`].
-    pub(crate) queries: OnceCell<ReaderPool>,
-    pub(crate) writer: Arc<Writer>,
+    pub(crate) writer: Writer,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) database: DatabaseFile,
     pub(crate) options: SqliteOptions,
-    /// The records that have an open transaction.
-    pub(crate) locked_ids: Arc<Mutex<HashSet<RecordId>>>,
     commits: Arc<AtomicU64>,
     /// Set once the quota index exists.
     scopes_indexed: OnceCell<()>,
@@ -71,12 +65,11 @@ impl SqliteStore {
         let database = schema::check(&options)?;
         let commits = Arc::new(AtomicU64::new(0));
         // Two threads, so that one large body does not delay all other replays.
-        let lookups = Arc::new(ReaderPool::start(&database, &options, "oncekey-reader", 2, None)?);
-        let scans = ReaderPool::start(&database, &options, "oncekey-scanner", 1, None)?;
-        let writer = Arc::new(Writer::start(database.clone(), options.clone(), clock.clone(), commits.clone())?);
-        let (queries, scopes_indexed) = (OnceCell::new(), OnceCell::new());
-        let locked_ids = Arc::default();
-        Ok(Self { lookups, scans, queries, writer, clock, database, options, locked_ids, commits, scopes_indexed })
+        let lookups = ReaderPool::start(&database, &options, "oncekey-reader", 2)?;
+        let scans = ReaderPool::start(&database, &options, "oncekey-scanner", 1)?;
+        let writer = Writer::start(database.clone(), options.clone(), clock.clone(), commits.clone())?;
+        let scopes_indexed = OnceCell::new();
+        Ok(Self { lookups, scans, writer, clock, database, options, commits, scopes_indexed })
     }
 
     /// Returns the number of transactions that this store has committed, for measuring batching.

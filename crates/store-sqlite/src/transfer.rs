@@ -106,7 +106,7 @@ fn export(connection: &Connection, namespace: &Namespace, cursor: Option<&Cursor
             State::Completed | State::Failed => None,
         };
         bytes += response.as_deref().map_or(0, body_size) + queued.as_ref().map_or(0, |entry| entry.request.0.len());
-        page.records.push(ExportedRecord { record: stored.record, response, queued, recovery_points: None });
+        page.records.push(ExportedRecord { record: stored.record, response, queued });
         if page.records.len() == usize::from(PAGE_RECORDS) || bytes >= PAGE_BYTES as usize {
             page.next = Some(Cursor(stored.seq.to_string()));
             break;

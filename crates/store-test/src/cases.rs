@@ -14,5 +14,3 @@ pub mod reencrypt;
 pub mod responses;
 pub mod shadow;
 pub mod sweep;
-pub mod transaction_begin;
-pub mod transaction_finish;

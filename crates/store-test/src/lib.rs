@@ -15,8 +15,6 @@
 //! # let _ = memory();
 //! ```
 //!
-//! Stores that support transactional mode also run [`transaction_suite!`] with a [`TransactionFixture`].
-//!
 //! Each case is an `async fn(Fixture)` in [`cases`] that panics on failure, so negative controls
 //! can call it with a broken store. A test checks that the macros list every case. Store-specific
 //! behavior belongs in the store's own tests.
@@ -32,10 +30,8 @@ mod faulty;
 mod fixture;
 mod gate;
 mod log_capture;
-mod scripted;
 mod suite;
 mod throughput;
-mod transaction_fixture;
 
 pub use clock::advance_time;
 pub use expect::{existing_record, fenced, granted, written};
@@ -43,6 +39,4 @@ pub use faulty::{Fault, FaultyStore, Op};
 pub use fixture::{Fixture, LEASE, START, block_on, insert_completed};
 pub use gate::Gate;
 pub use log_capture::{Log, SubscriberGuard, set_subscriber};
-pub use scripted::{BeginFault, FinishFault, RowBuffer, ScriptedTransactions};
 pub use throughput::throughput;
-pub use transaction_fixture::{Rows, TransactionFixture, expect_open};

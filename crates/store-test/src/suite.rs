@@ -203,36 +203,3 @@ macro_rules! namespace_suite {
         }
     };
 }
-
-/// Like [`suite!`], but for a [`TransactionalStore`](oncekey_store::TransactionalStore). `$fixture`
-/// must return a [`TransactionFixture`](crate::TransactionFixture).
-#[macro_export]
-macro_rules! transaction_suite {
-    ($fixture:path) => {
-        $crate::suite! {
-            @$fixture;
-            transaction_begin:
-                open_transaction_blocks_duplicate
-                only_one_of_two_processes_commits
-                only_one_concurrent_transaction_commits
-                transactions_on_distinct_records_all_commit
-                committed_record_blocks_begin
-                plain_claim_blocks_begin
-                transaction_retries_failed_record
-                transaction_replaces_expired_record
-                changed_record_blocks_begin
-                transaction_executes_queued_operation
-                purged_operation_never_commits
-                cancelled_begin_releases_record;
-            transaction_finish:
-                commit_writes_row_and_record
-                record_only_commit_discards_rows
-                rollback_discards_row_and_record
-                dropped_transaction_rolls_back
-                rollback_preserves_previous_record
-                committed_record_is_fenced
-                large_response_is_committed
-                open_transaction_does_not_block_store;
-        }
-    };
-}

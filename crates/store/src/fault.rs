@@ -15,11 +15,10 @@
 //! | Point | Position |
 //! |---|---|
 //! | `before_claim` | Before the leader calls the store |
-//! | `after_claim` | After the claim is durable or its transaction is open, before the handler |
+//! | `after_claim` | After the claim is durable, before the handler |
 //! | `before_send` | Before each claim age check (gateway: before connecting and before sending) |
 //! | `after_check` | After that check, before the first byte |
-//! | `before_record` | After the upstream responds, before the outcome is written or committed |
-//! | `commit_sent` | After a PostgreSQL transaction's COMMIT is sent, before it is acknowledged |
+//! | `before_record` | After the upstream responds, before the outcome is written |
 //! | `before_probe` | Before the upstream is probed |
 //! | `after_probe` | After the probe returns, before its result is recorded |
 //! | `before_reply` | After the outcome is durable |
@@ -48,10 +47,6 @@
 //! | `skip_cache_invalidation` | Does not invalidate the cache tier after admin changes (A3) |
 //! | `accept_without_storing` | Accepts a request without storing it (L2) |
 //! | `no_drain` | Does not wait for running executions at shutdown (D4) |
-//! | `commit_errors` | Commits a transaction after a retryable response (G3) |
-//! | `assume_commit_succeeded` | Treats an ambiguous commit as successful (G3) |
-//! | `commit_rows_on_error` | Commits the handler's rows with a recorded error response (G3) |
-//! | `commit_record_separately` | Commits the handler's rows and the record separately (G3) |
 //! | `shadow_claims_are_real` | Makes shadow claims in the real namespace |
 //! | `trust_content_length` | Ignores `Transfer-Encoding` (H1) |
 //! | `leave_unread_body` | Ignores `Content-Length` and parses the body as a request (H3) |

@@ -4,6 +4,8 @@ use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use oncekey_core::sql::Schema;
+
 use crate::{OperationQueue, ShadowStats, Store, StoreAdmin, StoreError};
 
 /// A [`Store`] and its optional capabilities. It is cheap to clone and dereferences to the store.
@@ -34,7 +36,7 @@ struct Parts {
     queue: Option<Arc<dyn OperationQueue>>,
     shadow_stats: Option<Arc<dyn ShadowStats>>,
     is_encrypted: bool,
-    sql_completion: bool,
+    sql_schema: Option<Schema>,
 }
 
 impl StoreHandle {
@@ -51,7 +53,7 @@ impl StoreHandle {
             queue: None,
             shadow_stats: None,
             is_encrypted: false,
-            sql_completion: false,
+            sql_schema: None,
         }))
     }
 
@@ -88,7 +90,7 @@ impl StoreHandle {
             shadow_stats: self.0.shadow_stats.is_some().then(|| wrapper.clone() as _),
             store: wrapper,
             is_encrypted: self.0.is_encrypted,
-            sql_completion: self.0.sql_completion,
+            sql_schema: self.0.sql_schema.clone(),
         }))
     }
 
@@ -99,21 +101,21 @@ impl StoreHandle {
         self
     }
 
-    /// Returns whether this store, or one that it wraps, encrypts its records.
-    pub fn is_encrypted(&self) -> bool {
-        self.0.is_encrypted
-    }
-
-    /// Declares that applications can complete the store's records by calling `oncekey.complete`.
+    /// Declares that applications can complete the store's records by calling `complete` in `schema`.
     #[must_use]
-    pub fn with_sql_completion(mut self) -> Self {
-        Arc::make_mut(&mut self.0).sql_completion = true;
+    pub fn with_sql_completion(mut self, schema: Schema) -> Self {
+        Arc::make_mut(&mut self.0).sql_schema = Some(schema);
         self
     }
 
     /// Returns whether applications can call `oncekey.complete`. It cannot write encrypted records.
     pub fn supports_sql_completion(&self) -> bool {
-        self.0.sql_completion && !self.0.is_encrypted
+        self.0.sql_schema.is_some() && !self.0.is_encrypted
+    }
+
+    /// Returns the PostgreSQL schema of the SQL interface, if the store has one.
+    pub fn sql_schema(&self) -> Option<&Schema> {
+        self.0.sql_schema.as_ref()
     }
 
     /// Returns the administrative interface, or an error if the store has none.

@@ -10,12 +10,10 @@
 //! | [`StoreAdmin`] | The admin API, operator commands and store gauges |
 //! | [`OperationQueue`] | Asynchronous routes |
 //! | [`ShadowStats`] | Shadow mode |
-//! | [`TransactionalStore`] | Transactional mode |
 //! | [`transfer::StoreTransfer`] | `oncekey copy` |
 //!
 //! Only `Store` is required. A [`StoreHandle`] holds a store and its optional *capabilities*:
-//! `StoreAdmin`, `OperationQueue` and `ShadowStats`. A `TransactionalStore` is supplied separately
-//! because it may use the application's connection pool.
+//! `StoreAdmin`, `OperationQueue` and `ShadowStats`.
 //!
 //! The crate also provides [`MemoryStore`], a non-durable store for tests and trials, and the
 //! [`Clock`] abstraction.
@@ -30,11 +28,9 @@ pub mod transfer;
 mod admin;
 mod clock;
 mod error;
-mod fence;
 mod handle;
 mod memory;
 mod store;
-mod transaction;
 
 pub use admin::{
     AUDIT_RETENTION, ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditPage,
@@ -43,15 +39,10 @@ pub use admin::{
 };
 pub use clock::{Clock, ManualClock, SystemClock};
 pub use error::StoreError;
-pub use fence::Fence;
 pub use handle::{CapabilityError, StoreHandle};
 pub use memory::MemoryStore;
 pub use queue::{OperationQueue, QueuedRequest, ReservedOperation, RetrySchedule};
 pub use shadow::{ShadowCount, ShadowStats};
 pub use store::{
     Claim, ClaimResult, ExpectedRecord, Guarantee, Outcome, RecordSnapshot, Store, SweepStats, WriteResult,
-};
-pub use transaction::{
-    BeforeCommit, BeforeCommitHandler, BeginResult, ResponseFn, Transaction, TransactionAction, TransactionHandle,
-    TransactionResult, TransactionalStore,
 };

@@ -71,8 +71,6 @@ pub struct ExportedRecord {
     pub response: Option<Arc<RecordedResponse>>,
     /// The queue entry of an unfinished queued operation.
     pub queued: Option<QueueEntry>,
-    /// The handler's recovery points as JSON. Only PostgreSQL stores them.
-    pub recovery_points: Option<String>,
 }
 
 /// A queued request and its schedule.

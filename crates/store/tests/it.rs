@@ -1,12 +1,11 @@
 //! Runs the store conformance suite against the memory store.
 
-use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use http::HeaderValue;
 use oncekey_core::{Event, GuaranteeLevel};
-use oncekey_store::{BeginResult, Claim, MemoryStore, Outcome, StoreError, TransactionalStore};
+use oncekey_store::{MemoryStore, Outcome};
 use oncekey_store_test::{Fixture, samples, suite};
 
 fn memory() -> Fixture {
@@ -36,20 +35,4 @@ async fn stored_response_releases_read_buffer() {
     assert!(buffer.is_unique());
     let snapshot = f.get(&claim.identity).await.expect("record exists");
     assert_eq!(snapshot.response.expect("response should exist").headers["x-request"], "xxxx");
-}
-
-#[test]
-fn arc_does_not_wrap_begin_future() {
-    struct Pending;
-    impl TransactionalStore for Pending {
-        fn begin<'store: 'future, 'future>(
-            &'store self,
-            _: Claim,
-        ) -> Pin<Box<dyn Future<Output = Result<BeginResult, StoreError>> + Send + 'future>> {
-            Box::pin(std::future::pending())
-        }
-    }
-    let store = Arc::new(Pending);
-    let future = <Arc<Pending>>::begin(&store, samples::claim_for("k"));
-    assert_eq!(size_of_val(&*future), 0, "a wrapper would have to hold the claim");
 }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use http::{Request, Response, request};
 use http_body::Body;
 use oncekey_core::{RecordId, State};
-use oncekey_engine::{Engine, Jobs, ResumeFn, Settings};
+use oncekey_engine::{Engine, ResumeFn, Settings};
 use oncekey_store::{StoreError, StoreHandle, SystemClock};
 use tower::util::MapRequest;
 use tower::{Layer as _, Service};
@@ -84,28 +84,6 @@ impl Oncekey {
     /// Authentication must run before this layer, because a replay does not reach the inner service.
     pub fn layer(&self) -> IdempotencyLayer {
         self.layer.clone()
-    }
-
-    /// Returns a runner for background jobs that shares this instance's store, namespace, lease and
-    /// limits. [`shutdown`](Self::shutdown) also waits for its jobs.
-    ///
-    /// ```
-    /// # use oncekey_engine::Job;
-    /// # use oncekey_store::MemoryStore;
-    /// # use oncekey_tower::*;
-    ///
-    /// # #[tokio::main(flavor = "current_thread")]
-    /// # async fn main() -> Result<(), BodyError> {
-    /// # let oncekey = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization()).build().await?;
-    /// for is_retry in [false, true] {
-    ///     let job = Job::new("send-invoice", "acc-1", "invoice-7")?;
-    ///     let output = oncekey.jobs().run(job, |_| async { Ok::<_, std::io::Error>("sent") }).await?;
-    ///     assert_eq!(output.is_replayed(), is_retry);
-    /// }
-    /// # Ok(()) }
-    /// ```
-    pub fn jobs(&self) -> Jobs {
-        self.layer.shared.engine.jobs()
     }
 
     /// Returns the state of an operation, for use in a custom status endpoint.
@@ -204,7 +182,7 @@ impl OncekeyBuilder {
         Self { auth: Some(auth), ..self }
     }
 
-    /// Sets the lease, store timeout and concurrency limits, which all routes and jobs share.
+    /// Sets the lease, store timeout and concurrency limits, which all routes share.
     pub fn settings(self, settings: Settings) -> Self {
         Self { settings, ..self }
     }

@@ -77,7 +77,6 @@ pub use body::{BodyError, RequestBody, ResponseBody};
 pub use builder::{BuildError, Oncekey, OncekeyBuilder};
 pub use layer::{Idempotency, IdempotencyLayer};
 pub use request::auth::ForwardAuth;
-pub use request::deferred::{CompletionHandle, DeferredResponse};
 pub use request::key::Inspection;
 pub use response::cors::{AllowedOrigin, Cors, InvalidOriginError};
 pub use response::problem_response;

@@ -1,7 +1,6 @@
 //! Buffered keyed requests and their conversion to requests for the inner service.
 
 pub(crate) mod auth;
-pub(crate) mod deferred;
 pub(crate) mod duplicates;
 pub(crate) mod key;
 pub(crate) mod queue;
@@ -21,7 +20,6 @@ use tokio::task::spawn_blocking;
 use crate::body::RequestBody;
 use crate::body::budget::{MemoryBudget, MemoryPermit};
 use crate::body::buffer::BufferedBody;
-use crate::request::deferred::DeferredResponse;
 use crate::request::uri::{method_override, original_uri};
 use crate::response::{OPERATION_ID, grpc, header_value};
 use crate::route::Route;
@@ -85,9 +83,8 @@ impl KeyedRequest {
     }
 
     /// Builds the request for one attempt, overwriting client values of oncekey's headers (protocol
-    /// rule E11). The transaction is moved out of the `Attempt` into its own extension. Otherwise a
-    /// handler that kept the `Attempt` would keep the transaction in use when it is time to commit.
-    pub(crate) fn build(&self, mut attempt: Attempt, deferred: DeferredResponse) -> Request<RequestBody> {
+    /// rule E11).
+    pub(crate) fn build(&self, attempt: Attempt) -> Request<RequestBody> {
         let mut head = self.clone_head();
         head.headers.insert(OPERATION_ID, attempt.id.into());
         head.headers.insert(ATTEMPT, HeaderValue::from(attempt.number));
@@ -97,23 +94,8 @@ impl KeyedRequest {
             head.headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
         }
         head.headers.remove(grpc::TIMEOUT);
-        match attempt.transaction.take() {
-            Some(transaction) => {
-                head.extensions.insert(transaction);
-            }
-            // Omit `DeferredResponse`, which would let the handler respond before its transaction
-            // commits.
-            None if attempt.policy.transactional => {}
-            None => {
-                head.extensions.insert(deferred);
-            }
-        }
-        if let Some(fence) = attempt.fence() {
-            if attempt.policy.transactional {
-                head.headers
-                    .insert(claim_header::NAME, claim_header::encode(fence.id, fence.token, &attempt.policy.recording));
-            }
-            head.extensions.insert(fence);
+        if let Some(claim) = attempt.claim_header() {
+            head.headers.insert(claim_header::NAME, claim);
         }
         head.extensions.insert(attempt);
         Request::from_parts(head, self.body())

@@ -12,7 +12,6 @@ use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, StatusSet};
 use oncekey_core::problem::ProblemFormat;
 use oncekey_core::{KeyFormat, KeySource, Recipe};
 use oncekey_engine::Probe;
-use oncekey_store::TransactionalStore;
 
 use crate::route::scope::ScopeExtractor;
 
@@ -54,7 +53,6 @@ pub struct Route {
     pub(crate) policy: Arc<Policy>,
     pub(crate) response_options: ResponseOptions,
     pub(crate) probe: Option<Probe>,
-    pub(crate) transactions: Option<Arc<dyn TransactionalStore>>,
     pub(crate) async_mode: AsyncMode,
     shadow: bool,
 }
@@ -77,7 +75,6 @@ impl Route {
             policy: Arc::default(),
             response_options: ResponseOptions::default(),
             probe: None,
-            transactions: None,
             async_mode: AsyncMode::Never,
             shadow: false,
         }
@@ -250,22 +247,13 @@ impl Route {
         Self { probe: Some(probe), ..self }
     }
 
-    /// Runs the handler in the database transaction that records its response. `transactions` must
-    /// use the same database as the store.
-    ///
-    /// This implies [`require_key`](Self::require_key), since a request without a key has no
-    /// transaction. It cannot be combined with shadow mode or [`OnStoreError::Open`].
-    pub fn transactional(self, transactions: impl TransactionalStore) -> Self {
-        Self { transactions: Some(Arc::new(transactions)), ..self.require_key() }
-    }
-
-    /// Lets the handler commit its response in its own PostgreSQL transaction, with any driver, by
-    /// passing the `Oncekey-Claim` request header to the SQL function `oncekey.complete`. This is the
-    /// gateway's `transactional = true`.
+    /// Lets the handler commit its response together with its rows, in its own PostgreSQL transaction.
+    /// The handler calls `oncekey::postgres::Claim::commit`, or passes the `Oncekey-Claim` request header
+    /// to the SQL function `oncekey.complete`. This is the gateway's `transactional = true`.
     ///
     /// It implies [`require_key`](Self::require_key) and needs an unencrypted PostgreSQL store. It cannot be
-    /// combined with [`transactional`](Self::transactional), shadow mode, failing open, `stream` or `trust_outcome`.
-    pub fn complete_in_sql(self) -> Self {
+    /// combined with shadow mode, failing open, `stream` or `trust_outcome`.
+    pub fn transactional(self) -> Self {
         self.require_key().policy(|policy| policy.transactional = true)
     }
 
@@ -298,14 +286,13 @@ impl Route {
         &self.methods
     }
 
-    /// Returns the first setting that conflicts with [`complete_in_sql`](Self::complete_in_sql), if that is enabled.
+    /// Returns the first setting that conflicts with [`transactional`](Self::transactional), if that is enabled.
     fn sql_completion_conflict(&self) -> Option<&'static str> {
         if !self.policy.transactional {
             return None;
         }
         let conflicts = [
             (!self.key_required, "key = \"optional\""),
-            (self.transactions.is_some(), "Route::transactional"),
             (self.shadow, "mode = \"shadow\""),
             (self.policy.on_store_error == OnStoreError::Open, "on_store_error = \"open\""),
             (self.policy.recording.stream, "stream = true"),

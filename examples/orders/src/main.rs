@@ -1,48 +1,42 @@
 //! An orders API that commits each order and its recorded response in one transaction.
 //!
-//! This file configures oncekey and the server, and `order` defines the data model. `postgres` and
-//! `sqlite` are alternative backends; a real application needs only one. See the README for usage.
+//! This file configures oncekey and the server. `order` defines the data model, and `postgres` has
+//! the handlers. See the README for usage.
 
 mod order;
 mod postgres;
-mod sqlite;
 
 use std::error::Error;
-use std::sync::Arc;
 use std::time::Duration;
 
-use axum::{Extension, Router};
-use oncekey::{AsyncMode, Oncekey, Route, ScopeExtractor, StoreHandle, TransactionalStore};
+use axum::Extension;
+use oncekey::{AsyncMode, Oncekey, Route, ScopeExtractor, Settings};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
-
-/// A backend's store, transaction provider and handlers.
-struct Backend {
-    store: StoreHandle,
-    transactions: Arc<dyn TransactionalStore>,
-    api: Router,
-}
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     tracing_subscriber::fmt().with_max_level(tracing_subscriber::filter::LevelFilter::WARN).init();
     let hours = setting("IDEMPOTENCY_TTL_HOURS").map_or(Ok(48), |hours| hours.parse())?;
     let port = setting("PORT").map_or(Ok(8000), |port| port.parse::<u16>())?;
-    let Backend { store, transactions, api } = match setting("DATABASE_URL") {
-        Some(url) => postgres::open(&url).await?,
-        None => sqlite::open("orders.db").await?,
-    };
+    let lease = Duration::from_millis(setting("LEASE_MS").map_or(Ok(5000), |lease| lease.parse())?);
+    let url = setting("DATABASE_URL").unwrap_or_else(|| "postgres://postgres@127.0.0.1/orders".to_owned());
+    let api = postgres::api(&url).await?;
+    let store = oncekey::postgres::open(&url).await?;
 
     // Orders sent with `Prefer: respond-async` are queued and placed by a worker. The short
     // wait suits clients that retry after a 202. Remove it if yours treat every 2xx as success.
     let route = Route::post("/orders")
-        .transactional(transactions)
+        .transactional()
         .ttl(Duration::from_hours(hours))
         .wait(Duration::from_secs(1))
         .async_mode(AsyncMode::Allowed);
     // A real API would take the account from its authentication middleware.
     let scope = ScopeExtractor::trusted_header("X-Account-Id");
-    let oncekey = Oncekey::builder(store, scope).route(route).workers(4, api.clone()).build().await?;
+    // After a crash, a retry executes once the old process's lease has expired.
+    let settings = Settings { lease, ..Settings::default() };
+    let oncekey =
+        Oncekey::builder(store, scope).route(route).settings(settings).workers(4, api.clone()).build().await?;
     let app = api.layer(Extension(oncekey.clone())).layer(oncekey.layer());
 
     let listener = TcpListener::bind(("127.0.0.1", port)).await?;

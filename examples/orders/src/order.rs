@@ -76,16 +76,10 @@ pub(crate) fn error_response(status: StatusCode, reason: &str) -> Response {
     (status, Json(json!({ "error": reason }))).into_response()
 }
 
-/// Logs a database error and returns 500. The response is not recorded, so a retry executes again.
+/// Logs a database error and returns 500.
 pub(crate) fn internal_error(error: impl Display) -> Response {
     tracing::error!(%error, "database query failed");
     error_response(StatusCode::INTERNAL_SERVER_ERROR, "database query failed")
-}
-
-/// Returns the operation ID. An asynchronous client receives it before the order exists and can use
-/// it to look the order up.
-pub(crate) fn operation_id(headers: &HeaderMap) -> String {
-    headers["oncekey-operation-id"].to_str().expect("operation IDs are ASCII").to_owned()
 }
 
 /// Responds for an order that has no row: `processing` if its operation is pending, otherwise 404.

@@ -1,6 +1,4 @@
-//! The PostgreSQL backend. Orders and oncekey's records share one database.
-
-use std::sync::Arc;
+//! The handlers. Orders and oncekey's records share one database.
 
 use axum::extract::{Path, State};
 use axum::http::request::Parts;
@@ -10,10 +8,9 @@ use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use deadpool_postgres::{Manager, Pool, PoolError};
 use oncekey::Oncekey;
-use oncekey::postgres::{PgTransaction, PgTransactionError, PgTransactions, TransactionOptions};
+use oncekey::postgres::{Claim, Error};
 
-use crate::Backend;
-use crate::order::{Order, PlacedOrder, account, error_response, internal_error, operation_id, pending_or_not_found};
+use crate::order::{Order, PlacedOrder, account, error_response, internal_error, pending_or_not_found};
 
 /// The lock prevents `CREATE TABLE` from failing when two processes start at the same time.
 const TABLES: &str = "SELECT pg_advisory_xact_lock(hashtext('orders'));
@@ -24,31 +21,37 @@ CREATE TABLE IF NOT EXISTS orders (
     content TEXT NOT NULL -- items, amount and currency, as JSON
 )";
 
-/// Connects and creates missing tables. oncekey runs its transactions on the application's pool.
-pub(crate) async fn open(url: &str) -> Result<Backend, Box<dyn std::error::Error>> {
+/// Connects and creates missing tables.
+pub(crate) async fn api(url: &str) -> Result<Router, Box<dyn std::error::Error>> {
     let pool = Pool::builder(Manager::new(url.parse()?, tokio_postgres::NoTls)).max_size(10).build()?;
     pool.get().await?.batch_execute(TABLES).await?;
-    let store = oncekey::postgres::open(url).await?;
-    let transactions = PgTransactions::with_pool(&store, pool.clone(), TransactionOptions::default()).await?;
-    let api = Router::new().route("/orders", post(place)).route("/orders/{id}", get(find)).with_state(pool);
-    Ok(Backend { store: store.into(), transactions: Arc::new(transactions), api })
+    Ok(Router::new().route("/orders", post(place)).route("/orders/{id}", get(find)).with_state(pool))
 }
 
-/// Runs in the record's transaction. oncekey commits it before sending the response.
-async fn place(transaction: PgTransaction, headers: HeaderMap, Json(order): Json<Order>) -> Response {
+/// Commits the order together with its response. After an error, a retry executes again.
+async fn place(
+    State(pool): State<Pool>,
+    claim: Claim,
+    headers: HeaderMap,
+    Json(order): Json<Order>,
+) -> Result<Response, Error> {
     if let Some(reason) = order.validation_error() {
-        return error_response(StatusCode::UNPROCESSABLE_ENTITY, reason);
+        return Ok(error_response(StatusCode::UNPROCESSABLE_ENTITY, reason));
     }
     order.prepare().await;
-    insert(&transaction, &headers, order).await.map_or_else(internal_error, PlacedOrder::created)
-}
 
-async fn insert(tx: &PgTransaction, headers: &HeaderMap, order: Order) -> Result<PlacedOrder, PgTransactionError> {
-    let insert = "INSERT INTO orders (account_id, operation_id, content) VALUES ($1, $2, $3) RETURNING order_id";
-    let account_id = account(headers);
+    let account_id = account(&headers);
+    // An asynchronous client receives the operation ID before the order exists, and can use it to look
+    // the order up.
+    let operation_id = claim.operation_id().to_string();
     let content = serde_json::to_string(&order).expect("an order serializes to JSON");
-    let row = tx.query_one(&tx.prepare_cached(insert).await?, &[&account_id, &operation_id(headers), &content]).await?;
-    Ok(PlacedOrder { order_id: row.try_get(0)?, account_id, order, status: "created" })
+
+    let mut client = pool.get().await?;
+    let transaction = client.transaction().await?;
+    let insert = "INSERT INTO orders (account_id, operation_id, content) VALUES ($1, $2, $3) RETURNING order_id";
+    let insert = transaction.prepare_cached(insert).await?;
+    let order_id = transaction.query_one(&insert, &[&account_id, &operation_id, &content]).await?.try_get(0)?;
+    claim.commit(transaction, PlacedOrder { order_id, account_id, order, status: "created" }.created()).await
 }
 
 /// Looks up an order. Orders of other accounts return 404.

@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use axum::http::{StatusCode, header};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::json;
 
 #[derive(Clone)]
@@ -14,7 +14,7 @@ pub(crate) struct Provider {
 }
 
 /// The provider's final decision.
-#[derive(Serialize, Deserialize)]
+#[derive(Deserialize)]
 pub(crate) struct Charge {
     /// `None` if the card was declined.
     pub(crate) id: Option<String>,
@@ -45,7 +45,7 @@ impl Provider {
     pub(crate) async fn charge(
         &self,
         key: &str,
-        payment: i64,
+        payment: &str,
         amount: i64,
         card: &str,
     ) -> Result<Charge, ProviderError> {

@@ -1,15 +1,20 @@
 //! An axum and sqlx application that commits each order and its response in one transaction. See
 //! the README for usage.
 
+use std::time::Duration;
+
 use axum::Router;
+use axum::extract::State;
 use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
 use axum::routing::post;
-use oncekey::postgres::{SqlxTransaction, SqlxTransactions};
-use oncekey::{Oncekey, Route, ScopeExtractor};
+use oncekey::postgres::{Claim, Error};
+use oncekey::{Oncekey, Route, ScopeExtractor, Settings};
 use sqlx::PgPool;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    tracing_subscriber::fmt().with_max_level(tracing_subscriber::filter::LevelFilter::WARN).init();
     let mut arguments = std::env::args().skip(1);
     let address = arguments.next().unwrap_or_else(|| "127.0.0.1:3000".to_owned());
     let database = arguments.next().unwrap_or_else(|| "postgres://localhost/orders".to_owned());
@@ -18,12 +23,13 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     sqlx::raw_sql(TABLES).execute(&pool).await?;
 
     let store = oncekey::postgres::open(&database).await?;
-    let transactions = SqlxTransactions::new(&store, pool).await?;
     // A real API would take the account from its authentication middleware.
     let scope = ScopeExtractor::trusted_header("X-Account-Id");
-    let oncekey =
-        Oncekey::builder(store, scope).route(Route::post("/orders").transactional(transactions)).build().await?;
-    let app = Router::new().route("/orders", post(place)).layer(oncekey.layer());
+    // After a crash, a retry executes once the old process's lease has expired.
+    let settings = Settings { lease: Duration::from_secs(5), ..Settings::default() };
+    let route = Route::post("/orders").transactional();
+    let oncekey = Oncekey::builder(store, scope).route(route).settings(settings).build().await?;
+    let app = Router::new().route("/orders", post(place)).with_state(pool).layer(oncekey.layer());
 
     let listener = tokio::net::TcpListener::bind(address).await?;
     eprintln!("listening on http://{}", listener.local_addr()?);
@@ -39,7 +45,8 @@ const TABLES: &str = "
 ";
 
 /// Orders one item. On success, the rows commit together with the recorded response.
-async fn place(mut tx: SqlxTransaction, sku: String) -> Result<(StatusCode, String), DatabaseError> {
+async fn place(State(pool): State<PgPool>, claim: Claim, sku: String) -> Result<Response, Error> {
+    let mut tx = pool.begin().await?;
     let id: i64 =
         sqlx::query_scalar("INSERT INTO orders (sku) VALUES ($1) RETURNING id").bind(&sku).fetch_one(&mut *tx).await?;
     let updated = sqlx::query("UPDATE stock SET pieces = pieces - 1 WHERE sku = $1 AND pieces > 0")
@@ -47,26 +54,10 @@ async fn place(mut tx: SqlxTransaction, sku: String) -> Result<(StatusCode, Stri
         .execute(&mut *tx)
         .await?;
     if updated.rows_affected() == 0 {
-        // oncekey records this 409 and rolls back the insert above.
-        return Ok((StatusCode::CONFLICT, format!("there is no {sku}\n")));
+        // Dropping the transaction rolls back the insert above, and oncekey records the 409.
+        return Ok((StatusCode::CONFLICT, format!("there is no {sku}\n")).into_response());
     }
-    Ok((StatusCode::CREATED, format!("order {id}: {sku}\n")))
-}
-
-/// Becomes a 500 response, which rolls back everything so that a retry executes again.
-struct DatabaseError(sqlx::Error);
-
-impl From<sqlx::Error> for DatabaseError {
-    fn from(error: sqlx::Error) -> Self {
-        Self(error)
-    }
-}
-
-impl axum::response::IntoResponse for DatabaseError {
-    fn into_response(self) -> axum::response::Response {
-        eprintln!("failed to place order: {}", self.0);
-        StatusCode::INTERNAL_SERVER_ERROR.into_response()
-    }
+    claim.commit(tx, (StatusCode::CREATED, format!("order {id}: {sku}\n")).into_response()).await
 }
 
 async fn shutdown_signal() {

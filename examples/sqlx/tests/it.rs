@@ -57,7 +57,7 @@ async fn order_and_response_commit_atomically() {
     let (_process, client) = start(&url).await;
     let response = loop {
         let response = client.post("/orders", "acc-1", "order-4", "coffee").await.unwrap();
-        // 202 means that PostgreSQL has not yet noticed the dead connection.
+        // 202 means that the old process still has its lease.
         if response.status.as_u16() != 202 {
             break response;
         }

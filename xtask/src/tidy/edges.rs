@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 /// Each workspace crate and the workspace crates that it may depend on.
-const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 30] = [
+const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 29] = [
     ("oncekey-core", &[]),
     ("oncekey-store-tls", &[]),
     ("oncekey-store", &["oncekey-core"]),
@@ -78,7 +78,6 @@ const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 30] = [
     ),
     ("example-axum", &["oncekey"]),
     ("example-hyper", &["oncekey"]),
-    ("example-jobs", &["oncekey"]),
     ("example-payment", &["oncekey"]),
     ("example-sqlx", &["oncekey"]),
     ("example-orders", &["oncekey"]),

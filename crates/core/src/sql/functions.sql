@@ -331,7 +331,6 @@ BEGIN
     END IF;
     expired := ARRAY(SELECT id FROM oncekey.idempotency_keys WHERE expires_at <= started
         ORDER BY expires_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
-    DELETE FROM oncekey.idempotency_steps WHERE id = ANY (expired);
     DELETE FROM oncekey.idempotency_queue WHERE id = ANY (expired);
     DELETE FROM oncekey.idempotency_keys WHERE id = ANY (expired);
     RETURN cardinality(expired);

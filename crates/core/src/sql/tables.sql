@@ -150,22 +150,6 @@ CREATE TABLE oncekey.idempotency_audit (
 -- The history of one record.
 CREATE INDEX idempotency_audit_record ON oncekey.idempotency_audit (id) WHERE id IS NOT NULL;
 
--- Recovery points: named steps from which the next attempt resumes. A row is written only while the
--- record has the attempt's token, and is deleted with the record.
-CREATE TABLE oncekey.idempotency_steps (
-    -- The operation ID.
-    id UUID NOT NULL,
-    -- The record's `created_at`, so that a key reused after expiry starts without steps.
-    record_created_at TIMESTAMPTZ NOT NULL,
-    name TEXT COLLATE "C" NOT NULL CHECK (octet_length(name) BETWEEN 1 AND 64),
-    -- The attempt that saved the step.
-    attempt INTEGER NOT NULL,
-    -- JSON, stored verbatim.
-    value TEXT COLLATE "C" NOT NULL CHECK (octet_length(value) <= 65536),
-    created_at TIMESTAMPTZ NOT NULL,
-    PRIMARY KEY (id, record_created_at, name)
-);
-
 -- The queue: the requests and schedule of unfinished queued operations. Each namespace has its own
 -- queue. The record, not this table, determines who owns an operation.
 CREATE TABLE oncekey.idempotency_queue (

@@ -156,36 +156,6 @@ fn classifies_responses_by_status() {
 }
 
 #[test]
-fn transactional_response_is_never_unknown_and_commits_below_400() {
-    let classify = |code: u16| RecordingPolicy::default().classify_in_transaction(StatusCode::from_u16(code).unwrap());
-    let declared = |declared, code: u16| {
-        RecordingPolicy::classify_declared_in_transaction(declared, StatusCode::from_u16(code).unwrap())
-    };
-    for code in 200..600 {
-        let retry = [408, 425, 429].contains(&code);
-        let expected = match code {
-            308 | 401 | 403 => ResponseClass::Released,
-            200..400 => ResponseClass::Completed,
-            // `Declined` records the response but rolls back the handler's writes.
-            400..500 if !retry => ResponseClass::Declined,
-            _ => ResponseClass::Failed,
-        };
-        assert_eq!(classify(code), expected, "{code}");
-        let recorded = if code < 400 { ResponseClass::Completed } else { ResponseClass::Declined };
-        assert_eq!(declared(ResponseClass::Completed, code), recorded, "{code}");
-        assert_eq!(
-            [declared(ResponseClass::Failed, code), declared(ResponseClass::Unknown, code)],
-            [ResponseClass::Failed; 2],
-            "{code}"
-        );
-    }
-    let recording = RecordingPolicy { unknown_status: StatusSet::new(&[202, 409]), ..RecordingPolicy::default() };
-    for code in [StatusCode::ACCEPTED, StatusCode::CONFLICT] {
-        assert_eq!(recording.classify_in_transaction(code), ResponseClass::Failed, "listed statuses allow a retry");
-    }
-}
-
-#[test]
 fn retry_after_only_affects_unlisted_503() {
     // Returns the class of a 503 with `Retry-After`, and then without it.
     let classes = |recording: &RecordingPolicy| {

@@ -148,10 +148,6 @@ pub(super) enum Next<A> {
         snapshot: Box<RecordSnapshot>,
         requested_at: Duration,
     },
-    /// Another open transaction holds the claim.
-    WaitForTransaction,
-    /// The transaction was rolled back after a serialization failure or deadlock.
-    RetryConflict,
     /// The store failed without revealing anything about the record.
     TryFailOpen,
 }

@@ -64,12 +64,6 @@ impl<A> Completion<A> {
                 let recoverable = cx.policy.can_recover(granted.number - 1);
                 Self::without_response(Event::Revert(cause), SharedOutcome::Unknown { recoverable })
             }
-            ExecutionResult::Continuing { .. } => {
-                Self::unknown(cx, Cause::HandlerFailed, "the handler returned `Continuing` twice")
-            }
-            ExecutionResult::Deferred(_) => {
-                Self::unknown(cx, Cause::HandlerFailed, "the handler deferred its response outside a transaction")
-            }
             ExecutionResult::Ambiguous(cause, reason) => Self::unknown(cx, cause, &reason),
         }
     }
@@ -102,7 +96,7 @@ impl<A> Completion<A> {
         }
         let response = Arc::new(response);
         let event = match class {
-            ResponseClass::Completed | ResponseClass::Declined => Event::Complete,
+            ResponseClass::Completed => Event::Complete,
             // `Release` deletes the record. A queued operation is marked failed instead, because its
             // client got only a 202 and needs the record to learn the result.
             ResponseClass::Released if !granted.is_dequeued => Event::Release,
@@ -190,15 +184,6 @@ pub(super) async fn run<A>(
     let span = spans::execute(&cx.span, cx.id(), &cx.policy.route, attempt.number);
     let deadline = cx.execution_deadline();
     let mut result = cx.run_handler(handler, attempt, deadline).instrument(span.clone()).await;
-    if let ExecutionResult::Continuing { original, continuation } = result {
-        // The caller gets the early response and fetches the final one from the record later.
-        cx.caller.send(CallOutcome::Started { original });
-        result = cx
-            .supervise(deadline, continuation)
-            .instrument(span.clone())
-            .await
-            .unwrap_or_else(|(cause, reason)| ExecutionResult::Ambiguous(cause, reason));
-    }
     spans::on_execute(&span, &result);
     let capture = match &mut result {
         ExecutionResult::Streaming { capture, .. } => capture.take(),

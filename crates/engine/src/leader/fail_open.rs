@@ -19,7 +19,7 @@ use crate::spans;
 /// must retry. Nothing runs if the caller is already gone, since it will retry. Queued
 /// operations never fail open, because a worker would execute them again.
 pub(super) async fn run_if_allowed<A>(cx: &Context<A>, call: &Call<A>) -> Replies<A> {
-    let Call { fail_open: Some(handler), transactions: None, mode: ExecutionMode::Immediate, .. } = call else {
+    let Call { fail_open: Some(handler), mode: ExecutionMode::Immediate, .. } = call else {
         return SharedOutcome::StoreUnavailable.into();
     };
     // A fail-open response is not recorded, so it is lost if the caller stops waiting. In this phase,

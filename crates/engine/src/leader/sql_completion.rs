@@ -171,9 +171,6 @@ pub(super) async fn run<A>(
             }
         }
         ExecutionResult::Ambiguous(_, reason) => UncommittedOutcome::without_response(cx, granted, &reason),
-        ExecutionResult::Continuing { .. } | ExecutionResult::Deferred(_) => {
-            UncommittedOutcome::without_response(cx, granted, "a transactional route cannot defer its response")
-        }
     };
     // `cause` is set if an earlier, non-transactional attempt may have taken effect. In that case the
     // outcome stays unknown unless this attempt commits (protocol rule E14).

@@ -9,7 +9,7 @@ use std::time::Duration;
 use oncekey_core::EffectiveState;
 use oncekey_core::policy::{Policy, Timing};
 use oncekey_core::response::RecordedBody;
-use oncekey_engine::{Call, CallOutcome, Engine, FailOpenResult, Jobs, Settings, SharedOutcome};
+use oncekey_engine::{Call, CallOutcome, Engine, FailOpenResult, Settings, SharedOutcome};
 use oncekey_store::{ManualClock, MemoryStore, RecordSnapshot, Store};
 use oncekey_store_test::{FaultyStore, Gate, START, advance_time, samples};
 use tokio::task::JoinHandle;
@@ -58,11 +58,6 @@ impl Fixture {
 
     pub(crate) async fn node_on(&self, store: Arc<dyn Store>, settings: Settings) -> Engine<u32> {
         Engine::start(store, self.clock.clone(), settings).await.expect("the node starts")
-    }
-
-    /// Starts a node that only runs jobs.
-    pub(crate) async fn jobs(&self) -> Jobs {
-        Jobs::builder(self.store.clone()).clock(self.clock.clone()).build().await.expect("the node starts")
     }
 
     /// Returns a handle to the same records with its own fault injection.
@@ -143,7 +138,6 @@ pub(crate) async fn join_all(calls: Vec<RunningCall>) -> Vec<String> {
 pub(crate) fn describe(outcome: &CallOutcome<u32>) -> String {
     match outcome {
         CallOutcome::Executed { original, .. } => format!("executed run {original}"),
-        CallOutcome::Started { original } => format!("started {original}"),
         CallOutcome::FailOpen(FailOpenResult::Responded(number)) => format!("fail open {number}"),
         CallOutcome::FailOpen(FailOpenResult::NotExecuted(_)) => "fail open, not executed".to_owned(),
         CallOutcome::FailOpen(FailOpenResult::Ambiguous(_)) => "fail open, unknown".to_owned(),

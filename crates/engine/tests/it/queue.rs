@@ -15,11 +15,9 @@ use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, Fingerprint, OwnerId, Recipe, State};
 use oncekey_engine::{Call, Engine, ExecutionMode, Probe, ProbeResult, Settings};
 use oncekey_store::{ExpectedRecord, OperationQueue, QueuedRequest, ReservedOperation, Store, StoreAdmin};
-use oncekey_store_test::{Fault, Op, ScriptedTransactions, advance_time, granted, samples};
+use oncekey_store_test::{Fault, Op, advance_time, granted, samples};
 
-use crate::fixture::{
-    Fixture, join, long_wait_policy, run_until_idle, send, settings, setup, setup_with, spawn, start_gated,
-};
+use crate::fixture::{Fixture, join, long_wait_policy, run_until_idle, send, settings, setup, setup_with, spawn};
 use crate::upstream::{Behavior, Upstream, mismatched};
 
 fn enqueue_call(upstream: &Arc<Upstream>, key: &str) -> Call<u32> {
@@ -88,7 +86,7 @@ async fn queued_operation_executes_once_and_replays() {
 async fn rejected_operation_ends_at_once_and_keeps_its_record() {
     // With `follows_unknown`, an earlier attempt ends unknown. The upstream's rejection of the retry does
     // not show whether that attempt took effect, so the record must stay unknown.
-    for (follows_unknown, is_transactional) in [(false, false), (true, false), (false, true), (true, true)] {
+    for follows_unknown in [false, true] {
         let (fixture, upstream, engine) = setup().await;
         let policy = Arc::new(Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
         if follows_unknown {
@@ -97,12 +95,7 @@ async fn rejected_operation_ends_at_once_and_keeps_its_record() {
         }
         upstream.push(Behavior::RELEASE);
         assert_eq!(send(&engine, Call { policy: policy.clone(), ..enqueue_call(&upstream, "k") }).await, "accepted");
-        let transactions = Arc::new(ScriptedTransactions::new(fixture.store.clone()));
-        spawn_workers_with(&engine, &upstream, move |call| Call {
-            policy: policy.clone(),
-            transactions: is_transactional.then(|| transactions.clone() as _),
-            ..call
-        });
+        spawn_workers_with(&engine, &upstream, move |call| Call { policy: policy.clone(), ..call });
         fixture
             .advance_until("k", if follows_unknown { EffectiveState::Unknown } else { EffectiveState::Failed })
             .await;
@@ -379,20 +372,6 @@ async fn failed_enqueue_is_not_accepted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn transactional_operation_stays_queued_until_commit() {
-    let (fixture, upstream, engine) = setup().await;
-    let transactions = Arc::new(ScriptedTransactions::new(fixture.store.clone()));
-    for behavior in [Behavior::FAIL, Behavior::Refuse, Behavior::Panic] {
-        upstream.push(behavior);
-    }
-    engine.run(enqueue_call(&upstream, "k")).await;
-    spawn_workers_with(&engine, &upstream, move |call| Call { transactions: Some(transactions.clone()), ..call });
-    fixture.advance_until("k", EffectiveState::Completed).await;
-    assert_eq!(upstream.attempts(), [1, 2, 3, 4]);
-    assert_eq!(fixture.store.gauges().await.expect("gauges").backlog, 0);
-}
-
-#[tokio::test(start_paused = true)]
 async fn draining_node_starts_no_operations() {
     let (fixture, upstream, engine) = setup_with(Settings { lease: Duration::from_secs(5), ..settings() }).await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
@@ -411,18 +390,6 @@ async fn draining_node_starts_no_operations() {
     assert_eq!((record.owner, fixture.state("a").await), (OwnerId::UNASSIGNED, EffectiveState::Completed));
     spawn_workers(&other, &upstream, Policy::default());
     fixture.advance_until("b", EffectiveState::Completed).await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn execution_that_responds_early_records_its_outcome_later() {
-    let (fixture, upstream, engine) = setup().await;
-    let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::Continue).await;
-    assert_eq!(join(first).await, "started 1");
-    assert_eq!(fixture.state("k").await, EffectiveState::Processing);
-    assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
-    gate.open();
-    run_until_idle().await;
-    assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
 }
 
 /// The purge arrives between the reservation and the claim. The key may then be used again.

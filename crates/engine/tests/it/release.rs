@@ -4,12 +4,10 @@
 //! itself ran the upstream's Nth execution. `waited run N` means that it waited for that execution
 //! and shared its response. `unknown, recoverable` is an unknown outcome that a retry can resolve.
 
-use std::sync::Arc;
-
-use oncekey_core::policy::{OnUnknown, Policy, ResponseClass};
+use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{Cause, EffectiveState, State};
-use oncekey_engine::{Call, Settings};
-use oncekey_store_test::{Fault, Op, ScriptedTransactions};
+use oncekey_engine::Settings;
+use oncekey_store_test::{Fault, Op};
 
 use crate::fixture::{join, run_until_idle, send, settings, setup, setup_with, spawn, start_gated};
 use crate::upstream::{Behavior, Upstream};
@@ -29,18 +27,14 @@ async fn released_key_leaves_no_record_or_quota_use() {
 
 #[tokio::test(start_paused = true)]
 async fn waiter_executes_own_request_after_release() {
-    for (is_remote, is_transactional) in [(false, false), (true, false), (false, true), (true, true)] {
+    for is_remote in [false, true] {
         let (fixture, rejecting, engine) = setup().await;
-        let transactions = Arc::new(ScriptedTransactions::new(fixture.store.clone()));
-        let call = |upstream: &Arc<Upstream>| {
-            if is_transactional { upstream.transactional_call("k", &transactions) } else { upstream.call("k") }
-        };
         let node = if is_remote { fixture.node().await } else { engine.clone() };
-        let (first, gate) = start_gated(&engine, &rejecting, call(&rejecting), Behavior::RELEASE).await;
+        let (first, gate) = start_gated(&engine, &rejecting, rejecting.call("k"), Behavior::RELEASE).await;
         let accepting = Upstream::new();
-        let second = spawn(&node, call(&accepting));
+        let second = spawn(&node, accepting.call("k"));
         run_until_idle().await;
-        let third = spawn(&node, call(&rejecting));
+        let third = spawn(&node, rejecting.call("k"));
         run_until_idle().await;
         gate.open();
         // The first two calls are each execution 1 of their own upstream. The third call shares the
@@ -55,22 +49,19 @@ async fn waiter_executes_own_request_after_release() {
 
 #[tokio::test(start_paused = true)]
 async fn rejected_or_unsent_retry_leaves_outcome_unknown() {
-    let declined = Behavior::Respond(ResponseClass::Declined);
     // The first attempt always loses its connection. Each row describes the retry, its expected result,
     // and the record's attempt count afterward.
-    for (behavior, is_transactional, reply, attempts) in [
-        (Behavior::RELEASE, false, "executed run 2", 2),
-        (Behavior::FAIL, false, "executed run 2", 2),
-        (Behavior::Refuse, false, "unknown, recoverable", 1),
-        (declined, true, "executed run 2", 1),
+    for (behavior, reply, attempts) in [
+        (Behavior::RELEASE, "executed run 2", 2),
+        (Behavior::FAIL, "executed run 2", 2),
+        (Behavior::Refuse, "unknown, recoverable", 1),
     ] {
         let (fixture, upstream, engine) = setup().await;
         let call = || upstream.call_with_policy("k", Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
         upstream.push(Behavior::Disconnect);
         upstream.push(behavior);
         engine.run(call()).await;
-        let transactions = is_transactional.then(|| Arc::new(ScriptedTransactions::new(fixture.store.clone())) as _);
-        assert_eq!(send(&engine, Call { transactions, ..call() }).await, reply);
+        assert_eq!(send(&engine, call()).await, reply);
         let record = fixture.snapshot("k").await.expect("the record remains").record;
         assert_eq!(
             (record.state, record.cause, record.attempts),

@@ -2,7 +2,6 @@
 //!
 //! Each execution, or *run*, takes the next `Behavior` from the script. Runs are numbered from 1
 //! across all keys, and include refused connections. A `Gate` pauses a run until the test opens it.
-//! In a transaction, run N also writes `row N`.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -14,7 +13,7 @@ use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::record::Origin;
 use oncekey_core::{Cause, Fingerprint, Recipe};
 use oncekey_engine::{Attempt, Call, ExecutionMode, ExecutionResult, FailOpenResult, Handler, NotExecuted};
-use oncekey_store_test::{Gate, RowBuffer, ScriptedTransactions, samples};
+use oncekey_store_test::{Gate, samples};
 use parking_lot::Mutex;
 
 /// The behavior of one execution.
@@ -30,12 +29,6 @@ pub(crate) enum Behavior {
     Hang,
     /// Responds and holds the rest of the stream at the gate.
     Stream(Gate),
-    /// Responds early and finishes when the gate opens.
-    Continue,
-    /// Writes its row and responds in a deferred callback.
-    Defer(ResponseClass),
-    /// Panics in a deferred callback.
-    DeferPanic,
 }
 
 impl Behavior {
@@ -110,20 +103,11 @@ impl Upstream {
             origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
             policy: Arc::new(policy),
             handler: self.handler(),
-            transactions: None,
             fail_open: None,
             probe: None,
             mode: ExecutionMode::Immediate,
             wait_timer: Arc::default(),
         }
-    }
-
-    pub(crate) fn transactional_call(
-        self: &Arc<Self>,
-        key: &str,
-        transactions: &Arc<ScriptedTransactions>,
-    ) -> Call<u32> {
-        Call { transactions: Some(transactions.clone()), ..self.call(key) }
     }
 
     pub(crate) fn fail_open_call(self: &Arc<Self>, key: &str) -> Call<u32> {
@@ -158,25 +142,7 @@ impl Upstream {
         }
         let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
         self.attempts.lock().push(attempt.number);
-        if let Some(transaction) = &attempt.transaction {
-            let buffer = transaction.0.downcast_ref::<RowBuffer>().expect("handle should be a RowBuffer");
-            if !matches!(behavior, Behavior::Defer(_) | Behavior::DeferPanic) {
-                buffer.write(format!("row {number}"));
-            }
-        }
         let response = Arc::unwrap_or_clone(samples::with_body(format!("run {number}").into()));
-        if let Behavior::Continue = behavior {
-            let continuation = Box::pin(async move {
-                gate.pass().await;
-                ExecutionResult::Responded {
-                    original: number,
-                    response,
-                    class: ResponseClass::Completed,
-                    conclusive: true,
-                }
-            });
-            return ExecutionResult::Continuing { original: number, continuation };
-        }
         gate.pass().await;
         let result = match behavior {
             Behavior::Respond(class) => ExecutionResult::Responded {
@@ -190,20 +156,7 @@ impl Upstream {
                 ExecutionResult::Ambiguous(Cause::ConnectionLost, "the connection was lost".to_owned())
             }
             Behavior::Panic => panic!("test panic"),
-            Behavior::Defer(class) => ExecutionResult::Deferred(Box::new(move |connection| {
-                connection
-                    .downcast_ref::<RowBuffer>()
-                    .expect("handle should be a RowBuffer")
-                    .write(format!("row {number}"));
-                ExecutionResult::Responded {
-                    original: number,
-                    response,
-                    class,
-                    conclusive: class == ResponseClass::Completed,
-                }
-            })),
-            Behavior::DeferPanic => ExecutionResult::Deferred(Box::new(|_| panic!("test panic"))),
-            Behavior::Hang | Behavior::Continue => std::future::pending().await,
+            Behavior::Hang => std::future::pending().await,
             Behavior::Stream(continuation) => {
                 let response = response.without_body();
                 let continuation = Box::pin(async move {

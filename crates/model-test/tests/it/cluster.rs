@@ -458,7 +458,6 @@ fn new_call(network: &SharedNetwork, request: Request) -> Call<()> {
             ..Policy::default()
         }),
         handler: Arc::new(move |attempt| Box::pin(execute(Arc::clone(&network), request.clone(), attempt))),
-        transactions: None,
         fail_open: None,
         probe: None,
         mode: ExecutionMode::Immediate,

@@ -1,32 +1,30 @@
-//! Tests for opening stores and using transactional mode through the facade.
+//! Tests for opening stores and using transactions through the facade.
 
-#![cfg_attr(
-    all(any(feature = "postgres", feature = "sqlite"), feature = "tower"),
-    expect(clippy::unwrap_used, reason = "test helpers may panic")
-)]
+#![cfg_attr(all(feature = "axum", feature = "sqlx"), expect(clippy::unwrap_used, reason = "test helpers may panic"))]
 
-#[cfg(all(feature = "postgres", feature = "tower"))]
+#[cfg(all(feature = "axum", feature = "sqlx"))]
 mod postgres;
+
 #[cfg(all(feature = "sqlite", feature = "tower"))]
-mod transactions;
-
-#[cfg(feature = "sqlite")]
 mod sqlite {
-    use std::time::Duration;
-
-    use oncekey::{Job, Jobs, StoreError};
+    use axum::body::Body;
+    use axum::http::Request;
+    use axum::{Router, routing::post};
+    use oncekey::{Oncekey, ScopeExtractor, StoreError};
+    use tower::ServiceExt as _;
 
     #[tokio::test]
     async fn open_creates_database_and_preserves_records() {
         let dir = tempfile::tempdir().unwrap();
         for replayed in [false, true] {
             let store = oncekey::sqlite::open(dir.path().join("oncekey.db")).unwrap();
-            let jobs = Jobs::builder(store).build().await.unwrap();
-            let job = Job::new("job", "acc-1", "k").unwrap();
-            let output = jobs.run(job, |_| async { Ok::<_, std::io::Error>("done") }).await.unwrap();
-            assert_eq!(output.result().unwrap(), "done");
-            assert_eq!(output.is_replayed(), replayed);
-            assert_eq!(jobs.shutdown(Duration::ZERO).await, 0);
+            let oncekey = Oncekey::builder(store, ScopeExtractor::authorization()).build().await.unwrap();
+            let app = Router::new().route("/orders", post(async || "done")).layer(oncekey.layer());
+            let request = Request::post("/orders").header("Idempotency-Key", "k").header("Authorization", "Bearer a");
+            let response = app.oneshot(request.body(Body::empty()).unwrap()).await.unwrap();
+            assert_eq!(response.status(), 200);
+            assert_eq!(response.headers().contains_key("Idempotent-Replayed"), replayed);
+            assert_eq!(oncekey.shutdown().await, 0);
         }
     }
 

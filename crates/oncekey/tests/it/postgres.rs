@@ -1,4 +1,7 @@
-//! Transactional mode on PostgreSQL with axum handlers and a small connection pool.
+//! Claims in the transactions of an application, on a real PostgreSQL server.
+
+mod operations;
+mod routes;
 
 use std::sync::Arc;
 
@@ -6,16 +9,18 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::middleware::{Next, from_fn};
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::post;
-use oncekey::postgres::{PgTransaction, PgTransactions, TransactionOptions};
+use oncekey::postgres::{Claim, Error};
 use oncekey::{Oncekey, Route, ScopeExtractor};
 use oncekey_testkit::{Client, PostgresServer, Release, TEST_TIMEOUT, TestRequest, wait_until};
+use sqlx::PgPool;
+use sqlx::postgres::PgPoolOptions;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-const POOL_SIZE: usize = 5;
+const POOL_SIZE: u32 = 5;
 const DUPLICATES: u32 = 500;
 
 /// Synchronizes the test with the application. Each permit is one event.
@@ -27,17 +32,17 @@ struct Signals {
 
 /// The item `slow` blocks until the test signals `resume`.
 async fn create_order(
-    State(signals): State<Arc<Signals>>,
-    tx: PgTransaction,
+    State((pool, signals)): State<(PgPool, Arc<Signals>)>,
+    claim: Claim,
     item: String,
-) -> Result<StatusCode, StatusCode> {
-    let inserted = tx.execute("INSERT INTO orders VALUES ($1)", &[&item]).await;
-    inserted.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
+) -> Result<Response, Error> {
+    let mut transaction = pool.begin().await?;
+    sqlx::query("INSERT INTO orders VALUES ($1)").bind(&item).execute(&mut *transaction).await?;
     if item == "slow" {
         signals.executing.add_permits(1);
         signals.resume.acquire().await.unwrap().forget();
     }
-    Ok(StatusCode::CREATED)
+    claim.commit(transaction, StatusCode::CREATED.into_response()).await
 }
 
 fn order(account: &str, item: String) -> TestRequest {
@@ -50,13 +55,11 @@ async fn waiting_duplicates_do_not_block_other_requests() {
     let database = server.database().await.unwrap();
     server.execute(&database, "CREATE TABLE orders (item TEXT NOT NULL)").await.unwrap();
     let store = oncekey::postgres::open(&server.url(&database)).await.unwrap();
-    let transactions = PgTransactions::open(&store, POOL_SIZE, TransactionOptions::default()).await.unwrap();
+    let pool = PgPoolOptions::new().max_connections(POOL_SIZE).connect(&server.url(&database)).await.unwrap();
 
     // The duplicates must not time out.
-    let route = Route::post("/orders")
-        .transactional(transactions)
-        .wait(TEST_TIMEOUT)
-        .policy(|policy| policy.max_waiters = usize::MAX);
+    let route =
+        Route::post("/orders").transactional().wait(TEST_TIMEOUT).policy(|policy| policy.max_waiters = usize::MAX);
     let oncekey =
         Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id")).route(route).build().await.unwrap();
     let signals =
@@ -70,7 +73,7 @@ async fn waiting_duplicates_do_not_block_other_requests() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let mut server_task = JoinSet::new();
-    let app = app.with_state(signals.clone());
+    let app = app.with_state((pool, signals.clone()));
     server_task.spawn(async move { axum::serve(listener, app).await.unwrap() });
 
     // Start one slow request and its duplicates, and wait until all have arrived and one is executing.

@@ -243,7 +243,6 @@ async fn start_execution_with(connect_timeout: Duration) -> PendingExecution {
             sender.send(attempt).unwrap();
             std::future::pending().boxed()
         }),
-        transactions: None,
         fail_open: None,
         probe: None,
         mode: ExecutionMode::Immediate,

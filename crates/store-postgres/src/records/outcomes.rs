@@ -111,20 +111,15 @@ static FINISH: Statement = Statement::new(|| {
     )
 });
 
-/// Deletes released records and their queued requests. It skips records with recovery points
-/// (finished steps that the handler saved in `idempotency_steps`), because a retry would otherwise
-/// repeat those steps. [`FINISH`] then marks the skipped records as failed.
+/// Deletes released records and their queued requests.
 static RELEASE: Statement = Statement::new(|| {
     format!(
         "WITH released AS (
              DELETE FROM oncekey.idempotency_keys AS k
              USING unnest($3::uuid[], $4::bytea[], $5::text[])
                  WITH ORDINALITY AS outcome (id, token, from_states, ordinal)
-             WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT} AND {accepts_outcome} AND NOT EXISTS (
-                 SELECT FROM oncekey.idempotency_steps AS step WHERE step.id = k.id AND step.record_created_at = k.created_at)
+             WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT} AND {accepts_outcome}
              RETURNING k.id
-         ), deleted_steps AS (
-             DELETE FROM oncekey.idempotency_steps AS step USING released WHERE step.id = released.id
          ), deleted_requests AS (
              DELETE FROM oncekey.idempotency_queue AS queued USING released WHERE queued.id = released.id
          )
@@ -237,7 +232,7 @@ pub(crate) async fn write_remaining(
         write_and_collect(&RELEASE, &[ids, tokens, (&from_states, Type::TEXT_ARRAY)], session, lock_timeout, recorded)
             .await?;
     }
-    batch.retain(|item| !recorded.contains_key(&item.id));
+    batch.retain(|item| item.outcome.event != Event::Release && !recorded.contains_key(&item.id));
     if batch.is_empty() {
         return Ok(());
     }

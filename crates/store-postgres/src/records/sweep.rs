@@ -53,7 +53,7 @@ static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
     )
 });
 
-/// Deletes expired records with their steps and queued requests. These include claims that
+/// Deletes expired records with their queued requests. These include claims that
 /// [`END_EXPIRED_CLAIMS`] left unchanged until they outlived `unknown_ttl`.
 ///
 /// Matching an array of IDs keeps each `DELETE` on the primary key, whatever the planner's estimates.
@@ -68,8 +68,6 @@ static DELETE_EXPIRED_RECORDS: Statement = Statement::new(|| {
              ORDER BY k.deadline LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
          ), expired AS MATERIALIZED (
              SELECT id FROM finished UNION ALL SELECT id FROM abandoned LIMIT $2
-         ), deleted_steps AS (
-             DELETE FROM oncekey.idempotency_steps WHERE id = ANY (ARRAY(SELECT id FROM expired))
          ), deleted_requests AS (
              DELETE FROM oncekey.idempotency_queue WHERE id = ANY (ARRAY(SELECT id FROM expired))
          ), deleted_records AS (

@@ -27,7 +27,6 @@ const MISSING_PRIVILEGES: &str = "SELECT 'USAGE on schema ' || nspname FROM pg_n
                  ('idempotency_nodes', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
                  ('idempotency_audit', ARRAY['SELECT', 'INSERT', 'DELETE']), \
                  ('idempotency_queue', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
-                 ('idempotency_steps', ARRAY['SELECT', 'DELETE']), \
                  ('oncekey_schema', ARRAY['SELECT'])) AS tables (name, rights), unnest(rights) AS wanted \
     WHERE NOT has_table_privilege((SELECT oid FROM own WHERE relname = name), wanted) \
     UNION ALL SELECT wanted || ' on ' || name \

@@ -54,14 +54,6 @@ pub(crate) async fn open_with_server_clock(url: &str) -> PostgresStore {
     PostgresStore::open(options(url)).await.expect("the store opens")
 }
 
-/// Installs the schema `custom` and opens a store in it.
-#[cfg(feature = "tower")]
-pub(crate) async fn open_in_custom_schema(url: &str) -> PostgresStore {
-    let url = format!("{url}?oncekey_schema=custom");
-    migrate(&options(&url)).await.expect("migrated");
-    open(&url, clock()).await
-}
-
 /// Opens a store and an SQL client on a new database.
 pub(crate) async fn store_and_client() -> (Arc<PostgresStore>, SqlClient) {
     let database = migrated(&POSTGRES_15).await;

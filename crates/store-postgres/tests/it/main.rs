@@ -14,11 +14,7 @@ mod scopes;
 mod sql_completion;
 mod sql_interface;
 mod standbys;
-#[cfg(feature = "tower")]
-mod steps;
 mod tls;
-#[cfg(feature = "sqlx")]
-mod transactions;
 mod transitions;
 
 mod postgres_15 {

@@ -185,7 +185,7 @@ async fn role_without_ddl_can_serve() {
     let role = format!(
         "CREATE ROLE {database}_app LOGIN; GRANT USAGE ON SCHEMA oncekey TO {database}_app; \
          GRANT SELECT, INSERT, UPDATE, DELETE ON oncekey.idempotency_keys, oncekey.idempotency_nodes, \
-         oncekey.idempotency_audit, oncekey.idempotency_steps, oncekey.idempotency_queue TO {database}_app; \
+         oncekey.idempotency_audit, oncekey.idempotency_queue TO {database}_app; \
          GRANT SELECT ON oncekey.oncekey_schema TO {database}_app; \
          GRANT USAGE ON SEQUENCE oncekey.idempotency_claims TO {database}_app; \
          GRANT SELECT, UPDATE ON SEQUENCE oncekey.idempotency_turns TO {database}_app"
@@ -207,10 +207,10 @@ async fn role_without_ddl_can_serve() {
     assert_eq!(store.reserve_due(1, samples::LIFETIMES.run).await.expect("reserve succeeds").len(), 1);
     assert_eq!(preflight(&options).await.expect("inspected").missing, Vec::<String>::new());
 
-    let revoke = format!("REVOKE DELETE ON oncekey.idempotency_steps FROM {database}_app");
+    let revoke = format!("REVOKE DELETE ON oncekey.idempotency_queue FROM {database}_app");
     POSTGRES_15.execute(&database, &revoke).await.expect("revoked");
-    store.sweep(now, 10).await.expect_err("a sweep deletes recovery points");
-    assert_eq!(preflight(&options).await.expect("inspected").missing, ["DELETE on idempotency_steps"]);
+    store.sweep(now, 10).await.expect_err("a sweep deletes queued requests");
+    assert_eq!(preflight(&options).await.expect("inspected").missing, ["DELETE on idempotency_queue"]);
 }
 
 #[tokio::test]

@@ -2,14 +2,10 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
-use oncekey_store::{
-    Clock, ManualClock, MemoryStore, StoreError, StoreHandle, Transaction, TransactionAction, TransactionResult,
-};
-use oncekey_store_sealed::{EncryptedStore, EncryptedTransactions, Keys, PlaintextPolicy};
+use oncekey_store::{Clock, ManualClock, MemoryStore, StoreHandle};
+use oncekey_store_sealed::{EncryptedStore, Keys, PlaintextPolicy};
 use oncekey_store_sqlite::{SqliteOptions, SqliteStore, migrate};
-use oncekey_store_test::{Fixture, Rows, START, TransactionFixture};
-use parking_lot::Mutex;
+use oncekey_store_test::{Fixture, START};
 use rusqlite::Connection;
 use tempfile::TempDir;
 
@@ -73,51 +69,4 @@ impl TestDatabase {
 
 pub(crate) fn clock() -> Arc<ManualClock> {
     Arc::new(ManualClock::at(START))
-}
-
-pub(crate) fn transactions() -> TransactionFixture {
-    let database = TestDatabase::new();
-    database.connect().execute_batch("CREATE TABLE rows (row TEXT NOT NULL) STRICT").expect("table should exist");
-    let rows = Arc::new(BeforeCommitRows(database.0.path().join("records.db")));
-    let stores = Mutex::new(Vec::new());
-    let base = Fixture::shared(database, |database, clock| {
-        let store = database.open(clock);
-        stores.lock().push(store.clone());
-        store
-    });
-    let [first, second] = stores.into_inner().try_into().expect("two stores");
-    TransactionFixture {
-        base: with_key_rotation(base),
-        transactions: Arc::new(EncryptedTransactions::new(first, keys(&[OLD_KEY, NEW_KEY]), PlaintextPolicy::Allow)),
-        other: Arc::new(EncryptedTransactions::new(second, keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow)),
-        rows,
-    }
-}
-
-/// Writes rows in a before-commit callback.
-struct BeforeCommitRows(std::path::PathBuf);
-
-#[async_trait]
-impl Rows for BeforeCommitRows {
-    async fn write_and_finish(
-        &self,
-        transaction: Box<dyn Transaction>,
-        row: &str,
-        action: TransactionAction,
-    ) -> Result<TransactionResult, StoreError> {
-        let row = row.to_owned();
-        let before_commit = move |connection: &dyn std::any::Any| {
-            let connection: &Connection = connection.downcast_ref().expect("SQLite's connection");
-            connection.execute("INSERT INTO rows VALUES (?1)", [row]).expect("query should succeed");
-            action
-        };
-        transaction.finish(TransactionAction::BeforeCommit(Box::new(before_commit))).await
-    }
-
-    async fn count(&self, row: &str) -> u64 {
-        let connection = Connection::open(&self.0).expect("connection should be available");
-        let count = "SELECT count(*) FROM rows WHERE row = ?1";
-        let count: i64 = connection.query_row(count, [row], |row| row.get(0)).expect("query should succeed");
-        u64::try_from(count).expect("query should succeed")
-    }
 }

@@ -14,8 +14,3 @@ mod sqlite {
     use crate::fixture::sqlite;
     oncekey_store_test::suite!(sqlite);
 }
-
-mod transactions {
-    use crate::fixture::transactions;
-    oncekey_store_test::transaction_suite!(transactions);
-}

@@ -13,7 +13,6 @@ use rusqlite::Connection;
 use tokio::sync::oneshot;
 
 use crate::SqliteOptions;
-use crate::connection::sandbox::Sandbox;
 use crate::connection::{self, AccessMode, DatabaseFile};
 use crate::error::Error;
 
@@ -26,22 +25,18 @@ pub(crate) struct ReaderPool {
 }
 
 impl ReaderPool {
-    /// Starts `count` threads on a database whose schema was checked. `sandbox` restricts their SQL.
+    /// Starts `count` threads on a database whose schema was checked.
     pub(crate) fn start(
         database: &DatabaseFile,
         options: &SqliteOptions,
         name: &str,
         count: usize,
-        sandbox: Option<&Sandbox>,
     ) -> Result<Self, Error> {
         let (queue, tasks) = sync_channel(options.queue_capacity.max(1));
         let tasks = Arc::new(Mutex::new(tasks));
         let mut readers = Self { queue: Some(queue), threads: Vec::with_capacity(count) };
         for _ in 0..count {
-            let mut connection = connection::open(database, options, AccessMode::Read)?;
-            if let Some(sandbox) = sandbox {
-                sandbox.install(&mut connection)?;
-            }
+            let connection = connection::open(database, options, AccessMode::Read)?;
             let tasks = tasks.clone();
             let thread = thread::Builder::new()
                 .name(name.to_owned())

@@ -80,31 +80,28 @@ impl Drop for Writer {
 
 /// Runs until the queue closes. A panic fails only the current batch.
 fn run_batches(jobs: &Receiver<Box<dyn Job>>, runner: &mut BatchRunner) {
-    let mut remaining = Vec::new();
     loop {
-        if remaining.is_empty() {
-            match jobs.recv_timeout(TRUNCATE_INTERVAL) {
-                Ok(first) => remaining.push(first),
-                // Without this, deleted requests and their credentials would stay in an idle store's
-                // write-ahead log until the next write.
-                Err(RecvTimeoutError::Timeout) => {
-                    runner.erase_log();
-                    continue;
-                }
-                Err(RecvTimeoutError::Disconnected) => return runner.erase_log(),
+        let first = match jobs.recv_timeout(TRUNCATE_INTERVAL) {
+            Ok(first) => first,
+            // Without this, deleted requests and their credentials would stay in an idle store's
+            // write-ahead log until the next write.
+            Err(RecvTimeoutError::Timeout) => {
+                runner.erase_log();
+                continue;
             }
-        }
-        let batch = fill_batch(remaining, jobs);
-        remaining = catch_unwind(AssertUnwindSafe(|| runner.run(batch))).unwrap_or_else(|_| {
+            Err(RecvTimeoutError::Disconnected) => return runner.erase_log(),
+        };
+        let batch = fill_batch(first, jobs);
+        if catch_unwind(AssertUnwindSafe(|| runner.run(batch))).is_err() {
             tracing::error!("the SQLite writer panicked and will reconnect; this is a bug");
             runner.reconnect();
-            Vec::new()
-        });
+        }
     }
 }
 
-fn fill_batch(mut batch: Vec<Box<dyn Job>>, jobs: &Receiver<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
-    let mut bytes: usize = batch.iter().map(|job| job.size()).sum();
+fn fill_batch(first: Box<dyn Job>, jobs: &Receiver<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
+    let mut bytes = first.size();
+    let mut batch = vec![first];
     while batch.len() < MAX_BATCH_OPERATIONS && bytes < MAX_BATCH_BYTES {
         let Ok(job) = jobs.try_recv() else { break };
         bytes += job.size();

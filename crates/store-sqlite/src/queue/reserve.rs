@@ -161,7 +161,6 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
-    use crate::connection::sandbox::Sandbox;
     use crate::records::claims::InsertClaim;
     use crate::records::sweep::Sweep;
     use crate::{SqliteOptions, migrate};
@@ -200,7 +199,7 @@ mod tests {
             connection.progress_handler(1, Some(count)).expect("progress handler should be set");
             let clock: Arc<dyn Clock> = Arc::new(ManualClock::at(START));
             connection.execute_batch("BEGIN").expect("begin");
-            work(&mut Transaction::new(&connection, &*clock, &Sandbox::new(clock.clone())));
+            work(&mut Transaction::new(&connection, &*clock));
             connection.execute_batch("COMMIT").expect("commit");
             steps.load(Ordering::Relaxed)
         }

@@ -1,14 +1,11 @@
 //! Databases in temporary directories.
 
-use std::any::Any;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use async_trait::async_trait;
-use oncekey_store::{Clock, ManualClock, StoreError, Transaction, TransactionAction, TransactionResult};
+use oncekey_store::{Clock, ManualClock};
 use oncekey_store_sqlite::{SqliteOptions, SqliteStore, migrate};
-use oncekey_store_test::{Fixture, Rows, START, TransactionFixture};
-use parking_lot::Mutex;
+use oncekey_store_test::{Fixture, START};
 use rusqlite::Connection;
 use tempfile::TempDir;
 
@@ -66,49 +63,6 @@ pub(crate) fn new_store() -> (TestDatabase, SqliteStore) {
 
 pub(crate) fn clock() -> Arc<ManualClock> {
     Arc::new(ManualClock::at(START))
-}
-
-/// Like [`fixture`], with transactions and an application table.
-pub(crate) fn transaction_fixture() -> TransactionFixture {
-    let database = TestDatabase::migrated();
-    let stores = Mutex::new(Vec::new());
-    database.raw().execute_batch("CREATE TABLE rows (row TEXT NOT NULL) STRICT").expect("create table");
-    let rows = Arc::new(CallbackRows(database.path()));
-    let base = Fixture::shared(database, |database, clock| {
-        let store = Arc::new(database.open(clock));
-        stores.lock().push(store.clone());
-        store
-    });
-    let [transactions, other] = stores.into_inner().try_into().expect("two stores");
-    TransactionFixture { base, transactions, other, rows }
-}
-
-/// Writes rows from a before-commit callback.
-struct CallbackRows(PathBuf);
-
-#[async_trait]
-impl Rows for CallbackRows {
-    async fn write_and_finish(
-        &self,
-        transaction: Box<dyn Transaction>,
-        row: &str,
-        action: TransactionAction,
-    ) -> Result<TransactionResult, StoreError> {
-        let row = row.to_owned();
-        let work = move |connection: &dyn Any| {
-            let connection: &Connection = connection.downcast_ref().expect("SQLite's connection");
-            connection.execute("INSERT INTO rows VALUES (?1)", [row]).expect("insert row");
-            action
-        };
-        transaction.finish(TransactionAction::BeforeCommit(Box::new(work))).await
-    }
-
-    async fn count(&self, row: &str) -> u64 {
-        let connection = Connection::open(&self.0).expect("connection should be available");
-        let count = "SELECT count(*) FROM rows WHERE row = ?1";
-        let count: i64 = connection.query_row(count, [row], |row| row.get(0)).expect("count");
-        u64::try_from(count).expect("count")
-    }
 }
 
 /// Opens two stores on one database, to simulate two processes.

@@ -4,4 +4,3 @@ mod broken;
 mod completeness;
 mod controls;
 mod faulty;
-mod transactions;

@@ -1,7 +1,6 @@
 //! Route validation and matching.
 
 use http::{HeaderName, Method};
-use oncekey_core::policy::OnStoreError;
 use oncekey_core::{KeySource, Scope, normalize_path};
 use oncekey_store::{CapabilityError, StoreHandle};
 use percent_encoding::percent_decode_str;
@@ -15,18 +14,9 @@ pub enum RouteError {
     /// The route lists GET, HEAD or OPTIONS.
     #[error("cannot protect {0}: safe methods always pass through")]
     SafeMethod(Method),
-    /// A transactional route fails open, which would leave its handler without a transaction.
-    #[error("route {0} cannot use `on_store_error = \"open\"` in transactional mode")]
-    FailOpenTransaction(String),
-    /// A transactional route is in shadow mode, which would leave its handler without a transaction.
-    #[error("route {0} cannot use `mode = \"shadow\"` in transactional mode")]
-    ShadowTransaction(String),
     /// A route that uses `oncekey.complete` has a setting that would bypass or contradict the commit.
     #[error("route {0} cannot use `{1}` with `transactional = true`; remove one of them")]
     SqlCompletionConflict(String, &'static str),
-    /// Only one of the store and the route's transactions is encrypted.
-    #[error("route {0}: use `EncryptedStore` and `EncryptedTransactions` together, or neither")]
-    PartialEncryption(String),
     /// The route needs a capability that the store lacks.
     #[error("route {0}: {1}")]
     Unsupported(String, CapabilityError),
@@ -79,12 +69,6 @@ impl Routes {
     pub fn new(routes: Vec<Route>) -> Result<Self, RouteError> {
         let mut table = Self { key_sources: Route::all().get_key_sources(), ..Self::default() };
         for route in routes {
-            if route.transactions.is_some() && route.policy.on_store_error == OnStoreError::Open {
-                return Err(RouteError::FailOpenTransaction(route.name().to_owned()));
-            }
-            if route.transactions.is_some() && route.is_shadow() {
-                return Err(RouteError::ShadowTransaction(route.name().to_owned()));
-            }
             if route.is_webhook() && route.acknowledges_early() {
                 return Err(RouteError::EarlyAcknowledgement(route.name().to_owned()));
             }
@@ -195,11 +179,6 @@ impl Routes {
     pub(crate) fn check_store(&self, store: &StoreHandle) -> Result<(), RouteError> {
         for route in &self.all {
             let unsupported = |error| RouteError::Unsupported(route.name().to_owned(), error);
-            if let Some(transactions) = &route.transactions
-                && transactions.is_encrypted() != store.is_encrypted()
-            {
-                return Err(RouteError::PartialEncryption(route.name().to_owned()));
-            }
             if route.policy.transactional && !store.supports_sql_completion() {
                 return Err(unsupported(CapabilityError::SqlCompletion));
             }

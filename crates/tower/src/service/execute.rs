@@ -3,9 +3,6 @@
 //! The *class* of a response decides whether it is replayed, allows a retry, frees the key or leaves
 //! the outcome unknown. It follows from the status, unless the route has `trust_outcome` and the
 //! service *declares* it in the `Oncekey-Outcome` header.
-//!
-//! A handler can postpone its response in two ways. A `BeforeCommitHandler` builds it inside the
-//! transaction. A `DeferredResponse` sends an interim response now and the final one later.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,9 +18,7 @@ use oncekey_core::policy::{Policy, RecordingPolicy, ResponseClass, Timing};
 use oncekey_core::response::{RecordedBody, RecordedResponse, strip_hop_by_hop, strip_reserved};
 use oncekey_core::{Cause, Identity, RecordId, TraceContext};
 use oncekey_engine::{Attempt, ExecutionResult, FailOpenResult, NotExecuted, Stopwatch};
-use oncekey_store::BeforeCommitHandler;
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout, timeout_at};
 use tower::ServiceExt;
 
@@ -32,7 +27,6 @@ use crate::body::buffer::BodyBuffer;
 use crate::body::stream::{BufferedPrefix, CaptureLimits, stream, stream_and_capture};
 use crate::body::{BodyError, InnerBody, ResponseBody, trailers};
 use crate::request::KeyedRequest;
-use crate::request::deferred::DeferredResponse;
 use crate::request::uri::original_uri;
 use crate::response::{grpc, original_response};
 use crate::route::Route;
@@ -75,7 +69,6 @@ impl<S: InnerService> Executor<S> {
 
     pub(crate) async fn execute(self: Arc<Self>, attempt: Attempt) -> ExecutionResult<Response<ResponseBody>> {
         let _timer = self.timer.start();
-        let in_transaction = attempt.transaction.is_some();
         let timing = &self.route().policy.timing;
         let deadline = Instant::now() + timing.upstream_timeout;
         let mut service = self.service.lock().clone();
@@ -88,24 +81,15 @@ impl<S: InnerService> Executor<S> {
         if let Err(proof) = attempt.begin().await {
             return ExecutionResult::NotExecuted(proof);
         }
-        let deferred_response = DeferredResponse::default();
-        let response_future = service.call(self.request.build(attempt, deferred_response.clone()));
+        let response_future = service.call(self.request.build(attempt));
         // The block drops its variables before the next `await`, which keeps this future small.
         let (response_head, mut body) = {
             let response = match response_future.await {
                 Ok(response) => response,
                 Err(error) => return classify_error(&*error.into()),
             };
-            let context = self.response_context(in_transaction);
-            if let Some(deferred) = response.extensions().get::<BeforeCommitHandler>() {
-                let trace = response.extensions().get::<TraceContext>().copied();
-                return self.defer(deferred, trace, context);
-            }
             let (head, body) = response.into_parts();
-            if let Some(completion) = deferred_response.take() {
-                return self.respond_early(ResponseHead::new(head, context.clone()), body, completion, context);
-            }
-            let response_head = ResponseHead::new(head, context);
+            let response_head = ResponseHead::new(head, self.response_context());
             if response_head.should_stream(&body) {
                 return response_head.into_captured_stream(body, self.memory_pool(), deadline);
             }
@@ -118,13 +102,12 @@ impl<S: InnerService> Executor<S> {
         }
     }
 
-    fn response_context(&self, in_transaction: bool) -> ResponseContext {
+    fn response_context(&self) -> ResponseContext {
         ResponseContext {
             id: self.identity.id(),
             target: original_uri(&self.request.head).path_and_query().cloned(),
             policy: Arc::clone(&self.route().policy),
             key_header: self.route().key_header.clone(),
-            in_transaction,
         }
     }
 
@@ -151,65 +134,6 @@ impl<S: InnerService> Executor<S> {
         strip_reserved(&mut head.headers, key_header);
         let body = trailers::filter_body(body, key_header.clone());
         FailOpenResult::Responded(original_response(head, ResponseBody::streaming(body)))
-    }
-
-    /// Wraps a `BeforeCommitHandler` in a callback that builds the response inside the transaction. The
-    /// body is charged to the memory budget if there is room. Otherwise it is sent anyway, since it is
-    /// already allocated.
-    fn defer(
-        &self,
-        deferred: &BeforeCommitHandler,
-        trace: Option<TraceContext>,
-        context: ResponseContext,
-    ) -> ExecutionResult<Response<ResponseBody>> {
-        if !context.in_transaction {
-            return ExecutionResult::Ambiguous(
-                Cause::HandlerFailed,
-                "the handler returned transactional work outside a transaction".to_owned(),
-            );
-        }
-        let Some(respond) = deferred.take() else {
-            return ExecutionResult::Ambiguous(
-                Cause::HandlerFailed,
-                "the handler's transactional work was already consumed".to_owned(),
-            );
-        };
-        let (pool, identity) = (self.memory_pool(), self.identity.clone());
-        ExecutionResult::Deferred(Box::new(move |connection| {
-            let (head, bytes) = respond(connection).into_parts();
-            let permit = pool.try_acquire_shared(identity.scope(), &bytes).unwrap_or_default();
-            let response_head = ResponseHead::new(head, context);
-            let trace = response_head.trace.or(trace);
-            ResponseHead { trace, ..response_head }.into_buffered(bytes, HeaderMap::new(), permit)
-        }))
-    }
-
-    /// Streams the handler's interim response to the client and records the response later sent
-    /// through its `CompletionHandle`.
-    fn respond_early(
-        &self,
-        response_head: ResponseHead,
-        body: impl InnerBody,
-        completion: oneshot::Receiver<Response<Bytes>>,
-        context: ResponseContext,
-    ) -> ExecutionResult<Response<ResponseBody>> {
-        let body = trailers::filter_body(body, context.key_header.clone());
-        let (pool, identity) = (self.memory_pool(), self.identity.clone());
-        let continuation = async move {
-            let Ok(response) = completion.await else {
-                return ExecutionResult::Ambiguous(
-                    Cause::HandlerFailed,
-                    "the handler dropped its completion handle without finishing".to_owned(),
-                );
-            };
-            let (head, bytes) = response.into_parts();
-            let permit = pool.try_acquire_shared(identity.scope(), &bytes).unwrap_or_default();
-            ResponseHead::new(head, context).into_buffered(bytes, HeaderMap::new(), permit)
-        };
-        ExecutionResult::Continuing {
-            original: original_response(response_head.head, ResponseBody::streaming(body)),
-            continuation: Box::pin(continuation),
-        }
     }
 
     /// Buffers a response body until it ends, fails, or exceeds `max_response` or the memory budget.
@@ -331,14 +255,12 @@ pub(crate) fn is_rejection(status: StatusCode, class: ResponseClass) -> bool {
     !status.is_success() && matches!(class, ResponseClass::Failed | ResponseClass::Released)
 }
 
-#[derive(Clone)]
 struct ResponseContext {
     id: RecordId,
     /// The path and query that the client sent.
     target: Option<PathAndQuery>,
     policy: Arc<Policy>,
     key_header: HeaderName,
-    in_transaction: bool,
 }
 
 impl ResponseHead {
@@ -411,21 +333,14 @@ impl ResponseHead {
     }
 
     fn classify(&self, trailers: Option<&HeaderMap>) -> ResponseClass {
-        let ResponseContext { policy, in_transaction, target, .. } = &self.context;
+        let ResponseContext { policy, target, .. } = &self.context;
         let recording = &policy.recording;
         let path = target.as_ref().map_or("/", PathAndQuery::path);
         let status = recording.effective_status(self.head.status, &self.head.headers, path);
-        let classify_with = |classify: &dyn Fn(StatusCode, bool) -> ResponseClass| {
+        self.declared.unwrap_or_else(|| {
+            let classify = |status, may_retry| recording.classify(status, may_retry);
             grpc::classify(status, &self.head.headers, trailers, classify)
-        };
-        match (self.declared, in_transaction) {
-            (Some(declared), false) => declared,
-            (Some(declared), true) => {
-                classify_with(&|status, _| RecordingPolicy::classify_declared_in_transaction(declared, status))
-            }
-            (None, false) => classify_with(&|status, may_retry| recording.classify(status, may_retry)),
-            (None, true) => classify_with(&|status, _| recording.classify_in_transaction(status)),
-        }
+        })
     }
 
     /// Returns whether the response is a success or declares its outcome. Only such a response can
@@ -449,13 +364,11 @@ impl ResponseHead {
         trailers: HeaderMap,
         permit: Option<MemoryPermit>,
     ) -> ExecutionResult<Response<ResponseBody>> {
-        // Responses from a `BeforeCommitHandler` or a `CompletionHandle` bypass `buffer_body`, so
-        // their size has not been checked yet.
-        let fits = bytes.len() as u64 <= self.context.policy.recording.max_response;
-        let recorded = if fits { RecordedBody::Stored(bytes.clone()) } else { RecordedBody::NotStored };
         let class = self.classify(Some(&trailers));
         let conclusive = self.is_conclusive(Some(&trailers));
-        let response = self.to_recorded(recorded).with_trailers(&trailers, &self.context.policy.recording);
+        let response = self
+            .to_recorded(RecordedBody::Stored(bytes.clone()))
+            .with_trailers(&trailers, &self.context.policy.recording);
         let body = ResponseBody::budgeted(bytes, permit);
         ExecutionResult::Responded {
             original: original_response(self.head, body.with_trailers(trailers)),

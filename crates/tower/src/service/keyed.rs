@@ -331,7 +331,7 @@ impl RequestContext {
         fingerprint: Fingerprint,
         (wait_timer, execution_timer): (Arc<Stopwatch>, Arc<Stopwatch>),
     ) -> Call<Response<ResponseBody>> {
-        let Route { policy, probe, transactions, .. } = self.route();
+        let Route { policy, probe, .. } = self.route();
         let origin = request.origin(self.route());
         let original = Arc::clone(&request);
         let executor = Arc::new(Executor {
@@ -362,7 +362,6 @@ impl RequestContext {
             origin,
             policy: Arc::clone(policy),
             handler,
-            transactions: transactions.clone(),
             fail_open,
             probe: probe.clone(),
             mode: ExecutionMode::Immediate,
@@ -383,10 +382,6 @@ impl RequestContext {
             CallOutcome::Executed { mut original, class } => {
                 add_identity_headers(original.headers_mut(), sent_key, id);
                 return (outcome_label(class), original);
-            }
-            CallOutcome::Started { mut original } => {
-                add_identity_headers(original.headers_mut(), sent_key, id);
-                return (OutcomeLabel::Accepted, original);
             }
             CallOutcome::Shared(SharedOutcome::Replayed { response: recorded, waited, retryable }) => {
                 let outcome = if waited { OutcomeLabel::Waited } else { OutcomeLabel::Replayed };
@@ -506,7 +501,7 @@ impl RequestContext {
 
 const fn outcome_label(class: ResponseClass) -> OutcomeLabel {
     match class {
-        ResponseClass::Completed | ResponseClass::Declined => OutcomeLabel::Executed,
+        ResponseClass::Completed => OutcomeLabel::Executed,
         ResponseClass::Failed | ResponseClass::Released => OutcomeLabel::Failed,
         ResponseClass::Unknown => OutcomeLabel::Unknown,
     }

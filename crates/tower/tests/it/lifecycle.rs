@@ -6,12 +6,9 @@ use std::time::Duration;
 use http::Method;
 use oncekey_core::State;
 use oncekey_core::policy::Policy;
-use oncekey_engine::Job;
-use oncekey_store::{CapabilityError, Filter, MemoryStore, StoreHandle};
+use oncekey_store::{CapabilityError, MemoryStore, StoreHandle};
 use oncekey_testkit::wait_until;
-use oncekey_tower::{
-    AsyncMode, BodyError, BuildError, Idempotency, Oncekey, Route, RouteError, Routes, ScopeExtractor,
-};
+use oncekey_tower::{AsyncMode, BuildError, Idempotency, Oncekey, Route, RouteError, Routes, ScopeExtractor};
 use tower::{Layer, ServiceExt};
 
 use crate::bodies::full;
@@ -172,23 +169,4 @@ async fn operation_state_checks_scope_source_and_value() {
         let state = builder.build().await.unwrap().operation_state(&head, id("k")).await.unwrap();
         assert_eq!(state, expected, "{scope:?} {account}");
     }
-}
-
-#[tokio::test]
-async fn jobs_share_namespace_lease_and_shutdown_with_routes() {
-    let store = StoreHandle::from(MemoryStore::default().with_namespace("shop".parse().unwrap()));
-    let oncekey = Oncekey::builder(store.clone(), account_scope()).build().await.unwrap();
-    let run = async |key: &str| {
-        oncekey.jobs().run(Job::new("invoice", "acc-1", key).unwrap(), |_| async { Ok::<_, BodyError>("sent") }).await
-    };
-    send(&oncekey.layer().layer(Upstream::counting()), "k").await;
-    assert!(!run("k").await.unwrap().is_replayed());
-    assert!(run("k").await.unwrap().is_replayed());
-
-    let page = store.admin().unwrap().list(&Filter::default(), None, 10).await.unwrap();
-    let [first, second] = &page.records[..] else { panic!("expected one request and one job") };
-    assert_eq!(first.record.owner, second.record.owner);
-    assert_eq!(first.record.identity.namespace(), second.record.identity.namespace());
-    oncekey.shutdown().await;
-    assert!(run("late").await.unwrap_err().is_retryable());
 }

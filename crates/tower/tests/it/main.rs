@@ -33,4 +33,3 @@ mod scopes;
 mod shadow;
 mod streams;
 mod trailers;
-mod transactions;

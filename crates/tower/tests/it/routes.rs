@@ -135,7 +135,7 @@ async fn completing_in_sql_requires_a_store_with_the_function() {
         oncekey_store::MemoryStore::default(),
         oncekey_tower::ScopeExtractor::authorization(),
     );
-    let error = builder.route(Route::post("/orders").complete_in_sql()).build().await.expect_err("unsupported store");
+    let error = builder.route(Route::post("/orders").transactional()).build().await.expect_err("unsupported store");
     assert!(error.to_string().contains("does not support `oncekey.complete`"), "{error}");
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use http::{Request, Response};
 use oncekey_engine::NotExecuted;
 use oncekey_store::{MemoryStore, ShadowStats, Store};
-use oncekey_store_test::{Fault, FaultyStore, Op, ScriptedTransactions};
+use oncekey_store_test::{Fault, FaultyStore, Op};
 use oncekey_tower::{BodyError, BuildError, Oncekey, RequestBody, Route, RouteError, Routes};
 use tower::{Layer, ServiceExt, service_fn};
 
@@ -201,7 +201,6 @@ async fn unsupported_store_and_transactional_route_are_rejected() {
     store.fail_always(Op::SaveShadowCounts, Fault::Misconfigured);
     let error = Oncekey::builder(store, account_scope()).route(orders().shadow()).build().await.unwrap_err();
     assert!(matches!(error, BuildError::Store(_)), "{error}");
-    let transactions = Arc::new(ScriptedTransactions::new(Arc::new(MemoryStore::default())));
-    let error = Routes::new(vec![Route::at("/orders").transactional(transactions).shadow()]).err().unwrap();
-    assert_eq!(error, RouteError::ShadowTransaction("/orders".to_owned()));
+    let error = Routes::new(vec![Route::at("/orders").transactional().shadow()]).err().unwrap();
+    assert_eq!(error, RouteError::SqlCompletionConflict("/orders".to_owned(), "mode = \"shadow\""));
 }

@@ -3,8 +3,7 @@
 //! responses must agree.
 //!
 //! A fault point is a named place in oncekey's code (see `crates/store/src/fault.rs`).
-//! `ONCEKEYTEST_FAULT=POINT@N=kill` kills the process the Nth time it gets there. `ONCEKEYTEST_BREAK`
-//! disables a safety rule, which shows that the test can fail.
+//! `ONCEKEYTEST_FAULT=POINT@N=kill` kills the process the Nth time it gets there.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -17,7 +16,7 @@ use tokio::sync::Semaphore;
 use tokio::task::{JoinSet, block_in_place};
 use tokio::time::timeout;
 
-use crate::database::{Backend, Counts, TestDatabase};
+use crate::database::{Backend, Counts, SHORT_LEASE, TestDatabase};
 use crate::{order, order_id, send_until_final};
 
 /// Clients per process.
@@ -27,11 +26,8 @@ const CLIENTS: usize = 4;
 const CRASH_INTERVAL: u32 = 8;
 
 /// The fault points to cycle through. `None` kills the process externally.
-type FaultPoints = &'static [Option<&'static str>];
-
-/// `commit_sent` exists only for PostgreSQL.
-const FAULT_POINTS: FaultPoints = if cfg!(feature = "fault-points") {
-    &[None, Some("before_claim"), Some("after_claim"), Some("before_record"), Some("before_reply"), Some("commit_sent")]
+const FAULT_POINTS: &[Option<&str>] = if cfg!(feature = "fault-points") {
+    &[None, Some("before_claim"), Some("after_claim"), Some("after_check"), Some("before_record"), Some("before_reply")]
 } else {
     &[None]
 };
@@ -95,27 +91,22 @@ async fn run_client(
 
 struct CrashTest {
     database: TestDatabase,
-    server: Option<PostgresServer>,
-    /// The value of `ONCEKEYTEST_BREAK`. Empty except in the negative control.
-    broken_rules: &'static str,
-    fault_points: FaultPoints,
+    server: PostgresServer,
+    /// Whether any response may be a 5xx. Set only in the negative control.
+    allow_errors: bool,
     sent: ClientLog,
     next_key: Arc<AtomicU32>,
 }
 
 impl CrashTest {
-    async fn new(backend: Backend, broken_rules: &'static str, fault_points: FaultPoints) -> Self {
+    async fn new(backend: Backend) -> Self {
         let release = match backend {
-            Backend::Sqlite => None,
-            Backend::Postgres15 => Some(Release::V15),
-            Backend::Postgres18 => Some(Release::V18),
+            Backend::Postgres15 => Release::V15,
+            Backend::Postgres18 => Release::V18,
         };
-        let server = release.map(|release| block_in_place(|| PostgresServer::start(release)).unwrap());
-        let database = match &server {
-            None => TestDatabase::new(backend).await,
-            Some(server) => TestDatabase::on(server).await,
-        };
-        Self { database, server, broken_rules, fault_points, sent: ClientLog::default(), next_key: Arc::default() }
+        let server = block_in_place(|| PostgresServer::start(release)).unwrap();
+        let database = TestDatabase::on(&server).await;
+        Self { database, server, allow_errors: false, sent: ClientLog::default(), next_key: Arc::default() }
     }
 
     /// Performs `kills` kills and returns the first inconsistency.
@@ -152,9 +143,9 @@ impl CrashTest {
         let fatal_visit = 1 + random_byte() % 16;
         let delay = Duration::from_micros(40) * random_byte();
 
-        let point = self.fault_points[n as usize % self.fault_points.len()];
+        let point = FAULT_POINTS[n as usize % FAULT_POINTS.len()];
         let fault = point.map(|point| format!("{point}@{fatal_visit}=kill"));
-        let second_variables = [("ONCEKEYTEST_BREAK", self.broken_rules)];
+        let second_variables = [SHORT_LEASE];
         let mut first_variables = second_variables.to_vec();
         if let Some(fault) = &fault {
             first_variables.push(("ONCEKEYTEST_FAULT", fault));
@@ -162,12 +153,10 @@ impl CrashTest {
         let ((mut first, first_address), (mut second, second_address)) =
             tokio::join!(self.database.start_with(&first_variables), self.database.start_with(&second_variables));
 
-        let server_to_crash = self.server.as_ref().filter(|_| n % CRASH_INTERVAL == CRASH_INTERVAL - 1);
+        let crashes_server = n % CRASH_INTERVAL == CRASH_INTERVAL - 1;
         let progress = Arc::new(Semaphore::new(0));
         let pending_keys = self.sent.pending_keys();
-        // Expect 5xx responses if PostgreSQL crashes, or if the deliberately broken store uses two
-        // transactions and a duplicate gets between them.
-        let allow_errors = server_to_crash.is_some() || !self.broken_rules.is_empty();
+        let allow_errors = crashes_server || self.allow_errors;
         let mut clients = JoinSet::new();
         for client in 0..2 * CLIENTS {
             // Each pending key goes to both processes.
@@ -178,8 +167,8 @@ impl CrashTest {
         drop(timeout(TEST_TIMEOUT, progress.acquire_many(responses_before_kill)).await.unwrap().unwrap());
         // Sleep so that the kill is not aligned with any event.
         tokio::time::sleep(delay).await;
-        if let Some(server) = server_to_crash {
-            block_in_place(|| server.crash()).unwrap();
+        if crashes_server {
+            block_in_place(|| self.server.crash()).unwrap();
         }
         match point {
             None => drop(first.kill9().await.unwrap()),
@@ -217,30 +206,21 @@ crate::database::test_all_backends! {
 }
 
 async fn orders_records_and_responses_agree_after_kills(backend: Backend) {
-    let fault_points = match backend {
-        Backend::Sqlite => FAULT_POINTS.strip_suffix(&[Some("commit_sent")]).unwrap_or(FAULT_POINTS),
-        Backend::Postgres15 | Backend::Postgres18 => FAULT_POINTS,
-    };
-    assert_eq!(CrashTest::new(backend, "", fault_points).await.run(kills()).await, Ok(()));
+    assert_eq!(CrashTest::new(backend).await.run(kills()).await, Ok(()));
 }
 
-/// Negative control: the test must fail if the record and the order commit separately.
-#[cfg(feature = "fault-points")]
-mod control {
-    use super::{Backend, CrashTest, FaultPoints};
-
-    async fn detects_separate_commits(backend: Backend, fault_points: FaultPoints) {
-        let result = CrashTest::new(backend, "commit_record_separately", fault_points).await.run(400).await;
-        assert!(result.is_err(), "none of 400 kills fell between the order and its record");
-    }
-
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn sqlite() {
-        detects_separate_commits(Backend::Sqlite, &[None]).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn postgres() {
-        detects_separate_commits(Backend::Postgres15, &[None, Some("commit_sent")]).await;
-    }
+/// Negative control: the test must fail if an order commits without its record.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn control_order_without_record_is_detected() {
+    const LOSE_RECORD: &str = "
+        CREATE OR REPLACE FUNCTION oncekey.complete(
+            claim text, status integer, headers jsonb, body bytea, allow_empty boolean DEFAULT false
+        ) RETURNS boolean LANGUAGE sql AS $$
+            DELETE FROM oncekey.idempotency_keys WHERE id = oncekey._claimed_id(claim) RETURNING true
+        $$";
+    let mut test = CrashTest { allow_errors: true, ..CrashTest::new(Backend::Postgres15).await };
+    oncekey::postgres::open(&test.database.url).await.unwrap();
+    test.server.execute(test.database.url.rsplit('/').next().unwrap(), LOSE_RECORD).await.unwrap();
+    let error = test.run(kills()).await.unwrap_err();
+    assert!(error.contains(" 0 records"), "{error}");
 }

@@ -4,26 +4,23 @@ use std::net::SocketAddr;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use oncekey::sqlite::rusqlite;
 use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
-use oncekey_testkit::{Postgres, Process, TempDir};
+use oncekey_testkit::{Postgres, Process};
 use tokio_postgres::NoTls;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Backend {
-    Sqlite,
     Postgres15,
     Postgres18,
 }
 
-/// Generates the tests `CASE::sqlite`, `CASE::postgres_15` and `CASE::postgres_18` for each
+/// Generates the tests `CASE::postgres_15` and `CASE::postgres_18` for each
 /// `async fn CASE(Backend)`.
 macro_rules! test_all_backends {
     ($($case:ident)+) => {
         $(mod $case {
             use crate::database::{Backend, test_all_backends};
 
-            test_all_backends!(@ $case, sqlite, Backend::Sqlite);
             test_all_backends!(@ $case, postgres_15, Backend::Postgres15);
             test_all_backends!(@ $case, postgres_18, Backend::Postgres18);
         })+
@@ -37,6 +34,9 @@ macro_rules! test_all_backends {
 }
 pub(crate) use test_all_backends;
 
+/// A lease for a process that a test kills, so that its claims expire soon.
+pub(crate) const SHORT_LEASE: (&str, &str) = ("LEASE_MS", "2000");
+
 #[derive(Debug, PartialEq)]
 pub(crate) struct Counts {
     pub(crate) orders: i64,
@@ -45,15 +45,12 @@ pub(crate) struct Counts {
 }
 
 pub(crate) struct TestDatabase {
-    dir: TempDir,
-    /// `None` for SQLite.
-    url: Option<String>,
+    pub(crate) url: String,
 }
 
 impl TestDatabase {
     pub(crate) async fn new(backend: Backend) -> Self {
         let server = match backend {
-            Backend::Sqlite => return Self { dir: TempDir::new().unwrap(), url: None },
             Backend::Postgres15 => &POSTGRES_15,
             Backend::Postgres18 => &POSTGRES_18,
         };
@@ -61,19 +58,18 @@ impl TestDatabase {
     }
 
     pub(crate) async fn on(server: &Postgres) -> Self {
-        let url = server.url(&server.database().await.unwrap());
-        Self { dir: TempDir::new().unwrap(), url: Some(url) }
+        Self { url: server.url(&server.database().await.unwrap()) }
     }
 
     pub(crate) async fn start(&self) -> (Process, SocketAddr) {
         self.start_with(&[]).await
     }
 
-    /// Starts the example with extra environment variables for fault injection.
+    /// Starts the example with extra environment variables.
     pub(crate) async fn start_with(&self, variables: &[(&str, &str)]) -> (Process, SocketAddr) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_example-orders"));
-        command.current_dir(self.dir.path()).env("PORT", "0").env_remove("IDEMPOTENCY_TTL_HOURS");
-        command.env("DATABASE_URL", self.url.as_deref().unwrap_or_default()).envs(variables.iter().copied());
+        command.env("PORT", "0").env("LEASE_MS", "30000").env_remove("IDEMPOTENCY_TTL_HOURS");
+        command.env("DATABASE_URL", &self.url).envs(variables.iter().copied());
         let process = Process::start(&mut command).unwrap();
         let line = process.stderr().wait_for("listening on http://").await.unwrap();
         let address = line.rsplit('/').next().unwrap().parse().unwrap();
@@ -82,21 +78,11 @@ impl TestDatabase {
 
     /// Counts orders and records in one snapshot.
     pub(crate) async fn committed_counts(&self) -> Counts {
-        // `records` is `TABLE WHERE STATE_COLUMN`, because both names differ between the backends.
-        let counts = |records| {
-            format!(
-                "SELECT (SELECT count(*) FROM orders), (SELECT count(*) FROM {records} = 'completed' AND response_status = 201)"
-            )
-        };
-        let Some(url) = &self.url else {
-            let connection = rusqlite::Connection::open(self.dir.path().join("orders.db")).unwrap();
-            let read = |row: &rusqlite::Row<'_>| Ok(Counts { orders: row.get(0)?, records: row.get(1)? });
-            return connection.query_row(&counts("records WHERE state"), [], read).unwrap();
-        };
-        let (client, connection) = tokio_postgres::connect(url, NoTls).await.unwrap();
-        let sql = counts("oncekey.idempotency_keys WHERE status");
+        let sql = "SELECT (SELECT count(*) FROM orders), \
+            (SELECT count(*) FROM oncekey.idempotency_keys WHERE status = 'completed' AND response_status = 201)";
+        let (client, connection) = tokio_postgres::connect(&self.url, NoTls).await.unwrap();
         tokio::select! {
-            row = client.query_one(&sql, &[]) => {
+            row = client.query_one(sql, &[]) => {
                 let row = row.unwrap();
                 Counts { orders: row.get(0), records: row.get(1) }
             }

@@ -1,4 +1,4 @@
-//! README scenarios and crash tests for each database.
+//! README scenarios and crash tests for each PostgreSQL release.
 
 #![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 

@@ -4,7 +4,7 @@ use oncekey_testkit::{Client, TestRequest};
 use oncekey_verify::{Status, Verifier};
 use tokio::task::JoinSet;
 
-use crate::database::{Backend, Counts, TestDatabase, test_all_backends};
+use crate::database::{Backend, Counts, SHORT_LEASE, TestDatabase, test_all_backends};
 use crate::{TEA_ORDER, order, order_id, send_until_final};
 
 test_all_backends! {
@@ -66,7 +66,7 @@ async fn queued_order_survives_kill(backend: Backend) {
     let database = TestDatabase::new(backend).await;
     // The fault keeps this process from placing the order. Without the `fault-points` feature, the
     // test relies on the order's two-second delay.
-    let (mut process, address) = database.start_with(&[("ONCEKEYTEST_FAULT", "before_record@1=hang")]).await;
+    let (mut process, address) = database.start_with(&[SHORT_LEASE, ("ONCEKEYTEST_FAULT", "before_send@1=hang")]).await;
     let client = Client::new(address);
     let order =
         TestRequest::post("/orders").scope("acc-1").key("order-7").json(TEA_ORDER.replace("tea", "made-to-order"));

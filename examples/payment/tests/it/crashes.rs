@@ -48,8 +48,8 @@ async fn run_client(
         let body = loop {
             match client.call(&payment(&key, CARD)).await {
                 Ok(response) if response.status == 201 => break response.body,
-                // Still in progress or temporarily unknown.
-                Ok(response) => assert!(matches!(response.status.as_u16(), 202 | 502 | 503 | 504), "{response:?}"),
+                // Still in progress, or the attempt lost its lease and did not commit.
+                Ok(response) => assert!(matches!(response.status.as_u16(), 202 | 500 | 502 | 503), "{response:?}"),
                 Err(_) => {
                     sent.push((key, None));
                     return sent;
@@ -136,5 +136,5 @@ async fn charges_payments_and_records_agree_after_kills() {
 async fn control_unstable_key_causes_double_charge() {
     let fixture = Fixture::with_provider_args(&POSTGRES_18, &["ignore-keys"]).await;
     let result = run_kills(&fixture, 60).await;
-    assert!(result.is_err(), "none of 60 kills fell between a charge and its saved step");
+    assert!(result.is_err(), "none of 60 kills fell between a charge and its commit");
 }

@@ -3,7 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
 mod crashes;
-mod recovery_points;
+mod interruptions;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -31,8 +31,8 @@ struct Fixture {
 struct Counts {
     charges: usize,
     payments: usize,
-    /// Paid payments whose last step ran exactly once.
-    settled: usize,
+    /// Payments that have a charge.
+    paid: usize,
     /// Completed records with status 201.
     records: usize,
 }
@@ -40,7 +40,7 @@ struct Counts {
 impl Counts {
     /// Returns the counts after `count` successful payments.
     fn all(count: usize) -> Self {
-        Self { charges: count, payments: count, settled: count, records: count }
+        Self { charges: count, payments: count, paid: count, records: count }
     }
 }
 
@@ -65,30 +65,25 @@ impl Fixture {
         start_server(command.env("PROVIDER_URL", self.proxy.url())).await
     }
 
-    /// Returns the payment ID of each charge.
-    async fn charged_payments(&self) -> Vec<i64> {
+    /// Returns the operation ID of each charge.
+    async fn charged_payments(&self) -> Vec<String> {
         let response = Client::new(self.provider).call(&TestRequest::get("/charges")).await.unwrap();
-        response.json().as_array().unwrap().iter().map(|charge| charge["payment"].as_i64().unwrap()).collect()
+        response.json().as_array().unwrap().iter().map(|charge| charge["payment"].to_string()).collect()
     }
 
     async fn counts(&self) -> Counts {
         let counts = "SELECT (SELECT count(*) FROM payments), \
-                      (SELECT count(*) FROM payments WHERE state = 'paid' AND settled = 1), \
+                      (SELECT count(*) FROM payments WHERE state = 'paid'), \
                       (SELECT count(*) FROM oncekey.idempotency_keys WHERE status = 'completed' AND response_status = 201)";
         let row = self.database.query_one(counts, &[]).await.unwrap();
         let count = |column: usize| usize::try_from(row.get::<_, i64>(column)).unwrap();
-        Counts {
-            charges: self.charged_payments().await.len(),
-            payments: count(0),
-            settled: count(1),
-            records: count(2),
-        }
+        Counts { charges: self.charged_payments().await.len(), payments: count(0), paid: count(1), records: count(2) }
     }
 
     /// Returns a payment that was charged more than once, if any.
-    async fn charged_twice(&self) -> Option<i64> {
+    async fn charged_twice(&self) -> Option<String> {
         let mut payments = BTreeSet::new();
-        self.charged_payments().await.into_iter().find(|payment| !payments.insert(*payment))
+        self.charged_payments().await.into_iter().find(|payment| !payments.insert(payment.clone()))
     }
 
     async fn wait_for_charge(&self) {
@@ -126,7 +121,7 @@ async fn pay(address: SocketAddr, key: &str, card: &str) -> TestResponse {
     let client = Client::new(address);
     wait_until("a final response", async || {
         let response = client.call(&payment(key, card)).await.unwrap();
-        (!matches!(response.status.as_u16(), 202 | 502 | 503 | 504)).then_some(response)
+        (!matches!(response.status.as_u16(), 202 | 500 | 502 | 503)).then_some(response)
     })
     .await
 }
@@ -147,15 +142,15 @@ async fn payment_is_charged_once_and_replayed() {
         assert_eq!((declined.status.as_u16(), declined.is_replay()), (402, replay));
     }
 
-    // A provider error leaves the outcome unknown, so the retry calls the provider again.
+    // A provider error commits nothing, so the retry calls the provider again.
     let failed = client.call(&payment("pay-3", "fails")).await.unwrap();
-    assert_eq!(failed.status, 504);
+    assert_eq!(failed.status, 502);
     assert_eq!(pay(address, "pay-3", "fails").await.status, 201);
     assert_eq!(
         client.call(&TestRequest::post("/payments").scope("acc-1").json("{}")).await.unwrap().problem(),
         Some("key-missing")
     );
-    assert_eq!(fixture.counts().await, Counts { charges: 2, payments: 3, settled: 2, records: 2 });
+    assert_eq!(fixture.counts().await, Counts { charges: 2, payments: 3, paid: 2, records: 2 });
 }
 
 #[tokio::test]

@@ -268,21 +268,6 @@ async fn empty_source_causes_a_warning() {
     assert!(output.status.success() && stderr(&output).contains("the source had no records"), "{output:?}");
 }
 
-/// A recovery point is a finished step that a handler saved, so that a retry can resume after it.
-#[tokio::test]
-async fn recovery_points_are_copied_between_databases() {
-    let (old, new) = (database().await, database().await);
-    let source = open(&POSTGRES_15.url(&old), "default").await;
-    insert(&*source, identity(&*source, "k"), samples::unknown()).await;
-    let save = "INSERT INTO oncekey.idempotency_steps SELECT id, created_at, 'charged', 1, '{ \"id\": 7 }', now() \
-        FROM oncekey.idempotency_keys";
-    POSTGRES_15.execute(&old, save).await.expect("save recovery point");
-    stdout_json(&copy(&POSTGRES_15.url(&old), &POSTGRES_15.url(&new)));
-    let count = "SELECT count(*) FROM oncekey.idempotency_steps JOIN oncekey.idempotency_keys AS k USING (id) \
-        WHERE record_created_at = k.created_at AND value = '{ \"id\": 7 }'";
-    assert_eq!(POSTGRES_15.number(&new, count).await.expect("count"), 1);
-}
-
 #[tokio::test]
 async fn attempt_that_can_still_commit_is_copied_as_unknown() {
     let (old, new) = (postgres_url().await, postgres_url().await);

@@ -1,8 +1,7 @@
 //! Runs a batch in one transaction, and gives each caller an accurate result on failure.
 //!
 //! A batch is the set of jobs (store calls) that the writer thread takes from its queue at once. If
-//! it is rolled back, its jobs run again. The exception is a handler callback, which holds an
-//! application's SQL in transactional mode and can run only once.
+//! it is rolled back, its jobs run again.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -14,7 +13,6 @@ use rusqlite::Connection;
 
 use super::operation::{Job, JobStatus, Transaction};
 use crate::SqliteOptions;
-use crate::connection::sandbox::Sandbox;
 use crate::connection::{self, AccessMode, DatabaseFile, erase};
 use crate::error::Error;
 
@@ -22,10 +20,7 @@ pub(super) struct BatchRunner {
     database: DatabaseFile,
     options: SqliteOptions,
     clock: Arc<dyn Clock>,
-    sandbox: Sandbox,
     commits: Arc<AtomicU64>,
-    /// The number of upcoming handler callbacks to run in separate batches, after a batch failed.
-    isolate_callbacks: usize,
     /// `None` after a failure left the connection in an unknown state. The next batch reopens it.
     connection: Option<Connection>,
     /// Whether the write-ahead log may hold data that must be erased.
@@ -39,8 +34,6 @@ enum BatchResult {
     Committed,
     /// The transaction was aborted, or an operation panicked.
     RolledBack,
-    /// A handler callback caused the rollback. It will not run again.
-    AbortedByCallback,
     CommitFailed(Error),
 }
 
@@ -51,14 +44,11 @@ impl BatchRunner {
         clock: Arc<dyn Clock>,
         commits: Arc<AtomicU64>,
     ) -> Result<Self, Error> {
-        let sandbox = Sandbox::new(clock.clone());
         let mut runner = Self {
             database,
             options,
             clock,
-            sandbox,
             commits,
-            isolate_callbacks: 0,
             connection: None,
             log_has_secrets: false,
             next_truncation: Duration::ZERO,
@@ -68,8 +58,7 @@ impl BatchRunner {
     }
 
     fn connect(&mut self) -> Result<(), Error> {
-        let mut connection = connection::open(&self.database, &self.options, AccessMode::Write)?;
-        self.sandbox.install(&mut connection)?;
+        let connection = connection::open(&self.database, &self.options, AccessMode::Write)?;
         // An earlier writer may have deleted a queued request and died before truncating the log. A
         // log that is not empty may therefore still hold that request's credentials.
         let frames: i64 = connection.query_row("PRAGMA wal_checkpoint(NOOP)", [], |row| row.get(1))?;
@@ -84,23 +73,25 @@ impl BatchRunner {
     }
 
     #[cfg(test)]
+    pub(super) fn connection(&mut self) -> &mut Connection {
+        self.connection.as_mut().expect("the runner is connected")
+    }
+
+    #[cfg(test)]
     pub(super) fn remove_page_limit(&mut self) {
         self.options.max_pages = None;
         self.reconnect();
     }
 
-    /// Runs a batch and replies to its callers. Returns the jobs deferred to the next batch.
-    pub(super) fn run(&mut self, mut jobs: Vec<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
-        // Callbacks cannot be rerun, so they go last, after all other operations have succeeded.
-        jobs.sort_by_key(|job| job.has_callback());
-        let remaining = self.run_batch(jobs);
+    /// Runs a batch and replies to its callers.
+    pub(super) fn run(&mut self, jobs: Vec<Box<dyn Job>>) {
+        self.run_batch(jobs);
         self.log_has_secrets |=
             self.connection.as_ref().is_some_and(|connection| erase::reset(connection).unwrap_or(true));
         if self.log_has_secrets && self.clock.elapsed() >= self.next_truncation {
             self.erase_log();
         }
         self.checkpoint();
-        remaining
     }
 
     /// Truncates the write-ahead log if it may hold deleted credentials. After a failure, the next call tries again.
@@ -115,25 +106,14 @@ impl BatchRunner {
         self.next_truncation = self.clock.elapsed() + erase::TRUNCATE_INTERVAL;
     }
 
-    fn run_batch(&mut self, mut jobs: Vec<Box<dyn Job>>) -> Vec<Box<dyn Job>> {
+    fn run_batch(&mut self, mut jobs: Vec<Box<dyn Job>>) {
         if let Err(error) = self.begin() {
-            fail_all(jobs, error.not_applied());
-            return Vec::new();
+            return fail_all(jobs, error.not_applied());
         }
-        let callbacks = jobs.iter().filter(|job| job.has_callback()).count();
-        let (result, executed) = self.transact(&mut jobs);
-        let remaining = jobs.split_off(executed);
+        let result = self.transact(&mut jobs);
         self.reset();
-        if !matches!(result, BatchResult::Committed) {
-            // The handlers will submit new callbacks. If those shared a batch again, the one that
-            // caused this failure could keep failing the others, so the next callbacks get a batch
-            // each. Doubling the count leaves room for unrelated callbacks that arrive in between.
-            self.isolate_callbacks = self.isolate_callbacks.max(2 * callbacks);
-        }
         match result {
             BatchResult::Committed => jobs.into_iter().for_each(Job::complete),
-            // The recursion ends because each abort consumes one callback.
-            BatchResult::AbortedByCallback => return self.run_batch(jobs),
             BatchResult::RolledBack if jobs.len() == 1 => {
                 for job in jobs {
                     job.fail(Error::Panicked.not_applied());
@@ -146,7 +126,6 @@ impl BatchRunner {
             },
             BatchResult::RolledBack => self.run_separately(jobs),
         }
-        remaining
     }
 
     /// Runs each job in its own transaction, so that one failure does not affect the others.
@@ -162,53 +141,31 @@ impl BatchRunner {
             self.connect()?;
         }
         let Some(connection) = &self.connection else { return Err(Error::Closed) };
-        // BEGIN and COMMIT must not be cached. The sandbox checks a statement only when it is
-        // compiled, so a callback could take COMMIT from the cache and commit half of a batch.
         connection.execute_batch("BEGIN IMMEDIATE")?;
         Ok(())
     }
 
-    /// Runs and commits a prefix of `jobs`. Returns the result and the length of that prefix.
-    fn transact(&mut self, jobs: &mut [Box<dyn Job>]) -> (BatchResult, usize) {
-        let Some(connection) = &self.connection else { return (BatchResult::RolledBack, jobs.len()) };
-        let mut transaction = Transaction::new(connection, &*self.clock, &self.sandbox);
-        let deadline = self.clock.elapsed().saturating_add(self.options.work_timeout);
-        let mut executed = 0;
-        let mut ran_callback = false;
-        for job in &mut *jobs {
-            // Leave the remaining callbacks for the next batch if this one has kept its callers
-            // waiting for `work_timeout`, or if callbacks must run separately. The first job always
-            // runs, so that every batch makes progress.
-            let has_callback = job.has_callback();
-            if has_callback
-                && executed > 0
-                && (self.clock.elapsed() >= deadline || (ran_callback && self.isolate_callbacks > 0))
-            {
-                break;
-            }
-            if has_callback {
-                ran_callback = true;
-                self.isolate_callbacks = self.isolate_callbacks.saturating_sub(1);
-            }
-            executed += 1;
+    /// Runs and commits `jobs`.
+    fn transact(&mut self, jobs: &mut [Box<dyn Job>]) -> BatchResult {
+        let Some(connection) = &self.connection else { return BatchResult::RolledBack };
+        let mut transaction = Transaction::new(connection, &*self.clock);
+        for job in jobs {
             match catch_unwind(AssertUnwindSafe(|| job.run(&mut transaction))) {
                 Ok(JobStatus::Replied | JobStatus::AwaitingCommit) => {}
-                Ok(JobStatus::RolledBack) | Err(_) => return (BatchResult::RolledBack, jobs.len()),
-                Ok(JobStatus::AbortedByCallback) => return (BatchResult::AbortedByCallback, jobs.len()),
+                Ok(JobStatus::RolledBack) | Err(_) => return BatchResult::RolledBack,
             }
         }
         if !transaction.changed() {
             // A read-only batch needs no commit and no fsync.
-            return (BatchResult::Committed, executed);
+            return BatchResult::Committed;
         }
-        let result = match connection.execute_batch("COMMIT") {
+        match connection.execute_batch("COMMIT") {
             Ok(()) => {
                 self.commits.fetch_add(1, Ordering::Relaxed);
                 BatchResult::Committed
             }
             Err(error) => BatchResult::CommitFailed(error.into()),
-        };
-        (result, executed)
+        }
     }
 
     /// Rolls back any open transaction, or drops the connection if that fails.

@@ -1,7 +1,6 @@
 //! The operations in a batch, and the rules for when to reply to their callers.
 //!
-//! A batch is one SQLite transaction that many store calls share. A handler callback is the closure
-//! that runs an application's SQL in transactional mode.
+//! A batch is one SQLite transaction that many store calls share.
 
 use std::collections::HashSet;
 
@@ -10,7 +9,6 @@ use oncekey_store::{Clock, StoreError};
 use rusqlite::Connection;
 use tokio::sync::oneshot;
 
-use crate::connection::sandbox::Sandbox;
 use crate::error::Error;
 use crate::schema::row::{self, StoredRecord};
 
@@ -28,11 +26,6 @@ pub(crate) trait Operation: Send + 'static {
         0
     }
 
-    /// Returns `true` if the operation runs a handler callback, which cannot be repeated.
-    fn has_callback(&self) -> bool {
-        false
-    }
-
     /// Runs the operation in the batch's transaction. An error must leave no changes behind.
     fn run(&self, transaction: &mut Transaction<'_>) -> Result<Self::Output, Error>;
 }
@@ -41,7 +34,6 @@ pub(crate) trait Operation: Send + 'static {
 pub(crate) struct Transaction<'a> {
     connection: &'a Connection,
     clock: &'a dyn Clock,
-    sandbox: &'a Sandbox,
     /// The records that the batch has written.
     written: HashSet<RecordId>,
     /// Whether the batch has written rows that `written` does not track.
@@ -51,16 +43,12 @@ pub(crate) struct Transaction<'a> {
 }
 
 impl<'a> Transaction<'a> {
-    pub(crate) fn new(connection: &'a Connection, clock: &'a dyn Clock, sandbox: &'a Sandbox) -> Self {
-        Self { connection, clock, sandbox, written: HashSet::new(), has_untracked_changes: false, aborted: false }
+    pub(crate) fn new(connection: &'a Connection, clock: &'a dyn Clock) -> Self {
+        Self { connection, clock, written: HashSet::new(), has_untracked_changes: false, aborted: false }
     }
 
     pub(crate) fn now(&self) -> Timestamp {
         self.clock.now()
-    }
-
-    pub(crate) fn sandbox(&self) -> &'a Sandbox {
-        self.sandbox
     }
 
     /// For reads only. Writes must use [`write`](Self::write) so that they are tracked.
@@ -102,30 +90,6 @@ impl<'a> Transaction<'a> {
         Ok(value)
     }
 
-    /// Runs `write` in a savepoint. An error or `None` rolls back only that savepoint. If `write`
-    /// ends the transaction, the batch is [aborted](Self::is_aborted).
-    pub(crate) fn write_in_savepoint<T>(
-        &mut self,
-        record_id: RecordId,
-        write: impl FnOnce(&Connection, &Sandbox) -> Result<Option<T>, Error>,
-    ) -> Result<Option<T>, Error> {
-        self.connection.execute_batch("SAVEPOINT oncekey")?;
-        let written = write(self.connection, self.sandbox);
-        let end = match &written {
-            Ok(Some(_)) => "RELEASE oncekey",
-            Ok(None) | Err(_) => "ROLLBACK TO oncekey; RELEASE oncekey",
-        };
-        if let Err(error) = self.connection.execute_batch(end) {
-            // The savepoint is missing, so any open transaction is no longer the batch's.
-            self.abort();
-            return written.and(Err(error.into()));
-        }
-        if matches!(written, Ok(Some(_))) {
-            self.track_change(Some(record_id));
-        }
-        written
-    }
-
     /// Prevents the batch from committing. The runner then rolls it back, or closes the connection if
     /// that fails, before it reports the error.
     fn abort(&mut self) {
@@ -133,7 +97,7 @@ impl<'a> Transaction<'a> {
     }
 
     /// Returns `true` after a failed write, or if SQLite has rolled back the transaction by itself.
-    pub(crate) fn is_aborted(&self) -> bool {
+    fn is_aborted(&self) -> bool {
         self.aborted || self.connection.is_autocommit()
     }
 
@@ -163,17 +127,12 @@ pub(super) enum JobStatus {
     AwaitingCommit,
     /// The transaction is aborted and must not commit.
     RolledBack,
-    /// A handler callback caused a rollback. It will not run again, so the rest of the batch can be
-    /// retried together.
-    AbortedByCallback,
 }
 
 /// A type-erased [`Operation`].
 pub(super) trait Job: Send {
     /// See [`Operation::size`].
     fn size(&self) -> usize;
-    /// See [`Operation::has_callback`].
-    fn has_callback(&self) -> bool;
     /// Runs the operation, and either replies or saves the result.
     fn run(&mut self, transaction: &mut Transaction<'_>) -> JobStatus;
     /// Sends the saved result, if any, after the COMMIT.
@@ -207,21 +166,16 @@ impl<O: Operation> Job for PendingJob<O> {
         self.operation.size()
     }
 
-    fn has_callback(&self) -> bool {
-        self.operation.has_callback()
-    }
-
     fn run(&mut self, transaction: &mut Transaction<'_>) -> JobStatus {
         if self.reply.is_none() {
             // The batch is being retried, but this caller already has a reply. Running the
             // operation again could write something that the caller never learns about.
             return JobStatus::Replied;
         }
-        let has_callback = self.operation.has_callback();
         let result = self.operation.run(transaction);
         if transaction.is_aborted() {
             self.result = Some(result);
-            return if has_callback { JobStatus::AbortedByCallback } else { JobStatus::RolledBack };
+            return JobStatus::RolledBack;
         }
         match result {
             Err(error) => self.send_reply(Err(error.not_applied())),

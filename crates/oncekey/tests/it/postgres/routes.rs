@@ -1,0 +1,72 @@
+//! `Claim::commit` in the handler of a transactional route.
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::{Request, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::post;
+use oncekey::postgres::{Claim, Error};
+use oncekey::{Oncekey, Route, ScopeExtractor};
+use oncekey_testkit::shared::POSTGRES_15;
+use sqlx::PgPool;
+use tower::ServiceExt as _;
+
+/// The unique constraint is checked only by `COMMIT`.
+const TABLE: &str = "CREATE TABLE orders (item TEXT UNIQUE DEFERRABLE INITIALLY DEFERRED)";
+
+/// The item's name selects what the handler does.
+async fn create_order(State(pool): State<PgPool>, mut claim: Claim, item: String) -> Result<Response, Error> {
+    let mut transaction = pool.begin().await?;
+    let rows = match item.as_str() {
+        "no-writes" | "allowed-no-writes" => 0,
+        "failed-commit" => 2,
+        _ => 1,
+    };
+    for _ in 0..rows {
+        sqlx::query("INSERT INTO orders VALUES ($1)").bind(&item).execute(&mut *transaction).await?;
+    }
+    match item.as_str() {
+        "rejected" => return Ok(StatusCode::CONFLICT.into_response()),
+        "allowed-no-writes" => claim = claim.allow_empty(),
+        "ignored-error" => drop(sqlx::query("SELECT 1 / 0").execute(&mut *transaction).await.unwrap_err()),
+        _ => {}
+    }
+    claim.commit(transaction, (StatusCode::CREATED, [("Location", "/orders/1")], item).into_response()).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rows_and_response_commit_together_or_not_at_all() {
+    let url = POSTGRES_15.url(&POSTGRES_15.database().await.unwrap());
+    let pool = PgPool::connect(&url).await.unwrap();
+    sqlx::raw_sql(TABLE).execute(&pool).await.unwrap();
+    // The handler is not told the schema.
+    let store = oncekey::postgres::open(&format!("{url}?oncekey_schema=custom")).await.unwrap();
+    let builder = Oncekey::builder(store, ScopeExtractor::authorization());
+    let oncekey = builder.route(Route::post("/orders").transactional()).route(Route::all()).build().await.unwrap();
+    let app = Router::new().route("/{path}", post(create_order)).with_state(pool.clone()).layer(oncekey.layer());
+
+    for (path, item, status, is_recorded, rows) in [
+        ("/orders", "tea", 201, true, 1),
+        ("/orders", "allowed-no-writes", 201, true, 0),
+        ("/orders", "rejected", 409, true, 0),
+        ("/orders", "no-writes", 500, false, 0),
+        ("/orders", "ignored-error", 500, false, 0),
+        ("/orders", "failed-commit", 500, false, 0),
+        ("/ordinary", "no-claim", 500, true, 0),
+    ] {
+        for is_retry in [false, true] {
+            let request = Request::post(path).header("Idempotency-Key", item).header("Authorization", "Bearer a");
+            let response = app.clone().oneshot(request.body(Body::from(item)).unwrap()).await.unwrap();
+            let is_replay = response.headers().contains_key("Idempotent-Replayed");
+            assert_eq!((response.status().as_u16(), is_replay), (status, is_retry && is_recorded), "{item}");
+            if status == 201 {
+                assert_eq!(response.headers()["Location"], "/orders/1");
+                assert_eq!(axum::body::to_bytes(response.into_body(), usize::MAX).await.unwrap(), item);
+            }
+        }
+        let count = sqlx::query_scalar::<_, i64>("SELECT count(*) FROM orders WHERE item = $1").bind(item);
+        assert_eq!(count.fetch_one(&pool).await.unwrap(), rows, "{item}");
+    }
+    oncekey.shutdown().await;
+}
