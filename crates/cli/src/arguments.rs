@@ -211,9 +211,9 @@ pub(crate) struct ServeArguments {
     /// Record store: sqlite:PATH, postgres://... or redis://... [default: sqlite:oncekey.db]
     #[arg(long, value_name = "URL")]
     store: Option<String>,
-    /// URL of a Redis cache in front of a postgres:// store
+    /// Redis server that keeps duplicates of running requests away from a postgres:// store
     #[arg(long, value_name = "URL")]
-    fast: Option<String>,
+    redis_lock: Option<String>,
     /// Address for health checks, metrics and the admin API [default: 127.0.0.1:9464]
     #[arg(long, value_name = "ADDR")]
     admin: Option<String>,
@@ -231,7 +231,7 @@ impl ServeArguments {
             ("--upstream", "upstream", list(self.upstream)),
             ("--scope", "scope", list(self.scope)),
             ("--store", "store", self.store),
-            ("--fast", "fast", self.fast),
+            ("--redis-lock", "redis_lock", self.redis_lock),
             ("--admin", "admin.listen", self.admin),
             ("--profile", "profile", self.profile),
         ];
@@ -351,9 +351,6 @@ pub(crate) struct StoreArguments {
     /// Record store: sqlite:PATH, postgres://... or redis://... [default: sqlite:oncekey.db]
     #[arg(long, value_name = "URL")]
     store: Option<String>,
-    /// URL of the Redis cache, as configured on the gateways
-    #[arg(long, value_name = "URL")]
-    fast: Option<String>,
     /// Namespace to use instead of the configured one
     #[arg(long, value_name = "NAME")]
     namespace: Option<String>,
@@ -365,11 +362,7 @@ pub(crate) struct StoreArguments {
 impl StoreArguments {
     /// Returns the configuration sources.
     pub(crate) fn sources(self, environment: Environment) -> Sources {
-        let flags = [
-            ("--store", "store", self.store),
-            ("--fast", "fast", self.fast),
-            ("--namespace", "namespace", self.namespace),
-        ];
+        let flags = [("--store", "store", self.store), ("--namespace", "namespace", self.namespace)];
         Sources { file: self.config, flags: collect_flags(flags), environment, purpose: Purpose::Operate }
     }
 }
@@ -509,14 +502,14 @@ mod tests {
     }
 
     #[test]
-    fn fast_tier_requires_postgres() {
+    fn redis_lock_requires_postgres() {
         let load = |line| {
             let Command::Serve(serve) = parse(line).expect("valid arguments").command else { panic!("not serve") };
-            load(&serve.sources(Environment::default())).map(|loaded| loaded.config.store.fast.is_some())
+            load(&serve.sources(Environment::default())).map(|loaded| loaded.config.store.redis_lock.is_some())
         };
-        assert!(matches!(load("oncekey serve --store postgres://h/d --fast redis://h"), Ok(true)));
-        let error = load("oncekey serve --store sqlite:x.db --fast redis://h").expect_err("an embedded store");
-        assert!(error.to_string().contains("flag --fast: fast: requires a postgres:// store"), "{error}");
+        assert!(matches!(load("oncekey serve --store postgres://h/d --redis-lock redis://h"), Ok(true)));
+        let error = load("oncekey serve --store sqlite:x.db --redis-lock redis://h").expect_err("an embedded store");
+        assert!(error.to_string().contains("flag --redis-lock: redis_lock: requires a postgres:// store"), "{error}");
     }
 
     #[test]

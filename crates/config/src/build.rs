@@ -14,11 +14,10 @@ use oncekey_tower::{Cors, ResponseOptions, Route, RouteError, Routes};
 
 use crate::layers::{MergedConfig, RouteSection};
 use crate::profiles;
-use crate::settings::{FastMode, KeyPolicy, Mode, RouteSettings, Settings, UnknownPolicy};
+use crate::settings::{KeyPolicy, Mode, RouteSettings, Settings, UnknownPolicy};
 use crate::{
-    AdminConfig, AuthConfig, Config, Diagnostic, DrainConfig, EncryptionConfig, FastConfig, JwtConfig, Limits,
-    ProbeConfig, RouteConfig, ServerConfig, StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamTlsConfig,
-    UpstreamUrl,
+    AdminConfig, AuthConfig, Config, Diagnostic, DrainConfig, EncryptionConfig, JwtConfig, Limits, ProbeConfig,
+    RouteConfig, ServerConfig, StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamTlsConfig, UpstreamUrl,
 };
 
 /// Builds the configuration. Fails if the routes conflict.
@@ -87,7 +86,7 @@ fn store_config(top: &Settings) -> StoreConfig {
     StoreConfig {
         url: top.store.clone(),
         namespace: top.namespace.clone(),
-        fast: top.fast.clone().map(|url| FastConfig { url, lock_mode: top.fast_mode.value == FastMode::Lock }),
+        redis_lock: top.redis_lock.clone(),
         lease: top.lease.value,
         timeout: top.store_timeout.value,
         connections: top.store_connections.value,

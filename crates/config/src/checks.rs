@@ -15,7 +15,7 @@ use oncekey_tower::{AllowedOrigin, AsyncMode};
 use crate::build::policy;
 use crate::diagnostic::Diagnostics;
 use crate::layers::{Level, MergedConfig, RouteSection};
-use crate::settings::{FastMode, RouteSettings, Settings, UnknownPolicy};
+use crate::settings::{RouteSettings, Settings, UnknownPolicy};
 use crate::values::SCOPE_SOURCES;
 use crate::{Config, ConfigSource, Diagnostic, Environment, HttpUrl, RouteConfig, ScopeConfig, StoreUrl, UpstreamUrl};
 
@@ -35,7 +35,7 @@ pub(crate) fn check(config: &Config, merged: &MergedConfig, environment: &Enviro
     validator.check_auth();
     validator.check_jwt();
     validator.check_durability(&routes);
-    validator.check_cache_tier();
+    validator.check_redis_lock();
     validator.check_declared();
     validator.check_cors();
     let any_route_probes = routes.iter().any(|route| route.on_unknown.value == UnknownPolicy::Probe);
@@ -206,40 +206,25 @@ impl Validator<'_> {
         }
     }
 
-    /// Checks `fast`, the optional Redis cache in front of PostgreSQL. In lock mode, Redis also grants
-    /// the claims, so losing its data can cause a second execution.
-    fn check_cache_tier(&mut self) {
+    fn check_redis_lock(&mut self) {
         let store = &self.config.store;
-        let Some(fast) = &store.fast else {
-            if self.top.fast_mode.value == FastMode::Lock {
-                self.error("fast_mode", "requires `fast`");
-            }
-            return;
-        };
-        if !matches!(store.url, StoreUrl::Postgres(_)) {
-            self.error("fast", format!("requires a postgres:// store, but the store is {}", store.url));
-        }
-        if fast.lock_mode {
-            let message = "`lock` is unsafe for payments: claims exist only in Redis, so a failover, flush or eviction \
-                 can let a running operation execute again";
-            self.warn("fast_mode", message);
+        if store.redis_lock.is_some() && !matches!(store.url, StoreUrl::Postgres(_)) {
+            self.error("redis_lock", format!("requires a postgres:// store, but the store is {}", store.url));
         }
     }
 
     /// Checks `[declare]`, where the operator states durability settings that oncekey cannot read from
     /// the store's server. They must apply to the configured store and must not contradict each other.
-    /// Lock mode uses both PostgreSQL and Redis, so it accepts the settings of both.
     fn check_declared(&mut self) {
         let store = &self.config.store;
-        let lock_mode = store.fast.as_ref().is_some_and(|fast| fast.lock_mode);
-        if store.wait_replicas > 0 && !lock_mode && !matches!(store.url, StoreUrl::Redis(_)) {
+        if store.wait_replicas > 0 && !matches!(store.url, StoreUrl::Redis(_)) {
             self.error("wait_replicas", format!("only applies to a Redis store, but the store is {}", store.url));
         }
         for name in store.declared.keys() {
             let is_redis = is_redis_setting(name);
             let hint = match store.url {
                 StoreUrl::Redis(_) if is_redis => continue,
-                StoreUrl::Postgres(_) if !is_redis || lock_mode => continue,
+                StoreUrl::Postgres(_) if !is_redis => continue,
                 StoreUrl::Redis(_) | StoreUrl::Postgres(_) => "",
                 StoreUrl::Sqlite(_) | StoreUrl::Memory => ", which needs no declarations",
             };
@@ -300,11 +285,7 @@ impl RouteValidator<'_> {
             self.warn("async", "`async_workers` is 0: this node accepts operations but does not run them");
         }
         let store = &self.config.store;
-        if store.fast.as_ref().is_some_and(|fast| fast.lock_mode) {
-            let message =
-                "queued operations are not supported in lock mode (`fast_mode` = \"lock\"); allowed with it: never";
-            self.error("async", message);
-        } else if self.route.transactional {
+        if self.route.transactional {
             self.warn("async", "queued requests are stored unencrypted, including their credentials");
         } else if store.encryption.is_none() {
             let message = "queued requests are stored unencrypted, including their credentials; set `encryption.keys`";
@@ -321,9 +302,6 @@ impl RouteValidator<'_> {
         }
         if !matches!(store.url, StoreUrl::Postgres(_)) {
             self.error("transactional", format!("requires a postgres:// store, but the store is {}", store.url));
-        }
-        if store.fast.as_ref().is_some_and(|fast| fast.lock_mode) {
-            self.error("transactional", "cannot be combined with `fast_mode = \"lock\"`; allowed with it: cache");
         }
         if store.encryption.is_some() {
             self.error("transactional", "cannot be combined with `[encryption]`, because the application has no keys");

@@ -167,22 +167,13 @@ pub struct AdminConfig {
     pub read_token: Option<SecretRef>,
 }
 
-/// The Redis cache tier in front of the store.
-#[derive(Clone, Debug)]
-pub struct FastConfig {
-    /// The Redis URL.
-    pub url: RedisUrl,
-    /// Whether Redis grants claims (`fast_mode = "lock"`). This is unsafe for payments.
-    pub lock_mode: bool,
-}
-
 /// Store connection settings and timeouts.
 #[derive(Clone, Debug)]
 pub struct StoreConfig {
     /// The store URL.
     pub url: StoreUrl,
-    /// The cache tier, if any.
-    pub fast: Option<FastConfig>,
+    /// The Redis server that holds locks in front of PostgreSQL, if any.
+    pub redis_lock: Option<RedisUrl>,
     /// The namespace, which is part of every record's identity.
     pub namespace: Namespace,
     /// How long a node is considered alive after its last heartbeat.

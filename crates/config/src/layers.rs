@@ -80,7 +80,7 @@ pub(crate) struct Setting {
 impl Setting {
     /// Returns the variable or file that holds a store URL. It must be read before deserializing.
     fn url_reference(&self, value: &Value) -> Option<SecretRef> {
-        if !matches!(self.name, "store" | "fast") {
+        if !matches!(self.name, "store" | "redis_lock") {
             return None;
         }
         value.as_str()?.parse().ok()

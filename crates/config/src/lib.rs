@@ -44,8 +44,8 @@ use oncekey_store_sealed::Keys;
 pub use address::{HttpUrl, PostgresUrl, RedisUrl, StoreUrl, UpstreamUrl};
 pub use checks::is_redis_setting;
 pub use config::{
-    AdminConfig, AuthConfig, Config, DrainConfig, EncryptionConfig, FastConfig, Limits, ProbeConfig, RouteConfig,
-    ServerConfig, StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamHost, UpstreamHttp, UpstreamTlsConfig,
+    AdminConfig, AuthConfig, Config, DrainConfig, EncryptionConfig, Limits, ProbeConfig, RouteConfig, ServerConfig,
+    StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamHost, UpstreamHttp, UpstreamTlsConfig,
 };
 pub use diagnostic::{ConfigError, ConfigSource, Diagnostic};
 pub use environment::Environment;

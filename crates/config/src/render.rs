@@ -86,8 +86,7 @@ fn format_setting(key: &str, entry: Option<&Entry>) -> (String, String) {
             url @ (StoreUrl::Postgres(_) | StoreUrl::Redis(_)) => Some(url),
             StoreUrl::Sqlite(_) | StoreUrl::Memory => None,
         },
-        // `fast` is the URL of the Redis cache.
-        ("fast", Some(url)) => Some(StoreUrl::Redis(url.parse().expect("the URL was validated"))),
+        ("redis_lock", Some(url)) => Some(StoreUrl::Redis(url.parse().expect("the URL was validated"))),
         _ => None,
     };
     let Some(url) = redacted else { return (format!("{key} = {value}"), source.origin()) };

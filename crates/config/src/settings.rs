@@ -39,8 +39,7 @@ pub(crate) struct Settings {
     #[serde(deserialize_with = "values::store_url")]
     pub(crate) store: StoreUrl,
     #[serde(default, deserialize_with = "values::redis_url")]
-    pub(crate) fast: Option<RedisUrl>,
-    pub(crate) fast_mode: OneOf<FastMode>,
+    pub(crate) redis_lock: Option<RedisUrl>,
     pub(crate) profile: OneOf<Profile>,
     #[serde(deserialize_with = "values::namespace")]
     pub(crate) namespace: Namespace,
@@ -280,12 +279,6 @@ pub(crate) struct Fingerprint {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum FastMode {
-    Cache,
-    Lock,
-}
-
-#[derive(Clone, Copy, PartialEq)]
 pub(crate) enum KeyPolicy {
     Optional,
     Required,
@@ -302,10 +295,6 @@ pub(crate) enum UnknownPolicy {
 pub(crate) enum Mode {
     Enforce,
     Shadow,
-}
-
-impl Keyword for FastMode {
-    const VALUES: &[(&str, Self)] = &[("cache", Self::Cache), ("lock", Self::Lock)];
 }
 
 impl Keyword for Profile {

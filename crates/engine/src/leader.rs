@@ -18,6 +18,7 @@ mod admission;
 mod context;
 mod execute;
 mod fail_open;
+mod lock;
 mod probe;
 mod sql_completion;
 
@@ -122,6 +123,11 @@ impl<A: Send + 'static> Leader<A> {
     pub(crate) async fn run(mut self, mut reservation: Option<Reservation>) -> SharedOutcome {
         let reserved = reservation.as_ref().map(|reservation| reservation.snapshot.record.token);
         let mut retry = RetryState { reserved, ..RetryState::default() };
+        if self.cx.node.store.locks().is_some()
+            && let Break(replies) = Box::pin(self.wait_if_locked(&mut retry)).await
+        {
+            return self.finish(replies);
+        }
         while retry.claims < MAX_CLAIMS {
             retry.claims += 1;
             if let Break(replies) = self.round(&mut retry, reservation.take()).await {
@@ -170,6 +176,19 @@ impl<A: Send + 'static> Leader<A> {
 
     fn call(&self) -> &Call<A> {
         self.call.as_ref().expect("the call is dropped only after its last execution")
+    }
+
+    /// Waits without claiming if a lock shows that another node is executing the same request.
+    async fn wait_if_locked(&mut self, retry: &mut RetryState) -> ControlFlow<Replies<A>> {
+        let call = self.call();
+        if !matches!(call.mode, ExecutionMode::Immediate)
+            || !lock::is_held_for(&self.cx.node.store, self.cx.id(), &call.fingerprint).await
+        {
+            return Continue(());
+        }
+        retry.may_have_run = true;
+        self.cx.guard.flight.set_phase(Phase::Running);
+        self.wait_for_owner().await
     }
 
     /// Waits for an execution permit. It reads the record first, because replays and mismatches must
@@ -298,14 +317,24 @@ impl<A: Send + 'static> Leader<A> {
         let attempt = self.start_attempt(number, Arc::new(confirmed), retry).await;
         let handler = Arc::clone(&self.call().handler);
         let granted = Granted { token, number, cause: retry.cause, is_dequeued, was_resent };
-        let next = if self.cx.policy.transactional {
-            Box::pin(self.run_and_find_commit(granted, handler, attempt)).await
-        } else {
-            self.run_and_record(granted, handler, attempt).await
+        let next = match node.store.locks() {
+            None => self.run_attempt(granted, handler, attempt).await,
+            Some(locks) => {
+                let value = lock::new_value(&node.store, &self.cx.guard.flight.fingerprint());
+                Box::pin(lock::hold(locks, self.cx.id(), &value, self.run_attempt(granted, handler, attempt))).await
+            }
         };
         claim_guard.disarm();
         fault::point("before_reply").await;
         next
+    }
+
+    async fn run_attempt(&mut self, granted: Granted, handler: Handler<A>, attempt: Attempt) -> Next<A> {
+        if self.cx.policy.transactional {
+            Box::pin(self.run_and_find_commit(granted, handler, attempt)).await
+        } else {
+            self.run_and_record(granted, handler, attempt).await
+        }
     }
 
     async fn run_and_record(&mut self, granted: Granted, handler: Handler<A>, attempt: Attempt) -> Next<A> {
@@ -534,14 +563,19 @@ impl<A: Send + 'static> Leader<A> {
     async fn poll_until_finished(&mut self) -> Option<SharedOutcome> {
         let mut timer = Some(self.cx.caller.wait_timer.start());
         loop {
-            let requested_at = self.cx.node.clock.elapsed();
-            match timeout(POLL_TIMEOUT, self.cx.node.poller.poll(self.cx.id())).await {
-                Ok(PollResult::Unavailable) | Err(_) => sleep(POLL_RETRY_DELAY).await,
-                Ok(PollResult::Missing) => return None,
-                Ok(PollResult::Found(snapshot)) => {
-                    match self.decide_and_cache(&snapshot, requested_at, ReadTime::AfterWait) {
-                        Decision::WaitForOwner => {}
-                        _ => return self.read_final_outcome().await,
+            let deadline = self.cx.caller.needs_reply().then(|| self.cx.wait_deadline());
+            let is_locked = lock::wait_for_unlock(&self.cx.node.store, self.cx.id(), deadline).await;
+            // An application can commit its response long before its attempt ends and frees the lock.
+            if !is_locked || self.cx.policy.transactional {
+                let requested_at = self.cx.node.clock.elapsed();
+                match timeout(POLL_TIMEOUT, self.cx.node.poller.poll(self.cx.id())).await {
+                    Ok(PollResult::Unavailable) | Err(_) => sleep(POLL_RETRY_DELAY).await,
+                    Ok(PollResult::Missing) => return None,
+                    Ok(PollResult::Found(snapshot)) => {
+                        match self.decide_and_cache(&snapshot, requested_at, ReadTime::AfterWait) {
+                            Decision::WaitForOwner => {}
+                            _ => return self.read_final_outcome().await,
+                        }
                     }
                 }
             }

@@ -84,17 +84,7 @@ impl Recorder {
     /// case the record becomes unknown when its claim expires.
     pub(crate) async fn write(&self, id: RecordId, token: Token, outcome: Outcome) -> Option<WriteResult> {
         let event = outcome.event;
-        let calls = AtomicUsize::new(0);
-        let write = || {
-            calls.fetch_add(1, Ordering::Relaxed);
-            self.store.record_outcome(id, token, outcome.clone())
-        };
-        let result = retry_write(id, self.retry_for, write).await;
-        // `LockModeStore` writes the claim to its durable store together with the outcome. A retried
-        // outcome write can therefore leave a late copy of the claim.
-        if calls.into_inner() > 1 && result.is_some() {
-            self.watch_finished(id, token, event, result.as_ref());
-        }
+        let result = retry_write(id, self.retry_for, || self.store.record_outcome(id, token, outcome.clone())).await;
         // A release deletes the record, so retrying one that already succeeded also returns
         // `Fenced`. That is not a lost claim and is not counted.
         if matches!(result, Some(WriteResult::Fenced(_))) && event != Event::Release {

@@ -1,8 +1,4 @@
-//! Opens and migrates the configured store, with its cache tier and encryption.
-//!
-//! The backend is opened first. If the `fast` setting names a Redis server, it is placed in front of
-//! PostgreSQL, as a cache or, in lock mode, to grant the claims. Encryption wraps the result, so both
-//! tiers receive encrypted data.
+//! Opens and migrates the configured store, with its locks and encryption.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,10 +8,9 @@ use oncekey_config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, Store
 use oncekey_store::transfer::StoreTransfer;
 use oncekey_store::{Clock, MemoryStore, ShadowStats, StoreAdmin, StoreError, StoreHandle, SystemClock};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore};
-use oncekey_store_redis::{RedisOptions, RedisStore};
+use oncekey_store_redis::{RedisLocks, RedisOptions, RedisStore};
 use oncekey_store_sealed::{EncryptedStore, Keys};
 use oncekey_store_sqlite::{SqliteOptions, SqliteStore};
-use oncekey_store_tiered::{LockModeStore, TieredStore};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
@@ -82,7 +77,7 @@ pub async fn open_for_rekey(config: &StoreConfig) -> Result<EncryptedStore, Gate
     Ok(EncryptedStore::new(store, require_keys(encryption)?, encryption.plaintext))
 }
 
-/// Opens the durable store for `copy`, without its cache tier and encryption. Fails unless the store
+/// Opens the store for `copy`, without its locks and encryption. Fails unless the store
 /// exists and has the current schema.
 pub async fn open_for_copy(config: &StoreConfig) -> Result<Arc<dyn StoreTransfer>, GatewayError> {
     Ok(match &config.url {
@@ -111,7 +106,7 @@ async fn open(config: &StoreConfig, migrate: bool, clock: Arc<dyn Clock>) -> Res
         StoreUrl::Sqlite(path) => {
             open_sqlite(SqliteOptions::new(path).with_namespace(config.namespace.clone()), migrate, clock).await?
         }
-        StoreUrl::Postgres(url) => open_postgres(url, config, migrate, clock).await?,
+        StoreUrl::Postgres(url) => open_postgres(url, config, migrate).await?,
         StoreUrl::Redis(url) => open_redis(redis_options(url, config)?, migrate).await?.into(),
     };
     let Some(encryption) = &config.encryption else { return Ok(store) };
@@ -199,28 +194,20 @@ async fn open_redis(options: RedisOptions, migrate: bool) -> Result<Arc<RedisSto
     Ok(Arc::new(RedisStore::open(options).await?))
 }
 
-async fn open_postgres(
-    url: &PostgresUrl,
-    config: &StoreConfig,
-    migrate: bool,
-    clock: Arc<dyn Clock>,
-) -> Result<StoreHandle, StoreError> {
+async fn open_postgres(url: &PostgresUrl, config: &StoreConfig, migrate: bool) -> Result<StoreHandle, StoreError> {
     let options = postgres_options(url, config)?;
     // Reject invalid Redis options before changing or waiting for the database.
-    let redis = config.fast.as_ref().map(|fast| redis_options(&fast.url, config)).transpose()?;
+    let redis = config.redis_lock.as_ref().map(|url| redis_options(url, config)).transpose()?;
     if migrate {
         oncekey_store_postgres::migrate(&options).await?;
     }
     let store = PostgresStore::open(options).await?;
-    let (Some(fast), Some(redis)) = (&config.fast, redis) else { return Ok(StoreHandle::from(store)) };
+    let Some(redis) = redis else { return Ok(StoreHandle::from(store)) };
     // Prefix the Redis keys with the database's identity. Otherwise two databases that share a Redis
-    // server could replay each other's responses. The database name would not do, since it may be
+    // server would wait for each other's locks. The database name would not do, since it may be
     // equal.
     let redis = redis.with_subprefix(&store.identity().await?);
-    if fast.lock_mode {
-        return Ok(StoreHandle::from(LockModeStore::new(Arc::new(store), open_redis(redis, migrate).await?)));
-    }
-    Ok(StoreHandle::from(TieredStore::new(store, redis, clock)?))
+    Ok(StoreHandle::from(store).with_locks(RedisLocks::new(redis)?))
 }
 
 async fn open_sqlite(options: SqliteOptions, migrate: bool, clock: Arc<dyn Clock>) -> Result<StoreHandle, StoreError> {
@@ -247,7 +234,7 @@ mod tests {
         let unreachable = format!("postgres://user@{}/orders", oncekey_testkit::free_address().unwrap());
         let environment = Environment::from([
             ("ONCEKEY_STORE", &*unreachable),
-            ("ONCEKEY_FAST", "redis://cache"),
+            ("ONCEKEY_REDIS_LOCK", "redis://cache"),
             ("ONCEKEY_UPSTREAM", "http://api"),
             ("ONCEKEY_SCOPE", "header:X-Account-Id"),
         ]);

@@ -82,8 +82,7 @@
 //! - `sqlite`: the embedded store.
 //! - `postgres`: a store shared by multiple nodes.
 //! - `sqlx`: claims in sqlx transactions.
-//! - `redis`: the Redis store, which has a weaker guarantee.
-//! - `tiered`: Redis as a cache in front of PostgreSQL.
+//! - `redis`: the Redis store, which has a weaker guarantee, and Redis locks in front of PostgreSQL.
 //! - `encryption`: encrypts recorded responses and fingerprints in any store.
 //!
 //! All features except `axum` and `tower` compile C code (SQLite or cryptography). The memory
@@ -122,8 +121,6 @@ pub mod postgres;
 pub mod redis;
 #[cfg(feature = "sqlite")]
 pub mod sqlite;
-#[cfg(feature = "tiered")]
-pub mod tiered;
 
 /// Compiles the examples in the user guide.
 #[cfg(all(doctest, feature = "axum", feature = "sqlite", feature = "sqlx"))]

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use oncekey_store::StoreError;
-pub use oncekey_store_redis::{DeclarationError, MigrationReport, RedisOptions, RedisStore, migrate};
+pub use oncekey_store_redis::{DeclarationError, MigrationReport, RedisLocks, RedisOptions, RedisStore, migrate};
 
 /// Opens the store at `url`. Requires a Tokio runtime to drive the connections.
 ///
@@ -19,4 +19,24 @@ pub async fn open(url: &str) -> Result<Arc<RedisStore>, StoreError> {
     let options = RedisOptions::from_url(url).map_err(|error| StoreError::Misconfigured(error.into()))?;
     oncekey_store_redis::migrate(options.clone()).await?;
     Ok(Arc::new(RedisStore::open(options).await?))
+}
+
+/// Adds locks in Redis to a PostgreSQL store, which keep the duplicates of running operations away from
+/// it. This is the gateway's `redis_lock`. It succeeds even if Redis is unavailable.
+///
+/// ```no_run
+/// # async fn run() -> Result<(), oncekey::StoreError> {
+/// let postgres = oncekey::postgres::open("postgres://app@127.0.0.1/orders").await?;
+/// let store = oncekey::redis::with_locks(postgres, "redis://127.0.0.1").await?;
+/// # Ok(()) }
+/// ```
+#[cfg(feature = "postgres")]
+pub async fn with_locks(
+    store: Arc<crate::postgres::PostgresStore>,
+    url: &str,
+) -> Result<crate::StoreHandle, StoreError> {
+    let options = RedisOptions::from_url(url).map_err(|error| StoreError::Misconfigured(error.into()))?;
+    // Databases that share a Redis server must not wait for each other's locks.
+    let locks = RedisLocks::new(options.with_subprefix(&store.identity().await?))?;
+    Ok(crate::StoreHandle::from(store).with_locks(locks))
 }

@@ -18,7 +18,7 @@
 //! # }
 //! ```
 //!
-//! [`RecordCache`] caches another store's records. `oncekey-store-tiered` is built on it.
+//! [`RedisLocks`] uses Redis only for locks, in front of another store.
 //!
 //! # Limitations
 //!
@@ -32,10 +32,10 @@
 //!   estimates.
 
 mod admin;
-mod cache;
 mod connection;
 mod error;
 mod guarantee;
+mod locks;
 mod options;
 mod queue;
 mod records;
@@ -45,9 +45,9 @@ mod shadow;
 mod store;
 mod transfer;
 
-pub use cache::{CacheEntry, CacheEntryKind, CacheLookup, RecordCache};
 pub use error::Error;
 pub use guarantee::DeclarationError;
+pub use locks::RedisLocks;
 pub use options::{RedisOptions, UrlError};
 pub use schema::preflight::{PreflightReport, preflight};
 pub use schema::{MigrationReport, keys, migrate};

@@ -25,8 +25,6 @@ pub struct Fixture {
     pub other: StoreHandle,
     /// The clock of both handles.
     pub clock: Arc<ManualClock>,
-    /// How long the store may still report an expired claim as running. Zero unless it has a cache.
-    pub max_staleness: Duration,
     /// Whether the database deletes completed and failed records by its own clock, so that sweeps
     /// delete only unknown ones.
     pub has_native_expiry: bool,
@@ -38,14 +36,7 @@ impl Fixture {
     pub fn new<S: Into<StoreHandle>>(open: impl FnOnce(Arc<dyn Clock>) -> S) -> Self {
         let clock = Arc::new(ManualClock::at(START));
         let store: StoreHandle = open(clock.clone()).into();
-        Self {
-            other: store.clone(),
-            store,
-            clock,
-            max_staleness: Duration::ZERO,
-            has_native_expiry: false,
-            _resource: None,
-        }
+        Self { other: store.clone(), store, clock, has_native_expiry: false, _resource: None }
     }
 
     /// Creates a fixture for a multi-process store by calling `open` twice. `resource`, such as a
@@ -54,14 +45,7 @@ impl Fixture {
         let clock = Arc::new(ManualClock::at(START));
         let store = open(&resource, clock.clone()).into();
         let other = open(&resource, clock.clone()).into();
-        Self {
-            store,
-            other,
-            clock,
-            max_staleness: Duration::ZERO,
-            has_native_expiry: false,
-            _resource: Some(Box::new(resource)),
-        }
+        Self { store, other, clock, has_native_expiry: false, _resource: Some(Box::new(resource)) }
     }
 
     /// Like [`shared`](Self::shared), but `other` is bound to another namespace. Its name is a
@@ -73,14 +57,7 @@ impl Fixture {
         let clock = Arc::new(ManualClock::at(START));
         let [store, other] = ["default", "def"]
             .map(|namespace| open(&resource, clock.clone(), namespace.parse().expect("valid namespace")).into());
-        Self {
-            store,
-            other,
-            clock,
-            max_staleness: Duration::ZERO,
-            has_native_expiry: false,
-            _resource: Some(Box::new(resource)),
-        }
+        Self { store, other, clock, has_native_expiry: false, _resource: Some(Box::new(resource)) }
     }
 
     /// Wraps both handles, for example with a broken store for a negative control.

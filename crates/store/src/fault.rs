@@ -43,8 +43,6 @@
 //! | `skip_mark_unknown` | Does not mark a lost execution unknown (E4) |
 //! | `refused_is_ambiguous` | Treats a refused HTTP/2 stream as unknown (E6) |
 //! | `assume_cancel_not_executed` | Treats a stream reset with CANCEL as not executed (E7) |
-//! | `grant_on_cache_miss` | Grants a claim on a miss in the cache tier (E1) |
-//! | `skip_cache_invalidation` | Does not invalidate the cache tier after admin changes (A3) |
 //! | `accept_without_storing` | Accepts a request without storing it (L2) |
 //! | `no_drain` | Does not wait for running executions at shutdown (D4) |
 //! | `shadow_claims_are_real` | Makes shadow claims in the real namespace |

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use oncekey_core::sql::Schema;
 
-use crate::{OperationQueue, ShadowStats, Store, StoreAdmin, StoreError};
+use crate::{OperationLocks, OperationQueue, ShadowStats, Store, StoreAdmin, StoreError};
 
 /// A [`Store`] and its optional capabilities. It is cheap to clone and dereferences to the store.
 ///
@@ -35,6 +35,7 @@ struct Parts {
     admin: Option<Arc<dyn StoreAdmin>>,
     queue: Option<Arc<dyn OperationQueue>>,
     shadow_stats: Option<Arc<dyn ShadowStats>>,
+    locks: Option<Arc<dyn OperationLocks>>,
     is_encrypted: bool,
     sql_schema: Option<Schema>,
 }
@@ -52,6 +53,7 @@ impl StoreHandle {
             admin: None,
             queue: None,
             shadow_stats: None,
+            locks: None,
             is_encrypted: false,
             sql_schema: None,
         }))
@@ -89,9 +91,27 @@ impl StoreHandle {
             queue: self.0.queue.is_some().then(|| wrapper.clone() as _),
             shadow_stats: self.0.shadow_stats.is_some().then(|| wrapper.clone() as _),
             store: wrapper,
+            locks: self.0.locks.clone(),
             is_encrypted: self.0.is_encrypted,
             sql_schema: self.0.sql_schema.clone(),
         }))
+    }
+
+    /// Adds locks, on which duplicates wait instead of querying the store.
+    #[must_use]
+    pub fn with_locks(mut self, locks: impl OperationLocks) -> Self {
+        Arc::make_mut(&mut self.0).locks = Some(Arc::new(locks));
+        self
+    }
+
+    /// Returns the locks, if there are any.
+    pub fn locks(&self) -> Option<&dyn OperationLocks> {
+        self.0.locks.as_deref()
+    }
+
+    /// Returns whether this store, or one that it wraps, encrypts its records.
+    pub fn is_encrypted(&self) -> bool {
+        self.0.is_encrypted
     }
 
     /// Declares that the store encrypts its records.
@@ -174,7 +194,7 @@ pub enum CapabilityError {
     #[error("this store does not support shadow mode; change the route's `mode` or use another store")]
     ShadowStats,
     /// See [`StoreHandle::supports_sql_completion`].
-    #[error("this store does not support `oncekey.complete`; use PostgreSQL without encryption or lock mode")]
+    #[error("this store does not support `oncekey.complete`; use PostgreSQL without encryption")]
     SqlCompletion,
 }
 

@@ -10,6 +10,7 @@
 //! | [`StoreAdmin`] | The admin API, operator commands and store gauges |
 //! | [`OperationQueue`] | Asynchronous routes |
 //! | [`ShadowStats`] | Shadow mode |
+//! | [`OperationLocks`] | Keeping duplicates away from the store |
 //! | [`transfer::StoreTransfer`] | `oncekey copy` |
 //!
 //! Only `Store` is required. A [`StoreHandle`] holds a store and its optional *capabilities*:
@@ -29,6 +30,7 @@ mod admin;
 mod clock;
 mod error;
 mod handle;
+mod locks;
 mod memory;
 mod store;
 
@@ -40,6 +42,7 @@ pub use admin::{
 pub use clock::{Clock, ManualClock, SystemClock};
 pub use error::StoreError;
 pub use handle::{CapabilityError, StoreHandle};
+pub use locks::OperationLocks;
 pub use memory::MemoryStore;
 pub use queue::{OperationQueue, QueuedRequest, ReservedOperation, RetrySchedule};
 pub use shadow::{ShadowCount, ShadowStats};

@@ -32,8 +32,8 @@ store:
   url: ""
   existingSecret: ""
   key: url
-# Optional: the URL of a Redis cache in front of PostgreSQL.
-fast:
+# Optional: the URL of a Redis server for locks in front of PostgreSQL.
+redisLock:
   url: ""
   existingSecret: ""
   key: url

@@ -2,7 +2,7 @@
 replicaCount: 3
 store:
   url: postgres://oncekey:hunter2@db/shop
-fast:
+redisLock:
   url: redis://:hunter2@cache
 adminToken:
   value: hunter2-read-write-token

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 /// Each workspace crate and the workspace crates that it may depend on.
-const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 29] = [
+const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 28] = [
     ("oncekey-core", &[]),
     ("oncekey-store-tls", &[]),
     ("oncekey-store", &["oncekey-core"]),
@@ -13,7 +13,6 @@ const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 29] = [
     ("oncekey-store-postgres", &["oncekey-core", "oncekey-store", "oncekey-store-tls"]),
     ("oncekey-store-redis", &["oncekey-core", "oncekey-store", "oncekey-store-tls"]),
     ("oncekey-store-sealed", &["oncekey-core", "oncekey-store"]),
-    ("oncekey-store-tiered", &["oncekey-core", "oncekey-store", "oncekey-store-redis"]),
     ("oncekey-engine", &["oncekey-core", "oncekey-store"]),
     ("oncekey-admin", &["oncekey-core", "oncekey-store", "oncekey-engine"]),
     ("oncekey-tower", &["oncekey-core", "oncekey-store", "oncekey-engine"]),
@@ -42,7 +41,6 @@ const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 29] = [
             "oncekey-store-redis",
             "oncekey-store-sealed",
             "oncekey-store-sqlite",
-            "oncekey-store-tiered",
             "oncekey-tower",
         ],
     ),
@@ -71,7 +69,6 @@ const ALLOWED_DEPENDENCIES: [(&str, &[&str]); 29] = [
             "oncekey-store-redis",
             "oncekey-store-sealed",
             "oncekey-store-sqlite",
-            "oncekey-store-tiered",
             "oncekey-engine",
             "oncekey-tower",
         ],

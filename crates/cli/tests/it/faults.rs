@@ -17,7 +17,7 @@ mod pauses;
 mod postgres;
 mod queue;
 mod redis;
+mod redis_lock;
 mod shutdown;
 mod store_disconnects;
-mod tiers;
 mod unknowns;

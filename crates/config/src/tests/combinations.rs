@@ -17,7 +17,6 @@ fn transactional_route_rejects_settings_that_bypass_the_commit() {
     for (settings, expected) in [
         ("store = 'memory:'", "requires a postgres:// store"),
         ("store = 'redis://cache'", "requires a postgres:// store"),
-        ("fast = 'redis://cache'\nfast_mode = 'lock'", "`fast_mode = \"lock\"`"),
         ("encryption.keys = ['env:KEY']", "`[encryption]`"),
         ("defaults.on_store_error = 'open'", "`on_store_error = \"open\"`"),
         ("defaults.mode = 'shadow'", "`mode = \"shadow\"`"),

@@ -140,10 +140,6 @@ const CASES: &[(&str, &str)] = &[
     ),
     ("[[route]]\n[[route]]\n", "2:1: route: POST * is protected by two routes"),
     (
-        "store = \"postgres://db/a\"\nfast = \"redis://a\"\nfast_mode = \"lock\"\n[defaults]\nasync = \"allowed\"",
-        "5:9: defaults.async: queued operations are not supported in lock mode (`fast_mode` = \"lock\"); allowed with it: never",
-    ),
-    (
         "operations_path = \"/jobs/\"",
         "1:19: operations_path: `/jobs/` is not a valid path prefix; allowed: a path with a leading `/` and no trailing `/`",
     ),
@@ -352,7 +348,7 @@ fn errors_never_include_secrets() {
         "upstream = \"http://me:s3cret@api\"",
         "upstream = \"https://me:s3cret@api\"",
         "[admin]\ntoken = \"s3cret\"",
-        "fast = \"redis://:s3cret@h\"",
+        "redis_lock = \"redis://:s3cret@h\"",
         "[encryption]\nkeys = [\"s3cret\"]",
     ] {
         assert!(!load_error(text).contains("s3cret"), "{text}");

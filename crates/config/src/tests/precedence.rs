@@ -142,12 +142,12 @@ fn token_is_read_from_file() {
 
 #[test]
 fn store_urls_can_come_from_variables() {
-    let file = "store = \"env:DATABASE_URL\"\nfast = \"env:REDIS_URL\"\n";
+    let file = "store = \"env:DATABASE_URL\"\nredis_lock = \"env:REDIS_URL\"\n";
     let load =
         |url| load_with(file, Environment::from([("DATABASE_URL", url), ("REDIS_URL", "redis://c")]), Vec::new());
     let loaded = load("postgres://me:s3cret@db/x").expect("valid config");
     assert_eq!(loaded.config.store.url.to_string(), "postgres://db:5432/x");
-    assert!(loaded.config.store.fast.is_some() && !loaded.to_toml().contains("s3cret"));
+    assert!(loaded.config.store.redis_lock.is_some() && !loaded.to_toml().contains("s3cret"));
     for invalid in ["", "s3cret", "env:DATABASE_URL"] {
         let error = load(invalid).expect_err(invalid);
         assert!(error.starts_with("oncekey.toml:1:9: store: env:DATABASE_URL") && !error.contains("s3cret"), "{error}");

@@ -117,7 +117,7 @@ fn every_line_shows_its_source() {
 
 #[test]
 fn store_password_is_never_printed() {
-    let text = "store = 'postgres://me:s3cret@db,other:5433/x?password=s3cret'\nfast = 'redis://me:s3cret@cache'";
+    let text = "store = 'postgres://me:s3cret@db,other:5433/x?password=s3cret'\nredis_lock = 'redis://me:s3cret@cache'";
     let loaded = load_file(text).expect("valid config");
     let output = loaded.to_toml();
     assert!(output.contains("store = \"postgres://db:5432,other:5433/x\""), "{output}");

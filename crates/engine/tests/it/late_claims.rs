@@ -93,14 +93,3 @@ async fn acknowledged_claims_are_not_watched() {
     advance_time(settings().lease).await;
     assert_eq!(fixture.store.calls(Op::GetMetadata), 0);
 }
-
-/// `LockModeStore` sends the claim to its durable store together with the outcome, so a lost outcome
-/// write can also deliver a claim late.
-#[tokio::test(start_paused = true)]
-async fn claim_is_watched_after_unacknowledged_outcome() {
-    let (fixture, upstream, engine) = setup().await;
-    upstream.push(Behavior::RELEASE);
-    fixture.store.fail_next(Op::RecordOutcome, Fault::RequestLost);
-    engine.run(upstream.call("k")).await;
-    assert_eq!(deliver_late(&fixture, &fixture.store.last_claim().unwrap()).await, EffectiveState::Absent);
-}

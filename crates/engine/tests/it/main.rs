@@ -10,6 +10,7 @@ mod expiry;
 mod fail_open;
 mod failures;
 mod late_claims;
+mod locks;
 mod logs;
 mod mismatch;
 mod nodes;

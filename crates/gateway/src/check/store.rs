@@ -1,6 +1,6 @@
 //! Store checks: reachability, schema version, permissions, guarantee level and clock skew.
 //!
-//! The checks first test the backend and its optional Redis tier (the `fast` setting). They then open
+//! The checks first test the backend and the optional `redis_lock` server. They then open
 //! the store without migrating it, and compare the protection that it offers against a second execution
 //! with each route's `require` setting (see `docs/concepts/guarantees.md`).
 
@@ -43,7 +43,9 @@ pub(super) async fn check(config: &Config, report: &mut Report) {
         StoreUrl::Redis(url) => check_redis(url, &config.store, report).await,
     };
     let Some(expected) = expected else { return };
-    let Some(expected) = check_cache_tier(&config.store, expected, report).await else { return };
+    if !check_redis_lock(&config.store, report).await {
+        return;
+    }
     let guarantee = match open_store(&config.store, report).await {
         Some(store) => {
             check_in_service(&config.store, report).await;
@@ -170,38 +172,25 @@ async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) 
     info.missing.is_empty().then_some(info.guarantee)
 }
 
-/// Checks the Redis tier and returns the guarantee of both tiers together. If Redis is only a cache,
-/// the gateway can run without it, so most problems are warnings. In lock mode Redis grants the claims,
-/// so the same problems are failures.
-async fn check_cache_tier(config: &StoreConfig, mut guarantee: Guarantee, report: &mut Report) -> Option<Guarantee> {
-    let Some(fast) = &config.fast else { return Some(guarantee) };
-    let url = format!("{:?}", fast.url);
-    match redis_preflight(&fast.url, config).await {
-        Ok(info) if info.missing.is_empty() => {
-            report.ok("fast", format_args!("{url} is reachable"));
-            if fast.lock_mode {
-                guarantee.level = guarantee.level.min(info.guarantee.level);
-                guarantee.limits.extend(info.guarantee.limits);
-            }
-        }
+/// Returns whether the gateway can start. It runs without Redis, so most problems are warnings.
+async fn check_redis_lock(config: &StoreConfig, report: &mut Report) -> bool {
+    let Some(url) = &config.redis_lock else { return true };
+    match redis_preflight(url, config).await {
+        Ok(info) if info.missing.is_empty() => report.ok("redis_lock", format_args!("{url:?} is reachable")),
         Ok(info) => {
-            let message = format!("{url}: the user lacks {}", info.missing.join(", "));
-            if fast.lock_mode {
-                report.fail("fast", ErrorKind::Config, message, REDIS_PERMISSION_HINT);
-                return None;
-            }
-            report.warn("fast", message, Some(REDIS_PERMISSION_HINT));
+            let message = format!("{url:?}: the user lacks {}", info.missing.join(", "));
+            report.warn("redis_lock", message, Some(REDIS_PERMISSION_HINT));
         }
-        Err(error) if fast.lock_mode || is_invalid_tls_file(&error) => {
-            report.error("fast", error, REDIS_CONNECTION_HINT);
-            return None;
+        Err(error) if is_invalid_tls_file(&error) => {
+            report.error("redis_lock", error, REDIS_CONNECTION_HINT);
+            return false;
         }
         Err(error) => {
             let hint = "start the servers; until then every duplicate request queries the store";
-            report.warn("fast", format_args!("{url}: {error}"), Some(hint));
+            report.warn("redis_lock", format_args!("{url:?}: {error}"), Some(hint));
         }
     }
-    Some(guarantee)
+    true
 }
 
 fn is_invalid_tls_file(error: &StoreError) -> bool {

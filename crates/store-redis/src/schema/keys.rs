@@ -122,8 +122,9 @@ impl Keys {
         (self.record(id) == key).then_some(id)
     }
 
-    pub(crate) fn cache_entry(&self, id: RecordId) -> Vec<u8> {
-        [&self.index(self.bucket(id), "c:")[..], &id.as_bytes()[..]].concat()
+    /// Returns the key of the lock on an operation whose record is in another store.
+    pub(crate) fn lock(&self, id: RecordId) -> Vec<u8> {
+        [&self.index(self.bucket(id), "l:")[..], &id.as_bytes()[..]].concat()
     }
 
     /// Returns the key of a bucket's index.

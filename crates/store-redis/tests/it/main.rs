@@ -6,6 +6,7 @@ mod failovers;
 mod faults;
 mod fixture;
 mod listing;
+mod locks;
 mod queue;
 mod records;
 mod settled;

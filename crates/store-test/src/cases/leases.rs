@@ -47,7 +47,6 @@ pub async fn lease_expires_on_time(fixture: Fixture) {
     fixture.clock.advance(Duration::from_micros(1));
     assert!(!fixture.snapshot(&claim.identity).await.owner_alive);
     // A store with a cache may report the owner as alive for this much longer.
-    fixture.clock.advance(fixture.max_staleness);
     assert!(!is_alive(&fixture, &claim).await);
     assert_eq!(fixture.other.heartbeat(claim.owner, LEASE).await.expect("heartbeat"), fixture.now());
     assert!(is_alive(&fixture, &claim).await, "a heartbeat should renew an expired lease");

@@ -27,7 +27,7 @@ such a URL, the gateway refuses to start, because `single_node` is not set.
 {{/* The environment variables that come from Secrets, and the names of their chart values. */}}
 {{- define "oncekey.secretVariables" -}}
 ONCEKEY_STORE: store
-ONCEKEY_FAST: fast
+ONCEKEY_REDIS_LOCK: redisLock
 ONCEKEY_ADMIN_TOKEN: adminToken
 ONCEKEY_ADMIN_READ_TOKEN: adminReadToken
 {{- end -}}

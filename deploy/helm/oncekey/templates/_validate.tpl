@@ -18,7 +18,7 @@
 {{- define "oncekey.validateManagedSettings" -}}
 {{- $managed := dict
   "store" "store.url or store.existingSecret"
-  "fast" "fast.url or fast.existingSecret"
+  "redis_lock" "redisLock.url or redisLock.existingSecret"
   "single_node" "store.url"
   "listen" "bindAddress and service.port"
   "admin.listen" "bindAddress"

@@ -110,10 +110,9 @@ fn assert_not_from_store(response: &TestResponse) {
 
 #[tokio::test]
 async fn committed_response_is_final() {
-    // The `fast` setting puts Redis in front of PostgreSQL.
-    let fast = format!("fast = \"{}\"\n", server::redis(RedisVariant::Redis).await);
-    for (server, fast) in [(&POSTGRES_15, ""), (&PGBOUNCER, &*fast)] {
-        let settings = format!("{fast}{ROUTE}{LONG_RECORD_TIMEOUT}");
+    let redis_lock = format!("redis_lock = \"{}\"\n", server::redis(RedisVariant::Redis).await);
+    for (server, redis_lock) in [(&POSTGRES_15, ""), (&PGBOUNCER, &*redis_lock)] {
+        let settings = format!("{redis_lock}{ROUTE}{LONG_RECORD_TIMEOUT}");
         let fixture = Fixture::on_store(server.url(&server::database().await), &settings).await;
         let peer = fixture.gateway.start_peer(&fixture.upstream.url(), &settings).await;
         assert_not_from_store(&fixture.send_and_commit(echo("same"), "same", 1).await);

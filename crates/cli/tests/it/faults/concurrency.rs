@@ -54,7 +54,7 @@ pub(super) async fn run_rounds(fixture: &Fixture, workload: Workload, broken_rul
 
 /// Runs the rounds and asserts that every request but the first of each round got a replay.
 pub(super) async fn assert_executes_once(fixture: &Fixture, workload: Workload, broken_rules: &str) {
-    let stores = (fixture.store(), &fixture.cache_url);
+    let stores = (fixture.store(), &fixture.lock_url);
     let result = run_rounds(fixture, workload, broken_rules).await;
     let stats = result.unwrap_or_else(|error| panic!("{stores:?}: {error}"));
     assert_eq!(stats.completed, workload.rounds, "{stores:?}");

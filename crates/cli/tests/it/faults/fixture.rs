@@ -30,8 +30,8 @@ pub(super) struct Fixture {
     directory: TempDir,
     /// `None` selects a SQLite file in `directory`.
     store_url: Option<String>,
-    /// URL of the Redis cache tier.
-    pub(super) cache_url: Option<String>,
+    /// Value of the `redis_lock` setting.
+    pub(super) lock_url: Option<String>,
     pub(super) upstream: CountingUpstream,
     pub(super) history: History,
     /// Value of the `upstream_http` setting.
@@ -51,7 +51,7 @@ impl Fixture {
         Self {
             directory: scratch_dir().expect("create directory"),
             store_url: None,
-            cache_url: None,
+            lock_url: None,
             history: History::default(),
             upstream,
             http_version,
@@ -72,17 +72,17 @@ impl Fixture {
         Self::on_store(redis(variant).await).await
     }
 
-    /// Creates a fixture on PostgreSQL with a Redis cache tier.
-    pub(super) async fn on_tiers(variant: RedisVariant) -> Self {
-        Self::on_postgres().await.with_cache(redis(variant).await)
+    /// Creates a fixture on PostgreSQL with locks in Redis.
+    pub(super) async fn on_locked_postgres(variant: RedisVariant) -> Self {
+        Self::on_postgres().await.with_redis_lock(redis(variant).await)
     }
 
     pub(super) async fn on_store(url: String) -> Self {
         Self { store_url: Some(url), ..Self::new().await }
     }
 
-    pub(super) fn with_cache(self, url: String) -> Self {
-        Self { cache_url: Some(url), ..self }
+    pub(super) fn with_redis_lock(self, url: String) -> Self {
+        Self { lock_url: Some(url), ..self }
     }
 
     /// Allows up to `executions` executions per key.
@@ -101,8 +101,8 @@ impl Fixture {
     /// no background sweeps during the test.
     pub(super) fn gateway(&self) -> GatewayBuilder {
         let builder = GatewayBuilder { environment: BTreeMap::new(), shell: None };
-        let builder = match &self.cache_url {
-            Some(cache_url) => builder.set("fast", cache_url),
+        let builder = match &self.lock_url {
+            Some(lock_url) => builder.set("redis_lock", lock_url),
             None => builder,
         };
         builder

@@ -175,8 +175,8 @@ async fn queue_survives_kills_on_redis() {
 }
 
 #[tokio::test]
-async fn queue_survives_kills_on_tiered_store() {
-    assert_at_most_once(Fixture::on_tiers(RedisVariant::Valkey).await).await;
+async fn queue_survives_kills_with_redis_lock() {
+    assert_at_most_once(Fixture::on_locked_postgres(RedisVariant::Valkey).await).await;
 }
 
 /// An idempotent upstream can be called again, so no outcome stays unknown.

@@ -72,14 +72,14 @@ async fn control_executing_expired_claim() {
 }
 
 /// A master and a replica connected through a proxy that can drop replication traffic.
-pub(super) struct ReplicaPair {
-    pub(super) master: Arc<RedisServer>,
-    pub(super) replica: Arc<RedisServer>,
-    pub(super) link: FaultProxy,
+struct ReplicaPair {
+    master: Arc<RedisServer>,
+    replica: Arc<RedisServer>,
+    link: FaultProxy,
 }
 
 impl ReplicaPair {
-    pub(super) async fn start() -> Self {
+    async fn start() -> Self {
         let (master, replica) = (start_redis("").await, start_redis("").await);
         let link = FaultProxy::start(master.address()).await;
         let port = link.address().port().to_string();
@@ -93,7 +93,7 @@ impl ReplicaPair {
     }
 
     /// Kills the master and promotes the replica.
-    pub(super) async fn fail_over(&self) {
+    async fn fail_over(&self) {
         let (master, replica) = (Arc::clone(&self.master), Arc::clone(&self.replica));
         let fail_over = move || {
             master.kill()?;

@@ -204,8 +204,12 @@ async fn fails_when_serve_would_before_the_first_start() {
         .await;
     let url = POSTGRES_15.url(&server::database().await);
     assert_check_and_serve_fail(&["--store", &url], &[require, ("ONCEKEY_DECLARE_FSYNC", "off")], "require").await;
-    assert_check_and_serve_fail(&["--store", &url, "--fast", "rediss://cache?tls_ca=/absent.pem"], &[], "absent.pem")
-        .await;
+    assert_check_and_serve_fail(
+        &["--store", &url, "--redis-lock", "rediss://cache?tls_ca=/absent.pem"],
+        &[],
+        "absent.pem",
+    )
+    .await;
 }
 
 #[tokio::test]

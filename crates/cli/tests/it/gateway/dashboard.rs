@@ -79,8 +79,8 @@ async fn dashboard_shows_traffic_and_changes_records() {
 async fn every_store_reports_method_path_and_cause() {
     let upstream = CountingUpstream::start().await;
     let (postgres, redis) = (postgres_url().await, redis(RedisVariant::Redis).await);
-    let tiered = format!("fast = '{redis}'\nnamespace = 'tiered'\n{KEY_1_CONFIG}");
-    for (store, settings) in [("memory:", ""), (&postgres, ""), (&redis, KEY_1_CONFIG), (&postgres, &tiered)] {
+    let locked = format!("redis_lock = '{redis}'\nnamespace = 'locked'\n{KEY_1_CONFIG}");
+    for (store, settings) in [("memory:", ""), (&postgres, ""), (&redis, KEY_1_CONFIG), (&postgres, &locked)] {
         let settings = format!("{settings}[[route]]\npath = '/orders/{{id}}'\n");
         let gateway = Gateway::on_store_with_env(&[KEY_1], store, &upstream.url(), &settings).await;
         let request = TestRequest::post("/orders/7?secret=1").scope("acc-1").key("k").header("x-test-status", "504");

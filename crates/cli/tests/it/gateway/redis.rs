@@ -3,15 +3,12 @@
 //! The gateway derives its guarantee level from the server's durability settings; see
 //! `docs/concepts/guarantees.md`. If it cannot read one of them, the operator can state its value in
 //! the `[declare]` section.
-//!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
-use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{CountingUpstream, TestRequest};
+use oncekey_testkit::CountingUpstream;
 
-use super::harness::{Gateway, order, raw_order, serve_to_exit};
+use super::harness::{Gateway, order, serve_to_exit};
 use crate::command::{EXIT_USAGE, assert_failure, oncekey, stderr};
-use crate::server::{blocking, database, start_redis};
+use crate::server::{blocking, start_redis};
 
 const REQUIRED: &str = "[defaults]\nrequire = \"at_most_once_until_failover\"\n";
 
@@ -101,29 +98,4 @@ async fn check_reports_permissions_and_durability() {
     assert!(report.contains("the user lacks ZADD"), "{report}");
     let report = check("redis://127.0.0.1:1".to_owned()).await;
     assert!(report.contains("127.0.0.1:1"), "{report}");
-}
-
-/// In lock mode, Redis grants claims and PostgreSQL stores outcomes, including those set by an
-/// operator.
-#[tokio::test]
-async fn resolution_in_lock_mode_survives_a_flush() {
-    let upstream = CountingUpstream::start().await;
-    let redis = start_redis("").await;
-    let store = POSTGRES_15.url(&database().await);
-    let settings = format!("fast = \"{}\"\nfast_mode = \"lock\"\n", redis.url());
-    let mut crashing = Gateway::on_store(&store, &upstream.url(), &format!("{settings}lease = \"3s\"")).await;
-    let gateway = crashing.start_peer(&upstream.url(), &settings).await;
-    let mut client = crashing.raw().await;
-    client.write(raw_order("k", &["X-Test-Gate: never"])).await.expect("send");
-    upstream.wait_for_requests(1).await;
-    crashing.process.kill9().await.expect("kill the gateway");
-
-    let lost = gateway.send(&order("k")).await;
-    assert_eq!(lost.problem(), Some("outcome-unknown"));
-    let path = format!("/api/records/{}/resolve", lost.header("oncekey-operation-id").expect("operation ID"));
-    let resolve = TestRequest::post(path).json(r#"{"as":"completed","response":{"status":200,"body":"paid"}}"#);
-    assert_eq!(gateway.admin_send(&resolve).await.status, 200);
-    redis.command(&["FLUSHALL"]).expect("flush Redis");
-    assert_eq!(gateway.send(&order("k")).await.body, "paid");
-    assert_eq!(upstream.total(), 1);
 }

@@ -208,15 +208,6 @@ async fn report_is_exact_on_redis() {
     }
 }
 
-/// Counts are stored in PostgreSQL, so `report` does not need the cache tier.
-#[tokio::test]
-async fn report_is_exact_on_tiered_store() {
-    for mode in ["cache", "lock"] {
-        let cache_config = format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n", redis(RedisVariant::Redis).await);
-        assert_report_on(&postgres_url().await, &format!("{cache_config}{SHADOW}")).await;
-    }
-}
-
 #[tokio::test]
 async fn store_outage_is_counted_without_failing_requests() {
     let upstream = CountingUpstream::start().await;

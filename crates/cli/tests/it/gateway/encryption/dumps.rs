@@ -1,8 +1,5 @@
 //! Puts a canary string in requests and responses, then searches dumps of each store for it.
 //!
-//! The `fast` setting puts Redis in front of PostgreSQL. It caches records if `fast_mode` is `cache`,
-//! and grants claims if it is `lock`.
-//!
 //! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
 //! `x-test-cut` makes the upstream execute and then drop the connection.
 
@@ -113,25 +110,22 @@ struct Leaks {
     postgres: usize,
 }
 
-/// Uses Redis in front of PostgreSQL if there is a `fast_mode`, and as the only store otherwise.
-async fn leaks_with_redis(fast_mode: Option<&str>, settings: &str) -> Leaks {
+/// Uses Redis in front of PostgreSQL if `as_lock` is set, and as the only store otherwise.
+async fn leaks_with_redis(as_lock: bool, settings: &str) -> Leaks {
     let server = start_redis("appendonly yes\nappendfsync always").await;
     let upstream = CountingUpstream::start().await;
     let database = server::database().await;
-    let (store, settings) = match fast_mode {
-        None => (server.url(), settings.to_owned()),
-        Some(mode) => {
-            (POSTGRES_15.url(&database), format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n{settings}", server.url()))
-        }
+    let (store, settings) = if as_lock {
+        (POSTGRES_15.url(&database), format!("redis_lock = \"{}\"\n{settings}", server.url()))
+    } else {
+        (server.url(), settings.to_owned())
     };
-    let environment = if fast_mode == Some("lock") { vec![KEY_1] } else { vec![KEY_1, ALLOW_ASYNC] };
-    let gateway = Gateway::on_store_with_env(&environment, &store, &upstream.url(), &settings).await;
+    let gateway = Gateway::on_store_with_env(&[KEY_1, ALLOW_ASYNC], &store, &upstream.url(), &settings).await;
     populate(&gateway).await;
-    // A replay on another node copies the record into the cache tier.
     let peer = gateway.start_peer_with_env(&[KEY_1], &upstream.url(), &settings).await;
     assert!(peer.send(&canary_request("done")).await.is_replay());
     let dump = server.dump("*").expect("dump store").into_bytes();
-    assert!(count_matches(&dump, b"oncekey") >= 1, "dump should contain keys");
+    assert!(as_lock || count_matches(&dump, b"oncekey") >= 1, "dump should contain keys");
     let log = read_files(server.directory());
     assert!(count_matches(&log, b"SELECT") >= 1, "AOF should contain commands");
     gateway.stop().await;
@@ -144,18 +138,17 @@ async fn leaks_with_redis(fast_mode: Option<&str>, settings: &str) -> Leaks {
 
 #[tokio::test]
 async fn redis_contains_no_plaintext() {
-    for fast_mode in [None, Some("cache"), Some("lock")] {
-        assert_eq!(leaks_with_redis(fast_mode, KEY_1_CONFIG).await, Leaks { redis: 0, postgres: 0 }, "{fast_mode:?}");
+    for as_lock in [false, true] {
+        assert_eq!(leaks_with_redis(as_lock, KEY_1_CONFIG).await, Leaks { redis: 0, postgres: 0 }, "{as_lock}");
     }
 }
 
-/// In lock mode, Redis holds only running claims, which have no response to find.
+/// Locks contain no request or response data, even without encryption.
 #[tokio::test]
 async fn control_unencrypted_stores_contain_plaintext() {
     assert!(leaks_in_sqlite("").await >= 3);
     assert!(leaks_in_postgres("").await >= 3);
-    assert!(leaks_with_redis(None, "").await.redis >= 3);
-    let leaks = leaks_with_redis(Some("cache"), "").await;
-    assert!(leaks.redis >= 1 && leaks.postgres >= 3, "{leaks:?}");
-    assert!(leaks_with_redis(Some("lock"), "").await.postgres >= 3);
+    assert!(leaks_with_redis(false, "").await.redis >= 3);
+    let leaks = leaks_with_redis(true, "").await;
+    assert!(leaks.redis == 0 && leaks.postgres >= 3, "{leaks:?}");
 }

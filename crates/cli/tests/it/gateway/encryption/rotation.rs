@@ -142,11 +142,3 @@ async fn rotation_on_postgres_preserves_records() {
 async fn rotation_on_redis_preserves_records() {
     rotate(Some(redis(RedisVariant::Cluster).await), "").await;
 }
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn rotation_on_tiered_store_preserves_records() {
-    for mode in ["cache", "lock"] {
-        let cache_config = format!("fast = \"{}\"\nfast_mode = \"{mode}\"\n", redis(RedisVariant::Redis).await);
-        rotate(Some(postgres_url().await), &cache_config).await;
-    }
-}

@@ -1,0 +1,175 @@
+//! PostgreSQL with `redis_lock`. PostgreSQL grants all claims, so faults in Redis are harmless.
+//!
+//! Most tests damage Redis, retry a key and count the upstream's executions. The `x-test-gate` header
+//! keeps a request running at the upstream until the test opens the gate, so that the fault happens
+//! during execution. To show that a violation would be noticed, each `control_*` test enables a
+//! deliberate bug from `oncekey_store::fault` (`broken_rules`).
+
+use std::io;
+use std::sync::Arc;
+
+use oncekey_testkit::{RedisCluster, RedisRelease, RedisServer, by_tier};
+use tokio::task::spawn_blocking;
+
+use super::concurrency::{Workload, assert_executes_once, run_rounds};
+use super::fixture::{Fixture, NO_BROKEN_RULES};
+use super::kills::{assert_reexecution_caught, assert_survives_kills};
+use super::redis::{flush, restart};
+use crate::server::{RedisVariant, blocking, start_postgres, start_redis};
+
+/// Returns every Redis topology. `by_tier` picks its second argument under `cargo xtask test --full`,
+/// so only that run includes Valkey.
+fn variants() -> impl Iterator<Item = RedisVariant> {
+    [RedisVariant::Redis, RedisVariant::Sentinels, RedisVariant::Cluster]
+        .into_iter()
+        .chain(by_tier(None, Some(RedisVariant::Valkey)))
+}
+
+#[tokio::test]
+async fn concurrent_requests_execute_once() {
+    let workload = Workload { gateways: 2, clients: 128, rounds: by_tier(4, 20) };
+    for variant in variants() {
+        let fixture = Fixture::on_locked_postgres(variant).await;
+        assert_executes_once(&fixture, workload, NO_BROKEN_RULES).await;
+    }
+}
+
+#[tokio::test]
+async fn store_deduplicates_without_single_flight() {
+    let workload = Workload { gateways: 2, clients: 32, rounds: by_tier(4, 10) };
+    for variant in variants() {
+        let fixture = Fixture::on_locked_postgres(variant).await;
+        assert_executes_once(&fixture, workload, "disable_single_flight").await;
+    }
+}
+
+#[tokio::test]
+async fn kill_causes_no_duplicates() {
+    for variant in variants() {
+        assert_survives_kills(2, || Fixture::on_locked_postgres(variant)).await;
+    }
+}
+
+#[tokio::test]
+async fn control_executing_expired_claim() {
+    assert_reexecution_caught(Fixture::on_locked_postgres(RedisVariant::Redis).await).await;
+}
+
+#[tokio::test]
+async fn cluster_failover_and_resharding_cause_no_duplicates() {
+    const KEYS: usize = 60;
+    let cluster = spawn_blocking(|| RedisCluster::start(RedisRelease::Redis7, ""));
+    let cluster = Arc::new(cluster.await.expect("join task").expect("start cluster"));
+    let fixture = Fixture::on_postgres().await.with_redis_lock(cluster.url());
+    let fault = spawn_blocking({
+        let cluster = Arc::clone(&cluster);
+        move || -> io::Result<()> {
+            // Move three arbitrary hash slots from node 0 to node 1, then make node 2 fail over.
+            for slot in [100, 200, 300] {
+                cluster.move_slot(slot, 0, 1)?;
+            }
+            cluster.nodes[2].kill()?;
+            cluster.wait_for_failover(2)
+        }
+    });
+    let workload = Workload { gateways: 2, clients: 64, rounds: KEYS };
+    let (stats, fault_result) = tokio::join!(run_rounds(&fixture, workload, NO_BROKEN_RULES), fault);
+    fault_result.expect("join task").expect("inject fault");
+    let stats = stats.expect("history should be consistent");
+    assert_eq!((stats.completed, stats.replays), (KEYS, KEYS * workload.clients));
+}
+
+/// Injects a Redis fault during execution and retries. Returns the execution count.
+async fn executions_after_fault(fault: fn(&RedisServer) -> io::Result<()>) -> u32 {
+    let server = start_redis("").await;
+    let fixture = Fixture::on_postgres().await.with_redis_lock(server.url());
+    // With `wait` at zero, retries return at once, so the test can go on to open the gate. With
+    // `cache_for` at zero, no replay from the gateway's memory can hide a lost record.
+    let builder = fixture.gateway().set("lease", "1m").set("wait", "0s").set("cache_for", "0s");
+    let [owner, peer] = [builder.start().await, builder.start().await];
+    let first = fixture.send(owner.address, "k", &[("x-test-gate", "response")]);
+    let inject = async {
+        fixture.upstream.wait_for_requests(1).await;
+        fixture.send(peer.address, "k", &[]).await;
+        let server = Arc::clone(&server);
+        blocking(move || fault(&server)).await.expect("inject fault");
+        fixture.send(peer.address, "k", &[]).await;
+        fixture.upstream.open_gate("response");
+    };
+    tokio::join!(first, inject);
+    fixture.send(peer.address, "k", &[]).await;
+    fixture.upstream.total()
+}
+
+/// Lowers the memory limit so that Redis evicts its keys.
+fn evict(server: &RedisServer) -> io::Result<()> {
+    server.command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-random"])?;
+    server.command(&["CONFIG", "SET", "maxmemory", "1"]).map(drop)
+}
+
+#[tokio::test]
+async fn redis_faults_cause_no_duplicates() {
+    let (kill, pause) = (|server: &RedisServer| server.kill(), |server: &RedisServer| server.pause(true));
+    for fault in [flush, restart, evict, kill, pause] {
+        assert_eq!(executions_after_fault(fault).await, 1);
+    }
+}
+
+/// Every round requires that all clients get the upstream's response and that it executes once.
+#[tokio::test]
+async fn flushing_and_killing_redis_under_load_is_invisible_to_clients() {
+    let workload = Workload { gateways: 2, clients: 64, rounds: by_tier(60, 300) };
+    let kill = |server: &RedisServer| server.kill();
+    for faults in [vec![flush as fn(&RedisServer) -> io::Result<()>; 20], vec![restart, flush, restart, kill]] {
+        let server = start_redis("").await;
+        let fixture = Fixture::on_postgres().await.with_redis_lock(server.url());
+        let inject = async {
+            for (number, fault) in faults.iter().copied().enumerate() {
+                // Spread the faults over the rounds, each of which executes one request.
+                let round = u32::try_from(1 + number * workload.rounds / faults.len()).expect("few rounds");
+                fixture.upstream.wait_for_requests(round).await;
+                let server = Arc::clone(&server);
+                blocking(move || fault(&server)).await.expect("inject fault");
+            }
+        };
+        tokio::join!(assert_executes_once(&fixture, workload, NO_BROKEN_RULES), inject);
+    }
+}
+
+/// Sends duplicates of a running request to another gateway. Returns the number of statements that
+/// PostgreSQL ran meanwhile.
+async fn count_statements(duplicates: i64, redis: Option<&RedisServer>) -> i64 {
+    let postgres = start_postgres("shared_preload_libraries = 'pg_stat_statements'\n").await;
+    let database = postgres.database().await.expect("create database");
+    let mut fixture = Fixture::on_store(postgres.url(&database)).await;
+    fixture.lock_url = redis.map(|redis| redis.url());
+    let builder = fixture.gateway().set("wait", "0s").set("lease", "5m");
+    let [owner, peer] = [builder.start().await, builder.start().await];
+    postgres.execute(&database, "CREATE EXTENSION pg_stat_statements").await.expect("create extension");
+    let first = fixture.send(owner.address, "k", &[("x-test-gate", "response")]);
+    let repeat = async {
+        fixture.upstream.wait_for_requests(1).await;
+        postgres.execute(&database, "SELECT pg_stat_statements_reset()").await.expect("reset statistics");
+        for _ in 0..duplicates {
+            assert_eq!(fixture.send(peer.address, "k", &[]).await.expect("response").status, 202);
+        }
+        let count = "SELECT coalesce(sum(calls), 0)::bigint FROM pg_stat_statements \
+            WHERE query NOT LIKE '%pg_stat_statements%'";
+        let statements = postgres.number(&database, count).await.expect("count");
+        fixture.upstream.open_gate("response");
+        statements
+    };
+    let (_, statements) = tokio::join!(first, repeat);
+    assert!(fixture.send(peer.address, "k", &[]).await.expect("response").is_replay());
+    statements
+}
+
+#[tokio::test]
+async fn duplicates_stay_off_postgres() {
+    const DUPLICATES: i64 = 200;
+    let redis = start_redis("").await;
+    let with_lock = count_statements(DUPLICATES, Some(&redis)).await;
+    let without = count_statements(DUPLICATES, None).await;
+    // Background tasks also run a few statements.
+    assert!(with_lock < DUPLICATES / 4 && without >= DUPLICATES, "{with_lock} with the lock, {without} without");
+}
