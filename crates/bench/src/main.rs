@@ -86,8 +86,6 @@ enum Scenario {
     Memory,
     /// FastAPI and Django with the Python package, compared with the same applications storing their own keys.
     Python,
-    /// Transactional mode, compared with the same handler without oncekey.
-    Transactions,
     /// First executions, replays and sweeps as a PostgreSQL database grows.
     Growth,
     /// Checks that memory use and store size stay flat under a steady load.
@@ -156,7 +154,6 @@ async fn measure(scenario: Scenario, programs: &Programs, arguments: &Arguments)
         Scenario::Large => scenarios::throughput::large(programs, config).await,
         Scenario::Memory => scenarios::memory::run(&programs.gateway, quick).await,
         Scenario::Python => scenarios::python::run(config).await,
-        Scenario::Transactions => scenarios::transactions::run(config).await,
         Scenario::Growth if quick => scenarios::growth::run(&programs.gateway, 500, 5000).await,
         Scenario::Growth => scenarios::growth::run(&programs.gateway, 10_000, records).await,
         Scenario::Soak if quick => scenarios::soak::run(&programs.gateway, Duration::from_secs(15)).await,
