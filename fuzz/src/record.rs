@@ -97,7 +97,7 @@ fn check_redis_value(input: &[u8]) {
     let placeholder = oncekey_core::RecordId::from_bytes([0; 16]);
     let subject = redis::RecordValue::new(placeholder, input.to_vec()).audit_subject();
     let identity = || {
-        let namespace = Namespace::from_stored(&subject.namespace).ok()?;
+        let namespace = subject.namespace.parse::<Namespace>().ok()?;
         let scope = Scope::new(&subject.scope_source, &subject.scope).ok()?;
         Some(Identity::new(namespace, scope, Key::from_decoded(&subject.key).ok()?))
     };

@@ -18,7 +18,7 @@ use crate::records::QueryParams;
 use crate::response::{ApiError, ApiResult};
 use crate::schema::{AuditAction, AuditSource, RecordState};
 
-const PARAMETERS: [&str; 6] = ["id", "namespace", "scope", "key", "limit", "cursor"];
+const PARAMETERS: [&str; 5] = ["id", "scope", "key", "limit", "cursor"];
 
 /// Distinguishes audit cursors from record cursors.
 const CURSOR_KIND: &str = "audit";
@@ -143,7 +143,6 @@ pub struct AuditListView {
     get, path = "/api/audit", operation_id = "listAudit",
     params(
         ("id" = Option<String>, Query, description = "The operation ID."),
-        ("namespace" = Option<String>, Query),
         ("scope" = Option<String>, Query),
         ("key" = Option<String>, Query),
         ("limit" = Option<u32>, Query, minimum = 1, maximum = 1000, description = "The page size (default 100)."),
@@ -178,7 +177,6 @@ fn parse_query(pairs: Vec<(String, String)>) -> Result<AuditQuery, ApiError> {
                 };
                 filter.id = Some(value.parse().map_err(invalid)?);
             }
-            "namespace" => filter.namespace = Some(value),
             "scope" => filter.scope = Some(value),
             "key" => filter.key = Some(value),
             "limit" => limit = query::parse_limit(&value)?,

@@ -39,7 +39,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(40);
 #[serde(deny_unknown_fields)]
 #[schema(as = BulkResolveRequest)]
 struct BulkResolveJson {
-    /// Needs a member other than `namespace`, unless `all` is set.
+    /// Needs at least one member, unless `all` is set.
     filter: Option<FilterJson>,
     /// Selects all records.
     #[serde(default)]
@@ -59,7 +59,7 @@ struct BulkResolveJson {
 #[serde(deny_unknown_fields)]
 #[schema(as = BulkPurgeRequest)]
 struct BulkPurgeJson {
-    /// Needs a member other than `namespace`, unless `all` is set.
+    /// Needs at least one member, unless `all` is set.
     filter: Option<FilterJson>,
     /// Selects all records.
     #[serde(default)]

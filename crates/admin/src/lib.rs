@@ -16,7 +16,7 @@
 //!
 //! # Use by the CLI
 //!
-//! The CLI shares [`view`], [`resolution`], [`audit`], [`changes`] and [`mod@tap`], so that its
+//! The CLI shares [`view`], [`resolution`], [`audit`] and [`changes`], so that its
 //! behavior and `--json` output match the API.
 
 mod access;
@@ -40,7 +40,6 @@ mod response;
 mod schema;
 mod serve;
 mod status;
-pub mod tap;
 pub mod view;
 
 use std::sync::Arc;
@@ -53,7 +52,7 @@ use axum::routing::{get, post};
 pub use access::{Access, AdminToken, EmptyTokenError, IdenticalTokensError, Tokens};
 pub use maintenance::{SweepView, store_now};
 pub use metrics::{
-    install_metrics, publish_build, publish_declared, publish_guarantee, publish_reload, run_metrics_upkeep,
+    install_metrics, publish_assumed, publish_build, publish_guarantee, publish_reload, run_metrics_upkeep,
 };
 pub use options::{AdminOptions, NodeHooks, Readiness};
 pub use recent_metrics::RecentMetrics;
@@ -86,7 +85,6 @@ pub fn router(options: AdminOptions) -> Router {
         .route("/api/metrics", get(metrics_history::show))
         .route("/api/mismatches", get(status::mismatches))
         .route("/api/unmatched", get(status::unmatched))
-        .route("/api/tap", get(tap::tap))
         .layer(from_fn_with_state(Arc::clone(&admin), options::limit_calls));
     Router::new()
         .route("/healthz", get(health::live))

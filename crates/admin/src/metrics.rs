@@ -39,7 +39,7 @@ const GAUGES: [(&str, &str); 14] = [
         "1 if the most recently loaded configuration was applied, 0 if the last reload was rejected.",
     ),
     ("oncekey_guarantee_level", "1 for the lowest effective guarantee level, 0 for the others."),
-    ("oncekey_guarantee_assumed", "1 for each declared, unverified store setting that the guarantee level depends on."),
+    ("oncekey_guarantee_assumed", "1 if the guarantee level comes from assume_guarantee instead of the store."),
     ("oncekey_store_up", "1 if this node's last heartbeat to the store succeeded, else 0."),
     ("oncekey_store_clock_ahead", "1 while expiry is suspended because the store's clock is ahead, else 0."),
     ("oncekey_records", "Records in the store by state, across all nodes; estimated for large stores."),
@@ -135,10 +135,9 @@ pub fn publish_guarantee(lowest: GuaranteeLevel) {
     }
 }
 
-/// Publishes whether the guarantee relies on the operator's value for `setting` in `[declare]`, which
-/// oncekey cannot verify. Call it whenever that changes.
-pub fn publish_declared(setting: &'static str, in_use: bool) {
-    gauge!("oncekey_guarantee_assumed", "setting" => setting).set(f64::from(in_use));
+/// Publishes whether the guarantee level comes from `assume_guarantee`, which oncekey cannot verify.
+pub fn publish_assumed(is_assumed: bool) {
+    gauge!("oncekey_guarantee_assumed").set(f64::from(is_assumed));
 }
 
 /// Returns metrics in the Prometheus text format.

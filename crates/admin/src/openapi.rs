@@ -7,7 +7,7 @@ use utoipa::openapi::{Content, Ref, RefOr, ResponseBuilder};
 use utoipa::{Modify, OpenApi, ToSchema};
 
 use crate::response::{ErrorBody, PROBLEM_JSON};
-use crate::{audit, bulk, health, maintenance, metrics, metrics_history, records, status, tap};
+use crate::{audit, bulk, health, maintenance, metrics, metrics_history, records, status};
 
 #[derive(OpenApi)]
 #[openapi(
@@ -21,7 +21,7 @@ use crate::{audit, bulk, health, maintenance, metrics, metrics_history, records,
         health::live, health::ready, metrics::render,
         records::list, records::show, records::resolve, records::purge, bulk::resolve, bulk::purge,
         audit::list, maintenance::sweep, maintenance::stats, status::status, metrics_history::show,
-        status::mismatches, status::unmatched, tap::tap, document,
+        status::mismatches, status::unmatched, document,
     ),
     components(schemas(ErrorBody)),
     security(("token" = [])),

@@ -18,7 +18,6 @@ use utoipa::ToSchema;
 use crate::access::Access;
 use crate::recent_metrics::RecentMetrics;
 use crate::response::ApiError;
-use crate::tap::TapSource;
 use crate::view::{Guarantees, ScopeMismatches, UnmatchedPath};
 
 /// The number of API calls that run at once. Additional calls wait. Each call may buffer 16 MiB,
@@ -77,8 +76,6 @@ pub struct NodeHooks {
     pub mismatches: Box<dyn Fn(usize) -> Vec<ScopeMismatches> + Send + Sync>,
     /// Returns the paths of keyed writes that matched no route, highest count first.
     pub unmatched: Box<dyn Fn() -> Vec<UnmatchedPath> + Send + Sync>,
-    /// The source of live request events.
-    pub tap: TapSource,
 }
 
 /// State shared by all handlers.

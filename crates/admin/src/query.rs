@@ -17,7 +17,7 @@ const MAX_LIMIT: u32 = 1000;
 /// Distinguishes record cursors from audit cursors.
 pub(crate) const CURSOR_KIND: &str = "records";
 
-const PARAMETERS: [&str; 8] = ["namespace", "scope", "key", "state", "route", "older_than", "limit", "cursor"];
+const PARAMETERS: [&str; 7] = ["scope", "key", "state", "route", "older_than", "limit", "cursor"];
 
 /// The parsed query of `GET /api/records`.
 #[derive(Debug)]
@@ -47,7 +47,6 @@ impl ListQuery {
 #[serde(deny_unknown_fields)]
 #[schema(as = Filter)]
 pub(crate) struct FilterJson {
-    namespace: Option<String>,
     scope: Option<String>,
     key: Option<String>,
     #[schema(value_type = Option<RecordState>)]
@@ -63,11 +62,9 @@ impl FilterJson {
     /// Validates the filter of a bulk change. The caller must either narrow the selection or set `all`
     /// to confirm that every record is meant, but not both.
     ///
-    /// A namespace does not count as narrowing, since it may contain every record. Empty strings are
-    /// rejected because they usually come from an unset script variable.
+    /// Empty strings are rejected because they usually come from an unset script variable.
     pub(crate) fn into_filter(self, all: bool) -> Result<Filter, ApiError> {
         let members = [
-            ("namespace", self.namespace),
             ("scope", self.scope),
             ("key", self.key),
             ("state", self.state),
@@ -81,7 +78,7 @@ impl FilterJson {
             if value.is_empty() {
                 return Err(ApiError::bad_request(format!("`filter.{name}` is empty; omit it to match any value.")));
             }
-            narrows |= name != "namespace";
+            narrows = true;
             reject_nul(name, &value)?;
             set_filter(&mut filter, name, value)?;
         }
@@ -130,7 +127,6 @@ pub(crate) fn validate_params(pairs: Vec<(String, String)>, names: &[&str]) -> R
 /// Parses `value` into the filter field called `name`.
 fn set_filter(filter: &mut Filter, name: &str, value: String) -> Result<(), ApiError> {
     match name {
-        "namespace" => filter.namespace = Some(value),
         "scope" => filter.scope = Some(value),
         "key" => filter.key = Some(value),
         "route" => filter.route = Some(value),

@@ -89,7 +89,7 @@ pub(crate) async fn not_found() -> ApiError {
         StatusCode::NOT_FOUND,
         "Available paths: / (the dashboard), /healthz, /readyz, /metrics, /api/records, /api/records/{id}, /api/records/{id}/resolve, \
          /api/records/resolve, /api/records/purge, /api/audit, /api/sweep, /api/stats, /api/status, \
-         /api/metrics, /api/mismatches, /api/unmatched, /api/tap, /api/openapi.json.",
+         /api/metrics, /api/mismatches, /api/unmatched, /api/openapi.json.",
     )
 }
 

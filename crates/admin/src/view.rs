@@ -319,32 +319,24 @@ pub struct UnmatchedPath {
 
 /// How well each of a node's routes is protected against a second execution (see
 /// `docs/concepts/guarantees.md`).
-///
-/// If oncekey cannot read a durability setting from the store's server, the levels rely on the value
-/// that the operator declared in `[declare]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Guarantees {
     lowest: GuaranteeLevel,
     routes: BTreeMap<String, GuaranteeLevel>,
-    declared: BTreeMap<&'static str, &'static str>,
+    is_assumed: bool,
     shadow: Vec<String>,
 }
 
 impl Guarantees {
     /// Combines per-route levels. The `store` level applies if there are no routes.
     pub fn new(store: GuaranteeLevel, routes: BTreeMap<String, GuaranteeLevel>) -> Self {
-        Self {
-            lowest: routes.values().copied().min().unwrap_or(store),
-            routes,
-            declared: BTreeMap::new(),
-            shadow: Vec::new(),
-        }
+        Self { lowest: routes.values().copied().min().unwrap_or(store), routes, is_assumed: false, shadow: Vec::new() }
     }
 
-    /// Sets the declared, unverified store settings that the levels depend on.
+    /// Sets whether the levels depend on `assume_guarantee`.
     #[must_use]
-    pub fn with_declared(self, declared: BTreeMap<&'static str, &'static str>) -> Self {
-        Self { declared, ..self }
+    pub fn with_assumed(self, is_assumed: bool) -> Self {
+        Self { is_assumed, ..self }
     }
 
     /// Sets the routes in shadow mode, which provide no guarantee.
@@ -363,9 +355,9 @@ impl Guarantees {
         &self.shadow
     }
 
-    /// Returns the declared, unverified store settings and their values.
-    pub const fn declared(&self) -> &BTreeMap<&'static str, &'static str> {
-        &self.declared
+    /// Returns whether the levels depend on `assume_guarantee`.
+    pub const fn is_assumed(&self) -> bool {
+        self.is_assumed
     }
 
     /// Returns the lowest effective level.
@@ -388,9 +380,9 @@ pub struct StatsView {
     /// The guarantee level of each known route.
     #[serde(rename = "classes")]
     pub route_guarantees: BTreeMap<String, &'static str>,
-    /// Declared, unverified store settings that the levels depend on. Omitted if empty.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub declared: BTreeMap<&'static str, &'static str>,
+    /// Whether the levels depend on `assume_guarantee`. Omitted if false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub assumed: bool,
     /// The routes in shadow mode, which are not protected. Omitted if empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub shadow: Vec<String>,
@@ -408,7 +400,7 @@ impl StatsView {
             bytes: stats.bytes,
             guarantee: guarantees.lowest.name(),
             route_guarantees: guarantees.routes.iter().map(|(route, level)| (route.clone(), level.name())).collect(),
-            declared: guarantees.declared.clone(),
+            assumed: guarantees.is_assumed,
             shadow: guarantees.shadow.clone(),
             store,
             version: version.to_owned(),

@@ -1,7 +1,6 @@
 //! Command-line definition. Usage errors exit with status 64.
 
 mod records;
-mod tap;
 
 use std::ffi::OsString;
 use std::net::SocketAddr;
@@ -15,7 +14,6 @@ use oncekey_config::{Environment, Flag, Purpose, Sources};
 pub(crate) use records::{
     AuditArguments, ChangeArguments, RecordFilter, RecordSelector, RecordsCommand, ResolveAs, Selection,
 };
-pub(crate) use tap::TapArguments;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -124,11 +122,6 @@ pub(crate) enum Command {
     /// Inspect, resolve and purge records
     #[command(subcommand)]
     Records(RecordsCommand),
-    /// Stream request outcomes from a running gateway
-    ///
-    /// Prints new requests until interrupted with Ctrl-C. Exits with status 69 if the gateway is
-    /// unreachable or shuts down.
-    Tap(TapArguments),
     /// Check whether the gateway on this machine is ready
     ///
     /// Requests /readyz from the admin listener. Exits with status 1 if the gateway is starting,
@@ -139,20 +132,8 @@ pub(crate) enum Command {
     /// Also marks records as unknown if their gateway's lease has expired. Running gateways do both
     /// periodically.
     Sweep(SweepArguments),
-    /// Re-encrypt all records with the first configured key
-    ///
-    /// Covers unencrypted records and records encrypted with an older key. It is safe to run while
-    /// gateways are serving, and to interrupt and restart. Exits with status 1 if some records are
-    /// unreadable or a node still encrypts with another key.
-    Rekey(RekeyArguments),
     /// Show record counts, store size and guarantee levels
     Stats(StatsArguments),
-    /// Report how requests on shadow-mode routes would have been handled
-    ///
-    /// Each request is counted once. EXECUTED is the first request with a key. REPLAYED, WAITED,
-    /// MISMATCH and UNKNOWN are requests that would not have been executed. OTHER_SCOPE
-    /// additionally counts keys previously seen in a different scope.
-    Report(ReportArguments),
     /// Print a shell completion script
     Completions {
         /// The shell to generate completions for
@@ -173,11 +154,8 @@ impl Command {
             Self::Check(arguments) => arguments.json,
             Self::Explain(arguments) => arguments.json,
             Self::Verify(arguments) => arguments.json,
-            Self::Tap(arguments) => arguments.json,
             Self::Copy(arguments) => arguments.json,
-            Self::Rekey(arguments) => arguments.json,
             Self::Stats(arguments) => arguments.json,
-            Self::Report(arguments) => arguments.json,
             Self::Sweep(arguments) => arguments.stats.json,
             Self::Records(command) => command.output().json,
             _ => false,
@@ -416,19 +394,6 @@ pub(crate) struct SweepArguments {
     pub(crate) reason: Option<String>,
 }
 
-/// Arguments of `rekey`.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct RekeyArguments {
-    #[command(flatten)]
-    pub(crate) store: StoreArguments,
-    /// Only count the records that would be re-encrypted
-    #[arg(long)]
-    pub(crate) dry_run: bool,
-    /// Print JSON
-    #[arg(long)]
-    pub(crate) json: bool,
-}
-
 /// Arguments shared by commands that print store statistics.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct StatsArguments {
@@ -437,26 +402,6 @@ pub(crate) struct StatsArguments {
     /// Print JSON
     #[arg(long)]
     pub(crate) json: bool,
-}
-
-/// Arguments of `report`.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct ReportArguments {
-    #[command(flatten)]
-    store: StoreArguments,
-    /// Number of days to cover, including today (UTC)
-    #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u32).range(1..=90))]
-    pub(crate) days: u32,
-    /// Print JSON
-    #[arg(long)]
-    pub(crate) json: bool,
-}
-
-impl ReportArguments {
-    /// Returns the configuration sources.
-    pub(crate) fn sources(self, environment: Environment) -> Sources {
-        self.store.sources(environment)
-    }
 }
 
 impl Arguments {
@@ -514,8 +459,7 @@ mod tests {
 
     #[test]
     fn store_commands_accept_store_flags() {
-        for command in ["migrate", "sweep", "stats", "rekey", "report", "records list", "records purge --state unknown"]
-        {
+        for command in ["migrate", "sweep", "stats", "records list", "records purge --state unknown"] {
             assert!(parse(&format!("oncekey {command} --store memory:")).is_ok(), "{command}");
             let with_namespace = parse(&format!("oncekey {command} --store memory: --namespace pay"));
             assert!(with_namespace.is_ok(), "{command}");

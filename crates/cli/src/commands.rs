@@ -7,13 +7,11 @@ use std::sync::Arc;
 use oncekey_admin::changes::{self, RecordAction};
 use oncekey_admin::resolution::{self, parse_response, validate_reason};
 use oncekey_config::{Config, Environment, Sources, StoreConfig, load};
-use oncekey_core::Namespace;
 use oncekey_gateway::{GatewayError, store_factory};
-use oncekey_store::{AuditFilter, Clock as _, Filter, Operator, StoreAdmin, SystemClock};
+use oncekey_store::{AuditFilter, Filter, Operator, StoreAdmin};
 
 use crate::arguments::{
     AuditArguments, ChangeArguments, Command, CopyArguments, RecordFilter, RecordsCommand, ResolveAs, Selection,
-    TapArguments,
 };
 use crate::console::Console;
 use crate::exit::CliError;
@@ -49,7 +47,6 @@ pub(crate) async fn run(command: Command, environment: Environment) -> Result<()
             let config = load_with_keys(&command.sources(environment))?;
             records(command, store_factory::open_admin(&config.store), user, console).await
         }
-        Command::Tap(arguments) => tap(arguments, environment, console).await,
         Command::Health(arguments) => {
             let config = load(&arguments.sources(environment))?.config;
             operator::health(config.admin.listen, console).await
@@ -60,11 +57,6 @@ pub(crate) async fn run(command: Command, environment: Environment) -> Result<()
             let store = store_factory::open_admin(&config.store).await?;
             operator::sweep(&*store, &operator, console).await
         }
-        Command::Rekey(arguments) => {
-            let config = load_with_keys(&arguments.store.sources(environment))?;
-            let store = store_factory::open_for_rekey(&config.store).await?;
-            operator::rekey(&store, arguments.dry_run, console).await
-        }
         Command::Stats(arguments) => {
             let sources = arguments.store.sources(environment);
             let config = load_with_keys(&sources)?;
@@ -73,13 +65,7 @@ pub(crate) async fn run(command: Command, environment: Environment) -> Result<()
             // differ from those of the gateway's routes. With no routes, `stats` reports the store's
             // level.
             let routes = if sources.file.is_some() { config.routes.as_slice() } else { &[] };
-            operator::stats(&*store, routes, console).await
-        }
-        Command::Report(arguments) => {
-            let days = arguments.days;
-            let config = load(&arguments.sources(environment))?.config;
-            let store = store_factory::open_shadow_stats(&config.store).await?;
-            operator::report(&*store, SystemClock.now(), days, console).await
+            operator::stats(&*store, routes, config.store.assume_guarantee, console).await
         }
         Command::Completions { shell } => manual::print_completions(shell, console),
         Command::Man { out } => manual::write_pages(out.as_deref(), console),
@@ -117,13 +103,6 @@ async fn copy(arguments: CopyArguments, environment: &Environment, console: &mut
     Box::pin(operator::copy(&store("--from", arguments.from)?, &store("--to", arguments.to)?, console)).await
 }
 
-async fn tap(arguments: TapArguments, environment: Environment, console: &mut Console<'_>) -> Result<(), CliError> {
-    let loaded = load(&arguments.sources(environment.clone()))?;
-    let token = loaded.least_privileged_token(&environment)?;
-    let listener = arguments.url.clone().unwrap_or_else(|| operator::local_url(loaded.config.admin.listen));
-    operator::tap(&listener, token, &arguments.query(), console).await
-}
-
 /// Builds the operator details for the audit log.
 fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, CliError> {
     let reason = validate_reason(reason).map_err(|error| CliError::usage(format_args!("--reason: {error}")))?;
@@ -141,40 +120,39 @@ pub(crate) async fn records(
     match command {
         RecordsCommand::List { filter, .. } => {
             let store = store.await?;
-            operator::list(&*store, &record_filter(store.namespace(), filter), console).await
+            operator::list(&*store, &record_filter(filter), console).await
         }
         RecordsCommand::Show { record, body, .. } => operator::show(&*store.await?, record, body, console).await,
         RecordsCommand::Resolve { selection, outcome, response, change, .. } => {
             let change = change_options(change, user)?;
             let action = RecordAction::Resolve(read_resolution(outcome, response.as_deref())?);
             let store = store.await?;
-            operator::change(&*store, &record_selection(store.namespace(), selection), &action, &change, console).await
+            operator::change(&*store, &record_selection(selection), &action, &change, console).await
         }
         RecordsCommand::Purge { selection, change, .. } => {
             let change = change_options(change, user)?;
             let store = store.await?;
-            let selection = record_selection(store.namespace(), selection);
+            let selection = record_selection(selection);
             operator::change(&*store, &selection, &RecordAction::Purge, &change, console).await
         }
         RecordsCommand::Audit { query, .. } => {
             let AuditArguments { id, scope, key, limit } = query;
-            operator::audit(&*store.await?, &AuditFilter { id, namespace: None, scope, key }, limit, console).await
+            operator::audit(&*store.await?, &AuditFilter { id, scope, key }, limit, console).await
         }
     }
 }
 
-/// Converts the arguments to a store filter. Setting the namespace excludes shadow mode records,
-/// which are stored under derived namespaces.
-fn record_filter(namespace: &Namespace, filter: RecordFilter) -> Filter {
+/// Converts the arguments to a store filter.
+fn record_filter(filter: RecordFilter) -> Filter {
     let RecordFilter { scope, key, state, route, older_than } = filter;
-    Filter { namespace: Some(namespace.as_str().to_owned()), scope, key, state, route, older_than }
+    Filter { scope, key, state, route, older_than }
 }
 
-fn record_selection(namespace: &Namespace, selection: Selection) -> operator::Selection {
+fn record_selection(selection: Selection) -> operator::Selection {
     let Selection { id, all: _, filter } = selection;
     match id {
         Some(id) => operator::Selection::Id(id),
-        None => operator::Selection::Matching(record_filter(namespace, filter)),
+        None => operator::Selection::Matching(record_filter(filter)),
     }
 }
 

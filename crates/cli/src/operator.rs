@@ -1,5 +1,5 @@
-//! Operator commands. All of them work directly on a `Store`, except `health` and `tap`, which
-//! connect to a gateway's admin listener.
+//! Operator commands. All of them work directly on a `Store`, except `health`, which
+//! connects to a gateway's admin listener.
 //!
 //! The caller parses arguments and opens the store. `--json` output uses the admin API's types
 //! ([`oncekey_admin::view`]). Running gateways see changes within `cache_for` without being
@@ -12,23 +12,16 @@ mod copy;
 mod health;
 mod list;
 mod maintenance;
-mod rekey;
-mod report;
 mod show;
-mod tap;
 mod user;
 
-pub(crate) use admin_client::local_url;
 pub(crate) use audit::audit;
 pub(crate) use change::{ChangeOptions, Selection, change};
 pub(crate) use copy::{copy, reactivate};
 pub(crate) use health::health;
 pub(crate) use list::list;
 pub(crate) use maintenance::{stats, sweep};
-pub(crate) use rekey::rekey;
-pub(crate) use report::report;
 pub(crate) use show::show;
-pub(crate) use tap::tap;
 pub(crate) use user::current_user;
 
 /// A command does not run long enough to notice a jump of the store's clock, so it always trusts that

@@ -4,20 +4,17 @@
 //! whether the user gave a setting, the code consults `MergedConfig`, which holds the values as
 //! written. `docs/configuration.md` describes each setting.
 
-use std::collections::BTreeMap;
-
-use http::HeaderMap;
 use oncekey_core::Recipe;
-use oncekey_core::policy::{OnUnknown, Policy, RecordingPolicy, Timing};
+use oncekey_core::policy::{Policy, RecordingPolicy, Timing};
 use oncekey_core::problem::{ProblemFormat, Profile};
 use oncekey_tower::{Cors, ResponseOptions, Route, RouteError, Routes};
 
 use crate::layers::{MergedConfig, RouteSection};
 use crate::profiles;
-use crate::settings::{KeyPolicy, Mode, RouteSettings, Settings, UnknownPolicy};
+use crate::settings::{KeyPolicy, Mode, RouteSettings, Settings};
 use crate::{
-    AdminConfig, AuthConfig, Config, Diagnostic, DrainConfig, EncryptionConfig, JwtConfig, Limits, ProbeConfig,
-    RouteConfig, ServerConfig, StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamTlsConfig, UpstreamUrl,
+    AdminConfig, AuthConfig, Config, Diagnostic, DrainConfig, EncryptionConfig, JwtConfig, Limits, RouteConfig,
+    ServerConfig, StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamTlsConfig, UpstreamUrl,
 };
 
 /// Builds the configuration. Fails if the routes conflict.
@@ -35,6 +32,7 @@ pub(crate) fn build(merged: &MergedConfig) -> Result<Config, Diagnostic> {
         retry_after: defaults.retry_after,
         cors: (!top.cors.origins.is_empty())
             .then(|| Cors::new(top.cors.origins).allow_credentials(top.cors.credentials)),
+        access_log: top.access_log,
         operations_path: top.operations_path,
         server: ServerConfig {
             max_connections: top.max_connections.value as usize,
@@ -66,7 +64,6 @@ pub(crate) fn build(merged: &MergedConfig) -> Result<Config, Diagnostic> {
             inflight: top.max_inflight.value as usize,
             buffered: top.max_buffered.value,
             waiters: top.max_waiters_all.value as usize,
-            records_per_scope: top.max_records_per_scope.value.into(),
             workers: top.async_workers.value as usize,
             queued: top.max_queued.value,
         },
@@ -91,7 +88,7 @@ fn store_config(top: &Settings) -> StoreConfig {
         timeout: top.store_timeout.value,
         connections: top.store_connections.value,
         wait_replicas: top.wait_replicas.value,
-        declared: declared_settings(top),
+        assume_guarantee: top.assume_guarantee.as_ref().map(|level| level.value),
         encryption: (!top.encryption.keys.is_empty()).then(|| EncryptionConfig {
             key_refs: top.encryption.keys.clone(),
             keys: None,
@@ -102,19 +99,6 @@ fn store_config(top: &Settings) -> StoreConfig {
         record_retry: top.record_retry.value,
         cache_for: top.cache_for.value,
     }
-}
-
-fn declared_settings(top: &Settings) -> BTreeMap<&'static str, &'static str> {
-    let settings = [
-        ("fsync", top.declare.fsync),
-        ("full_page_writes", top.declare.full_page_writes),
-        ("synchronous_commit", top.declare.synchronous_commit),
-        ("standbys", top.declare.standbys),
-        ("maxmemory_policy", top.declare.maxmemory_policy),
-        ("appendonly", top.declare.appendonly),
-        ("appendfsync", top.declare.appendfsync),
-    ];
-    settings.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
 }
 
 /// Fails if two routes, or the settings of one route, conflict. The router only validates a whole
@@ -168,10 +152,7 @@ fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings)
     if settings.mode.value == Mode::Shadow {
         route = route.shadow();
     }
-    let probe_url = settings.probe_url.filter(|_| settings.on_unknown.value == UnknownPolicy::Probe);
-    let probe =
-        probe_url.map(|url| ProbeConfig { url, headers: settings.probe_headers, resolved_headers: HeaderMap::new() });
-    RouteConfig { route, scope: settings.scope, probe, require: settings.require.map(|level| level.value) }
+    RouteConfig { route, scope: settings.scope, require: settings.require.map(|level| level.value) }
 }
 
 pub(crate) fn policy(route: &RouteSettings) -> Policy {
@@ -200,13 +181,7 @@ pub(crate) fn policy(route: &RouteSettings) -> Policy {
         },
         max_waiters: route.max_waiters.value as usize,
         on_store_error: route.on_store_error.value,
-        on_unknown: match route.on_unknown.value {
-            UnknownPolicy::Hold => OnUnknown::Hold,
-            UnknownPolicy::Retry => OnUnknown::Retry,
-            UnknownPolicy::Probe => OnUnknown::Probe {
-                settle: route.probe_settle.map_or(route.upstream_timeout.value, |settle| settle.value),
-            },
-        },
+        on_unknown: route.on_unknown.value,
         max_attempts: route.max_attempts.value,
         transactional: route.transactional,
     }

@@ -8,21 +8,16 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use http::HeaderName;
-use oncekey_core::policy::{GuaranteeLimit, OnStoreError};
+use oncekey_core::policy::{GuaranteeLimit, OnStoreError, OnUnknown};
 use oncekey_core::{KeySource, ScopeSource};
 use oncekey_tower::{AllowedOrigin, AsyncMode};
 
 use crate::build::policy;
 use crate::diagnostic::Diagnostics;
 use crate::layers::{Level, MergedConfig, RouteSection};
-use crate::settings::{RouteSettings, Settings, UnknownPolicy};
+use crate::settings::{RouteSettings, Settings};
 use crate::values::SCOPE_SOURCES;
 use crate::{Config, ConfigSource, Diagnostic, Environment, HttpUrl, RouteConfig, ScopeConfig, StoreUrl, UpstreamUrl};
-
-/// Returns whether a `[declare]` setting applies to Redis. The others apply to PostgreSQL.
-pub fn is_redis_setting(name: &str) -> bool {
-    matches!(name, "maxmemory_policy" | "appendonly" | "appendfsync")
-}
 
 /// Validates a gateway configuration.
 pub(crate) fn check(config: &Config, merged: &MergedConfig, environment: &Environment) -> Diagnostics {
@@ -36,9 +31,8 @@ pub(crate) fn check(config: &Config, merged: &MergedConfig, environment: &Enviro
     validator.check_jwt();
     validator.check_durability(&routes);
     validator.check_redis_lock();
-    validator.check_declared();
+    validator.check_wait_replicas();
     validator.check_cors();
-    let any_route_probes = routes.iter().any(|route| route.on_unknown.value == UnknownPolicy::Probe);
     for (section, route) in merged.routes.iter().zip(&routes) {
         let mut validator = RouteValidator { config, merged, section, route, report: &mut report };
         validator.check_async();
@@ -48,7 +42,7 @@ pub(crate) fn check(config: &Config, merged: &MergedConfig, environment: &Enviro
         validator.check_scope();
         validator.check_header_conflicts();
         validator.check_auth_scope();
-        validator.check_on_unknown(any_route_probes);
+        validator.check_on_unknown();
         validator.check_statuses();
     }
     if !config.listen.ip().to_canonical().is_loopback() {
@@ -213,33 +207,10 @@ impl Validator<'_> {
         }
     }
 
-    /// Checks `[declare]`, where the operator states durability settings that oncekey cannot read from
-    /// the store's server. They must apply to the configured store and must not contradict each other.
-    fn check_declared(&mut self) {
+    fn check_wait_replicas(&mut self) {
         let store = &self.config.store;
         if store.wait_replicas > 0 && !matches!(store.url, StoreUrl::Redis(_)) {
             self.error("wait_replicas", format!("only applies to a Redis store, but the store is {}", store.url));
-        }
-        for name in store.declared.keys() {
-            let is_redis = is_redis_setting(name);
-            let hint = match store.url {
-                StoreUrl::Redis(_) if is_redis => continue,
-                StoreUrl::Postgres(_) if !is_redis => continue,
-                StoreUrl::Redis(_) | StoreUrl::Postgres(_) => "",
-                StoreUrl::Sqlite(_) | StoreUrl::Memory => ", which needs no declarations",
-            };
-            let backend = if is_redis { "Redis" } else { "postgres://" };
-            let message = format!("only applies to a {backend} store, but the store is {}{hint}", store.url);
-            self.error(&format!("declare.{name}"), message);
-        }
-        let declare = &self.top.declare;
-        if let (Some("synchronous"), Some(commit @ ("local" | "off"))) = (declare.standbys, declare.synchronous_commit)
-        {
-            let message = format!(
-                "\"synchronous\" contradicts `synchronous_commit` = \"{commit}\", which does not wait for standbys; \
-                 allowed with it: none, asynchronous"
-            );
-            self.error("declare.standbys", message);
         }
     }
 }
@@ -410,35 +381,9 @@ impl RouteValidator<'_> {
         }
     }
 
-    fn check_on_unknown(&mut self, any_route_probes: bool) {
-        if self.route.on_unknown.value != UnknownPolicy::Hold && self.route.max_attempts.value == 1 {
+    fn check_on_unknown(&mut self) {
+        if self.route.on_unknown.value != OnUnknown::Hold && self.route.max_attempts.value == 1 {
             self.warn("max_attempts", "1 allows no further execution after an unknown outcome");
-        }
-        if self.route.on_unknown.value == UnknownPolicy::Probe {
-            return self.check_probe();
-        }
-        // This route does not probe, so probe settings on it would be silently ignored. Those that it
-        // inherits from `[defaults]` are an error only if no other route probes either.
-        for name in ["probe_url", "probe_headers", "probe_settle"] {
-            if self.section.overrides.contains(name) || (self.merged.defaults.contains(name) && !any_route_probes) {
-                self.error(name, "requires `on_unknown = \"probe\"`");
-            }
-        }
-    }
-
-    fn check_probe(&mut self) {
-        match &self.route.probe_url {
-            Some(url) if !url.includes_scope() && self.route.scope.iter().any(varies_by_request) => {
-                let message =
-                    "has no {scope} placeholder: scopes that use the same key could receive each other's responses";
-                self.warn("probe_url", message);
-            }
-            Some(_) => {}
-            None => self.error("on_unknown", "\"probe\" needs `probe_url`; allowed without it: hold, retry"),
-        }
-        if self.route.probe_settle.is_some_and(|settle| settle.value < self.route.upstream_timeout.value) {
-            let message = "shorter than `upstream_timeout`: a 404 may be trusted while the execution is still running";
-            self.warn("probe_settle", message);
         }
     }
 
@@ -462,9 +407,4 @@ impl RouteValidator<'_> {
             }
         }
     }
-}
-
-/// Returns whether the source can yield more than one scope.
-fn varies_by_request(source: &ScopeConfig) -> bool {
-    !matches!(source, ScopeConfig::Request(ScopeSource::Static(_)))
 }

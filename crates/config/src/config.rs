@@ -1,13 +1,12 @@
 //! The validated configuration.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use http::HeaderName;
 use http::uri::Authority;
-use http::{HeaderMap, HeaderName};
 use oncekey_core::{GuaranteeLevel, KeySource, Namespace};
 use oncekey_store_sealed::{Keys, PlaintextPolicy};
 use oncekey_tower::{Cors, ResponseOptions, Route};
@@ -15,7 +14,7 @@ use reqwest::Url;
 
 use crate::jwt::JwtConfig;
 use crate::scope::ScopeConfig;
-use crate::{ProbeHeaders, ProbeUrl, RedisUrl, SecretRef, StoreUrl, UpstreamUrl};
+use crate::{RedisUrl, SecretRef, StoreUrl, UpstreamUrl};
 
 /// The complete, validated configuration.
 #[derive(Clone, Debug)]
@@ -44,6 +43,8 @@ pub struct Config {
     pub cors: Option<Cors>,
     /// The `Retry-After` value in responses generated before a route is matched.
     pub retry_after: Duration,
+    /// Whether to log one line for each request.
+    pub access_log: bool,
     /// Path prefix under which clients poll queued operations.
     pub operations_path: String,
     /// Forward authentication, if configured.
@@ -184,8 +185,8 @@ pub struct StoreConfig {
     pub connections: u32,
     /// Number of Redis replicas that must acknowledge a claim before execution.
     pub wait_replicas: u32,
-    /// Declared values for server settings that cannot be queried.
-    pub declared: BTreeMap<&'static str, &'static str>,
+    /// The level to assume for the store. See `oncekey_store::Guarantee::assume`.
+    pub assume_guarantee: Option<GuaranteeLevel>,
     /// Encryption at rest, if enabled.
     pub encryption: Option<EncryptionConfig>,
     /// How long to wait for the store at startup.
@@ -227,8 +228,6 @@ pub struct Limits {
     pub buffered: u64,
     /// Maximum number of waiting duplicates across all keys.
     pub waiters: usize,
-    /// Maximum number of records per scope, or 0 for no limit.
-    pub records_per_scope: u64,
     /// Maximum number of queued operations executing concurrently.
     pub workers: usize,
     /// Approximate maximum size of all queued requests in the namespace, in bytes.
@@ -251,21 +250,8 @@ pub struct RouteConfig {
     pub route: Route,
     /// The scope sources, in order of preference.
     pub scope: Vec<ScopeConfig>,
-    /// The probe for unknown outcomes, if enabled.
-    pub probe: Option<ProbeConfig>,
     /// The minimum guarantee level required to start.
     pub require: Option<GuaranteeLevel>,
-}
-
-/// Settings for probing the upstream about unknown outcomes.
-#[derive(Clone, Debug)]
-pub struct ProbeConfig {
-    /// The URL template.
-    pub url: ProbeUrl,
-    /// The request headers as configured, with secrets as references.
-    pub headers: ProbeHeaders,
-    /// The request headers with secrets filled in. Empty until the secrets have been read.
-    pub resolved_headers: HeaderMap,
 }
 
 impl RouteConfig {

@@ -24,7 +24,6 @@ mod file;
 mod jwt;
 mod layers;
 mod overrides;
-mod probe;
 mod profiles;
 mod reload;
 mod render;
@@ -42,16 +41,14 @@ use oncekey_admin::{AdminToken, Tokens};
 use oncekey_store_sealed::Keys;
 
 pub use address::{HttpUrl, PostgresUrl, RedisUrl, StoreUrl, UpstreamUrl};
-pub use checks::is_redis_setting;
 pub use config::{
-    AdminConfig, AuthConfig, Config, DrainConfig, EncryptionConfig, Limits, ProbeConfig, RouteConfig, ServerConfig,
-    StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamHost, UpstreamHttp, UpstreamTlsConfig,
+    AdminConfig, AuthConfig, Config, DrainConfig, EncryptionConfig, Limits, RouteConfig, ServerConfig, StoreConfig,
+    SweepConfig, TlsConfig, UpstreamConfig, UpstreamHost, UpstreamHttp, UpstreamTlsConfig,
 };
 pub use diagnostic::{ConfigError, ConfigSource, Diagnostic};
 pub use environment::Environment;
 pub use jwt::{Jwks, JwtConfig};
 pub use overrides::Flag;
-pub use probe::{ProbeHeaders, ProbeUrl};
 pub use reload::{ReloadedConfig, reload};
 pub use scope::ScopeConfig;
 pub use secret::{Secret, SecretRef};
@@ -147,16 +144,6 @@ impl LoadedConfig {
             to_error(key_ref.map_or_else(|| error.to_string(), |key_ref| format!("{key_ref}: {error}")))
         })?;
         encryption.keys = Some(Arc::new(keys));
-        Ok(())
-    }
-
-    /// Resolves each route's probe headers, including secrets.
-    pub fn resolve_probe_headers(&mut self, environment: &Environment) -> Result<(), ConfigError> {
-        for (route, section) in self.config.routes.iter_mut().zip(&self.merged.routes) {
-            let Some(probe) = &mut route.probe else { continue };
-            let to_error = |message| self.merged.route_diagnostic(section, "probe_headers", message);
-            probe.resolved_headers = probe.headers.resolve(environment).map_err(to_error)?;
-        }
         Ok(())
     }
 }

@@ -17,6 +17,7 @@ const RELOADABLE: &[&str] = &[
     "upstream_tls.server_name",
     "profile",
     "problem_type_base",
+    "access_log",
     "cache_for",
     "drain",
     "drain_delay",

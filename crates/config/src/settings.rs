@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytesize::{GIB, KIB, MIB};
 use http::{HeaderMap, HeaderName, Method, StatusCode};
 use oncekey_core::fingerprint::Field;
-use oncekey_core::policy::{OnStoreError, StatusSet};
+use oncekey_core::policy::{OnStoreError, OnUnknown, StatusSet};
 use oncekey_core::problem::Profile;
 use oncekey_core::{GuaranteeLevel, KeyFormat, KeySource, Namespace};
 use oncekey_store_sealed::PlaintextPolicy;
@@ -21,10 +21,8 @@ use reqwest::Url;
 use serde::Deserialize;
 
 use crate::values::quantities::{CountIn, DAY, DurationIn, HOUR, MINUTE, SECOND, SizeIn};
-use crate::values::{self, Declared, Keyword, OneOf, headers};
-use crate::{
-    Jwks, ProbeHeaders, ProbeUrl, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamHost, UpstreamHttp, UpstreamUrl,
-};
+use crate::values::{self, Keyword, OneOf, headers};
+use crate::{Jwks, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamHost, UpstreamHttp, UpstreamUrl};
 
 /// The top level of the file and its sections, except `[defaults]` and `[[route]]`.
 #[derive(Deserialize, PartialEq)]
@@ -50,11 +48,14 @@ pub(crate) struct Settings {
     pub(crate) store_timeout: DurationIn<10, { 10 * MINUTE }>,
     pub(crate) store_connections: CountIn<4, 1000>,
     pub(crate) wait_replicas: CountIn<0, 100>,
+    pub(crate) assume_guarantee: Option<OneOf<GuaranteeLevel>>,
     pub(crate) start_timeout: DurationIn<0, DAY>,
     #[serde(deserialize_with = "values::boolean")]
     pub(crate) auto_migrate: bool,
     #[serde(deserialize_with = "values::boolean")]
     pub(crate) single_node: bool,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) access_log: bool,
     pub(crate) record_retry: DurationIn<0, { 7 * DAY }>,
     pub(crate) drain: DurationIn<0, DAY>,
     pub(crate) drain_delay: DurationIn<0, HOUR>,
@@ -65,7 +66,6 @@ pub(crate) struct Settings {
     pub(crate) max_queued: SizeIn<KIB, { 1024 * GIB }>,
     #[serde(deserialize_with = "values::path_prefix")]
     pub(crate) operations_path: String,
-    pub(crate) max_records_per_scope: CountIn<0, 100_000_000>,
     pub(crate) max_connections: CountIn<1, 1_000_000>,
     pub(crate) max_streams: CountIn<1, 10_000>,
     pub(crate) max_header_bytes: SizeIn<{ 8 * KIB }, MIB>,
@@ -88,8 +88,6 @@ pub(crate) struct Settings {
     pub(crate) sweep: Sweep,
     pub(crate) encryption: Encryption,
     pub(crate) cors: Cors,
-    #[serde(default)]
-    pub(crate) declare: Declare,
 }
 
 #[derive(Default, Deserialize, PartialEq)]
@@ -178,25 +176,6 @@ pub(crate) struct Encryption {
     pub(crate) unencrypted: OneOf<PlaintextPolicy>,
 }
 
-#[derive(Default, Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Declare {
-    #[serde(default, deserialize_with = "values::on_off")]
-    pub(crate) fsync: Declared,
-    #[serde(default, deserialize_with = "values::on_off")]
-    pub(crate) full_page_writes: Declared,
-    #[serde(default, deserialize_with = "values::synchronous_commit")]
-    pub(crate) synchronous_commit: Declared,
-    #[serde(default, deserialize_with = "values::standbys")]
-    pub(crate) standbys: Declared,
-    #[serde(default, deserialize_with = "values::maxmemory_policy")]
-    pub(crate) maxmemory_policy: Declared,
-    #[serde(default, deserialize_with = "values::appendonly")]
-    pub(crate) appendonly: Declared,
-    #[serde(default, deserialize_with = "values::appendfsync")]
-    pub(crate) appendfsync: Declared,
-}
-
 /// A `[[route]]` table merged with `[defaults]`.
 #[derive(Deserialize, PartialEq)]
 #[serde(deny_unknown_fields)]
@@ -235,12 +214,7 @@ pub(crate) struct RouteSettings {
     #[serde(deserialize_with = "headers::response")]
     pub(crate) answer_headers: HeaderMap,
     pub(crate) on_store_error: OneOf<OnStoreError>,
-    pub(crate) on_unknown: OneOf<UnknownPolicy>,
-    #[serde(default, deserialize_with = "values::probe_url")]
-    pub(crate) probe_url: Option<ProbeUrl>,
-    #[serde(default, deserialize_with = "headers::probe")]
-    pub(crate) probe_headers: ProbeHeaders,
-    pub(crate) probe_settle: Option<DurationIn<0, { 30 * DAY }>>,
+    pub(crate) on_unknown: OneOf<OnUnknown>,
     #[serde(rename = "async")]
     pub(crate) async_mode: OneOf<AsyncMode>,
     pub(crate) max_attempts: CountIn<1, 1000>,
@@ -284,13 +258,6 @@ pub(crate) enum KeyPolicy {
     Required,
 }
 
-#[derive(Clone, Copy, PartialEq)]
-pub(crate) enum UnknownPolicy {
-    Hold,
-    Retry,
-    Probe,
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
     Enforce,
@@ -331,8 +298,8 @@ impl Keyword for OnStoreError {
     const VALUES: &[(&str, Self)] = &[("closed", Self::Closed), ("open", Self::Open)];
 }
 
-impl Keyword for UnknownPolicy {
-    const VALUES: &[(&str, Self)] = &[("hold", Self::Hold), ("retry", Self::Retry), ("probe", Self::Probe)];
+impl Keyword for OnUnknown {
+    const VALUES: &[(&str, Self)] = &[("hold", Self::Hold), ("retry", Self::Retry)];
 }
 
 impl Keyword for AsyncMode {

@@ -22,7 +22,7 @@ use serde::de::{Deserialize, Deserializer, Error as _};
 use toml::Value;
 
 use crate::diagnostic::suggest;
-use crate::{HttpUrl, Jwks, ProbeUrl, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamHost, UpstreamUrl};
+use crate::{HttpUrl, Jwks, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamHost, UpstreamUrl};
 
 pub(crate) const MAX_LIST_ITEMS: usize = 256;
 
@@ -121,38 +121,6 @@ fn keyword_index<'de, D: Deserializer<'de>>(de: D, words: &[&str]) -> Result<usi
     })
 }
 
-/// A value from `[declare]`, where the operator states PostgreSQL or Redis settings that oncekey cannot
-/// read from the server. It stays a string because the store interprets it.
-pub(crate) type Declared = Option<&'static str>;
-
-fn declared<'de, D: Deserializer<'de>>(de: D, words: &[&'static str]) -> Result<Declared, D::Error> {
-    Ok(Some(words[keyword_index(de, words)?]))
-}
-
-pub(crate) fn on_off<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
-    declared(de, &["on", "off"])
-}
-
-pub(crate) fn synchronous_commit<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
-    declared(de, &["remote_apply", "on", "remote_write", "local", "off"])
-}
-
-pub(crate) fn standbys<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
-    declared(de, &["none", "synchronous", "asynchronous"])
-}
-
-pub(crate) fn maxmemory_policy<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
-    declared(de, &["noeviction", "evicting"])
-}
-
-pub(crate) fn appendonly<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
-    declared(de, &["yes", "no"])
-}
-
-pub(crate) fn appendfsync<'de, D: Deserializer<'de>>(de: D) -> Result<Declared, D::Error> {
-    declared(de, &["always", "everysec", "no"])
-}
-
 pub(crate) fn boolean<'de, D: Deserializer<'de>>(de: D) -> Result<bool, D::Error> {
     deserialize_value(de, "true, false", |value| value.as_bool().ok_or_else(|| wrong_type(value, "true or false")))
 }
@@ -211,11 +179,6 @@ pub(crate) fn store_url<'de, D: Deserializer<'de>>(de: D) -> Result<StoreUrl, D:
 
 pub(crate) fn redis_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<RedisUrl>, D::Error> {
     deserialize_string(de, REDIS_URLS, str::parse).map(Some)
-}
-
-pub(crate) fn probe_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<ProbeUrl>, D::Error> {
-    let allowed = "http://HOST[:PORT]/PATH or https://…, with the placeholders {key}, {scope} and {operation_id}";
-    deserialize_string(de, allowed, str::parse).map(Some)
 }
 
 pub(crate) fn namespace<'de, D: Deserializer<'de>>(de: D) -> Result<Namespace, D::Error> {

@@ -6,7 +6,7 @@
 //!
 //! Fingerprints are stored, so an existing encoding must never change. Add a new version instead.
 //! A [`Recipe`] holds the version and options used to compute a fingerprint. It is stored too, so a
-//! record created with `v1` is always compared using `v1`.
+//! record is always compared in the way in which it was created.
 
 mod canonical;
 mod coding;

@@ -20,40 +20,10 @@ pub struct Namespace(Box<str>);
 #[error("a namespace must be 1 to 64 characters from A-Z a-z 0-9 . _ -")]
 pub struct InvalidNamespace;
 
-/// Configured namespaces cannot contain `~`, so the shadow namespaces never collide with them.
-const SHADOW_SUFFIX: &str = "~shadow";
-
-const SHADOW_KEYS_SUFFIX: &str = "~keys";
-
 impl Namespace {
     /// The namespace as text.
     pub fn as_str(&self) -> &str {
         &self.0
-    }
-
-    /// Parses a stored namespace, which may have a shadow mode suffix.
-    pub fn from_stored(text: &str) -> Result<Self, InvalidNamespace> {
-        let configured =
-            [SHADOW_SUFFIX, SHADOW_KEYS_SUFFIX].iter().find_map(|suffix| text.strip_suffix(suffix)).unwrap_or(text);
-        configured.parse::<Self>().map(|_| Self(text.into()))
-    }
-
-    /// Returns whether `other` is this namespace or one of its shadow mode namespaces.
-    pub fn contains(&self, other: &Self) -> bool {
-        matches!(other.0.strip_prefix(&*self.0), Some("" | SHADOW_SUFFIX | SHADOW_KEYS_SUFFIX))
-    }
-
-    /// Returns the namespace for shadow mode's claims. It is separate so that they are never
-    /// mistaken for real claims.
-    #[must_use]
-    pub fn shadow(&self) -> Self {
-        Self(format!("{}{SHADOW_SUFFIX}", self.0).into())
-    }
-
-    /// Returns the namespace in which shadow mode records the first scope to use each key.
-    #[must_use]
-    pub fn shadow_keys(&self) -> Self {
-        Self(format!("{}{SHADOW_KEYS_SUFFIX}", self.0).into())
     }
 }
 

@@ -26,7 +26,7 @@ pub enum Event {
     Revert(Cause),
     /// Any node detects that the owner is dead or that the claim's deadline has passed.
     ExpireClaim,
-    /// An operator or an upstream probe supplies the outcome. The token is replaced to fence late writes.
+    /// An operator supplies the outcome. The token is replaced to fence late writes.
     ResolveCompleted,
     /// An operator declares that nothing took effect. The token is retained, so a late outcome is
     /// accepted until a retry claims the record.

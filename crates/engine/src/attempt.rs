@@ -83,7 +83,7 @@ impl Attempt {
     ///
     /// The result holds for the remainder of the lease. If the process pauses for longer before
     /// sending, other nodes see the outcome as unknown. Under `on_unknown = "hold"`, they do not
-    /// execute it unless an operator resolves the record as `failed`. Under `retry` and `probe`,
+    /// execute it unless an operator resolves the record as `failed`. Under `retry`,
     /// another node may take over, and the operation then executes twice with the same key.
     pub async fn begin(&self) -> Result<(), NotExecuted> {
         fault::point("before_send").await;

@@ -33,8 +33,6 @@ pub struct Call<A> {
     /// Runs the request without a claim if the store is unavailable at claim time. With `None`, the
     /// request is rejected instead.
     pub fail_open: Option<FailOpenHandler<A>>,
-    /// Queries the upstream about an unknown outcome under the `probe` policy.
-    pub probe: Option<Probe>,
     /// Whether to execute or enqueue the operation.
     pub mode: ExecutionMode,
     /// Measures the time spent waiting for another call's execution.
@@ -94,41 +92,6 @@ pub enum FailOpenResult<A> {
     NotExecuted(NotExecuted),
     /// The request may have been executed. The reason is logged.
     Ambiguous(String),
-}
-
-/// Asks the upstream whether an operation took effect, without executing it.
-///
-/// A node runs one probe at a time per record but may repeat it. The probe must limit its own time
-/// and memory use.
-#[derive(Clone)]
-pub struct Probe(Arc<dyn Fn(Identity) -> BoxFuture<'static, ProbeResult> + Send + Sync>);
-
-impl Probe {
-    /// Creates a probe from an async function.
-    pub fn new(probe: impl Fn(Identity) -> BoxFuture<'static, ProbeResult> + Send + Sync + 'static) -> Self {
-        Self(Arc::new(probe))
-    }
-
-    pub(crate) fn call(&self, identity: Identity) -> BoxFuture<'static, ProbeResult> {
-        (self.0)(identity)
-    }
-}
-
-impl std::fmt::Debug for Probe {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Probe").finish_non_exhaustive()
-    }
-}
-
-/// The result of a probe.
-#[derive(Clone, Debug)]
-pub enum ProbeResult {
-    /// The operation took effect with this response.
-    Completed(Arc<RecordedResponse>),
-    /// The upstream currently has no such operation.
-    Absent,
-    /// The probe could not determine the outcome. The reason is logged.
-    Inconclusive(String),
 }
 
 /// The result of a handler.
@@ -243,8 +206,6 @@ pub enum SharedOutcome {
     NotCommitted,
     /// The concurrency limit was reached or the queue is full. Nothing was claimed.
     Overloaded,
-    /// The scope reached its record quota. Nothing was claimed.
-    QuotaExceeded,
     /// The store failed before anything was executed.
     StoreUnavailable,
     /// The record exists but cannot be read.

@@ -35,18 +35,16 @@ pub(crate) enum Decision {
     Mismatch { recipe_differs: bool },
     /// Replace the record with a new claim.
     Reclaim(ExpectedRecord),
-    /// Probe the upstream. If the operation did not run and `may_execute` is set, reclaim the record.
-    Probe { expected: ExpectedRecord, may_execute: bool },
     /// Another node is executing the operation.
     WaitForOwner,
 }
 
 impl Decision {
-    /// Returns whether this decision waits for, probes or takes over an execution that may have
+    /// Returns whether this decision waits for or takes over an execution that may have
     /// taken effect. If the store fails afterwards, the call must not run without a claim.
     pub(crate) fn may_have_run(&self) -> bool {
         match self {
-            Self::WaitForOwner | Self::Probe { .. } => true,
+            Self::WaitForOwner => true,
             Self::Reclaim(expected) => is_takeover(expected),
             Self::Reply(_) | Self::Mismatch { .. } => false,
         }
@@ -120,9 +118,8 @@ pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
         (Unknown, _) if cx.waited => {
             Decision::Reply(SharedOutcome::Unknown { recoverable: policy.can_recover(record.attempts) })
         }
-        (Unknown, _) => match policy.recovery_action(record, found.now, cx.trust_clock) {
+        (Unknown, _) => match policy.recovery_action(record, cx.trust_clock) {
             RecoveryAction::Execute => Decision::Reclaim(expected),
-            RecoveryAction::Probe { may_execute } => Decision::Probe { expected, may_execute },
             RecoveryAction::Wait => Decision::Reply(SharedOutcome::Unknown { recoverable: true }),
             RecoveryAction::Hold if policy.on_unknown == OnUnknown::Retry && fault::broken("endless_attempts") => {
                 Decision::Reclaim(expected)
@@ -134,7 +131,6 @@ pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
 
     use oncekey_core::record::Times;
     use oncekey_core::{Fingerprint, OwnerId, Recipe, Record};
@@ -161,8 +157,6 @@ mod tests {
         Enqueue,
         Worker,
         RetryPolicy,
-        /// The `probe` policy with a settle time in seconds.
-        ProbePolicy(u64),
     }
 
     fn snapshot(state: State) -> RecordSnapshot {
@@ -211,15 +205,12 @@ mod tests {
                 Given::Enqueue => mode = ExecutionMode::Enqueue(QueuedRequest("request".into())),
                 Given::Worker => mode = ExecutionMode::Dequeued,
                 Given::RetryPolicy => policy.on_unknown = OnUnknown::Retry,
-                Given::ProbePolicy(settle) => {
-                    policy.on_unknown = OnUnknown::Probe { settle: Duration::from_secs(settle) }
-                }
             }
         }
         let refingerprint = |recipe: &Recipe| Fingerprint::from_parts(digest, recipe.clone());
         let request = RequestMatcher { fingerprint: &refingerprint(&recipe), refingerprint: &refingerprint };
         let decision = decide(&found, &DecisionContext { request, mode: &mode, trust_clock, waited }, &policy);
-        if let Decision::Reclaim(expected) | Decision::Probe { expected, .. } = &decision {
+        if let Decision::Reclaim(expected) = &decision {
             assert_eq!((expected.token, expected.state), (found.record.token, state));
         }
         match decision {
@@ -237,8 +228,6 @@ mod tests {
             Decision::Reclaim(_) if decision.may_have_run() => "take over",
             Decision::Reclaim(ExpectedRecord { expired: true, .. }) => "new operation",
             Decision::Reclaim(_) => "retry",
-            Decision::Probe { may_execute: true, .. } => "probe, may execute",
-            Decision::Probe { may_execute: false, .. } => "probe only",
             Decision::WaitForOwner => "wait",
         }
     }
@@ -284,9 +273,6 @@ mod tests {
             (Unknown, &[RetryPolicy], "take over"),
             (Unknown, &[RetryPolicy, Waited], "recoverable unknown"),
             (Unknown, &[RetryPolicy, LastAttempt], "unknown"),
-            (Unknown, &[ProbePolicy(0)], "probe, may execute"),
-            (Unknown, &[ProbePolicy(60)], "probe only"),
-            (Unknown, &[ProbePolicy(0), ClockAhead], "probe only"),
             (Processing, &[OwnerDead], "unknown"),
             (Processing, &[OwnerDead, RetryPolicy], "take over"),
             (Processing, &[OwnerDead, RetryPolicy, ClockAhead], "recoverable unknown"),
@@ -297,7 +283,7 @@ mod tests {
             (Processing, &[Transactional, OwnerDead, OtherRequest], "mismatch"),
             (Processing, &[Transactional, OwnerDead, Uncertain(Cause::Timeout)], "unknown"),
             (Unknown, &[Uncertain(Cause::NotCommitted), RetryPolicy], "unknown"),
-            (Unknown, &[Uncertain(Cause::NotCommitted), ProbePolicy(0), Waited], "unknown"),
+            (Unknown, &[Uncertain(Cause::NotCommitted), RetryPolicy, Waited], "unknown"),
             // Workers act only on queued and unknown records.
             (Processing, &[Worker, Queued], "take over"),
             (Processing, &[Worker], "in progress"),

@@ -158,7 +158,7 @@ impl<A: Send + 'static> Dispatcher<A> {
         let Some(slot) = self.node.waiters.try_acquire(call.identity.scope().into(), per_key) else {
             return FollowResult::Finished(SharedOutcome::InProgress);
         };
-        let mut evicted = pin!(slot.evicted());
+        let mut slot = pin!(slot.hold());
         let mut waiter = flight.add_waiter();
         let _timer = call.wait_timer.start();
         let mut phase = flight.watch();
@@ -187,7 +187,7 @@ impl<A: Send + 'static> Dispatcher<A> {
                 },
                 // The channel closes only after the flight has finished, which the check above handles.
                 _ = phase.changed() => continue,
-                () = &mut evicted => return FollowResult::Finished(SharedOutcome::InProgress),
+                never = &mut slot => match never {},
                 () = sleep_until(wake_at) => {}
             }
             if is_transactional && let Some(outcome) = self.find_committed_response(id, &initial_fingerprint).await {

@@ -13,7 +13,6 @@ use crate::dispatcher::Dispatcher;
 use crate::node::Node;
 use crate::poller::PollResult;
 use crate::settings::Settings;
-use crate::shadow::{PendingObservation, ShadowOutcome, ShadowRequest};
 use crate::worker::{self, ResumeFn};
 
 /// The delay after a failed poll in [`Engine::wait_for_record`].
@@ -89,11 +88,11 @@ impl<A: Send + 'static> Engine<A> {
         let Some(slot) = node.waiters.try_acquire(found.record.identity.scope().into(), None) else {
             return Ok(snapshot);
         };
-        let mut evicted = std::pin::pin!(slot.evicted());
+        let mut slot = std::pin::pin!(slot.hold());
         loop {
             let polled = tokio::select! {
                 polled = timeout_at(deadline, node.poller.poll(id)) => polled,
-                () = &mut evicted => return node.read(id).await,
+                never = &mut slot => match never {},
             };
             match polled {
                 Ok(PollResult::Found(snapshot)) if !is_done(&snapshot) => {}
@@ -101,23 +100,6 @@ impl<A: Send + 'static> Engine<A> {
                 Ok(PollResult::Found(_) | PollResult::Missing) | Err(_) => return node.read(id).await,
             }
         }
-    }
-
-    /// Prepares the store for shadow counts. Call this before enabling a shadow route. An error
-    /// means that the store cannot serve one.
-    pub async fn prepare_shadow(&self) -> Result<(), StoreError> {
-        self.node().shadow.prepare().await
-    }
-
-    /// Counts a shadow request whose outcome is already known.
-    pub fn count_shadow(&self, route: &str, outcome: ShadowOutcome) {
-        self.node().shadow.count(route, outcome.kind());
-    }
-
-    /// Starts observing a keyed shadow request without waiting. If too many are pending, counts it
-    /// as missed and returns `None`.
-    pub fn observe(&self, request: ShadowRequest) -> Option<PendingObservation> {
-        self.node().shadow.observe(request)
     }
 
     /// Applies new values for `max_inflight`, `max_waiters_all`, `max_queued`, `cache_for`, `sweep_every` and

@@ -14,12 +14,10 @@
 //!
 //! `fault::broken` is false except in tests, which use it to inject a named bug.
 
-mod admission;
 mod context;
 mod execute;
 mod fail_open;
 mod lock;
-mod probe;
 mod sql_completion;
 
 use std::ops::ControlFlow::{self, Break, Continue};
@@ -215,19 +213,9 @@ impl<A: Send + 'static> Leader<A> {
         }
     }
 
-    /// Checks the quota and requests a claim. If it is granted, enqueues or executes the operation.
+    /// Requests a claim. If it is granted, enqueues or executes the operation.
     async fn claim(&mut self, retry: &mut RetryState) -> Next<A> {
         let call = self.call();
-        if retry.creates_record() {
-            match admission::check_quota(&self.cx.node, &call.identity).await {
-                Ok(true) => {}
-                Ok(false) => return Next::reply(SharedOutcome::QuotaExceeded),
-                Err(error) => {
-                    tracing::warn!(operation = %self.cx.id(), %error, "cannot count records in scope");
-                    return Next::TryFailOpen;
-                }
-            }
-        }
         fault::point("before_claim").await;
         let ExecutionMode::Enqueue(request) = &call.mode else { return self.execute(retry).await };
         // If this node's lease has expired, `oncekey copy` may have moved the records to another store,
@@ -257,7 +245,6 @@ impl<A: Send + 'static> Leader<A> {
             Ok(ClaimResult::Exists(snapshot)) => return Next::Decide { snapshot, requested_at },
             Err(error) => return error.into(),
         }
-        self.count_record(retry);
         self.publish_fingerprint(retry);
         self.cx.node.enqueued.notify_one();
         Next::reply(accepted)
@@ -305,7 +292,6 @@ impl<A: Send + 'static> Leader<A> {
             claim_guard.set_action(abandon_action);
             self.cx.guard.recoverable = true;
         }
-        self.count_record(retry);
         let confirmed = ConfirmedClaim {
             store: node.store.clone(),
             clock: Arc::clone(&node.clock),
@@ -339,7 +325,7 @@ impl<A: Send + 'static> Leader<A> {
 
     async fn run_and_record(&mut self, granted: Granted, handler: Handler<A>, attempt: Attempt) -> Next<A> {
         let completion = execute::run(&mut self.cx, granted, handler, attempt).await;
-        self.drop_call(completion.deletes_record());
+        self.call = None;
         // `reschedule` returns `Some(false)` if the claim was fenced, and `None` if the store did not
         // confirm the write. Treat `None` as requeued: if the write was applied, recording a failure
         // would cancel the queued operation.
@@ -356,16 +342,8 @@ impl<A: Send + 'static> Leader<A> {
 
     async fn run_and_find_commit(&mut self, granted: Granted, handler: Handler<A>, attempt: Attempt) -> Next<A> {
         let uncommitted = sql_completion::run(&self.cx, granted, handler, attempt).await;
-        self.drop_call(uncommitted.deletes_record());
-        Next::Finish(sql_completion::finish(&mut self.cx, granted, uncommitted).await)
-    }
-
-    /// Frees the request after its execution, and its share of the quota if the key is being released.
-    fn drop_call(&mut self, is_released: bool) {
-        if is_released && let Some(quota) = &self.cx.node.quota {
-            quota.add(&self.call().identity, -1);
-        }
         self.call = None;
+        Next::Finish(sql_completion::finish(&mut self.cx, granted, uncommitted).await)
     }
 
     fn new_claim(&self, retry: &RetryState) -> Claim {
@@ -429,15 +407,6 @@ impl<A: Send + 'static> Leader<A> {
         }
     }
 
-    /// Counts a new record towards its scope's quota.
-    fn count_record(&self, retry: &RetryState) {
-        if let Some(quota) = &self.cx.node.quota
-            && retry.creates_record()
-        {
-            quota.add(&self.call().identity, 1);
-        }
-    }
-
     /// Acts on the record that prevented a claim.
     async fn on_existing(
         &mut self,
@@ -459,7 +428,7 @@ impl<A: Send + 'static> Leader<A> {
         retry.attempts = snapshot.record.attempts;
         // If an earlier attempt may have taken effect, the next claim must carry that fact. Otherwise a
         // failed retry would turn an `unknown` record into a `failed` one. This does not apply if the
-        // record has expired, or if a probe finds that the operation did not run.
+        // record has expired.
         let is_retry = matches!(decision, Decision::Reclaim(ExpectedRecord { expired: false, .. }));
         retry.cause = if is_retry { snapshot.record.uncertainty() } else { None };
         retry.replaces = match decision {
@@ -467,9 +436,7 @@ impl<A: Send + 'static> Leader<A> {
             Decision::Mismatch { recipe_differs } => return Break(Self::mismatch(recipe_differs)),
             // The store refused to replace an unchanged record, so the application's open
             // transaction must have locked its row.
-            Decision::Reclaim(expected) | Decision::Probe { expected, .. }
-                if snapshot.record.transactional && retry.replaces == Some(expected) =>
-            {
+            Decision::Reclaim(expected) if snapshot.record.transactional && retry.replaces == Some(expected) => {
                 drop(permit);
                 // This round does not count towards `MAX_CLAIMS`. The wait ends when the caller times out.
                 retry.claims -= 1;
@@ -477,12 +444,6 @@ impl<A: Send + 'static> Leader<A> {
                 Some(expected)
             }
             Decision::Reclaim(expected) => Some(expected),
-            Decision::Probe { expected, may_execute } => {
-                // The flight now has the record's fingerprint. `Running` lets calls with a different
-                // request be rejected at once instead of after the probe.
-                self.cx.guard.flight.set_phase(Phase::Running);
-                probe::run(&self.cx, self.call(), expected, may_execute).await.map_break(Replies::from)?
-            }
             Decision::WaitForOwner => {
                 drop(permit); // Nothing executes on this node.
                 self.cx.guard.flight.set_phase(Phase::Running);
@@ -596,10 +557,7 @@ impl<A: Send + 'static> Leader<A> {
             Ok(snapshot) => match self.decide_and_cache(&snapshot?, requested_at, ReadTime::AfterWait) {
                 Decision::Reply(outcome) => Some(outcome),
                 Decision::Mismatch { recipe_differs: false } => Some(SharedOutcome::Mismatch),
-                Decision::Mismatch { recipe_differs: true }
-                | Decision::Reclaim(_)
-                | Decision::Probe { .. }
-                | Decision::WaitForOwner => None,
+                Decision::Mismatch { recipe_differs: true } | Decision::Reclaim(_) | Decision::WaitForOwner => None,
             },
             Err(StoreError::Corrupt(_)) => Some(SharedOutcome::Unreadable),
             Err(_) => Some(SharedOutcome::StoreUnavailable),

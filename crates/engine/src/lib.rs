@@ -21,7 +21,7 @@
 //! |---|---|
 //! | Replay or report a mismatch from the cache | `dispatcher`, `replay_cache` |
 //! | Become the leader, or wait for it | `dispatcher`, `single_flight` |
-//! | Take a permit, check the quota and claim | `leader`, `claim` |
+//! | Take a permit and claim | `leader`, `claim` |
 //! | If a record exists, choose the next action | `decide` |
 //! | Run the handler and record its outcome | `leader::execute`, `leader::sql_completion` |
 //! | Reply, or try again for a waiter if nothing ran | `leader` |
@@ -35,7 +35,7 @@
 //! # Unknown outcomes
 //!
 //! Under the `hold` policy, an operation with an unknown outcome is never executed again. Under
-//! `retry` and `probe`, a retry can take over the record with a new token, which fences off the
+//! `retry`, a retry can take over the record with a new token, which fences off the
 //! earlier execution's outcome.
 //!
 //! No policy prevents a process from being paused for longer than the lease between its last claim
@@ -61,13 +61,11 @@ mod limiter;
 mod metered;
 mod node;
 mod poller;
-mod quota;
 mod random;
 mod recorder;
 mod replay_cache;
 mod replay_counts;
 mod settings;
-mod shadow;
 mod shutdown;
 mod single_flight;
 mod spans;
@@ -78,15 +76,14 @@ mod worker;
 
 pub use attempt::{Attempt, NotExecuted};
 pub use call::{
-    Call, CallOutcome, ExecutionMode, ExecutionResult, FailOpenHandler, FailOpenResult, Handler, Probe, ProbeResult,
-    SharedOutcome, StreamCapture,
+    Call, CallOutcome, ExecutionMode, ExecutionResult, FailOpenHandler, FailOpenResult, Handler, SharedOutcome,
+    StreamCapture,
 };
 pub use engine::Engine;
 pub use limiter::{FairLimiter, FairPermit, OVERLOAD_TIMEOUT, ScopeId};
 pub use node::sweep;
 pub use oncekey_store::fault;
 pub use settings::Settings;
-pub use shadow::{OTHER_SCOPE, PendingObservation, ShadowOutcome, ShadowRequest};
 pub use shutdown::ShutdownSignal;
 pub use spans::SPAN_TARGET;
 pub use stopwatch::{Stopwatch, StopwatchGuard};

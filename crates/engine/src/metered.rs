@@ -9,9 +9,8 @@ use metrics::{Counter, Histogram, counter, histogram};
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
-    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
-    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
-    StoreHandle, SweepStats, WriteResult,
+    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, ReservedOperation, Resolution,
+    ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult,
 };
 use tokio::time::Instant;
 
@@ -118,10 +117,6 @@ impl Store for MeteredStore {
         Ok(stats)
     }
 
-    async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        self.timed(&self.untimed, self.inner.count_scope(scope, limit)).await
-    }
-
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         self.timed(&self.untimed, self.inner.add_replays(replays)).await
     }
@@ -170,10 +165,6 @@ impl StoreAdmin for MeteredStore {
         self.timed(&self.untimed, self.inner.admin()?.log_sweep(stats, operator)).await
     }
 
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        self.timed(&self.untimed, self.inner.admin()?.reencrypt(id, update)).await
-    }
-
     async fn stats(&self) -> Result<Stats, StoreError> {
         self.timed(&self.untimed, self.inner.admin()?.stats()).await
     }
@@ -205,15 +196,6 @@ impl OperationQueue for MeteredStore {
         self.timed(&self.untimed, self.inner.queue()?.load_request(id)).await
     }
 
-    async fn replace_request(
-        &self,
-        id: RecordId,
-        queue_token: Token,
-        request: QueuedRequest,
-    ) -> Result<bool, StoreError> {
-        self.timed(&self.untimed, self.inner.queue()?.replace_request(id, queue_token, request)).await
-    }
-
     async fn reserve_except(
         &self,
         scope: &Scope,
@@ -225,16 +207,5 @@ impl OperationQueue for MeteredStore {
 
     async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
         self.timed(&self.untimed, self.inner.queue()?.queued_bytes(scope)).await
-    }
-}
-
-#[async_trait]
-impl ShadowStats for MeteredStore {
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.timed(&self.untimed, self.inner.shadow_stats()?.save_shadow_counts(owner, counts)).await
-    }
-
-    async fn load_shadow_counts(&self, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.timed(&self.untimed, self.inner.shadow_stats()?.load_shadow_counts(since)).await
     }
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
 use metrics::{Counter, Gauge, counter, gauge};
-use oncekey_core::{Cause, OwnerId, RecordId, Scope, Timestamp};
+use oncekey_core::{Cause, OwnerId, RecordId, Timestamp};
 use oncekey_store::{Clock, RecordSnapshot, Store, StoreError, StoreHandle, SweepStats, fault};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -17,18 +17,16 @@ use crate::gauges::GaugeUpdater;
 use crate::limiter::FairLimiter;
 use crate::metered::MeteredStore;
 use crate::poller::Poller;
-use crate::quota::Quota;
 use crate::random;
 use crate::recorder::Recorder;
 use crate::replay_cache::ReplayCache;
 use crate::replay_counts::ReplayCounts;
 use crate::settings::Settings;
-use crate::shadow::Shadow;
 use crate::shutdown::ShutdownSignal;
 use crate::store_time::StoreTime;
 use crate::waiters::WaiterLimit;
 
-/// How often replay counts and shadow counts are written.
+/// How often replay counts are written.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) struct Node {
@@ -41,8 +39,6 @@ pub(crate) struct Node {
     pub(crate) replays: ReplayCounts,
     pub(crate) recorder: Recorder,
     pub(crate) poller: Poller,
-    pub(crate) quota: Option<Quota>,
-    pub(crate) shadow: Arc<Shadow>,
     pub(crate) inflight: FairLimiter,
     /// The sweep interval and batch size.
     sweep_config: watch::Sender<(Duration, u32)>,
@@ -88,11 +84,6 @@ impl Node {
         let requested_at = clock.elapsed();
         let now = store.heartbeat(owner, settings.lease).await?;
         store_up.set(1.0);
-        if let Some(limit) = settings.max_records_per_scope {
-            // The first count may build an index, which could make a request time out. Count an
-            // arbitrary scope now, before serving requests.
-            store.count_scope(&Scope::new("static", "none").expect("scope should be valid"), limit).await?;
-        }
         let background = Background { tasks: TaskTracker::new(), stop: ShutdownSignal::default() };
         let executions = TaskTracker::new();
         let recorder =
@@ -106,8 +97,6 @@ impl Node {
             replays: ReplayCounts::default(),
             recorder,
             poller,
-            quota: settings.max_records_per_scope.map(Quota::new),
-            shadow: Shadow::new(store.clone(), Arc::clone(&clock), Arc::clone(&store_time), owner, settings),
             // One scope may use all but 1/128 of the permits, so that its slow operations cannot block
             // every other scope.
             inflight: FairLimiter::new(
@@ -223,8 +212,7 @@ impl Node {
     }
 
     async fn run_late_claim_checks(self: Arc<Self>) {
-        let lease = self.settings.lease;
-        tokio::join!(self.recorder.late_claims.run(lease), self.shadow.recorder.late_claims.run(lease));
+        self.recorder.late_claims.run(self.settings.lease).await;
     }
 
     async fn run_sweeper(self: Arc<Self>) {
@@ -264,7 +252,6 @@ impl Node {
         loop {
             tokio::time::sleep(FLUSH_INTERVAL).await;
             self.flush_replays().await;
-            self.shadow.flush().await;
         }
     }
 
@@ -293,7 +280,6 @@ impl Node {
             self.abort.cancel();
             let _ = timeout(self.settings.store_timeout, self.executions.wait()).await;
         }
-        let _ = timeout(self.settings.store_timeout, self.shadow.drain()).await;
         // Prevent new claims under a lease that is about to be released.
         self.inflight.close();
         self.background.stop.cancel();
@@ -301,7 +287,6 @@ impl Node {
         // Wait for the tasks so that no heartbeat renews the lease after its release.
         self.background.tasks.wait().await;
         let _ = timeout(self.settings.store_timeout, self.flush_replays()).await;
-        let _ = timeout(self.settings.store_timeout, self.shadow.flush()).await;
         // From here on, all nodes treat unrecorded outcomes as unknown.
         if !matches!(timeout(self.settings.store_timeout, self.store.release_lease(self.owner)).await, Ok(Ok(()))) {
             tracing::warn!("cannot release the lease; this node's claims remain until it expires");

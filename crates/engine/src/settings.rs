@@ -22,8 +22,6 @@ pub struct Settings {
     pub max_inflight: usize,
     /// The maximum number of waiters across all keys.
     pub max_waiters_all: usize,
-    /// The approximate record limit per scope (`quota-exceeded`). `None` means unlimited.
-    pub max_records_per_scope: Option<u64>,
     /// The approximate limit for the total size of queued requests, in bytes.
     pub max_queued: u64,
     /// Whether this node sweeps. A sweep also ends the expired claims of other nodes.
@@ -58,7 +56,6 @@ impl Default for Settings {
             unrecorded_bytes: 32 * 1024 * 1024,
             max_inflight: 4096,
             max_waiters_all: 10_000,
-            max_records_per_scope: None,
             max_queued: 1024 * 1024 * 1024,
             sweeps: true,
             sweep_every: Duration::from_mins(1),

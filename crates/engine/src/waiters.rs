@@ -1,8 +1,10 @@
 //! Limits the number of waiting calls on a node (protocol rule W3).
 
+use std::collections::HashMap;
 use std::collections::hash_map::Entry;
-use std::collections::{BTreeMap, HashMap};
+use std::convert::Infallible;
 use std::future::{pending, poll_fn};
+use std::hash::Hash;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
@@ -11,7 +13,6 @@ use futures_util::task::AtomicWaker;
 use metrics::Gauge;
 use oncekey_core::RecordId;
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
 
 use crate::limiter::ScopeId;
 
@@ -21,33 +22,18 @@ pub(crate) struct WaiterLimit(Mutex<Slots>);
 struct Slots {
     max: usize,
     count: usize,
-    arrivals: u64,
-    /// The waiters of each scope, in arrival order.
-    by_scope: HashMap<ScopeId, BTreeMap<u64, WaiterEntry>>,
+    by_scope: HashMap<ScopeId, usize>,
     /// The number of waiting duplicates of each record.
     duplicates: HashMap<RecordId, usize>,
     gauge: Gauge,
 }
 
-struct WaiterEntry {
-    duplicate_of: Option<RecordId>,
-    /// Dropping this tells the waiter that it lost its slot.
-    _eviction: oneshot::Sender<()>,
-}
-
 impl WaiterLimit {
     pub(crate) fn new(max: usize, gauge: Gauge) -> Self {
-        Self(Mutex::new(Slots {
-            max,
-            count: 0,
-            arrivals: 0,
-            by_scope: HashMap::new(),
-            duplicates: HashMap::new(),
-            gauge,
-        }))
+        Self(Mutex::new(Slots { max, count: 0, by_scope: HashMap::new(), duplicates: HashMap::new(), gauge }))
     }
 
-    /// Changes the limit without evicting current waiters.
+    /// Changes the limit. Current waiters keep their slots.
     pub(crate) fn set_max(&self, max: usize) {
         self.0.lock().max = max;
     }
@@ -58,57 +44,23 @@ impl WaiterLimit {
 
     /// Takes a slot. A duplicate passes its record and that record's limit in `per_key`.
     ///
-    /// If the node is full, the newest waiter of the scope with the most slots is evicted, provided
-    /// that this makes the distribution more even.
+    /// A quarter of the slots, rounded down, is kept for other scopes.
     pub(crate) fn try_acquire(&self, scope: ScopeId, per_key: Option<(RecordId, usize)>) -> Option<WaiterSlot<'_>> {
         let mut slots = self.0.lock();
-        if per_key.is_some_and(|(id, max)| slots.duplicates.get(&id).copied().unwrap_or(0) >= max) {
+        let is_full = slots.count >= slots.max
+            || slots.by_scope.get(&scope).copied().unwrap_or(0) >= slots.max - slots.max / 4
+            || per_key.is_some_and(|(id, max)| slots.duplicates.get(&id).copied().unwrap_or(0) >= max);
+        if is_full {
             return None;
         }
-        if slots.count >= slots.max {
-            let own_slots = slots.by_scope.get(&scope).map_or(0, BTreeMap::len);
-            let (&largest_scope, waiters) = slots.by_scope.iter().max_by_key(|(_, waiters)| waiters.len())?;
-            // With a difference of only one slot, the two scopes would just keep evicting each other.
-            if waiters.len() <= own_slots + 1 {
-                return None;
-            }
-            let newest = *waiters.keys().next_back()?;
-            slots.remove(largest_scope, newest);
+        let duplicate_of = per_key.map(|(id, _)| id);
+        if let Some(id) = duplicate_of {
+            *slots.duplicates.entry(id).or_default() += 1;
         }
-        let (eviction, evicted) = oneshot::channel();
-        let arrival = slots.insert(scope, WaiterEntry { duplicate_of: per_key.map(|(id, _)| id), _eviction: eviction });
-        Some(WaiterSlot { limit: self, scope, arrival, evicted })
-    }
-}
-
-impl Slots {
-    fn insert(&mut self, scope: ScopeId, waiter: WaiterEntry) -> u64 {
-        if let Some(id) = waiter.duplicate_of {
-            *self.duplicates.entry(id).or_default() += 1;
-        }
-        self.arrivals += 1;
-        self.by_scope.entry(scope).or_default().insert(self.arrivals, waiter);
-        self.count += 1;
-        self.gauge.increment(1.0);
-        self.arrivals
-    }
-
-    fn remove(&mut self, scope: ScopeId, arrival: u64) {
-        let Some(waiters) = self.by_scope.get_mut(&scope) else { return };
-        let Some(waiter) = waiters.remove(&arrival) else { return };
-        if waiters.is_empty() {
-            self.by_scope.remove(&scope);
-        }
-        if let Some(id) = waiter.duplicate_of
-            && let Entry::Occupied(mut count) = self.duplicates.entry(id)
-        {
-            *count.get_mut() -= 1;
-            if *count.get() == 0 {
-                count.remove();
-            }
-        }
-        self.count -= 1;
-        self.gauge.decrement(1.0);
+        *slots.by_scope.entry(scope).or_default() += 1;
+        slots.count += 1;
+        slots.gauge.increment(1.0);
+        Some(WaiterSlot { limit: self, scope, duplicate_of })
     }
 }
 
@@ -116,28 +68,37 @@ impl Slots {
 pub(crate) struct WaiterSlot<'a> {
     limit: &'a WaiterLimit,
     scope: ScopeId,
-    arrival: u64,
-    evicted: oneshot::Receiver<()>,
+    duplicate_of: Option<RecordId>,
 }
 
 impl WaiterSlot<'_> {
-    /// Completes when the slot is evicted in favor of another scope.
-    ///
-    /// If the client disconnects, the slot is freed and this never returns. The call keeps waiting,
+    /// Holds the slot until the client disconnects, and never returns. The call keeps waiting,
     /// because a client that has only half-closed its connection still expects the response.
-    pub(crate) async fn evicted(mut self) {
-        tokio::select! {
-            _ = &mut self.evicted => return,
-            () = DisconnectSignal::wait() => {}
-        }
+    pub(crate) async fn hold(self) -> Infallible {
+        DisconnectSignal::wait().await;
         drop(self);
-        pending::<()>().await;
+        pending().await
     }
 }
 
 impl Drop for WaiterSlot<'_> {
     fn drop(&mut self) {
-        self.limit.0.lock().remove(self.scope, self.arrival);
+        let mut slots = self.limit.0.lock();
+        if let Some(id) = self.duplicate_of {
+            decrement(&mut slots.duplicates, id);
+        }
+        decrement(&mut slots.by_scope, self.scope);
+        slots.count -= 1;
+        slots.gauge.decrement(1.0);
+    }
+}
+
+fn decrement<K: Eq + Hash>(counts: &mut HashMap<K, usize>, key: K) {
+    if let Entry::Occupied(mut count) = counts.entry(key) {
+        *count.get_mut() -= 1;
+        if *count.get() == 0 {
+            count.remove();
+        }
     }
 }
 

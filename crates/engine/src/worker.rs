@@ -38,7 +38,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Reserves and executes operations until shutdown begins.
 ///
-/// The store serves scopes round-robin, but a scope with slow operations would still collect every
+/// In arrival order, a scope with a long backlog or with slow operations would collect every
 /// worker. A scope that holds half of them therefore gets more only if no other scope is waiting.
 pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: ResumeFn<A>) {
     let node = &dispatcher.node;

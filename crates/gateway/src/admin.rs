@@ -1,29 +1,20 @@
 //! The admin listener, and the adapters that connect it to the engine and the layer.
 //!
-//! The admin crate does not depend on the layer, so this module converts between their types. A *tap*
-//! is a live, filtered stream of request events (`GET /api/tap`). A *mismatch* is a key that was reused
-//! for a different request.
+//! The admin crate does not depend on the layer, so this module converts between their types.
+//! A *mismatch* is a key that was reused for a different request.
 
 use std::sync::Arc;
 
 use axum::Router;
-use futures_util::StreamExt as _;
-use futures_util::stream::unfold;
 use http::Response;
 use metrics_exporter_prometheus::PrometheusHandle;
-use oncekey_admin::tap::{
-    AttemptSummary, Durations, RequestSummary, TapError, TapEvent, TapFilter, TapLine, TapSource,
-};
-use oncekey_admin::view::IdentityView;
 use oncekey_admin::{
     Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, Tokens, install_metrics, publish_build, publish_reload,
     router, run_metrics_upkeep,
 };
 use oncekey_config::Config;
-use oncekey_core::{OwnerId, State};
 use oncekey_engine::Engine;
 use oncekey_store::Clock;
-use oncekey_tower::tap::{self, RequestEvent, TapMessage, Taps};
 use oncekey_tower::{Observers, ResponseBody, ScopeMismatches, UnmatchedPath};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -129,63 +120,5 @@ fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) ->
             let observers = observers.clone();
             Box::new(move || observers.unmatched_paths().into_iter().map(to_path_view).collect())
         },
-        tap: tap_source(observers.taps().clone(), engine.owner()),
     }
-}
-
-/// Returns a tap source that labels its events with `node`.
-fn tap_source(taps: Taps, node: OwnerId) -> TapSource {
-    let open = move |filter: TapFilter| {
-        let tap = taps.open(move |event| matches_filter(&filter, event)).map_err(to_admin_error)?;
-        let messages = unfold(tap, async |mut tap| Some((tap.next().await?, tap)));
-        Ok(messages.map(move |message| to_line(message, node)).boxed())
-    };
-    TapSource { outcomes: oncekey_tower::outcomes().collect(), open: Box::new(open) }
-}
-
-fn to_admin_error(error: tap::TapError) -> TapError {
-    match error {
-        tap::TapError::TooMany(max) => TapError::TooMany(max),
-        tap::TapError::ShuttingDown => TapError::ShuttingDown,
-    }
-}
-
-fn matches_filter(filter: &TapFilter, event: &RequestEvent) -> bool {
-    let TapFilter { route, outcomes, method, scope, key, id } = filter;
-    let identity = event.identity.as_ref();
-    let matches = |expected: &Option<String>, actual: Option<&str>| {
-        expected.as_deref().is_none_or(|expected| actual == Some(expected))
-    };
-    (outcomes.is_empty() || outcomes.contains(&event.outcome))
-        && matches(route, Some(&event.route))
-        && matches(method, Some(event.method.as_str()))
-        && matches(scope, identity.map(|identity| identity.scope().value()))
-        && matches(key, identity.map(|identity| identity.key().as_str()))
-        && id.is_none_or(|id| identity.is_some_and(|identity| identity.id() == id))
-}
-
-fn to_line(message: TapMessage, node: OwnerId) -> TapLine {
-    let event = match message {
-        TapMessage::Skipped(skipped) => return TapLine::Skipped { skipped },
-        TapMessage::Event(event) => *event,
-    };
-    let RequestEvent { at, route, outcome, method, path, identity, response, execution: attempt, timings, .. } = event;
-    TapLine::Event(Box::new(TapEvent {
-        time: at.to_string(),
-        node: node.to_string(),
-        request: RequestSummary {
-            route,
-            outcome: outcome.to_owned(),
-            method: method.to_string(),
-            path,
-            status: response.status.map(|status| status.as_u16()),
-            problem: response.problem.map(|code| code.as_str().to_owned()),
-        },
-        identity: identity.as_ref().map(IdentityView::new),
-        execution: AttemptSummary {
-            attempt: attempt.map(|attempt| attempt.attempt),
-            previous_state: attempt.and_then(|attempt| attempt.previous_state).map(State::name).map(str::to_owned),
-        },
-        durations: Durations::new(timings.total, timings.waited, timings.executed),
-    }))
 }

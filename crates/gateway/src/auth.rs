@@ -16,7 +16,6 @@ use reqwest::{Client, Url, redirect};
 use tokio::sync::Semaphore;
 
 use crate::error::GatewayError;
-use crate::probe::describe_error;
 use crate::traces;
 
 /// The size limit for the authentication service's response body. A larger body is dropped. The
@@ -91,4 +90,11 @@ impl AuthClient {
         }
         Ok(response.map(|_| body.freeze()))
     }
+}
+
+/// Formats an error for the log. The URL is removed because it may contain credentials.
+fn describe_error(error: reqwest::Error) -> String {
+    let error = error.without_url();
+    let causes = std::iter::successors(std::error::Error::source(&error), |cause| cause.source());
+    causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
 }

@@ -20,7 +20,7 @@ use crate::admin::admin_access;
 use crate::error::{ErrorKind, GatewayError};
 use crate::files::{FileError, check_jwks_file, load_tls};
 use crate::traces::Traces;
-use crate::{auth, jwt, probe, service};
+use crate::{auth, jwt, service};
 pub use report::{CheckResult, Report, Status};
 
 /// How long to keep retrying a failed JWKS fetch.
@@ -47,11 +47,7 @@ pub fn files(
     environment: &Environment,
     mut warn: impl FnMut(String),
 ) -> Result<(), GatewayError> {
-    let secrets = [
-        loaded.admin_tokens(environment).map(drop),
-        loaded.resolve_probe_headers(environment),
-        loaded.read_encryption_keys(environment),
-    ];
+    let secrets = [loaded.admin_tokens(environment).map(drop), loaded.read_encryption_keys(environment)];
     for error in secrets.into_iter().filter_map(Result::err) {
         warn(format!("{error}; `serve` needs it"));
     }
@@ -76,12 +72,12 @@ async fn check_all(mut loaded: LoadedConfig, sources: &Sources, report: &mut Rep
     for warning in &loaded.warnings {
         report.warn("configuration", warning, None);
     }
-    check_secrets(&mut loaded, sources, report);
+    check_admin_tokens(&loaded, sources, report);
     check_encryption(&mut loaded, sources, report);
     let tls = check_tls(&loaded, report);
     check_listener("listen", loaded.config.listen, report);
     check_listener("admin.listen", loaded.config.admin.listen, report);
-    check_clients(&loaded, &sources.environment, report);
+    check_traces(&sources.environment, report);
     store::check(&loaded.config, report).await;
     if let Some(tls) = tls {
         check_upstream(&loaded, &tls, report).await;
@@ -96,22 +92,11 @@ fn report_errors(report: &mut Report, check: &'static str, error: ConfigError, h
     }
 }
 
-/// Checks that the admin tokens and probe secrets are readable, without printing them.
-fn check_secrets(loaded: &mut LoadedConfig, sources: &Sources, report: &mut Report) {
+/// Checks that the admin tokens are readable, without printing them.
+fn check_admin_tokens(loaded: &LoadedConfig, sources: &Sources, report: &mut Report) {
     match loaded.admin_tokens(&sources.environment) {
         Ok(tokens) => check_admin_access(tokens, loaded.config.admin.listen.ip().is_loopback(), report),
         Err(error) => report_errors(report, "admin token", error, "store the token in the configured variable or file"),
-    }
-    let has_probes = loaded.config.routes.iter().any(|route_config| route_config.probe.is_some());
-    match loaded.resolve_probe_headers(&sources.environment) {
-        Ok(()) if has_probes => report.ok("probe headers", "secrets are readable"),
-        Ok(()) => {}
-        Err(error) => report_errors(
-            report,
-            "probe headers",
-            error,
-            "store the secret in the variable or file named in probe_headers",
-        ),
     }
 }
 
@@ -160,11 +145,8 @@ fn check_listener(setting: &'static str, address: SocketAddr, report: &mut Repor
     }
 }
 
-/// Checks that the probe clients and the trace exporter can be set up. Neither sends anything.
-fn check_clients(loaded: &LoadedConfig, environment: &Environment, report: &mut Report) {
-    if let Some(error) = loaded.config.routes.iter().find_map(|route| probe::for_route(route).err()) {
-        report.fail("probe", ErrorKind::Other, error, "check probe_url and the system's root certificates");
-    }
+/// Checks that the trace exporter can be set up. It sends nothing.
+fn check_traces(environment: &Environment, report: &mut Report) {
     if let Err(error) = Traces::start(environment, &Handle::current()).map(Traces::shutdown) {
         report.fail("traces", ErrorKind::Config, error, "correct the OTEL_* environment variables");
     }

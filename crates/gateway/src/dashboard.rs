@@ -49,11 +49,11 @@ pub async fn serve_dashboard(sources: Sources) -> Result<(), GatewayError> {
     let store_config = StoreConfig { auto_migrate: false, ..config.store.clone() };
     let open_store = Box::pin(store_factory::open_for_gateway(&store_config, Arc::clone(&clock)));
     let Some(store) = signals.run_until_shutdown(open_store).await.transpose()? else { return Ok(()) };
-    let guarantees = Arc::new(GuaranteeMonitor::for_sql_interface(store.clone()).await?);
+    let guarantees = Arc::new(GuaranteeMonitor::for_sql_interface(store.clone(), config).await?);
     // The engine executes nothing. It reads the gauges and watches the store's health and clock.
-    let settings = Settings { sweeps: false, max_records_per_scope: None, ..engine_settings(config) };
+    let settings = Settings { sweeps: false, ..engine_settings(config) };
     let engine = Engine::start(store.clone(), Arc::clone(&clock), settings).await?;
-    let observers = Observers::new(Arc::clone(&clock));
+    let observers = Observers::default();
     admin.enable_api(config, &engine, &observers, &guarantees, clock, false)?;
     background.spawn(guarantees.run());
     admin.readiness.send_replace(Readiness::Ready);
@@ -64,7 +64,6 @@ pub async fn serve_dashboard(sources: Sources) -> Result<(), GatewayError> {
     signals.exit_on_next_signal();
     admin.readiness.send_replace(Readiness::Draining);
     engine.shutdown(Duration::ZERO).await;
-    observers.taps().shutdown();
     background.shutdown().await;
     Ok(())
 }

@@ -17,9 +17,8 @@ pub(crate) struct Credentials {
 }
 
 impl Credentials {
-    /// Reads the credentials and fills in the secret probe headers of `loaded`. Blocks on file I/O.
-    pub(crate) fn load(loaded: &mut LoadedConfig, environment: &Environment) -> Result<Self, ConfigError> {
-        loaded.resolve_probe_headers(environment)?;
+    /// Reads the credentials of `loaded`. Blocks on file I/O.
+    pub(crate) fn load(loaded: &LoadedConfig, environment: &Environment) -> Result<Self, ConfigError> {
         let admin_tokens = loaded.admin_tokens(environment)?;
         let (tls, tls_warnings) = load_tls(loaded).map_err(|error| error.errors)?;
         let warnings = loaded.warnings.iter().cloned().chain(loaded.default_scope_warning()).chain(tls_warnings);

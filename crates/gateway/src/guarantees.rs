@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_admin::view::Guarantees;
-use oncekey_admin::{publish_declared, publish_guarantee};
-use oncekey_config::RouteConfig;
+use oncekey_admin::{publish_assumed, publish_guarantee};
+use oncekey_config::{Config, RouteConfig};
 use oncekey_core::GuaranteeLevel;
 use oncekey_core::policy::GuaranteeLimit;
 use oncekey_store::{Guarantee, StoreHandle};
@@ -28,6 +28,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// Tracks and publishes the current guarantee levels.
 pub(crate) struct GuaranteeMonitor {
     store: StoreHandle,
+    /// The `assume_guarantee` setting.
+    assumed: Option<GuaranteeLevel>,
     inputs: Mutex<Inputs>,
     current: watch::Sender<Guarantees>,
 }
@@ -89,23 +91,24 @@ fn transactional_level(store: GuaranteeLevel) -> GuaranteeLevel {
 
 impl GuaranteeMonitor {
     /// Computes and logs the levels. Fails if a route's `require` is not met.
-    pub(crate) async fn new(store: StoreHandle, routes: &[RouteConfig]) -> Result<Self, GatewayError> {
-        let guarantees = Self::read(store).await?;
-        guarantees.set_routes(routes)?;
+    pub(crate) async fn new(store: StoreHandle, config: &Config) -> Result<Self, GatewayError> {
+        let guarantees = Self::read(store, config).await?;
+        guarantees.set_routes(&config.routes)?;
         Ok(guarantees)
     }
 
     /// Computes the level of the records that applications write through the SQL interface.
-    pub(crate) async fn for_sql_interface(store: StoreHandle) -> Result<Self, GatewayError> {
-        let guarantees = Self::read(store).await?;
+    pub(crate) async fn for_sql_interface(store: StoreHandle, config: &Config) -> Result<Self, GatewayError> {
+        let guarantees = Self::read(store, config).await?;
         guarantees.apply(&mut guarantees.inputs.lock(), Routes { is_sql_interface: true, ..Routes::default() });
         Ok(guarantees)
     }
 
-    async fn read(store: StoreHandle) -> Result<Self, GatewayError> {
-        let guarantee = store.guarantee().await?;
+    async fn read(store: StoreHandle, config: &Config) -> Result<Self, GatewayError> {
+        let assumed = config.store.assume_guarantee;
+        let guarantee = store.guarantee().await?.assume(assumed);
         let (current, _) = watch::channel(compute_levels(&Routes::default(), &guarantee));
-        Ok(Self { store, inputs: Mutex::new(Inputs { guarantee, routes: Routes::default() }), current })
+        Ok(Self { store, assumed, inputs: Mutex::new(Inputs { guarantee, routes: Routes::default() }), current })
     }
 
     /// Replaces the routes and logs their levels. Fails without changing anything if the store's
@@ -130,10 +133,8 @@ impl GuaranteeMonitor {
                 tracing::warn!(route, class = %level, "{setting} limits the route's guarantee level");
             }
         }
-        // These values come from the operator's `[declare]` table, not from the store's server. A wrong
-        // one could overstate the level, so log each as unverified.
-        for (setting, value) in &guarantee.declared {
-            tracing::info!("store setting `{setting}` is {value} (declared, not verified)");
+        if guarantee.is_assumed {
+            tracing::info!(class = %guarantee.level, "the store's guarantee level is assumed, not verified");
         }
         for limit in &guarantee.limits {
             tracing::warn!(class = %guarantee.level, "{limit}");
@@ -143,13 +144,7 @@ impl GuaranteeMonitor {
 
     fn publish(&self, levels: Guarantees) {
         publish_guarantee(levels.lowest());
-        // Clear the metric of any setting that is no longer declared, or it would keep its old value.
-        for setting in self.current.borrow().declared().keys() {
-            publish_declared(setting, levels.declared().contains_key(setting));
-        }
-        for setting in levels.declared().keys() {
-            publish_declared(setting, true);
-        }
+        publish_assumed(levels.is_assumed());
         self.current.send_replace(levels);
     }
 
@@ -163,7 +158,7 @@ impl GuaranteeMonitor {
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             match self.store.guarantee().await {
-                Ok(guarantee) => self.update(guarantee),
+                Ok(guarantee) => self.update(guarantee.assume(self.assumed)),
                 Err(error) => tracing::debug!(%error, "cannot refresh the store's guarantee level"),
             }
         }
@@ -197,7 +192,7 @@ fn compute_levels(routes: &Routes, store: &Guarantee) -> Guarantees {
         *lowest = level.min(*lowest);
     }
     let without_routes = if routes.is_sql_interface { transactional_level(store.level) } else { store.level };
-    let levels = Guarantees::new(without_routes, route_levels).with_declared(store.declared.clone());
+    let levels = Guarantees::new(without_routes, route_levels).with_assumed(store.is_assumed);
     levels.with_shadow_routes(routes.shadow.clone())
 }
 

@@ -39,7 +39,6 @@ mod guarantees;
 mod jwt;
 mod lifecycle;
 mod options;
-mod probe;
 mod process;
 mod reload;
 mod scopes;

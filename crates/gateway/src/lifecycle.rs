@@ -12,7 +12,6 @@ use oncekey_proxy::server::SharedHandler;
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::{Drain, server, tls};
 use oncekey_store::{Clock, Store, SystemClock};
-use oncekey_tower::tap::Taps;
 use oncekey_tower::{Observers, ResponseBody};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -77,7 +76,7 @@ pub async fn serve_on(toml: &str, sources: Sources, listeners: Listeners) -> Res
 
 fn load_credentials(mut loaded: LoadedConfig, sources: &Sources) -> Result<(LoadedConfig, Credentials), ConfigError> {
     loaded.read_encryption_keys(&sources.environment)?;
-    let credentials = Credentials::load(&mut loaded, &sources.environment)?;
+    let credentials = Credentials::load(&loaded, &sources.environment)?;
     for warning in &credentials.warnings {
         tracing::warn!("{warning}");
     }
@@ -121,7 +120,6 @@ struct Gateway {
     verifiers: VerifierCache,
     guarantees: Arc<GuaranteeMonitor>,
     admin: AdminServer,
-    taps: Taps,
     drain: Drain,
     background: Background,
 }
@@ -143,13 +141,9 @@ impl Gateway {
         let open_store = Box::pin(store_factory::open_for_gateway(&config.store, Arc::clone(&clock)));
         let Some(store) = signals.run_until_shutdown(open_store).await.transpose()? else { return Ok(None) };
         let store_admin = store.admin().map_err(GatewayError::config)?;
-        let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), &config.routes).await?);
+        let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), config).await?);
         let engine = Engine::start(store.clone(), Arc::clone(&clock), engine_settings(config)).await?;
-        if config.routes.iter().any(RouteConfig::is_shadow) {
-            engine.prepare_shadow().await?;
-        }
-        let observers = Observers::new(Arc::clone(&clock));
-        let taps = observers.taps().clone();
+        let observers = Observers::default();
         admin.enable_api(config, &engine, &observers, &guarantees, Arc::clone(&clock), true)?;
         background.spawn(Arc::clone(&guarantees).run());
 
@@ -172,7 +166,7 @@ impl Gateway {
             factory.spawn_workers(&engine, config.limits.workers, &handler);
         }
         admin.readiness.send_replace(Readiness::Ready);
-        Ok(Some(Self { loaded, engine, factory, handler, tls, verifiers, guarantees, admin, taps, drain, background }))
+        Ok(Some(Self { loaded, engine, factory, handler, tls, verifiers, guarantees, admin, drain, background }))
     }
 
     /// Reloads the configuration atomically: an error or cancellation keeps the previous one. Requests
@@ -180,8 +174,8 @@ impl Gateway {
     async fn reload(&mut self, sources: Sources) -> Result<(), GatewayError> {
         let running = self.loaded.clone();
         let read_files = spawn_blocking(move || {
-            let mut reloaded = oncekey_config::reload(&sources, &running)?;
-            Credentials::load(&mut reloaded.loaded, &sources.environment).map(|credentials| (reloaded, credentials))
+            let reloaded = oncekey_config::reload(&sources, &running)?;
+            Credentials::load(&reloaded.loaded, &sources.environment).map(|credentials| (reloaded, credentials))
         });
         let (ReloadedConfig { loaded, needs_restart }, credentials) =
             read_files.await.map_err(GatewayError::other)??;
@@ -194,9 +188,6 @@ impl Gateway {
         let access = admin_access(credentials.admin_tokens, self.admin.loopback)?;
         let verifier = self.verifiers.prepare(config.jwt.as_ref(), JWKS_TIMEOUT).await?;
         let handler = self.factory.build(config, verifier.as_ref(), &credentials.tls)?;
-        if config.routes.iter().any(RouteConfig::is_shadow) {
-            self.engine.prepare_shadow().await?;
-        }
         self.guarantees.set_routes(&config.routes)?;
 
         // Apply the new configuration. Nothing below may fail or await, or a reload could stop halfway
@@ -241,7 +232,6 @@ impl Gateway {
         self.drain.wait_for_connections(FINAL_RESPONSE_TIMEOUT).await;
         let connections = self.drain.abort_remaining().await;
         tracing::info!(cut_connections = connections, cut_executions = executions, "drained");
-        self.taps.shutdown();
         self.background.shutdown().await;
     }
 }

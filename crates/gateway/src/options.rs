@@ -27,7 +27,6 @@ pub(crate) fn engine_settings(config: &Config) -> Settings {
         unrecorded_bytes: usize::try_from(share).unwrap_or(usize::MAX),
         max_inflight: config.limits.inflight,
         max_waiters_all: config.limits.waiters,
-        max_records_per_scope: (config.limits.records_per_scope > 0).then_some(config.limits.records_per_scope),
         max_queued: config.limits.queued,
         sweeps: true,
         sweep_every: config.sweep.interval,

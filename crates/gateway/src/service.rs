@@ -21,7 +21,7 @@ use crate::error::GatewayError;
 use crate::jwt::JwtVerifier;
 use crate::options::body_budget;
 use crate::traces::{self, Traced};
-use crate::{auth, probe, scopes};
+use crate::{auth, scopes};
 
 /// The gateway's service stack.
 pub(crate) type Service = Traced<Idempotency<Upstream>>;
@@ -81,14 +81,7 @@ impl ServiceFactory {
         verifier: Option<&Arc<JwtVerifier>>,
         tls: &Tls,
     ) -> Result<Handler<Service>, GatewayError> {
-        let route = |route_config: &RouteConfig| {
-            let route = scopes::route(route_config, verifier);
-            Ok(match probe::for_route(route_config)? {
-                Some(probe) => route.probe(probe),
-                None => route,
-            })
-        };
-        let routes = config.routes.iter().map(route).collect::<Result<_, String>>().map_err(GatewayError::other)?;
+        let routes = config.routes.iter().map(|route_config| scopes::route(route_config, verifier)).collect();
         let routes = Routes::new(routes).map_err(GatewayError::config)?;
         let errors = error_responses(config)?;
         let upstream = build_upstream(config, &config.upstream.urls, tls, Arc::clone(&self.clock), self.drain.clone());
@@ -96,6 +89,7 @@ impl ServiceFactory {
         let service = self
             .layer
             .with_forward_auth(auth)
+            .with_access_log(config.access_log)
             .with_cors(config.cors.clone())
             .with_routes(routes)
             .map_err(GatewayError::config)?

@@ -4,9 +4,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, StoreUrl, is_redis_setting};
+use oncekey_config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
 use oncekey_store::transfer::StoreTransfer;
-use oncekey_store::{Clock, MemoryStore, ShadowStats, StoreAdmin, StoreError, StoreHandle, SystemClock};
+use oncekey_store::{Clock, MemoryStore, StoreAdmin, StoreError, StoreHandle, SystemClock};
 use oncekey_store_postgres::{PostgresOptions, PostgresStore};
 use oncekey_store_redis::{RedisLocks, RedisOptions, RedisStore};
 use oncekey_store_sealed::{EncryptedStore, Keys};
@@ -54,27 +54,9 @@ async fn open_for_operator(config: &StoreConfig) -> Result<StoreHandle, GatewayE
     open_existing(config).await.map_err(GatewayError::from)
 }
 
-/// Opens the shadow mode counts of an existing store. They are not encrypted, so no keys are needed.
-pub async fn open_shadow_stats(config: &StoreConfig) -> Result<Arc<dyn ShadowStats>, GatewayError> {
-    let unencrypted = StoreConfig { encryption: None, ..config.clone() };
-    open_for_operator(&unencrypted).await?.shadow_stats().cloned().map_err(GatewayError::config)
-}
-
 /// Opens the administrative interface. Fails unless the store exists and has the current schema.
 pub async fn open_admin(config: &StoreConfig) -> Result<Arc<dyn StoreAdmin>, GatewayError> {
     open_for_operator(config).await?.admin().cloned().map_err(GatewayError::config)
-}
-
-/// Opens the store for `rekey`. Fails if encryption is not configured.
-pub async fn open_for_rekey(config: &StoreConfig) -> Result<EncryptedStore, GatewayError> {
-    let Some(encryption) = &config.encryption else {
-        return Err(GatewayError::config(
-            "No encryption keys are configured; pass the gateway's configuration with --config.",
-        ));
-    };
-    let unencrypted = StoreConfig { encryption: None, ..config.clone() };
-    let store = open_for_operator(&unencrypted).await?;
-    Ok(EncryptedStore::new(store, require_keys(encryption)?, encryption.plaintext))
 }
 
 /// Opens the store for `copy`, without its locks and encryption. Fails unless the store
@@ -158,33 +140,24 @@ fn memory_store_error() -> GatewayError {
     GatewayError::config("A memory: store exists only inside the gateway process; use the gateway's admin API.")
 }
 
-/// Builds the PostgreSQL connection options. They include the durability settings that the operator
-/// states in `[declare]` for a server that does not let oncekey read them.
+/// Builds the PostgreSQL connection options.
 pub(crate) fn postgres_options(url: &PostgresUrl, config: &StoreConfig) -> Result<PostgresOptions, StoreError> {
-    let mut options = url
+    Ok(url
         .options()
         .map_err(misconfigured)?
         .with_namespace(config.namespace.clone())
-        .with_connections(config.connections);
-    for (setting, value) in config.declared.iter().filter(|(setting, _)| !is_redis_setting(setting)) {
-        options = options.with_declared(setting, value).map_err(misconfigured)?;
-    }
-    Ok(options)
+        .with_connections(config.connections))
 }
 
 /// Builds the Redis connection options.
 pub(crate) fn redis_options(url: &RedisUrl, config: &StoreConfig) -> Result<RedisOptions, StoreError> {
-    let mut options = url
+    Ok(url
         .options()
         .map_err(misconfigured)?
         .with_namespace(config.namespace.clone())
         .with_connections(config.connections)
         .with_timeout(config.timeout)
-        .with_wait_replicas(config.wait_replicas);
-    for (setting, value) in config.declared.iter().filter(|(setting, _)| is_redis_setting(setting)) {
-        options = options.with_declared(setting, value).map_err(misconfigured)?;
-    }
-    Ok(options)
+        .with_wait_replicas(config.wait_replicas))
 }
 
 async fn open_redis(options: RedisOptions, migrate: bool) -> Result<Arc<RedisStore>, StoreError> {
@@ -220,29 +193,5 @@ async fn open_sqlite(options: SqliteOptions, migrate: bool, clock: Arc<dyn Clock
     match opened.await {
         Ok(store) => Ok(StoreHandle::from(store?)),
         Err(panicked) => Err(StoreError::NotApplied(panicked.into())),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use oncekey_config::{Environment, Sources};
-
-    use super::*;
-
-    #[tokio::test]
-    async fn invalid_redis_options_fail_before_connecting_to_postgres() {
-        let unreachable = format!("postgres://user@{}/orders", oncekey_testkit::free_address().unwrap());
-        let environment = Environment::from([
-            ("ONCEKEY_STORE", &*unreachable),
-            ("ONCEKEY_REDIS_LOCK", "redis://cache"),
-            ("ONCEKEY_UPSTREAM", "http://api"),
-            ("ONCEKEY_SCOPE", "header:X-Account-Id"),
-        ]);
-        let mut config = oncekey_config::load(&Sources { environment, ..Sources::default() }).unwrap().config.store;
-        // `sometimes` is not a valid value. Connecting to PostgreSQL first would give a different
-        // error.
-        config.declared.insert("appendfsync", "sometimes");
-        let error = open(&config, true, Arc::new(SystemClock)).await.err().unwrap();
-        assert!(matches!(error, StoreError::Misconfigured(_)), "{error}");
     }
 }

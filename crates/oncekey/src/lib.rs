@@ -102,9 +102,7 @@ pub mod policy {
     pub use oncekey_core::fingerprint::Field;
     pub use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
     pub use oncekey_core::problem::{ProblemFormat, Profile};
-    pub use oncekey_core::response::{RecordedBody, RecordedResponse};
     pub use oncekey_core::{KeyFormat, KeySource, Recipe, ScopeSource};
-    pub use oncekey_engine::{Probe, ProbeResult};
     #[cfg(feature = "tower")]
     pub use oncekey_tower::{AllowedOrigin, Cors, InvalidOriginError, ResponseOptions};
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use oncekey_store::StoreError;
-pub use oncekey_store_redis::{DeclarationError, MigrationReport, RedisLocks, RedisOptions, RedisStore, migrate};
+pub use oncekey_store_redis::{MigrationReport, RedisLocks, RedisOptions, RedisStore, migrate};
 
 /// Opens the store at `url`. Requires a Tokio runtime to drive the connections.
 ///

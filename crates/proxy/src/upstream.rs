@@ -57,7 +57,7 @@ use http::{Request, Response};
 use hyper::ext::ReasonPhrase;
 use oncekey_engine::{Attempt, NotExecuted};
 use oncekey_store::Clock;
-use oncekey_tower::{NotExecutedFlag, RequestBody};
+use oncekey_tower::RequestBody;
 use tokio::time::Instant;
 
 use self::balancer::Balancer;
@@ -130,18 +130,9 @@ impl tower::Service<Request<RequestBody>> for Upstream {
 
     fn call(&mut self, request: Request<RequestBody>) -> ResponseFuture {
         let shared = Arc::clone(&self.0);
-        // Shadow mode attaches this flag to learn whether a failed request was never sent. Without it,
-        // a refused connection would look like a request that may have executed.
-        let unsent = request.extensions().get::<NotExecutedFlag>().cloned();
         // Box the request so that it does not enlarge the futures that it passes through.
         let request = Box::new(request);
-        Box::pin(async move {
-            let result = shared.exchange(request).await;
-            if let (Some(unsent), Err(UpstreamError::NotSent(_))) = (unsent, &result) {
-                unsent.mark();
-            }
-            result
-        })
+        Box::pin(async move { shared.exchange(request).await })
     }
 }
 

@@ -1,5 +1,5 @@
-//! The operations behind [`StoreAdmin`](oncekey_store::StoreAdmin). This module resolves, purges and
-//! reencrypts records. A change and its audit entry are written atomically.
+//! The operations behind [`StoreAdmin`](oncekey_store::StoreAdmin). This module resolves and purges
+//! records. A change and its audit entry are written atomically.
 //!
 //! A command reads its records and evaluates them with `oncekey_store::change`. One statement then
 //! updates those that are still unchanged and writes their audit entries.
@@ -12,7 +12,7 @@ use std::collections::HashMap;
 
 use oncekey_core::{Record, RecordId, RecordedResponse, State};
 use oncekey_store::change::{self, CommandChange};
-use oncekey_store::{ActionResult, AdminAction, AdminCommand, MAX_ADMIN_BATCH, Operator, Reencryption, Resolution};
+use oncekey_store::{ActionResult, AdminAction, AdminCommand, MAX_ADMIN_BATCH, Operator, Resolution};
 use tokio_postgres::types::Type;
 
 use crate::connection::{Param, Session};
@@ -21,7 +21,7 @@ use crate::records;
 use crate::records::held::{self, is_not_held};
 use crate::records::outcomes::status_and_body;
 use crate::schema::row::{self, PgId, PgTimestamp};
-use crate::sql::{FEW_ROWS_HINT, IS_QUEUED, IS_SAFE_TO_RETRY, NOW, Statement, in_namespace};
+use crate::sql::{FEW_ROWS_HINT, IS_QUEUED, IS_SAFE_TO_RETRY, NOW, Statement};
 
 /// Attempts for a single record that is being modified concurrently.
 const MAX_ATTEMPTS: u32 = 5;
@@ -194,9 +194,8 @@ async fn plan_purge(
 ) -> Result<Vec<Target>, PgError> {
     static SELECT: Statement = Statement::new(|| {
         format!(
-            "SELECT k.id, {has_valid_claim} FROM oncekey.idempotency_keys AS k WHERE k.id = ANY ($2) AND {in_namespace}",
-            has_valid_claim = *HAS_VALID_CLAIM,
-            in_namespace = in_namespace("$3")
+            "SELECT k.id, {has_valid_claim} FROM oncekey.idempotency_keys AS k WHERE k.id = ANY ($2) AND namespace = $3",
+            has_valid_claim = *HAS_VALID_CLAIM
         )
     });
     let now = session.server().clock_override();
@@ -288,28 +287,3 @@ impl<'a> OperatorColumns<'a> {
 
 const _: () = assert!(matches!(State::Processing.name().as_bytes(), b"processing"), "must match the SQL above");
 const _: () = assert!(matches!(State::Unknown.name().as_bytes(), b"unknown"), "must match the SQL above");
-
-/// See [`oncekey_store::StoreAdmin::reencrypt`]. Locks only one row, so it cannot deadlock.
-pub(crate) async fn reencrypt(session: &Session, id: RecordId, update: &Reencryption) -> Result<bool, PgError> {
-    const UPDATE: &str = "UPDATE oncekey.idempotency_keys SET request_hash = $4, recipe = $5, \
-             response_headers = coalesce($6, response_headers), \
-             response_body = CASE WHEN $6 IS NULL THEN response_body ELSE $7 END \
-         WHERE id = $1 AND token = $2 AND status = $3 RETURNING 1";
-    let id = PgId(id);
-    let token = &update.token.as_bytes()[..];
-    let state = update.state.name();
-    let digest = &update.fingerprint.digest()[..];
-    let recipe = update.fingerprint.recipe().to_string();
-    let head = update.response.as_ref().map(|response| response.encode_head());
-    let body = update.response.as_ref().and_then(|response| status_and_body(response).1);
-    let params: [Param<'_>; 7] = [
-        (&id, Type::UUID),
-        (&token, Type::BYTEA),
-        (&state, Type::TEXT),
-        (&digest, Type::BYTEA),
-        (&recipe, Type::TEXT),
-        (&head, Type::BYTEA),
-        (&body, Type::BYTEA),
-    ];
-    Ok(!session.query(UPDATE, &params).await?.is_empty())
-}

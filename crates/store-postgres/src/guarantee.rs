@@ -1,73 +1,54 @@
 //! Derives the guarantee level from the server's settings (protocol rules G1 and G4).
 //!
-//! An unreadable setting is assumed to have its weakest value unless it is declared. If a setting
-//! is both readable and declared, the weaker value applies.
+//! An unreadable setting counts as its weakest value, unless `assume_guarantee` overrides that.
 //!
-//! A *declared* value is one that the operator states in oncekey's configuration. From strongest to
+//! From strongest to
 //! weakest, the levels are `AtMostOnce`, `AtMostOnceUntilFailover` (a failover can lose records) and
 //! `BestEffort` (a crash can).
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
-use oncekey_core::GuaranteeLevel;
+use oncekey_core::GuaranteeLevel::{AtMostOnceUntilFailover, BestEffort};
 use oncekey_store::Guarantee;
 use tokio_postgres::Row;
 
 use crate::connection::Session;
 use crate::error::PgError;
 
-/// Declarable settings and their values, strongest first. All but `standbys` are PostgreSQL settings.
-const DECLARABLE: [(&str, &[&str]); 4] = [
-    ("fsync", &["on", "off"]),
-    ("full_page_writes", &["on", "off"]),
-    ("synchronous_commit", &["remote_apply", "on", "remote_write", "local", "off"]),
-    ("standbys", &["none", "synchronous", "asynchronous"]),
-];
-
 /// Reads the relevant settings as they apply to the store's connections.
 const SETTINGS: &str = "SELECT name, setting FROM pg_settings WHERE name IN \
     ('fsync', 'full_page_writes', 'synchronous_commit', 'synchronous_standby_names', 'transaction_read_only')";
 
-/// Counts connected standbys and disconnected ones with a replication slot. Unprivileged roles see
+/// Counts connected standbys, and the slots of disconnected ones. Unprivileged roles see
 /// the rows but not their state.
 const STANDBYS: &str = "SELECT \
-    (SELECT count(*) FROM pg_stat_replication WHERE state IS DISTINCT FROM 'backup') + \
+    (SELECT count(*) FROM pg_stat_replication WHERE state IS DISTINCT FROM 'backup'), \
     (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT active)";
 
-/// Server settings declared by the operator, for use when they cannot be read.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct DeclaredSettings(BTreeMap<&'static str, &'static str>);
-
-/// A declared setting has an unsupported name or value.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("cannot declare `{name} = {value}` for PostgreSQL")]
-pub struct DeclarationError {
-    name: String,
-    value: String,
-}
-
-impl DeclaredSettings {
-    /// Declares a setting, replacing any earlier value.
-    pub(crate) fn set(&mut self, name: &str, value: &str) -> Result<(), DeclarationError> {
-        let invalid = || DeclarationError { name: name.to_owned(), value: value.to_owned() };
-        let &(setting, allowed_values) = DECLARABLE.iter().find(|(setting, _)| *setting == name).ok_or_else(invalid)?;
-        let &allowed_value = allowed_values.iter().find(|allowed| **allowed == value).ok_or_else(invalid)?;
-        self.0.insert(setting, allowed_value);
-        Ok(())
-    }
-}
-
-/// Settings read from the server, including `standbys`. Unreadable settings are absent.
+/// Settings read from the server. Unreadable settings are absent.
 #[derive(Debug, Default)]
-pub(crate) struct Settings(HashMap<String, String>);
+pub(crate) struct Settings {
+    values: HashMap<String, String>,
+    standbys: Option<Standbys>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Standbys {
+    connected: i64,
+    /// A slot remains when its standby is gone, and the server cannot tell whether it will return.
+    disconnected: i64,
+}
 
 pub(crate) async fn read(session: &Session) -> Result<Settings, PgError> {
     let mut values = HashMap::new();
     for row in read_if_permitted(session, SETTINGS).await? {
         values.insert(row.try_get(0)?, row.try_get(1)?);
     }
-    let standbys = read_if_permitted(session, STANDBYS).await?.first().map(|row| row.try_get(0)).transpose()?;
-    Ok(Settings::new(values, standbys))
+    let standbys = match read_if_permitted(session, STANDBYS).await?.first() {
+        Some(row) => Some(Standbys { connected: row.try_get(0)?, disconnected: row.try_get(1)? }),
+        None => None,
+    };
+    Ok(Settings { values, standbys })
 }
 
 /// Returns no rows if the server rejects the query.
@@ -78,120 +59,69 @@ async fn read_if_permitted(session: &Session, sql: &str) -> Result<Vec<Row>, PgE
     }
 }
 
-/// The value that applies, and whether it comes from a declaration.
-struct EffectiveSetting<'a> {
-    value: Option<&'a str>,
-    is_declared: bool,
-}
-
-impl<'a> EffectiveSetting<'a> {
-    /// Picks the weaker of the server's value and the declared value.
-    fn new(read: Option<&'a str>, declared: Option<&'static str>, values: &[&str]) -> Self {
-        // Unrecognized values rank as the weakest.
-        let weakness = |value: &str| values.iter().position(|known| *known == value).unwrap_or(values.len());
-        match (read, declared) {
-            (Some(read), Some(declared)) if weakness(read) < weakness(declared) => {
-                Self { value: Some(declared), is_declared: true }
-            }
-            (Some(read), _) => Self { value: Some(read), is_declared: false },
-            (None, declared) => Self { value: declared, is_declared: declared.is_some() },
-        }
-    }
-}
-
 impl Settings {
-    /// `standbys` is the number of standbys, or `None` if the role cannot read it.
-    fn new(mut values: HashMap<String, String>, standbys: Option<i64>) -> Self {
-        let has_synchronous = values.get("synchronous_standby_names").map(|names| !names.trim().is_empty());
-        let kind = match (has_synchronous, standbys) {
-            (Some(true), _) => Some("synchronous"),
-            (_, Some(0)) => Some("none"),
-            (Some(false), Some(_)) => Some("asynchronous"),
-            (None, _) | (_, None) => None,
-        };
-        if let Some(kind) = kind {
-            values.insert("standbys".to_owned(), kind.to_owned());
-        }
-        Self(values)
-    }
-
     fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map(String::as_str)
+        self.values.get(name).map(String::as_str)
     }
 
-    /// Returns the guarantee level, the settings that limit it, and the declarations it depends on.
-    pub(crate) fn guarantee(&self, declared: &DeclaredSettings) -> Guarantee {
-        let effective: HashMap<_, _> = DECLARABLE
-            .iter()
-            .map(|(name, values)| (*name, EffectiveSetting::new(self.get(name), declared.0.get(name).copied(), values)))
-            .collect();
-        let value = |name: &str| effective.get(name).and_then(|setting| setting.value);
-        let mut level = GuaranteeLevel::AtMostOnce;
-        let mut limits = Vec::new();
-        let mut lower = |to: GuaranteeLevel, reason: String| {
-            level = level.min(to);
-            limits.push(reason);
-        };
+    /// Returns the guarantee level and the settings that limit it.
+    pub(crate) fn guarantee(&self) -> Guarantee {
+        let mut guarantee = Guarantee::default();
         for (name, risk) in [
             ("fsync", "a crash of the database host can lose any record"),
             ("full_page_writes", "a crash of the database host can corrupt the tables"),
         ] {
-            match value(name) {
+            match self.get(name) {
                 Some("on") => {}
-                Some(other) => lower(GuaranteeLevel::BestEffort, format!("`{name}` is {other}: {risk}")),
-                None => lower(GuaranteeLevel::BestEffort, unreadable_message(name)),
+                Some(other) => guarantee.limit(BestEffort, format!("`{name}` is {other}: {risk}")),
+                None => guarantee.limit_unless_assumed(BestEffort, &format!("`{name}` cannot be read")),
             }
         }
         if self.get("transaction_read_only") == Some("on") {
-            lower(GuaranteeLevel::BestEffort, "the server is read-only (`transaction_read_only` is on)".to_owned());
+            guarantee.limit(BestEffort, "the server is read-only (`transaction_read_only` is on)");
         }
-        let has_synchronous = value("standbys") == Some("synchronous");
-        match value("synchronous_commit") {
+        let has_synchronous = self.get("synchronous_standby_names").map(|names| !names.trim().is_empty());
+        match self.get("synchronous_commit") {
             Some("on" | "remote_apply") => {}
-            Some("remote_write") if has_synchronous => lower(
-                GuaranteeLevel::AtMostOnceUntilFailover,
-                "`synchronous_commit` is remote_write: a failover after a crash of the standby's host can \
-                 lose commits"
-                    .to_owned(),
-            ),
             // Without synchronous standbys, both values wait for the local disk.
-            Some("remote_write" | "local") if !has_synchronous => {}
-            Some("local") => lower(
-                GuaranteeLevel::AtMostOnceUntilFailover,
-                "`synchronous_commit` is local: commits don't wait for the synchronous standbys".to_owned(),
+            Some("remote_write" | "local") if has_synchronous != Some(true) => {}
+            Some("remote_write") => guarantee.limit(
+                AtMostOnceUntilFailover,
+                "`synchronous_commit` is remote_write: a failover after a crash of the standby's host can lose commits",
             ),
-            Some(other) => lower(
-                GuaranteeLevel::BestEffort,
-                format!("`synchronous_commit` is {other}: a server crash loses the last commits"),
+            Some("local") => guarantee.limit(
+                AtMostOnceUntilFailover,
+                "`synchronous_commit` is local: commits don't wait for the synchronous standbys",
             ),
-            None => lower(GuaranteeLevel::BestEffort, unreadable_message("synchronous_commit")),
+            Some(other) => guarantee
+                .limit(BestEffort, format!("`synchronous_commit` is {other}: a server crash loses the last commits")),
+            None => guarantee.limit_unless_assumed(BestEffort, "`synchronous_commit` cannot be read"),
         }
-        let risk = match effective.get("standbys").map(|setting| (setting.value, setting.is_declared)) {
-            Some((Some("asynchronous"), false)) => {
-                Some("the server has standbys and none is synchronous (`synchronous_standby_names` is empty)")
-            }
-            Some((Some("asynchronous"), true)) => Some("`standbys` is declared asynchronous"),
-            Some((Some(_), _)) => None,
-            Some((None, _)) | None => Some(
-                "cannot determine whether the server has asynchronous standbys, because its replication \
-                 settings cannot be read (grant pg_monitor or declare `standbys`)",
+        match (has_synchronous, self.standbys) {
+            (Some(true), _) | (_, Some(Standbys { connected: 0, disconnected: 0 })) => {}
+            (Some(false), Some(Standbys { connected: 0, .. })) => guarantee.limit_unless_assumed(
+                AtMostOnceUntilFailover,
+                "a replication slot belongs to a disconnected standby, and `synchronous_standby_names` is empty: \
+                 a failover to it would lose commits",
             ),
-        };
-        if let Some(risk) = risk {
-            lower(GuaranteeLevel::AtMostOnceUntilFailover, format!("{risk}: a failover can lose the last commits"));
+            (Some(false), Some(_)) => guarantee.limit(
+                AtMostOnceUntilFailover,
+                "the server has standbys and none is synchronous (`synchronous_standby_names` is empty): \
+                 a failover can lose the last commits",
+            ),
+            (None, _) | (_, None) => guarantee.limit_unless_assumed(
+                AtMostOnceUntilFailover,
+                "the replication settings cannot be read (grant pg_monitor), so a failover might lose the last commits",
+            ),
         }
-        let is_declared = |name: &str| effective.get(name).is_some_and(|setting| setting.is_declared);
-        let declared = declared.0.iter().filter(|(name, _)| is_declared(name)).map(|(name, value)| (*name, *value));
-        Guarantee { level, limits, declared: declared.collect() }
+        guarantee
     }
-}
-
-fn unreadable_message(name: &str) -> String {
-    format!("`{name}` cannot be read and is not declared")
 }
 
 #[cfg(test)]
 mod tests {
+    use oncekey_core::GuaranteeLevel::AtMostOnce;
+
     use super::*;
 
     const SAFE: [(&str, &str); 5] = [
@@ -205,12 +135,11 @@ mod tests {
     fn settings(overrides: &[(&str, &str)], standbys: Option<i64>) -> Settings {
         let values =
             SAFE.iter().chain(overrides).map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        Settings::new(values, standbys)
+        Settings { values, standbys: standbys.map(|connected| Standbys { connected, disconnected: 0 }) }
     }
 
     #[test]
     fn weak_settings_lower_level_and_are_reported() {
-        use GuaranteeLevel::{AtMostOnce, AtMostOnceUntilFailover, BestEffort};
         let synchronous = ("synchronous_standby_names", "FIRST 1 (a)");
         // Server settings, number of standbys (if readable), expected level, and text of the reason.
         let cases: [(&[_], Option<i64>, _, &str); 13] = [
@@ -229,8 +158,10 @@ mod tests {
             (&[("full_page_writes", "off")], Some(0), BestEffort, "full_page_writes"),
         ];
         for (overrides, standbys, level, expected_text) in cases {
-            let guarantee = settings(overrides, standbys).guarantee(&declared(&[]));
+            let guarantee = settings(overrides, standbys).guarantee();
             assert_eq!(guarantee.level, level, "{overrides:?} {standbys:?}");
+            let assumed = guarantee.clone().assume(Some(AtMostOnce)).level;
+            assert_eq!(assumed, if standbys.is_some() { level } else { AtMostOnce }, "{guarantee:?}");
             assert_eq!(guarantee.limits.is_empty(), level == AtMostOnce, "{guarantee:?}");
             assert!(guarantee.limits.iter().all(|reason| reason.contains(expected_text)), "{guarantee:?}");
         }
@@ -238,61 +169,18 @@ mod tests {
 
     #[test]
     fn unreadable_settings_count_as_weakest() {
-        let guarantee = Settings::default().guarantee(&DeclaredSettings::default());
-        assert_eq!((guarantee.level, guarantee.limits.len()), (GuaranteeLevel::BestEffort, 4));
-    }
-
-    fn declared(declaration: &[(&str, &str)]) -> DeclaredSettings {
-        let mut declared = DeclaredSettings::default();
-        for (name, value) in declaration {
-            declared.set(name, value).expect("valid declaration");
-        }
-        declared
+        let guarantee = Settings::default().guarantee();
+        assert_eq!((guarantee.level, guarantee.limits.len()), (BestEffort, 4));
+        assert_eq!(guarantee.assume(Some(AtMostOnce)).level, AtMostOnce);
     }
 
     #[test]
-    fn declaration_replaces_unreadable_setting() {
-        let declaration =
-            [("fsync", "on"), ("full_page_writes", "on"), ("synchronous_commit", "on"), ("standbys", "none")];
-        let guarantee = Settings::default().guarantee(&declared(&declaration));
-        assert_eq!((guarantee.level, guarantee.limits.len()), (GuaranteeLevel::AtMostOnce, 0));
-        assert_eq!(guarantee.declared, BTreeMap::from(declaration));
-        for missing in 0..declaration.len() {
-            let mut rest = declaration.to_vec();
-            rest.remove(missing);
-            let guarantee = Settings::default().guarantee(&declared(&rest));
-            assert!(guarantee.level < GuaranteeLevel::AtMostOnce, "{guarantee:?}");
-        }
-    }
-
-    #[test]
-    fn weaker_of_read_and_declared_applies() {
-        use GuaranteeLevel::{AtMostOnce, AtMostOnceUntilFailover, BestEffort};
-        let synchronous = ("synchronous_standby_names", "FIRST 1 (a)");
-        // Server settings, number of standbys, declaration, expected level, and whether the
-        // declaration is used.
-        let cases: [(&[_], Option<i64>, _, _, bool); 9] = [
-            (&[("fsync", "off")], Some(0), ("fsync", "on"), BestEffort, false),
-            (&[("synchronous_commit", "off")], Some(0), ("synchronous_commit", "on"), BestEffort, false),
-            (&[("synchronous_commit", "on")], Some(0), ("synchronous_commit", "remote_apply"), AtMostOnce, false),
-            (&[("synchronous_commit", "of a later release")], Some(0), ("synchronous_commit", "on"), BestEffort, false),
-            (&[], Some(1), ("standbys", "none"), AtMostOnceUntilFailover, false),
-            (&[], Some(1), ("standbys", "synchronous"), AtMostOnceUntilFailover, false),
-            (&[], Some(0), ("standbys", "asynchronous"), AtMostOnceUntilFailover, true),
-            (&[synchronous], None, ("standbys", "asynchronous"), AtMostOnceUntilFailover, true),
-            (&[], Some(0), ("fsync", "off"), BestEffort, true),
-        ];
-        for (overrides, standbys, declaration, level, uses_declaration) in cases {
-            let guarantee = settings(overrides, standbys).guarantee(&declared(&[declaration]));
-            assert_eq!(guarantee.level, level, "{overrides:?} {standbys:?} {declaration:?}");
-            assert_eq!(!guarantee.declared.is_empty(), uses_declaration, "{guarantee:?}");
-        }
-    }
-
-    #[test]
-    fn rejects_invalid_declarations() {
-        for (name, value) in [("fsync", "yes"), ("appendfsync", "always"), ("standbys", "")] {
-            assert!(DeclaredSettings::default().set(name, value).is_err(), "{name} {value}");
+    fn only_a_standby_that_is_gone_can_be_assumed_away() {
+        for (connected, assumed) in [(0, AtMostOnce), (1, AtMostOnceUntilFailover)] {
+            let standbys = Some(Standbys { connected, disconnected: 1 });
+            let guarantee = Settings { standbys, ..settings(&[], None) }.guarantee();
+            assert_eq!(guarantee.level, AtMostOnceUntilFailover);
+            assert_eq!(guarantee.assume(Some(AtMostOnce)).level, assumed);
         }
     }
 }

@@ -39,13 +39,11 @@ mod options;
 mod queue;
 mod records;
 mod schema;
-mod shadow;
 mod sql;
 mod store;
 mod transfer;
 
 pub use error::SchemaError;
-pub use guarantee::DeclarationError;
 pub use options::{PostgresOptions, UrlError};
 pub use schema::functions::{FunctionStatus, inspect_functions};
 pub use schema::preflight::{PreflightReport, preflight};

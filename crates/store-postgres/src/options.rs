@@ -12,8 +12,6 @@ use oncekey_store_tls::TlsOptions;
 use tokio_postgres::Config;
 use tokio_postgres::config::Host;
 
-use crate::guarantee::{DeclarationError, DeclaredSettings};
-
 /// Connection settings and limits for a [`PostgresStore`](crate::PostgresStore).
 ///
 /// ```
@@ -37,7 +35,6 @@ pub struct PostgresOptions {
     pub(crate) queue_capacity: usize,
     pub(crate) timeout: Duration,
     pub(crate) lock_timeout: Duration,
-    pub(crate) declared: DeclaredSettings,
 }
 
 /// An invalid PostgreSQL URL. The message omits the URL, which may contain a password.
@@ -76,7 +73,6 @@ impl PostgresOptions {
             queue_capacity: 8192,
             timeout: Duration::from_secs(10),
             lock_timeout: Duration::from_secs(1),
-            declared: DeclaredSettings::default(),
         })
     }
 
@@ -137,18 +133,6 @@ impl PostgresOptions {
     pub fn with_lock_timeout(mut self, timeout: Duration) -> Self {
         self.lock_timeout = timeout;
         self
-    }
-
-    /// Declares the value to assume for a server setting that cannot be read. It affects only the
-    /// reported guarantee level. Fails unless the setting and value are among these:
-    ///
-    /// - `fsync` and `full_page_writes`: `on` or `off`.
-    /// - `synchronous_commit`: `remote_apply`, `on`, `remote_write`, `local` or `off`.
-    /// - `standbys`, the possible failover targets: `none`, `synchronous` (each commit reaches one
-    ///   before it is acknowledged) or `asynchronous`.
-    pub fn with_declared(mut self, name: &str, value: &str) -> Result<Self, DeclarationError> {
-        self.declared.set(name, value)?;
-        Ok(self)
     }
 
     /// Uses `clock` instead of the server's clock. For tests only: nodes with separate clocks

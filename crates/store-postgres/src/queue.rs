@@ -1,15 +1,12 @@
 //! Reserves, reschedules and discards queued operations.
 //!
-//! A new operation has a `turn`, its position in the round-robin order across scopes. Reserving or
+//! A new operation has a `turn`, its position in arrival order. Reserving or
 //! rescheduling it replaces the turn with `due_at`, the time when a worker may reserve it again.
 //!
 //! Any number of nodes can poll concurrently, and each skips rows that another is reserving. The
 //! statement that finishes a record also deletes its request. A request can still outlive its
 //! operation, for example when an expired key is reused. Reserving therefore checks each request's
 //! record, and deletes such *orphans* instead of running them.
-//!
-//! Requests are stored in `idempotency_queue`. Reserving moves the sequence `idempotency_turns` past
-//! the last reserved turn, so that a scope with nothing queued joins at this *next turn*.
 
 pub(crate) mod enqueue;
 pub(crate) mod scan_cursor;
@@ -25,7 +22,7 @@ use tokio_postgres::types::Type;
 
 use crate::connection::{Param, Server, Session};
 use crate::error::PgError;
-use crate::queue::scan_cursor::{MIN_TIME, ScanCursor, ScanPosition};
+use crate::queue::scan_cursor::{ScanCursor, ScanPosition};
 use crate::records::held::is_not_held;
 use crate::schema::row::{self, PgId, PgTimestamp, RECORD_COLUMNS, column, micros};
 use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NO_OWNER, NOW, QUEUED_LIFETIME, Statement};
@@ -38,28 +35,28 @@ pub(crate) const OWNS_REQUEST: &str =
 /// Maximum operations per reservation.
 const MAX_RESERVED: u32 = 1000;
 
-/// Reserves and reads up to `$2` operations of the namespace `$7`.
+/// Reserves and reads up to `$2` operations of the namespace `$6`.
 ///
 /// `due_again` finds operations from the due time `$4`. If it yields too few, `never_reserved` finds
-/// new ones from the turn and enqueue time `($5, $6)` (see [`ScanCursor`]). Both skip locked rows,
+/// new ones from the turn `$5` (see [`ScanCursor`]). Both skip locked rows,
 /// which another statement is reserving or finishing.
 ///
 /// An orphan has NULL in the record's columns. Even an empty queue returns one row, because the cursor
-/// needs the current time and the next turn.
+/// needs the current time and the latest turn.
 ///
 /// The subqueries hide the limit from the planner. Without table statistics, it would expect fewer
 /// rows than the limit and would sort the whole backlog.
 ///
-/// `$3` is the length of the reservation. The last column only advances the next turn.
+/// `$3` is the length of the reservation.
 static RESERVE: Statement = Statement::new(|| {
     format!(
         "WITH due_again AS MATERIALIZED (
              SELECT id, turn, enqueued_at, due_at FROM oncekey.idempotency_queue
-             WHERE namespace = $7 AND due_at >= $4 AND due_at <= {NOW}
+             WHERE namespace = $6 AND due_at >= $4 AND due_at <= {NOW}
              ORDER BY due_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
          ), never_reserved AS MATERIALIZED (
              SELECT id, turn, enqueued_at, due_at FROM oncekey.idempotency_queue
-             WHERE namespace = $7 AND turn IS NOT NULL AND (turn, enqueued_at) >= ($5, $6)
+             WHERE namespace = $6 AND turn IS NOT NULL AND turn >= $5
              ORDER BY turn, enqueued_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
          ), chosen AS MATERIALIZED (
              SELECT * FROM due_again UNION ALL SELECT * FROM never_reserved LIMIT $2
@@ -68,10 +65,8 @@ static RESERVE: Statement = Statement::new(|| {
              WHERE id = ANY (ARRAY(SELECT id FROM chosen))
              RETURNING id, token, request
          )
-         SELECT {RECORD_COLUMNS}, last_value AS next_turn, queued.id AS queue_id, queued.token AS queue_token,
-             queued.request, queued.due_at, queued.turn, queued.enqueued_at,
-             (SELECT setval('oncekey.idempotency_turns', max(turn) + 1) FROM chosen
-              HAVING max(turn) >= (SELECT last_value FROM oncekey.idempotency_turns))
+         SELECT {RECORD_COLUMNS}, last_value AS latest_turn, queued.id AS queue_id, queued.token AS queue_token,
+             queued.request, queued.due_at, queued.turn
          FROM oncekey.idempotency_turns
              LEFT JOIN (reserved JOIN chosen USING (id)) AS queued ON true
              LEFT JOIN oncekey.idempotency_keys AS k ON {OWNS_REQUEST}
@@ -210,14 +205,12 @@ impl Queue {
         let from = self.cursor.lock().start_scan();
         let now = self.session.server().clock_override();
         let reserve_for = micros(reserve_for).max(1);
-        let (turn, enqueued_at) = from.turn;
-        let params: [Param<'_>; 7] = [
+        let params: [Param<'_>; 6] = [
             (&now, Type::TIMESTAMPTZ),
             (&i64::try_from(limit).unwrap_or(i64::MAX), Type::INT8),
             (&reserve_for, Type::INT8),
             (&PgTimestamp(from.due_at), Type::TIMESTAMPTZ),
-            (&turn, Type::INT8),
-            (&PgTimestamp(enqueued_at), Type::TIMESTAMPTZ),
+            (&from.turn, Type::INT8),
             (&self.session.server().namespace().as_str(), Type::TEXT),
         ];
         let rows = self.session.query_cached(&RESERVE, &params).await?;
@@ -239,7 +232,7 @@ impl Queue {
             (&i64::from(limit), Type::INT8),
             (&micros(reserve_for).max(1), Type::INT8),
             (&self.scope_name(scope), Type::TEXT),
-            (&self.position().turn.0, Type::INT8),
+            (&self.position().turn, Type::INT8),
             (&self.session.server().namespace().as_str(), Type::TEXT),
         ];
         let rows = self.session.query_cached(&RESERVE_EXCEPT, &params).await?;
@@ -301,20 +294,6 @@ impl Queue {
         rows.first().map(decode_request).transpose()
     }
 
-    /// See [`oncekey_store::OperationQueue::replace_request`].
-    pub(crate) async fn replace_request(
-        &self,
-        id: RecordId,
-        queue_token: Token,
-        request: &QueuedRequest,
-    ) -> Result<bool, PgError> {
-        const UPDATE: &str =
-            "UPDATE oncekey.idempotency_queue SET request = $3 WHERE id = $1 AND token = $2 RETURNING 1";
-        let params: [Param<'_>; 3] =
-            [(&PgId(id), Type::UUID), (&&queue_token.as_bytes()[..], Type::BYTEA), (&&request.0[..], Type::BYTEA)];
-        Ok(!self.session.query(UPDATE, &params).await?.is_empty())
-    }
-
     /// See [`oncekey_store::OperationQueue::discard`].
     pub(crate) async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), PgError> {
         let id = PgId(id);
@@ -361,20 +340,18 @@ pub(crate) fn decode_request(row: &Row) -> Result<(Token, QueuedRequest), PgErro
 fn next_position(rows: &[Row], limit: usize, from: ScanPosition) -> Result<(ScanPosition, Timestamp), PgError> {
     let first = rows.first().ok_or(PgError::Other("queue query returned no rows"))?;
     let now = first.try_get::<_, PgTimestamp>(column::NOW)?.0;
-    let next_turn = first.try_get("next_turn")?;
+    let latest_turn = first.try_get("latest_turn")?;
     let mut reserved = 0;
     let mut due_times = Vec::new();
     let mut turns = Vec::new();
     for row in rows {
         reserved += usize::from(row.try_get::<_, Option<PgId>>("queue_id")?.is_some());
         due_times.extend(row.try_get::<_, Option<PgTimestamp>>("due_at")?.map(|at| at.0));
-        if let Some(turn) = row.try_get::<_, Option<i64>>("turn")? {
-            turns.push((turn, row.try_get::<_, PgTimestamp>("enqueued_at")?.0));
-        }
+        turns.extend(row.try_get::<_, Option<i64>>("turn")?);
     }
     let position = match turns.into_iter().min() {
         // The batch is not full, so the scan found everything that was available.
-        _ if reserved < limit => ScanPosition { due_at: now, turn: (next_turn, MIN_TIME) },
+        _ if reserved < limit => ScanPosition { due_at: now, turn: latest_turn },
         // New operations are taken only after all due ones, so only new operations can remain.
         Some(turn) => ScanPosition { due_at: now, turn },
         // Rescheduled operations filled the whole batch, so more may be due.

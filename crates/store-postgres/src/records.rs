@@ -10,15 +10,13 @@ pub(crate) mod reader;
 pub(crate) mod sweep;
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp};
+use oncekey_core::{OwnerId, RecordId, Timestamp};
 use oncekey_store::RecordSnapshot;
-use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 
-use crate::connection::{Server, Session};
+use crate::connection::Session;
 use crate::error::PgError;
 use crate::schema::row::{self, PgId, PgTimestamp, RECORD_COLUMNS, micros};
 use crate::sql::{FEW_ROWS_HINT, Statement};
@@ -99,69 +97,6 @@ pub(crate) async fn heartbeat(
 pub(crate) async fn release_lease(session: &Session, owner: OwnerId) -> Result<(), PgError> {
     const RELEASE: &str = "DELETE FROM oncekey.idempotency_nodes WHERE owner = $1";
     session.query(RELEASE, &[(&&owner.as_bytes()[..], Type::BYTEA)]).await.map(drop)
-}
-
-/// Builds the index without blocking writes.
-const CREATE_SCOPE_INDEX: &str = "CREATE INDEX CONCURRENTLY IF NOT EXISTS idempotency_keys_scope \
-    ON oncekey.idempotency_keys (account_id, scope_source, namespace)";
-
-/// Drops the invalid index left by an interrupted build.
-const DROP_SCOPE_INDEX: &str = "DROP INDEX CONCURRENTLY IF EXISTS oncekey.idempotency_keys_scope";
-
-/// How often to check another node's index build, which sends no notification.
-const INDEX_POLL_INTERVAL: Duration = Duration::from_millis(200);
-
-/// Creates the index for [`count_scope`], or waits for another node to do so. It is created on first
-/// use, so deployments without quotas do not pay for it.
-///
-/// This can take minutes, so it uses a separate connection.
-/// Creating the index requires ownership of the table.
-pub(crate) async fn ensure_scope_index(server: &Arc<Server>) -> Result<(), PgError> {
-    const INDEX_STATUS: &str = "SELECT i.indisvalid, EXISTS (SELECT FROM pg_stat_progress_create_index AS p \
-            WHERE p.relid = i.indrelid AND p.datname = current_database()) \
-        FROM pg_index AS i WHERE i.indexrelid = to_regclass('oncekey.idempotency_keys_scope')";
-    let session = Session::without_timeout(server);
-    loop {
-        let rows = session.read(INDEX_STATUS, &[]).await?;
-        let status = rows.first().map(|row| Ok::<_, PgError>((row.try_get(0)?, row.try_get(1)?))).transpose()?;
-        // The flags tell whether the index is valid and whether a build is in progress.
-        match status {
-            Some((true, _)) => return Ok(()),
-            Some((false, true)) => tokio::time::sleep(INDEX_POLL_INTERVAL).await,
-            Some((false, false)) => alter_index(&session, DROP_SCOPE_INDEX).await?,
-            None => alter_index(&session, CREATE_SCOPE_INDEX).await?,
-        }
-    }
-}
-
-/// Creates or drops the index. If two nodes build it at once, they deadlock and the server aborts
-/// one. That error is ignored so that the caller checks again.
-async fn alter_index(session: &Session, sql: &str) -> Result<(), PgError> {
-    match session.batch(sql).await {
-        Err(failure) if failure.rejection_code() == Some(&SqlState::T_R_DEADLOCK_DETECTED) => Ok(()),
-        result => result,
-    }
-}
-
-/// See [`oncekey_store::Store::count_scope`].
-pub(crate) async fn count_scope(
-    session: &Session,
-    namespace: &Namespace,
-    scope: &Scope,
-    limit: u64,
-) -> Result<u64, PgError> {
-    const COUNT: &str = "SELECT count(*) FROM (SELECT FROM oncekey.idempotency_keys \
-        WHERE account_id = $1 AND scope_source = $2 AND namespace = $3 LIMIT $4) AS counted";
-    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-    let params: &[_] = &[
-        (&scope.value() as _, Type::TEXT),
-        (&scope.source() as _, Type::TEXT),
-        (&namespace.as_str() as _, Type::TEXT),
-        (&limit as _, Type::INT8),
-    ];
-    let rows = session.read(COUNT, params).await?;
-    let count = rows.first().map_or(Ok(0), |row| row.try_get::<_, i64>(0))?;
-    Ok(u64::try_from(count).unwrap_or(0))
 }
 
 /// Attempts for a replay count update that hits a deadlock.

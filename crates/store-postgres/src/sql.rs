@@ -55,9 +55,3 @@ pub(crate) const FEW_ROWS_HINT: &str = "ordinal BETWEEN 1 AND 1000000";
 
 /// An always-true condition that sets the lock timeout to `$2`, once and before the first row.
 pub(crate) const SET_LOCK_TIMEOUT: &str = "(SELECT set_config('lock_timeout', $2, true)) IS NOT NULL";
-
-/// Returns the condition that the `namespace` column holds `namespace` or one of its shadow mode
-/// namespaces, as in [`oncekey_core::Namespace::contains`]. `namespace` is an SQL expression.
-pub(crate) fn in_namespace(namespace: &str) -> String {
-    format!("namespace IN ({namespace}, {namespace} || '~shadow', {namespace} || '~keys')")
-}

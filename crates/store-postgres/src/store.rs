@@ -1,4 +1,4 @@
-//! The store type and its trait implementations, which delegate to `records`, `admin`, `queue` and `shadow`.
+//! The store type and its trait implementations, which delegate to `records`, `admin` and `queue`.
 //!
 //! Claims and outcomes are conditional writes. If one changes nothing, the store reads the record and
 //! uses `oncekey_store::change` to learn why. A record is *held* while an application's open
@@ -15,11 +15,10 @@ use oncekey_store::change::{self, ClaimChange, OutcomeChange};
 use oncekey_store::transfer::check_in_service;
 use oncekey_store::{
     ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
-    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
-    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
-    StoreHandle, SweepStats, WriteResult, resolve_as_admin,
+    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, ReservedOperation, Resolution,
+    ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult,
+    resolve_as_admin,
 };
-use tokio::sync::OnceCell;
 
 use crate::admin::{self, audit_log, gauges, listing};
 use crate::connection::writer::Writer;
@@ -32,7 +31,7 @@ use crate::records::claims::{ClaimAttempt, PendingClaim};
 use crate::records::outcomes::PendingOutcome;
 use crate::records::reader::Reader;
 use crate::records::{self, held, sweep};
-use crate::{PostgresOptions, guarantee, schema, shadow};
+use crate::{PostgresOptions, guarantee, schema};
 
 /// Attempts for a write whose record changes between the conflict and the following read.
 const MAX_ATTEMPTS: u32 = 5;
@@ -53,10 +52,6 @@ pub struct PostgresStore {
     /// For statements that may scan or block. Requests and heartbeats must not wait behind them.
     pub(crate) scans: Session,
     location: String,
-    /// Set once the index for scope counts exists.
-    scope_index: OnceCell<()>,
-    /// Set once the table for shadow counts exists.
-    shadow_table: OnceCell<()>,
 }
 
 impl PostgresStore {
@@ -85,8 +80,6 @@ impl PostgresStore {
             next: AtomicUsize::new(0),
             scans,
             location,
-            scope_index: OnceCell::new(),
-            shadow_table: OnceCell::new(),
         })
     }
 
@@ -214,13 +207,6 @@ impl Store for PostgresStore {
         sweep::sweep(&self.scans, now, limit).await.map_err(PgError::into_write_error)
     }
 
-    async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        let server = self.scans.server();
-        let indexed = self.scope_index.get_or_try_init(|| records::ensure_scope_index(server)).await;
-        indexed.map_err(PgError::not_applied)?;
-        records::count_scope(self.lookup_session(), self.namespace(), scope, limit).await.map_err(PgError::not_applied)
-    }
-
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         if replays.is_empty() {
             return Ok(());
@@ -234,7 +220,7 @@ impl Store for PostgresStore {
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
         let settings = guarantee::read(self.lookup_session()).await.map_err(PgError::not_applied)?;
-        Ok(settings.guarantee(&self.scans.server().options().declared))
+        Ok(settings.guarantee())
     }
 
     fn namespace(&self) -> &Namespace {
@@ -274,10 +260,6 @@ impl StoreAdmin for PostgresStore {
         audit_log::log_sweep(&self.scans, stats, operator).await.map_err(PgError::into_write_error)
     }
 
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        admin::reencrypt(&self.scans, id, &update).await.map_err(PgError::into_write_error)
-    }
-
     async fn stats(&self) -> Result<Stats, StoreError> {
         listing::stats(&self.scans).await.map_err(PgError::not_applied)
     }
@@ -291,8 +273,7 @@ impl StoreAdmin for PostgresStore {
 impl OperationQueue for PostgresStore {
     async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
         let claim = Arc::new(claim);
-        let (first_turn, _) = self.queue.position().turn;
-        self.claim_with(&claim, || self.enqueues.run(Enqueue::new(claim.clone(), request.clone(), first_turn))).await
+        self.claim_with(&claim, || self.enqueues.run(Enqueue::new(claim.clone(), request.clone()))).await
     }
 
     async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
@@ -318,15 +299,6 @@ impl OperationQueue for PostgresStore {
         self.queue.load_request(id).await.map_err(PgError::not_applied)
     }
 
-    async fn replace_request(
-        &self,
-        id: RecordId,
-        queue_token: Token,
-        request: QueuedRequest,
-    ) -> Result<bool, StoreError> {
-        self.queue.replace_request(id, queue_token, &request).await.map_err(PgError::into_write_error)
-    }
-
     async fn reserve_except(
         &self,
         scope: &Scope,
@@ -338,18 +310,5 @@ impl OperationQueue for PostgresStore {
 
     async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
         self.queue.queued_bytes(scope).await.map_err(PgError::not_applied)
-    }
-}
-
-#[async_trait]
-impl ShadowStats for PostgresStore {
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        let prepared = self.shadow_table.get_or_try_init(|| shadow::ensure_table(&self.scans)).await;
-        prepared.map_err(PgError::into_write_error)?;
-        shadow::save_counts(&self.scans, owner, counts).await.map_err(PgError::into_write_error)
-    }
-
-    async fn load_shadow_counts(&self, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        shadow::load_counts(&self.scans, self.namespace(), since).await.map_err(PgError::not_applied)
     }
 }

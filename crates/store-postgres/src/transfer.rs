@@ -18,16 +18,13 @@ use crate::connection::{Param, Session};
 use crate::error::PgError;
 use crate::queue::{OWNS_REQUEST, decode_request};
 use crate::schema::row::{self, PgId, PgTimestamp, RECORD_COLUMNS, micros};
-use crate::sql::{IS_NOT_RUNNING, Statement, in_namespace};
+use crate::sql::{IS_NOT_RUNNING, Statement};
 
 #[async_trait]
 impl StoreTransfer for PostgresStore {
     async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
-        // Shadow mode appends `~` and a suffix to the namespace. Strip it to report the base
-        // namespace.
-        const SELECT: &str = "SELECT ARRAY(SELECT DISTINCT split_part(namespace, '~', 1) FROM ( \
-            SELECT DISTINCT namespace FROM oncekey.idempotency_keys UNION SELECT namespace FROM oncekey.idempotency_audit) AS used \
-            ORDER BY 1)";
+        const SELECT: &str = "SELECT ARRAY(SELECT DISTINCT namespace FROM oncekey.idempotency_keys \
+            UNION SELECT namespace FROM oncekey.idempotency_audit ORDER BY 1)";
         let names: Vec<String> = read_value(&self.scans, SELECT, &[]).await?;
         let invalid = |_| PgError::Other("a record has an invalid namespace").not_applied();
         names.iter().map(|name| name.parse().map_err(invalid)).collect()
@@ -83,10 +80,10 @@ static EXPORT: Statement = Statement::new(|| {
     format!(
         "WITH candidates AS (
              (SELECT * FROM oncekey.idempotency_keys AS k
-              WHERE {IS_NOT_RUNNING} AND claim_no > $2 AND CASE WHEN {in_namespace} THEN true END
+              WHERE {IS_NOT_RUNNING} AND claim_no > $2 AND CASE WHEN namespace = $3 THEN true END
               ORDER BY claim_no LIMIT (SELECT $4))
              UNION ALL
-             SELECT * FROM oncekey.idempotency_keys WHERE id = ANY (ARRAY({running_ids})) AND claim_no > $2 AND {in_namespace}
+             SELECT * FROM oncekey.idempotency_keys WHERE id = ANY (ARRAY({running_ids})) AND claim_no > $2 AND namespace = $3
          ), page AS (
              SELECT {RECORD_COLUMNS}, k.response_headers, k.response_body, queue_entry.*,
                  sum(coalesce(octet_length(k.response_body), 0) + coalesce(octet_length(queue_entry.request), 0))
@@ -99,7 +96,6 @@ static EXPORT: Statement = Statement::new(|| {
                  ) AS queue_entry ON true
          )
          SELECT * FROM page WHERE coalesce(bytes_before, 0) < $5 ORDER BY claim_no",
-        in_namespace = in_namespace("$3"),
         running_ids = *RUNNING_IDS
     )
 });
@@ -169,7 +165,7 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
     input.add("enqueued_at", Type::TIMESTAMPTZ_ARRAY, |row| Some(PgTimestamp(row.queued.as_ref()?.since)));
     input.add("due_at", Type::TIMESTAMPTZ_ARRAY, |row| row.queued.as_ref()?.due.map(PgTimestamp));
 
-    // A request without a due time gets the next `turn` (round-robin position) of its scope, as in
+    // A request without a due time gets the next `turn` (position in the queue), as in
     // `queue::enqueue`. The last SELECT finds the conflicts among the records that were not inserted.
     let sql = format!(
         ", inserted AS (
@@ -182,11 +178,8 @@ async fn import(session: &Session, records: &[ExportedRecord]) -> Result<Vec<Rec
          ), stored_requests AS (
              INSERT INTO oncekey.idempotency_queue (namespace, id, token, request, enqueued_at, scope, due_at, turn)
              SELECT namespace, id, queue_token, request, greatest(enqueued_at, created_at), scope, due_at,
-                 CASE WHEN due_at IS NULL THEN row_number() OVER (PARTITION BY scope ORDER BY ordinal) + greatest(
-                     last_value - 1,
-                     (SELECT max(queued.turn) FROM oncekey.idempotency_queue AS queued WHERE queued.scope = added.scope)
-                 ) END
-             FROM added, oncekey.idempotency_turns WHERE request IS NOT NULL
+                 CASE WHEN due_at IS NULL THEN nextval('oncekey.idempotency_turns') END
+             FROM added WHERE request IS NOT NULL ORDER BY ordinal
              ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request,
                  enqueued_at = excluded.enqueued_at, turn = excluded.turn, due_at = excluded.due_at
          )

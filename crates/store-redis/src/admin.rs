@@ -1,5 +1,5 @@
-//! The operations behind [`StoreAdmin`](oncekey_store::StoreAdmin). This module resolves, purges and
-//! reencrypts records. Each record is changed by its own compare-and-set, together with its audit entry.
+//! The operations behind [`StoreAdmin`](oncekey_store::StoreAdmin). This module resolves and purges
+//! records. Each record is changed by its own compare-and-set, together with its audit entry.
 
 pub(crate) mod audit_log;
 pub(crate) mod gauges;
@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 use futures_util::future::join_all;
 use oncekey_core::{RecordId, State};
 use oncekey_store::change::{self, CommandChange};
-use oncekey_store::{ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, MAX_ADMIN_BATCH, Reencryption};
+use oncekey_store::{ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, MAX_ADMIN_BATCH};
 
 use crate::connection::RedisClient;
 use crate::error::Error;
@@ -77,18 +77,4 @@ fn purge_corrupt(found: &StoredRecord, command: &AdminCommand) -> CommandChange 
     let subject = found.value.audit_subject();
     let change = AuditChange::Record { subject, before: State::Unknown, after: None, response_status: None };
     CommandChange::Delete(command.operator.clone().map(|operator| AuditEntry { at: found.now, operator, change }))
-}
-
-/// See [`oncekey_store::StoreAdmin::reencrypt`].
-pub(crate) async fn reencrypt(client: &RedisClient, id: RecordId, update: &Reencryption) -> Result<bool, Error> {
-    update_existing(client, id, false, |found| {
-        let (record, ticket) = found.value.decode()?;
-        let Some(mut record) = change::on_reencrypt(&record, update) else { return Ok(Plan::Return(false)) };
-        // A record with a ticket stores a queued request, which a response must not replace.
-        let response = update.response.as_deref().filter(|_| ticket.is_none());
-        record.response_status = response.map(|response| response.status.as_u16()).or(record.response_status);
-        let payload = response.map_or(Payload::Unchanged, Payload::Response);
-        Ok(Plan::Write(Write::put(Purpose::Rewrite, record, payload), true))
-    })
-    .await
 }

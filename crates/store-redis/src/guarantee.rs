@@ -1,16 +1,14 @@
 //! Derives the guarantee level from the server settings (protocol rules G1, G4).
 //!
 //! Redis can lose claims through eviction, a restart or a failover, and its settings determine which of
-//! these are possible. Managed servers often hide settings, so the operator can declare their values in
-//! oncekey's configuration.
+//! these are possible.
 //!
-//! The result must never overstate the guarantee. An unreadable setting counts as its weakest value unless it
-//! is declared. If it is both readable and declared, the weaker value applies. In a cluster, the
-//! weakest master determines the level.
+//! The result must never overstate the guarantee. An unreadable setting counts as its weakest value, unless
+//! `assume_guarantee` overrides that. In a cluster, the weakest master determines the level.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
-use oncekey_core::GuaranteeLevel;
+use oncekey_core::GuaranteeLevel::{AtMostOnceUntilFailover, BestEffort};
 use oncekey_store::Guarantee;
 
 use crate::connection::RedisClient;
@@ -18,37 +16,7 @@ use crate::connection::node::Node;
 use crate::connection::value::Value;
 use crate::error::Error;
 
-/// Declarable settings and their values, strongest first.
-const DECLARABLE: [(&str, &[&str]); 3] = [
-    ("maxmemory_policy", &["noeviction", "evicting"]),
-    ("appendonly", &["yes", "no"]),
-    ("appendfsync", &["always", "everysec", "no"]),
-];
-
-/// Server settings declared by the operator, for servers that do not report them.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct DeclaredSettings(BTreeMap<&'static str, &'static str>);
-
-/// A declared setting has an unsupported name or value.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{name} = {value}` is not a valid declaration for Redis")]
-pub struct DeclarationError {
-    name: String,
-    value: String,
-}
-
-impl DeclaredSettings {
-    /// Declares a setting, replacing any earlier value.
-    pub(crate) fn set(&mut self, name: &str, value: &str) -> Result<(), DeclarationError> {
-        let invalid = || DeclarationError { name: name.to_owned(), value: value.to_owned() };
-        let (name, values) = DECLARABLE.into_iter().find(|(known, _)| *known == name).ok_or_else(invalid)?;
-        let value = values.iter().copied().find(|known| *known == value).ok_or_else(invalid)?;
-        self.0.insert(name, value);
-        Ok(())
-    }
-}
-
-/// The settings of one master, named as in [`DECLARABLE`]. Unreadable settings are absent.
+/// The settings of one master. Unreadable settings are absent.
 #[derive(Clone, Debug, Default)]
 struct Settings {
     values: HashMap<&'static str, String>,
@@ -64,8 +32,7 @@ pub(crate) async fn guarantee(client: &RedisClient) -> Result<Guarantee, Error> 
     for master in client.masters().await? {
         settings.push(read_settings(&master).await?);
     }
-    let options = client.options();
-    Ok(evaluate(&settings, &options.declared, options.wait_replicas))
+    Ok(evaluate(&settings, client.options().wait_replicas))
 }
 
 /// Reads settings with CONFIG. If that is not permitted, INFO provides some of them.
@@ -110,101 +77,75 @@ async fn query(master: &Node, command: &redis::Cmd) -> Result<Option<Value>, Err
     }
 }
 
-/// The value of a setting that determines the guarantee.
-#[derive(Clone, Copy)]
-struct EffectiveSetting<'a> {
-    /// `None` if the setting is neither readable nor declared.
-    value: Option<&'a str>,
-    /// Whether the value comes from the operator instead of a server.
-    is_declared: bool,
-}
-
-/// Returns the weakest value of a setting across all masters.
-fn weakest_value<'a>(
-    settings: &'a [Settings],
-    declared: &DeclaredSettings,
-    (name, values): (&str, &[&'static str]),
-) -> EffectiveSetting<'a> {
-    // Higher is weaker. The known values come first, then an unrecognized one, then an unreadable one.
-    let weakness = |value: Option<&str>| {
-        value.map_or(values.len() + 1, |value| values.iter().position(|known| *known == value).unwrap_or(values.len()))
-    };
-    let declared = declared.0.get(name).copied();
-    let per_master = settings.iter().map(|settings| match (settings.values.get(name).map(String::as_str), declared) {
-        (Some(read), Some(declared)) if weakness(Some(declared)) > weakness(Some(read)) => (Some(declared), true),
-        (Some(read), _) => (Some(read), false),
-        (None, declared) => (declared, declared.is_some()),
-    });
-    let (value, is_declared) =
-        per_master.max_by_key(|(value, _)| weakness(*value)).unwrap_or((declared, declared.is_some()));
-    EffectiveSetting { value, is_declared }
-}
-
-/// Derives the guarantee from the settings of all masters.
-fn evaluate(settings: &[Settings], declared: &DeclaredSettings, wait_replicas: u32) -> Guarantee {
-    let [policy, appendonly, appendfsync] = DECLARABLE.map(|setting| weakest_value(settings, declared, setting));
-    let mut level = GuaranteeLevel::AtMostOnceUntilFailover;
-    let mut limits = Vec::new();
-    let mut downgrade = |reason: String| {
-        level = GuaranteeLevel::BestEffort;
-        limits.push(reason);
-    };
-    match policy.value {
+/// Lowers the guarantee for the ways in which one master can lose records without a failover.
+fn check_durability(settings: &Settings, wait_replicas: u32, guarantee: &mut Guarantee) {
+    let value = |name| settings.values.get(name).map(String::as_str);
+    match value("maxmemory_policy") {
         Some("noeviction") => {}
-        Some(_) => {
-            downgrade("`maxmemory-policy` is not noeviction: the server evicts records when memory is full".to_owned());
-        }
-        None => downgrade(unreadable_setting("maxmemory-policy", "maxmemory_policy")),
+        Some(_) => guarantee
+            .limit(BestEffort, "`maxmemory-policy` is not noeviction: the server evicts records when memory is full"),
+        None => guarantee.limit_unless_assumed(BestEffort, "`maxmemory-policy` cannot be read"),
     }
-    match appendonly.value {
+    match value("appendonly") {
         Some("yes") => {}
         Some(_) => {
-            downgrade("`appendonly` is no: a restart loses all writes that are not in a snapshot".to_owned());
+            return guarantee
+                .limit(BestEffort, "`appendonly` is no: a restart loses all writes that are not in a snapshot");
         }
-        None => downgrade(unreadable_setting("appendonly", "appendonly")),
+        None => guarantee.limit_unless_assumed(BestEffort, "`appendonly` cannot be read"),
     }
-    match appendfsync.value {
-        _ if appendonly.value != Some("yes") => {}
+    match value("appendfsync") {
         Some("always") => {}
         // Each claim waits for `wait_replicas` replicas, which keep it if the master loses its last
         // second.
         Some("everysec") if wait_replicas > 0 => {}
-        Some("everysec") => downgrade(
-            "`appendfsync` is everysec and `wait_replicas` is 0: a host crash loses the last second of writes"
-                .to_owned(),
+        Some("everysec") => guarantee.limit(
+            BestEffort,
+            "`appendfsync` is everysec and `wait_replicas` is 0: a host crash loses the last second of writes",
         ),
-        Some(_) => downgrade("`appendfsync` is no: a host crash loses writes that were not flushed to disk".to_owned()),
-        None => downgrade(unreadable_setting("appendfsync", "appendfsync")),
+        Some(_) => {
+            guarantee.limit(BestEffort, "`appendfsync` is no: a host crash loses writes that were not flushed to disk");
+        }
+        None => guarantee.limit_unless_assumed(BestEffort, "`appendfsync` cannot be read"),
+    }
+}
+
+/// Derives the guarantee from the settings of all masters.
+fn evaluate(settings: &[Settings], wait_replicas: u32) -> Guarantee {
+    let mut guarantee = Guarantee::default();
+    for master in settings {
+        check_durability(master, wait_replicas, &mut guarantee);
     }
     let replicas = settings.iter().filter_map(|settings| settings.replicas).min();
-    limits.push(match (wait_replicas, replicas) {
-        (0, Some(0)) => {
-            "Redis replicates asynchronously: records are lost if this server fails or is replaced".to_owned()
-        }
-        (0, _) => "`wait_replicas` is 0: a failover loses claims that have not reached the promoted replica".to_owned(),
-        (required, Some(connected)) if connected < required => {
-            format!(
-                "`wait_replicas` is {required} but only {connected} replicas are connected: no claim is \
+    guarantee.limit(
+        AtMostOnceUntilFailover,
+        match (wait_replicas, replicas) {
+            (0, Some(0)) => {
+                "Redis replicates asynchronously: records are lost if this server fails or is replaced".to_owned()
+            }
+            (0, _) => {
+                "`wait_replicas` is 0: a failover loses claims that have not reached the promoted replica".to_owned()
+            }
+            (required, Some(connected)) if connected < required => {
+                format!(
+                    "`wait_replicas` is {required} but only {connected} replicas are connected: no claim is \
                  granted until enough connect"
-            )
-        }
-        (_, _) => "a failover loses claims that the promoted replica has not acknowledged".to_owned(),
-    });
+                )
+            }
+            (_, _) => "a failover loses claims that the promoted replica has not acknowledged".to_owned(),
+        },
+    );
     let min_replicas = settings.iter().map(|settings| settings.min_replicas).min().flatten();
     if wait_replicas == 0 && min_replicas.unwrap_or(0) == 0 && replicas != Some(0) {
         let found = if min_replicas.is_some() { "is 0:" } else { "cannot be read; without it," };
-        limits.push(format!(
-            "`min-replicas-to-write` {found} an isolated master keeps granting claims that are lost on failover"
-        ));
+        guarantee.limit(
+            AtMostOnceUntilFailover,
+            format!(
+                "`min-replicas-to-write` {found} an isolated master keeps granting claims that are lost on failover"
+            ),
+        );
     }
-    let effective = [("maxmemory_policy", policy), ("appendonly", appendonly), ("appendfsync", appendfsync)];
-    let declared_names = effective.iter().filter(|(_, setting)| setting.is_declared).map(|(name, _)| *name);
-    let declared = declared_names.filter_map(|name| Some((name, *declared.0.get(name)?))).collect();
-    Guarantee { level, limits, declared }
-}
-
-fn unreadable_setting(name: &str, declared_as: &str) -> String {
-    format!("`{name}` cannot be read, and `{declared_as}` is not declared")
+    guarantee
 }
 
 #[cfg(test)]
@@ -221,7 +162,6 @@ mod tests {
 
     #[test]
     fn weak_settings_lower_level_and_are_reported() {
-        use GuaranteeLevel::{AtMostOnceUntilFailover, BestEffort};
         // (settings that differ from `SAFE`, `wait_replicas`, expected level, text in a reported
         // limit)
         let cases: [(&[_], u32, _, &str); 6] = [
@@ -234,7 +174,7 @@ mod tests {
         ];
         for (change, wait, level, expected) in cases {
             let values: Vec<_> = SAFE.iter().chain(change).copied().collect();
-            let guarantee = evaluate(&[settings(&values, 0)], &DeclaredSettings::default(), wait);
+            let guarantee = evaluate(&[settings(&values, 0)], wait);
             assert_eq!(guarantee.level, level, "{change:?}");
             assert!(guarantee.limits.iter().any(|reason| reason.contains(expected)), "{guarantee:?}");
         }
@@ -242,29 +182,22 @@ mod tests {
 
     #[test]
     fn unreadable_setting_is_not_reported_with_a_value() {
-        let limits = evaluate(&[Settings::default()], &DeclaredSettings::default(), 0).limits;
+        let limits = evaluate(&[Settings::default()], 0).limits;
         assert!(limits.iter().any(|limit| limit.contains("`min-replicas-to-write` cannot be read")), "{limits:?}");
     }
 
     #[test]
     fn weakest_master_determines_level() {
         let weak: Vec<_> = SAFE.iter().chain(&[("appendfsync", "no")]).copied().collect();
-        let guarantee = evaluate(&[settings(&SAFE, 1), settings(&weak, 1)], &DeclaredSettings::default(), 1);
-        assert_eq!(guarantee.level, GuaranteeLevel::BestEffort);
+        let guarantee = evaluate(&[settings(&SAFE, 1), settings(&weak, 1)], 1);
+        assert_eq!(guarantee.level, BestEffort);
     }
 
     #[test]
-    fn declarations_fill_gaps_but_never_override_weaker_settings() {
-        let mut declared = DeclaredSettings::default();
-        for (name, value) in SAFE {
-            declared.set(name, value).expect("valid declaration");
-        }
-        let assumed = evaluate(&[Settings::default()], &declared, 0);
-        assert_eq!(assumed.level, GuaranteeLevel::AtMostOnceUntilFailover);
-        assert_eq!(assumed.declared, BTreeMap::from(SAFE));
-        assert_eq!(evaluate(&[Settings::default()], &DeclaredSettings::default(), 0).level, GuaranteeLevel::BestEffort);
-        let read = evaluate(&[settings(&[("appendonly", "no")], 0)], &declared, 0);
-        assert_eq!(read.level, GuaranteeLevel::BestEffort, "{read:?}");
-        assert!(DeclaredSettings::default().set("fsync", "on").is_err());
+    fn assumption_fills_gaps_but_never_overrides_weaker_settings() {
+        let assumed = |settings: &[Settings]| evaluate(settings, 0).assume(Some(AtMostOnceUntilFailover)).level;
+        assert_eq!(evaluate(&[Settings::default()], 0).level, BestEffort);
+        assert_eq!(assumed(&[Settings::default()]), AtMostOnceUntilFailover);
+        assert_eq!(assumed(&[Settings::default(), settings(&[("appendonly", "no")], 0)]), BestEffort);
     }
 }

@@ -41,12 +41,10 @@ mod queue;
 mod records;
 mod schema;
 mod scripts;
-mod shadow;
 mod store;
 mod transfer;
 
 pub use error::Error;
-pub use guarantee::DeclarationError;
 pub use locks::RedisLocks;
 pub use options::{RedisOptions, UrlError};
 pub use schema::preflight::{PreflightReport, preflight};

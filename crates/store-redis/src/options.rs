@@ -9,7 +9,6 @@ use oncekey_store::Clock;
 use oncekey_store_tls::{TlsOptions, Verification};
 use percent_encoding::percent_decode_str;
 
-use crate::guarantee::{DeclarationError, DeclaredSettings};
 use crate::schema::keys::{BUCKETS, Keys};
 
 /// A server's host and port.
@@ -62,8 +61,7 @@ pub(crate) struct Credentials {
 /// use oncekey_store_redis::RedisOptions;
 ///
 /// let options = RedisOptions::from_url("rediss://oncekey:secret@cache")?
-///     .with_wait_replicas(1)
-///     .with_declared("maxmemory_policy", "noeviction")?;
+///     .with_wait_replicas(1);
 /// assert_eq!(options.location(), "rediss://cache:6379/0");
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
@@ -79,7 +77,6 @@ pub struct RedisOptions {
     pub(crate) connections: u32,
     pub(crate) timeout: Duration,
     pub(crate) wait_replicas: u32,
-    pub(crate) declared: DeclaredSettings,
 }
 
 /// An invalid Redis URL. The message never includes the URL, which may contain a password.
@@ -146,7 +143,6 @@ impl RedisOptions {
             connections: 2,
             timeout: Duration::from_secs(5),
             wait_replicas: 0,
-            declared: DeclaredSettings::default(),
         };
         for pair in parameters.split('&').filter(|pair| !pair.is_empty()) {
             let Some((name, value)) = pair.split_once('=') else {
@@ -222,17 +218,6 @@ impl RedisOptions {
     pub fn with_wait_replicas(mut self, replicas: u32) -> Self {
         self.wait_replicas = replicas;
         self
-    }
-
-    /// Declares the value to assume for a server setting that cannot be read. It affects only the
-    /// reported guarantee level. Fails unless the setting and value are among these:
-    ///
-    /// - `maxmemory_policy`: `noeviction` or `evicting`.
-    /// - `appendonly`: `yes` or `no`.
-    /// - `appendfsync`: `always`, `everysec` or `no`.
-    pub fn with_declared(mut self, name: &str, value: &str) -> Result<Self, DeclarationError> {
-        self.declared.set(name, value)?;
-        Ok(self)
     }
 
     /// Uses `clock` instead of the server's clock. For tests only, since all nodes must share one clock.

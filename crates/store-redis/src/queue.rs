@@ -239,24 +239,6 @@ pub(crate) async fn load_request(client: &RedisClient, id: RecordId) -> Result<O
     Ok(value.request()?.map(|(ticket, request)| (ticket.token, request)))
 }
 
-/// See [`oncekey_store::OperationQueue::replace_request`].
-pub(crate) async fn replace_request(
-    client: &RedisClient,
-    id: RecordId,
-    queue_token: Token,
-    request: &QueuedRequest,
-) -> Result<bool, Error> {
-    update_existing(client, id, false, |found| {
-        Ok(match found.value.decode()? {
-            (record, Some(ticket)) if ticket.token == queue_token => {
-                Plan::Write(Write::put(Purpose::Rewrite, record, Payload::Request(ticket, request)), true)
-            }
-            _ => Plan::Return(false),
-        })
-    })
-    .await
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

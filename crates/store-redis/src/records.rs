@@ -7,7 +7,6 @@ pub(crate) mod batch;
 pub(crate) mod claims;
 pub(crate) mod notifications;
 pub(crate) mod outcomes;
-pub(crate) mod quota;
 pub(crate) mod scan;
 pub(crate) mod sweep;
 pub(crate) mod update;

@@ -34,8 +34,6 @@ script!(HAS_LEASES, "bucket.lua" "has_leases.lua", writes: false);
 script!(REPLAYS, "bucket.lua" "replays.lua", writes: true);
 script!(SWEEP, "bucket.lua" "sweep.lua", writes: true);
 script!(UNINDEX, "bucket.lua" "unindex.lua", writes: true);
-script!(COUNT_SCOPE, "bucket.lua" "count_scope.lua", writes: false);
-script!(COUNT_RECORDS, "bucket.lua" "count_records.lua", writes: true);
 script!(INDEX_PAGE, "bucket.lua" "index_page.lua", writes: false);
 script!(LOG_SWEEP, "bucket.lua" "log_sweep.lua", writes: true);
 script!(PREFLIGHT, "bucket.lua" "preflight.lua", writes: true);
@@ -44,6 +42,5 @@ script!(QUEUED_BYTES, "bucket.lua" "queue.lua" "queued_bytes.lua", writes: false
 script!(RESERVE_DUE, "bucket.lua" "queue.lua" "reserve_due.lua", writes: true);
 script!(GAUGES, "bucket.lua" "queue.lua" "gauges.lua", writes: false);
 script!(SET_COPY_MARKER, "set_copy_marker.lua", writes: true);
-script!(SHADOW, "shadow.lua", writes: true);
 script!(LOCK, "lock.lua", writes: true);
 script!(UNLOCK, "unlock.lua", writes: true);

@@ -1,4 +1,4 @@
-//! The store type and its trait implementations, which delegate to `records`, `admin`, `queue` and `shadow`.
+//! The store type and its trait implementations, which delegate to `records`, `admin` and `queue`.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -10,9 +10,9 @@ use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::transfer::StoreTransfer as _;
 use oncekey_store::{
     ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
-    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
-    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
-    StoreHandle, SweepStats, WriteResult, resolve_as_admin,
+    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, ReservedOperation, Resolution,
+    ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult,
+    resolve_as_admin,
 };
 
 use crate::admin::{self, audit_log, gauges, listing};
@@ -21,11 +21,10 @@ use crate::options::RedisOptions;
 use crate::queue::{self, Scheduler};
 use crate::records::batch::Batcher;
 use crate::records::notifications::CompletionListener;
-use crate::records::quota::ScopeCounts;
 use crate::records::{self, claims, outcomes, sweep};
 use crate::schema::keys;
 use crate::scripts::{CLAIM, SETTLE};
-use crate::{guarantee, schema, shadow};
+use crate::{guarantee, schema};
 
 /// A store backed by Redis or Valkey. Dropping it closes its connections, but does not cancel
 /// commands that were already sent.
@@ -33,7 +32,6 @@ pub struct RedisStore {
     pub(crate) client: Arc<RedisClient>,
     claims: Batcher,
     outcomes: Batcher,
-    scope_counts: ScopeCounts,
     listener: CompletionListener,
     scheduler: Scheduler,
     /// Serves `reserve_except`, whose queue lengths leave out one scope.
@@ -59,7 +57,6 @@ impl RedisStore {
             }),
             outcomes: Batcher::start(&client, |client, bucket| client.script(&SETTLE, bucket)),
             client,
-            scope_counts: ScopeCounts::default(),
             listener: CompletionListener::default(),
             scheduler: Scheduler::default(),
             except_scheduler: Scheduler::default(),
@@ -125,10 +122,6 @@ impl Store for RedisStore {
         Ok(sweep::sweep(&self.client, now, limit).await?)
     }
 
-    async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        Ok(self.scope_counts.count(&self.client, scope).await?.min(limit))
-    }
-
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         Ok(records::add_replays(&self.client, replays).await?)
     }
@@ -177,10 +170,6 @@ impl StoreAdmin for RedisStore {
         Ok(audit_log::log_sweep(&self.client, stats, operator).await?)
     }
 
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        Ok(admin::reencrypt(&self.client, id, &update).await?)
-    }
-
     async fn stats(&self) -> Result<Stats, StoreError> {
         Ok(gauges::stats(&self.client).await?)
     }
@@ -213,15 +202,6 @@ impl OperationQueue for RedisStore {
         Ok(queue::load_request(&self.client, id).await?)
     }
 
-    async fn replace_request(
-        &self,
-        id: RecordId,
-        queue_token: Token,
-        request: QueuedRequest,
-    ) -> Result<bool, StoreError> {
-        Ok(queue::replace_request(&self.client, id, queue_token, &request).await?)
-    }
-
     async fn reserve_except(
         &self,
         scope: &Scope,
@@ -235,16 +215,5 @@ impl OperationQueue for RedisStore {
     async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
         let scope = scope.map(|scope| keys::scope_digest(self.namespace(), scope));
         Ok(queue::queued_bytes(&self.client, scope).await?)
-    }
-}
-
-#[async_trait]
-impl ShadowStats for RedisStore {
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        Ok(shadow::save_shadow_counts(&self.client, owner, counts).await?)
-    }
-
-    async fn load_shadow_counts(&self, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        Ok(shadow::load_shadow_counts(&self.client, self.namespace(), since).await?)
     }
 }

@@ -37,9 +37,7 @@
 mod codec;
 mod envelope;
 mod keys;
-mod rekey;
 mod store;
 
 pub use keys::{KeyId, Keys, KeysError};
-pub use rekey::RekeyStats;
 pub use store::{EncryptedStore, PlaintextPolicy};

@@ -14,9 +14,9 @@ use bytes::Bytes;
 use oncekey_core::{Event, Namespace, OwnerId, RecordId, RecordedResponse, Scope, State, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
-    Guarantee, MAX_ADMIN_BATCH, OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption,
-    ReservedOperation, Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin,
-    StoreError, StoreHandle, SweepStats, WriteResult,
+    Guarantee, MAX_ADMIN_BATCH, OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot,
+    ReservedOperation, Resolution, ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError, StoreHandle,
+    SweepStats, WriteResult,
 };
 
 use crate::codec::{EncryptionContext, decrypt_fingerprint, decrypt_request, encrypt_fingerprint, encrypt_request};
@@ -224,10 +224,6 @@ impl Store for EncryptedStore {
         self.inner.sweep(now, limit).await
     }
 
-    async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        self.inner.count_scope(scope, limit).await
-    }
-
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         self.inner.add_replays(replays).await
     }
@@ -298,13 +294,6 @@ impl StoreAdmin for EncryptedStore {
         self.inner.admin()?.log_sweep(stats, operator).await
     }
 
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        let context = EncryptionContext { id, token: update.token, state: update.state };
-        let response = self.cipher.encrypt_response(context, update.response.as_deref())?;
-        let fingerprint = encrypt_fingerprint(&self.cipher.keys, id, &update.fingerprint)?;
-        self.inner.admin()?.reencrypt(id, Reencryption { fingerprint, response, ..update }).await
-    }
-
     async fn stats(&self) -> Result<Stats, StoreError> {
         self.inner.admin()?.stats().await
     }
@@ -342,16 +331,6 @@ impl OperationQueue for EncryptedStore {
         Ok(Some((queue_token, request.map_err(|error| StoreError::Corrupt(error.into()))?)))
     }
 
-    async fn replace_request(
-        &self,
-        id: RecordId,
-        queue_token: Token,
-        request: QueuedRequest,
-    ) -> Result<bool, StoreError> {
-        let request = encrypt_request(&self.cipher.keys, id, queue_token, &request)?;
-        self.inner.queue()?.replace_request(id, queue_token, request).await
-    }
-
     async fn reserve_except(
         &self,
         scope: &Scope,
@@ -364,16 +343,5 @@ impl OperationQueue for EncryptedStore {
 
     async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
         self.inner.queue()?.queued_bytes(scope).await
-    }
-}
-
-#[async_trait]
-impl ShadowStats for EncryptedStore {
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.inner.shadow_stats()?.save_shadow_counts(owner, counts).await
-    }
-
-    async fn load_shadow_counts(&self, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.inner.shadow_stats()?.load_shadow_counts(since).await
     }
 }

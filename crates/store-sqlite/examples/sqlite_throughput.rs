@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! cargo run -p oncekey-store-sqlite --release --example sqlite_throughput \
-//!     [DIRECTORY [CHECKPOINT_PAGES [QUOTA]]]
+//!     [DIRECTORY [CHECKPOINT_PAGES]]
 //! ```
 //!
 //! `DIRECTORY` selects the disk to measure and defaults to the current directory.
@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use oncekey_store::{Store, SystemClock};
 use oncekey_store_sqlite::{SqliteOptions, SqliteStore, migrate};
-use oncekey_store_test::{samples, throughput};
+use oncekey_store_test::throughput;
 
 #[tokio::main]
 async fn main() {
@@ -24,11 +24,6 @@ async fn main() {
     }
     migrate(&options).expect("create database");
     let store = Arc::new(SqliteStore::open(options, Arc::new(SystemClock)).expect("open database"));
-    // Any third argument creates the quota index, which slows down every claim.
-    if argument(3).is_some() {
-        let identity = samples::identity("acc-1", "any");
-        store.count_scope(identity.scope(), 1).await.expect("count");
-    }
     let measured: Arc<dyn Store> = store.clone();
     throughput(&measured, "commits", || store.commits()).await;
 }

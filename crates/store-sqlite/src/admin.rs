@@ -1,5 +1,5 @@
-//! The operations behind [`StoreAdmin`](oncekey_store::StoreAdmin). This module resolves, purges and
-//! reencrypts records. A change and its audit entry are written atomically.
+//! The operations behind [`StoreAdmin`](oncekey_store::StoreAdmin). This module resolves and purges
+//! records. A change and its audit entry are written atomically.
 
 pub(crate) mod audit_log;
 pub(crate) mod gauges;
@@ -7,17 +7,14 @@ pub(crate) mod listing;
 
 use oncekey_core::{Namespace, Record, RecordId, RecordedResponse, State};
 use oncekey_store::change::{self, CommandChange};
-use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, MAX_ADMIN_BATCH, Reencryption,
-};
+use oncekey_store::{ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, MAX_ADMIN_BATCH};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use crate::connection::erase;
 use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
 use crate::queue::discard_for_row;
-use crate::records::outcomes::{body, body_size, write_outcome};
-use crate::sql::{Statement, in_namespace};
+use crate::records::outcomes::{body_size, write_outcome};
 
 /// See [`oncekey_store::StoreAdmin::apply`].
 pub(crate) struct ApplyCommand {
@@ -71,9 +68,8 @@ impl ApplyCommand {
     }
 
     fn plan(&self, transaction: &Transaction<'_>, id: RecordId) -> Result<PlannedChange, Error> {
-        static IS_VISIBLE: Statement =
-            Statement::new(|| format!("SELECT 1 FROM records WHERE id = ?1 AND {}", in_namespace("?2")));
-        let mut select = transaction.connection().prepare_cached(&IS_VISIBLE)?;
+        const IS_VISIBLE: &str = "SELECT 1 FROM records WHERE id = ?1 AND namespace = ?2";
+        let mut select = transaction.connection().prepare_cached(IS_VISIBLE)?;
         if !select.exists(params![id.as_bytes(), self.namespace.as_str()])? {
             return Ok(PlannedChange::Skip(ActionResult::NotFound));
         }
@@ -141,46 +137,5 @@ impl ApplyCommand {
             PlannedChange::Skip(_) => return Ok(()),
         };
         entry.as_ref().map_or(Ok(()), |entry| audit_log::append(connection, &self.namespace, entry))
-    }
-}
-
-/// See [`oncekey_store::StoreAdmin::reencrypt`].
-pub(crate) struct Reencrypt {
-    pub(crate) id: RecordId,
-    pub(crate) update: Reencryption,
-}
-
-impl Reencrypt {
-    fn response(&self) -> Option<&RecordedResponse> {
-        self.update.response.as_deref()
-    }
-}
-
-impl Operation for Reencrypt {
-    type Output = bool;
-
-    fn record_id(&self) -> Option<RecordId> {
-        Some(self.id)
-    }
-
-    fn size(&self) -> usize {
-        self.response().map_or(0, body_size)
-    }
-
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<bool, Error> {
-        let Some(stored) = transaction.find(self.id)? else { return Ok(false) };
-        let Some(record) = change::on_reencrypt(&stored.record, &self.update) else { return Ok(false) };
-        transaction.write(Some(self.id), |connection| {
-            erase::enable(connection)?;
-            connection
-                .prepare_cached("UPDATE records SET fingerprint = ?2, recipe = ?3 WHERE seq = ?1")?
-                .execute(params![stored.seq, record.fingerprint.digest(), record.fingerprint.recipe().to_string()])?;
-            if let Some(response) = self.response() {
-                connection
-                    .prepare_cached("UPDATE responses SET head = ?2, body = ?3 WHERE seq = ?1")?
-                    .execute(params![stored.seq, response.encode_head(), body(response)])?;
-            }
-            Ok(true)
-        })
     }
 }

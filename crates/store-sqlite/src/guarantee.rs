@@ -1,6 +1,5 @@
 //! Derives the guarantee level from the database settings and file system (protocol rules G1, G5).
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use oncekey_core::GuaranteeLevel;
@@ -35,18 +34,22 @@ impl Operation for ReadSettings {
 impl Settings {
     /// Returns the guarantee level and the reasons, if any, why it is below `at_most_once`.
     pub(crate) fn guarantee(&self, path: &Path) -> Guarantee {
-        let mut limits = Vec::new();
+        let mut guarantee = Guarantee::default();
         if self.synchronous < SYNCHRONOUS_FULL {
-            limits.push("`PRAGMA synchronous` is below FULL: a power failure loses recent commits".to_owned());
+            guarantee.limit(
+                GuaranteeLevel::BestEffort,
+                "`PRAGMA synchronous` is below FULL: a power failure loses recent commits",
+            );
         }
         if self.journal != "wal" {
-            limits.push(format!("`PRAGMA journal_mode` is {} instead of wal", self.journal));
+            guarantee
+                .limit(GuaranteeLevel::BestEffort, format!("`PRAGMA journal_mode` is {} instead of wal", self.journal));
         }
         if let Some(file_system) = describe_if_non_durable(path) {
-            limits.push(format!("the database file {} is on {file_system}", path.display()));
+            guarantee
+                .limit(GuaranteeLevel::BestEffort, format!("the database file {} is on {file_system}", path.display()));
         }
-        let level = if limits.is_empty() { GuaranteeLevel::AtMostOnce } else { GuaranteeLevel::BestEffort };
-        Guarantee { level, limits, declared: BTreeMap::new() }
+        guarantee
     }
 }
 

@@ -34,7 +34,6 @@ mod options;
 mod queue;
 mod records;
 mod schema;
-mod shadow;
 mod sql;
 mod store;
 mod transfer;

@@ -19,9 +19,7 @@ use crate::error::Error;
 
 /// Stores the request of a newly queued record, replacing any earlier one.
 ///
-/// Workers take operations in order of their `turn` number. The new operation's turn follows the
-/// last turn of its scope, but is never before the head of the queue. A scope with a large backlog
-/// therefore cannot starve the others (protocol rule L6).
+/// Workers take operations in order of their `turn`, which is the order of arrival.
 pub(crate) fn enqueue(
     connection: &Connection,
     identity: &Identity,
@@ -33,10 +31,8 @@ pub(crate) fn enqueue(
     delete(connection, "SELECT seq FROM queue WHERE id = ?1", [id.as_bytes()])?;
     let mut insert = connection.prepare_cached(
         "INSERT INTO queue (id, token, enqueued_at, namespace, scope_source, scope, turn) \
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, max( \
-             ifnull((SELECT min(turn) FROM queue INDEXED BY queue_turn WHERE namespace = ?4 AND turn IS NOT NULL), 0), \
-             ifnull((SELECT max(turn) + 1 FROM queue INDEXED BY queue_scope \
-                 WHERE turn IS NOT NULL AND scope = ?6 AND scope_source = ?5 AND namespace = ?4), 0)))",
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, \
+             ifnull((SELECT max(turn) + 1 FROM queue INDEXED BY queue_turn WHERE namespace = ?4 AND turn IS NOT NULL), 0))",
     )?;
     insert.execute(params![
         id.as_bytes(),
@@ -169,36 +165,6 @@ impl Operation for Reschedule {
                     ])?;
             }
             Ok(is_queued)
-        })
-    }
-}
-
-/// See [`oncekey_store::OperationQueue::replace_request`].
-pub(crate) struct ReplaceRequest {
-    pub(crate) id: RecordId,
-    pub(crate) queue_token: Token,
-    pub(crate) request: QueuedRequest,
-}
-
-impl Operation for ReplaceRequest {
-    type Output = bool;
-
-    fn record_id(&self) -> Option<RecordId> {
-        Some(self.id)
-    }
-
-    fn size(&self) -> usize {
-        self.request.0.len()
-    }
-
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<bool, Error> {
-        transaction.write(Some(self.id), |connection| {
-            erase::enable(connection)?;
-            let mut update = connection.prepare_cached(
-                "UPDATE queued_requests SET request = ?3 \
-                 WHERE seq = (SELECT seq FROM queue WHERE id = ?1 AND token = ?2)",
-            )?;
-            Ok(update.execute(params![self.id.as_bytes(), self.queue_token.as_bytes(), &self.request.0[..]])? > 0)
         })
     }
 }

@@ -8,9 +8,3 @@ pub(crate) type Statement = LazyLock<String>;
 /// The condition of the partial index `records_open`. SQLite uses that index only if a query repeats
 /// this condition, even where a narrower one follows.
 pub(crate) const IS_OPEN: &str = "state IN ('processing', 'unknown')";
-
-/// Returns the condition that the `namespace` column holds `namespace` or one of its shadow mode
-/// namespaces, as in [`oncekey_core::Namespace::contains`]. `namespace` is an SQL expression.
-pub(crate) fn in_namespace(namespace: &str) -> String {
-    format!("namespace IN ({namespace}, {namespace} || '~shadow', {namespace} || '~keys')")
-}

@@ -1,4 +1,4 @@
-//! The store type and its trait implementations, which delegate to `records`, `admin`, `queue` and `shadow`.
+//! The store type and its trait implementations, which delegate to `records`, `admin` and `queue`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,26 +8,24 @@ use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Cursor, Filter, Gauges, Guarantee,
-    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
-    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
-    StoreHandle, SweepStats, WriteResult, resolve_as_admin,
+    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, ReservedOperation, Resolution,
+    ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult,
+    resolve_as_admin,
 };
-use tokio::sync::OnceCell;
 
 use crate::admin::audit_log::{self, LogSweep};
-use crate::admin::{ApplyCommand, Reencrypt, gauges, listing};
+use crate::admin::{ApplyCommand, gauges, listing};
 use crate::connection::reader::ReaderPool;
 use crate::connection::writer::Writer;
 use crate::connection::{self, DatabaseFile};
 use crate::error::Error;
 use crate::guarantee::ReadSettings;
 use crate::queue::reserve::{self, ReserveDue};
-use crate::queue::{self, Discard, ReplaceRequest, Reschedule};
+use crate::queue::{self, Discard, Reschedule};
 use crate::records::claims::InsertClaim;
 use crate::records::outcomes::RecordOutcome;
 use crate::records::sweep::Sweep;
-use crate::records::{self, AddReplays, CreateScopeIndex, Heartbeat, ReleaseLease};
-use crate::shadow::{self, SaveCounts};
+use crate::records::{self, AddReplays, Heartbeat, ReleaseLease};
 use crate::{SqliteOptions, schema};
 
 /// The attempts for a claim whose conflicting record keeps being deleted.
@@ -46,8 +44,6 @@ pub struct SqliteStore {
     pub(crate) database: DatabaseFile,
     pub(crate) options: SqliteOptions,
     commits: Arc<AtomicU64>,
-    /// Set once the quota index exists.
-    scopes_indexed: OnceCell<()>,
 }
 
 impl SqliteStore {
@@ -68,8 +64,8 @@ impl SqliteStore {
         let lookups = ReaderPool::start(&database, &options, "oncekey-reader", 2)?;
         let scans = ReaderPool::start(&database, &options, "oncekey-scanner", 1)?;
         let writer = Writer::start(database.clone(), options.clone(), clock.clone(), commits.clone())?;
-        let scopes_indexed = OnceCell::new();
-        Ok(Self { lookups, scans, writer, clock, database, options, commits, scopes_indexed })
+
+        Ok(Self { lookups, scans, writer, clock, database, options, commits })
     }
 
     /// Returns the number of transactions that this store has committed, for measuring batching.
@@ -165,13 +161,6 @@ impl Store for SqliteStore {
         self.writer.run(Sweep { namespace: self.namespace().clone(), now, limit }).await
     }
 
-    async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        self.scopes_indexed.get_or_try_init(|| self.writer.run(CreateScopeIndex)).await?;
-        let namespace = self.namespace().clone();
-        let scope = scope.clone();
-        self.scans.run(move |connection| records::count_scope(connection, &namespace, &scope, limit)).await
-    }
-
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         if replays.is_empty() {
             return Ok(());
@@ -232,10 +221,6 @@ impl StoreAdmin for SqliteStore {
         self.writer.run(LogSweep { namespace: self.namespace().clone(), stats, operator: operator.clone() }).await
     }
 
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        self.writer.run(Reencrypt { id, update }).await
-    }
-
     async fn stats(&self) -> Result<Stats, StoreError> {
         let clock = self.clock.clone();
         let path = self.database.path.clone();
@@ -274,15 +259,6 @@ impl OperationQueue for SqliteStore {
         self.lookups.run(move |connection| queue::load_request(connection, &namespace, id)).await
     }
 
-    async fn replace_request(
-        &self,
-        id: RecordId,
-        queue_token: Token,
-        request: QueuedRequest,
-    ) -> Result<bool, StoreError> {
-        self.writer.run(ReplaceRequest { id, queue_token, request }).await
-    }
-
     async fn reserve_except(
         &self,
         scope: &Scope,
@@ -295,17 +271,5 @@ impl OperationQueue for SqliteStore {
     async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
         let (namespace, scope) = (self.options.namespace.clone(), scope.cloned());
         self.lookups.run(move |connection| queue::queued_bytes(connection, &namespace, scope.as_ref())).await
-    }
-}
-
-#[async_trait]
-impl ShadowStats for SqliteStore {
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.writer.run(SaveCounts { namespace: self.namespace().clone(), owner, counts: counts.to_vec() }).await
-    }
-
-    async fn load_shadow_counts(&self, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        let namespace = self.namespace().clone();
-        self.scans.run(move |connection| shadow::load_shadow_counts(connection, &namespace, since)).await
     }
 }

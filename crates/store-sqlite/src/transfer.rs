@@ -21,7 +21,7 @@ use crate::error::Error;
 use crate::records::claims;
 use crate::records::outcomes::{body_size, write_response};
 use crate::schema::row::{self, COLUMN_COUNT, RECORD_COLUMNS};
-use crate::sql::{Statement, in_namespace};
+use crate::sql::Statement;
 use crate::{SqliteStore, queue};
 
 #[async_trait]
@@ -59,12 +59,8 @@ impl StoreTransfer for SqliteStore {
 }
 
 fn namespaces(connection: &Connection) -> Result<Vec<Namespace>, Error> {
-    // Shadow mode stores its records under names such as `default~shadow`. Exporting `default`
-    // includes them, so the query cuts each name at `~` to avoid copying them twice.
-    let mut select = connection.prepare(
-        "SELECT DISTINCT substr(namespace, 1, instr(namespace || '~', '~') - 1) \
-         FROM (SELECT DISTINCT namespace FROM records UNION SELECT DISTINCT namespace FROM audit) ORDER BY 1",
-    )?;
+    let mut select =
+        connection.prepare("SELECT namespace FROM records UNION SELECT namespace FROM audit ORDER BY 1")?;
     let names = select.query_map([], |row| row.get::<_, String>(0))?;
     names.map(|name| name?.parse().map_err(|_| Error::Rejected("a record has an invalid namespace"))).collect()
 }
@@ -90,8 +86,7 @@ fn export(connection: &Connection, namespace: &Namespace, cursor: Option<&Cursor
         format!(
             "SELECT {RECORD_COLUMNS}, head, body
              FROM records NOT INDEXED LEFT JOIN nodes USING (owner) LEFT JOIN responses USING (seq)
-             WHERE records.seq > ?1 AND {in_namespace} ORDER BY records.seq",
-            in_namespace = in_namespace("?2")
+             WHERE records.seq > ?1 AND namespace = ?2 ORDER BY records.seq"
         )
     });
     let mut select = connection.prepare_cached(&SELECT)?;

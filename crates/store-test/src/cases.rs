@@ -10,7 +10,5 @@ pub mod namespaces;
 pub mod outcomes;
 pub mod queue;
 pub mod reclaim;
-pub mod reencrypt;
 pub mod responses;
-pub mod shadow;
 pub mod sweep;

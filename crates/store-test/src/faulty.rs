@@ -12,9 +12,8 @@ use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
-    Guarantee, OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, Reencryption, ReservedOperation,
-    Resolution, ResolveResult, RetrySchedule, ShadowCount, ShadowStats, Stats, Store, StoreAdmin, StoreError,
-    StoreHandle, SweepStats, WriteResult,
+    Guarantee, OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, ReservedOperation, Resolution,
+    ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult,
 };
 use parking_lot::Mutex;
 
@@ -38,15 +37,10 @@ pub enum Op {
     Reschedule,
     Discard,
     LoadRequest,
-    ReplaceRequest,
-    CountScope,
     AddReplays,
-    SaveShadowCounts,
-    LoadShadowCounts,
     List,
     Resolve,
     Purge,
-    Reencrypt,
     LogSweep,
     AuditLog,
     Stats,
@@ -208,10 +202,6 @@ impl Store for FaultyStore {
         self.intercept(Op::Sweep, self.inner.sweep(now, limit)).await
     }
 
-    async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        self.intercept(Op::CountScope, self.inner.count_scope(scope, limit)).await
-    }
-
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         self.intercept(Op::AddReplays, self.inner.add_replays(replays)).await
     }
@@ -264,10 +254,6 @@ impl StoreAdmin for FaultyStore {
         self.intercept(Op::LogSweep, self.inner.admin()?.log_sweep(stats, operator)).await
     }
 
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        self.intercept(Op::Reencrypt, self.inner.admin()?.reencrypt(id, update)).await
-    }
-
     async fn stats(&self) -> Result<Stats, StoreError> {
         self.intercept(Op::Stats, self.inner.admin()?.stats()).await
     }
@@ -299,15 +285,6 @@ impl OperationQueue for FaultyStore {
         self.intercept(Op::LoadRequest, self.inner.queue()?.load_request(id)).await
     }
 
-    async fn replace_request(
-        &self,
-        id: RecordId,
-        queue_token: Token,
-        request: QueuedRequest,
-    ) -> Result<bool, StoreError> {
-        self.intercept(Op::ReplaceRequest, self.inner.queue()?.replace_request(id, queue_token, request)).await
-    }
-
     async fn reserve_except(
         &self,
         scope: &Scope,
@@ -319,16 +296,5 @@ impl OperationQueue for FaultyStore {
 
     async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
         self.intercept(Op::QueuedBytes, self.inner.queue()?.queued_bytes(scope)).await
-    }
-}
-
-#[async_trait]
-impl ShadowStats for FaultyStore {
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.intercept(Op::SaveShadowCounts, self.inner.shadow_stats()?.save_shadow_counts(owner, counts)).await
-    }
-
-    async fn load_shadow_counts(&self, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.intercept(Op::LoadShadowCounts, self.inner.shadow_stats()?.load_shadow_counts(since)).await
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use oncekey_core::{Identity, Namespace, OwnerId, RecordId, Timestamp};
 use oncekey_store::{
-    Claim, Clock, ManualClock, OperationQueue, Outcome, RecordSnapshot, ShadowStats, Store, StoreAdmin, StoreHandle,
+    Claim, Clock, ManualClock, OperationQueue, Outcome, RecordSnapshot, Store, StoreAdmin, StoreHandle,
 };
 
 use crate::{granted, samples, written};
@@ -84,16 +84,6 @@ impl Fixture {
     /// Returns the [`OperationQueue`] capability of `other`. Panics if it is missing.
     pub fn other_queue(&self) -> &dyn OperationQueue {
         &**self.other.queue().expect("store capability")
-    }
-
-    /// Returns the [`ShadowStats`] capability of `store`. Panics if it is missing.
-    pub fn shadow_stats(&self) -> &dyn ShadowStats {
-        &**self.store.shadow_stats().expect("store capability")
-    }
-
-    /// Returns the [`ShadowStats`] capability of `other`. Panics if it is missing.
-    pub fn other_shadow_stats(&self) -> &dyn ShadowStats {
-        &**self.other.shadow_stats().expect("store capability")
     }
 
     /// Returns the clock's time.

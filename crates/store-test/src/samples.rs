@@ -64,7 +64,7 @@ pub fn with_scope(identity: &Identity, source: &str, scope: &str) -> Identity {
 
 /// A claim for `POST /orders` with a unique token and a fixed fingerprint.
 pub fn claim(identity: &Identity, owner: OwnerId) -> Claim {
-    let recipe: Recipe = "v1 headers=x-tenant".parse().expect("recipe should be valid");
+    let recipe: Recipe = "v3 headers=x-tenant".parse().expect("recipe should be valid");
     Claim {
         identity: identity.clone(),
         token: token(),

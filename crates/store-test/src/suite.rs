@@ -10,12 +10,11 @@
 /// | `store` | `Store` |
 /// | `admin` | `StoreAdmin` |
 /// | `queue` | `OperationQueue` and `StoreAdmin` |
-/// | `shadow_stats` | `ShadowStats` |
 /// | `single_database` | `StoreAdmin`, with claims and outcomes in one database, so that order and counts are exact |
 #[macro_export]
 macro_rules! suite {
     ($fixture:path) => {
-        $crate::suite!($fixture, [store, admin, queue, shadow_stats, single_database]);
+        $crate::suite!($fixture, [store, admin, queue, single_database]);
     };
     ($fixture:path, [$($part:ident),+]) => {
         $($crate::suite!(@part $part, $fixture);)+
@@ -44,7 +43,7 @@ macro_rules! suite {
             outcomes:
                 outcomes_follow_transition_table
                 wrong_token_is_fenced
-                release_frees_key_and_quota
+                release_frees_key
                 cause_is_stored_until_outcome_is_settled
                 non_outcome_events_are_rejected
                 repeated_outcome_is_written_once
@@ -104,12 +103,6 @@ macro_rules! suite {
                 concurrent_purges_and_outcomes_are_consistent
                 token_of_purged_record_is_fenced
                 reclaim_of_purged_record_is_first_attempt;
-            reencrypt:
-                reencrypt_replaces_only_fingerprint_and_response
-                omitted_response_is_unchanged
-                changed_record_is_not_reencrypted
-                running_record_completes_after_reencrypt
-                concurrent_reencrypt_preserves_outcome;
             audit_log:
                 no_op_and_unaudited_commands_are_not_logged
                 repeated_command_is_logged_once
@@ -119,7 +112,6 @@ macro_rules! suite {
                 old_entries_are_swept;
             gauges:
                 replays_accumulate
-                scope_count_matches_exact_scope
                 stats_count_by_state
                 stats_report_size
                 gauges_agree_with_stats
@@ -142,21 +134,12 @@ macro_rules! suite {
                 rescheduled_operation_is_retried
                 failed_operation_can_be_enqueued_again
                 discard_requires_unknown_record_and_matching_token
-                request_can_be_replaced
+                request_can_be_loaded
                 queued_bytes_are_measured
                 queued_operation_can_be_purged
                 busy_scope_does_not_starve_others
                 every_operation_starts_once
                 gauges_report_backlog;
-        }
-    };
-    (@part shadow_stats, $fixture:path) => {
-        $crate::suite! {
-            @$fixture;
-            shadow:
-                shadow_counts_sum_owner_totals
-                shadow_counts_are_per_day
-                shadow_records_are_isolated;
         }
     };
     (@part single_database, $fixture:path) => {
@@ -169,8 +152,6 @@ macro_rules! suite {
                     newest_claim_comes_first;
                 audit_log:
                     every_change_is_logged;
-                gauges:
-                    scope_count_follows_record_lifecycle;
             }
         }
     };
@@ -199,7 +180,7 @@ macro_rules! namespace_suite {
             @$fixture;
             namespaces:
                 other_namespace_cannot_be_read_or_changed
-                each_namespace_has_its_own_fair_queue;
+                each_namespace_has_its_own_queue;
         }
     };
 }

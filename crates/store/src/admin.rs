@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Fingerprint, Record, RecordId, RecordedResponse, State, Timestamp, Token};
+use oncekey_core::{Record, RecordId, RecordedResponse, State, Timestamp, Token};
 
 use crate::{Store, StoreError, SweepStats, change};
 
@@ -66,13 +66,6 @@ pub trait StoreAdmin: Store {
     /// Adds a manual sweep to the audit log.
     async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError>;
 
-    /// Replaces a record's fingerprint and response with newly encrypted equivalents.
-    ///
-    /// The write applies only if the record still has the expected token and state, which proves
-    /// that its contents have not changed. Returns `true` once it is durable, and `false` if the
-    /// record has changed or no longer exists.
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError>;
-
     /// Returns record counts and the storage size, possibly by a full scan. Expired claims count as
     /// `unknown`, and expired records count until they are swept.
     ///
@@ -110,8 +103,6 @@ fn single_result(results: &[ActionResult]) -> ActionResult {
 /// `older_than` uses the latest claim, so a bulk purge skips operations that were just retried.
 #[derive(Clone, Debug, Default)]
 pub struct Filter {
-    /// Only this exact namespace, which separates real records from shadow mode records.
-    pub namespace: Option<String>,
     /// Only this scope value, of any source.
     pub scope: Option<String>,
     /// Only this key.
@@ -128,8 +119,7 @@ impl Filter {
     /// Returns whether a record matches at `now`. Expired records match no state.
     pub fn matches(&self, record: &Record, owner_alive: bool, now: Timestamp) -> bool {
         let accepts = |wanted: &Option<String>, text: &str| wanted.as_deref().is_none_or(|wanted| wanted == text);
-        accepts(&self.namespace, record.identity.namespace().as_str())
-            && accepts(&self.scope, record.identity.scope().value())
+        accepts(&self.scope, record.identity.scope().value())
             && accepts(&self.key, record.identity.key().as_str())
             && accepts(&self.route, &record.origin.route)
             && self.older_than.is_none_or(|age| record.times.started.after(age) <= now)
@@ -161,19 +151,6 @@ pub struct ListedRecord {
     pub now: Timestamp,
 }
 
-/// Newly encrypted contents for a record.
-#[derive(Clone, Debug)]
-pub struct Reencryption {
-    /// The token that the record had when it was read.
-    pub token: Token,
-    /// The state that the record had when it was read.
-    pub state: State,
-    /// The encrypted fingerprint.
-    pub fingerprint: Fingerprint,
-    /// The encrypted response. `None` leaves the response unchanged.
-    pub response: Option<Arc<RecordedResponse>>,
-}
-
 /// Record counts and storage size.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stats {
@@ -198,7 +175,7 @@ pub struct Gauges {
     pub oldest_queued: Option<Duration>,
 }
 
-/// The actual outcome of an `unknown` operation, as determined by an operator or a probe.
+/// The actual outcome of an `unknown` operation, as determined by an operator.
 #[derive(Clone, Debug)]
 pub enum Resolution {
     /// The operation took effect.
@@ -366,8 +343,6 @@ impl fmt::Debug for AuditSubject {
 pub struct AuditFilter {
     /// Only this record.
     pub id: Option<RecordId>,
-    /// Only this exact namespace, which separates real records from shadow mode records.
-    pub namespace: Option<String>,
     /// Only this scope value, of any source.
     pub scope: Option<String>,
     /// Only this key.
@@ -378,11 +353,10 @@ impl AuditFilter {
     /// Returns whether `entry` matches. Sweep entries match only the empty filter.
     pub fn matches(&self, entry: &AuditEntry) -> bool {
         let AuditChange::Record { subject, .. } = &entry.change else {
-            return self.id.is_none() && self.namespace.is_none() && self.scope.is_none() && self.key.is_none();
+            return self.id.is_none() && self.scope.is_none() && self.key.is_none();
         };
         let accepts = |wanted: &Option<String>, text: &str| wanted.as_deref().is_none_or(|wanted| wanted == text);
         self.id.is_none_or(|id| id == subject.id)
-            && accepts(&self.namespace, &subject.namespace)
             && accepts(&self.scope, &subject.scope)
             && accepts(&self.key, &subject.key)
     }

@@ -15,8 +15,8 @@ use oncekey_core::{
 
 use crate::queue::FOREVER;
 use crate::{
-    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, Claim, Operator, Reencryption,
-    Resolution, RetrySchedule,
+    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, Claim, Operator, Resolution,
+    RetrySchedule,
 };
 
 /// The last argument of [`transition`] for updates that need no token. Only an outcome must present one.
@@ -189,12 +189,6 @@ pub fn on_claim_expiry(record: &Record, owner_alive: bool, now: Timestamp) -> Op
     // Use the deadline if it has passed, so that the TTL does not depend on when the sweep ran.
     let expired_at = now.min(record.times.deadline);
     Some(finish(record, event, state, None, expired_at))
-}
-
-/// Replaces the fingerprint. Returns `None` if the record has changed since it was read.
-pub fn on_reencrypt(record: &Record, update: &Reencryption) -> Option<Record> {
-    let is_same = record.token == update.token && record.state == update.state;
-    is_same.then(|| Record { fingerprint: update.fingerprint.clone(), ..record.clone() })
 }
 
 /// The change that an admin command requires for one record.

@@ -19,8 +19,6 @@
 //! | `before_send` | Before each claim age check (gateway: before connecting and before sending) |
 //! | `after_check` | After that check, before the first byte |
 //! | `before_record` | After the upstream responds, before the outcome is written |
-//! | `before_probe` | Before the upstream is probed |
-//! | `after_probe` | After the probe returns, before its result is recorded |
 //! | `before_reply` | After the outcome is durable |
 //!
 //! `ONCEKEYTEST_BREAK=RULE[,RULE…]` introduces deliberate bugs, to show that the tests detect them:
@@ -38,21 +36,17 @@
 //! | `retry_with_new_token` | Retries an unacknowledged claim with a new token (D2) |
 //! | `forget_outcomes` | Drops an outcome if the first write fails (D3) |
 //! | `endless_attempts` | Ignores `max_attempts` under `retry` (E7) |
-//! | `probe_early` | Trusts a probe's "not found" before `probe_settle` (E7) |
-//! | `log_urls` | Logs the URL of a failed probe (P2) |
 //! | `skip_mark_unknown` | Does not mark a lost execution unknown (E4) |
 //! | `refused_is_ambiguous` | Treats a refused HTTP/2 stream as unknown (E6) |
 //! | `assume_cancel_not_executed` | Treats a stream reset with CANCEL as not executed (E7) |
 //! | `accept_without_storing` | Accepts a request without storing it (L2) |
 //! | `no_drain` | Does not wait for running executions at shutdown (D4) |
-//! | `shadow_claims_are_real` | Makes shadow claims in the real namespace |
 //! | `trust_content_length` | Ignores `Transfer-Encoding` (H1) |
 //! | `leave_unread_body` | Ignores `Content-Length` and parses the body as a request (H3) |
 //! | `skip_request_validation` | Accepts any syntactically valid HTTP request (H1) |
 //!
 //! Labels such as E7 refer to the rules in `docs/protocol.md`. The *claim age check* confirms that a
-//! claim is still valid just before its request is sent. A *probe* asks the upstream whether an
-//! operation with an unknown outcome took effect.
+//! claim is still valid just before its request is sent.
 
 /// Marks a fault point. Does nothing in this build.
 #[cfg(not(feature = "fault-points"))]

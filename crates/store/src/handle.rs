@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use oncekey_core::sql::Schema;
 
-use crate::{OperationLocks, OperationQueue, ShadowStats, Store, StoreAdmin, StoreError};
+use crate::{OperationLocks, OperationQueue, Store, StoreAdmin, StoreError};
 
 /// A [`Store`] and its optional capabilities. It is cheap to clone and dereferences to the store.
 ///
@@ -34,7 +34,6 @@ struct Parts {
     store: Arc<dyn Store>,
     admin: Option<Arc<dyn StoreAdmin>>,
     queue: Option<Arc<dyn OperationQueue>>,
-    shadow_stats: Option<Arc<dyn ShadowStats>>,
     locks: Option<Arc<dyn OperationLocks>>,
     is_encrypted: bool,
     sql_schema: Option<Schema>,
@@ -42,21 +41,13 @@ struct Parts {
 
 impl StoreHandle {
     /// Creates a handle with every capability.
-    pub fn full<S: StoreAdmin + OperationQueue + ShadowStats>(store: Arc<S>) -> Self {
-        Self::minimal(store.clone()).with_admin(store.clone()).with_queue(store.clone()).with_shadow_stats(store)
+    pub fn full<S: StoreAdmin + OperationQueue>(store: Arc<S>) -> Self {
+        Self::minimal(store.clone()).with_admin(store.clone()).with_queue(store)
     }
 
     /// Creates a handle without capabilities. Add them by passing the same store to the `with_` methods.
     pub fn minimal(store: Arc<dyn Store>) -> Self {
-        Self(Arc::new(Parts {
-            store,
-            admin: None,
-            queue: None,
-            shadow_stats: None,
-            locks: None,
-            is_encrypted: false,
-            sql_schema: None,
-        }))
+        Self(Arc::new(Parts { store, admin: None, queue: None, locks: None, is_encrypted: false, sql_schema: None }))
     }
 
     /// Adds the [`StoreAdmin`] capability.
@@ -73,23 +64,15 @@ impl StoreHandle {
         self
     }
 
-    /// Adds the [`ShadowStats`] capability.
-    #[must_use]
-    pub fn with_shadow_stats(mut self, shadow_stats: Arc<dyn ShadowStats>) -> Self {
-        Arc::make_mut(&mut self.0).shadow_stats = Some(shadow_stats);
-        self
-    }
-
     /// Creates a handle that has the same capabilities as this one and sends every call to `wrapper`.
     ///
     /// The wrapper must implement every trait so that no call can bypass it. Otherwise an encrypting
     /// wrapper could store queued requests in plaintext, or a cache could miss a purge.
     #[must_use]
-    pub fn wrap<W: StoreAdmin + OperationQueue + ShadowStats>(&self, wrapper: Arc<W>) -> Self {
+    pub fn wrap<W: StoreAdmin + OperationQueue>(&self, wrapper: Arc<W>) -> Self {
         Self(Arc::new(Parts {
             admin: self.0.admin.is_some().then(|| wrapper.clone() as _),
             queue: self.0.queue.is_some().then(|| wrapper.clone() as _),
-            shadow_stats: self.0.shadow_stats.is_some().then(|| wrapper.clone() as _),
             store: wrapper,
             locks: self.0.locks.clone(),
             is_encrypted: self.0.is_encrypted,
@@ -147,11 +130,6 @@ impl StoreHandle {
     pub fn queue(&self) -> Result<&Arc<dyn OperationQueue>, CapabilityError> {
         self.0.queue.as_ref().ok_or(CapabilityError::Queue)
     }
-
-    /// Returns the shadow mode counters, or an error if the store has none.
-    pub fn shadow_stats(&self) -> Result<&Arc<dyn ShadowStats>, CapabilityError> {
-        self.0.shadow_stats.as_ref().ok_or(CapabilityError::ShadowStats)
-    }
 }
 
 impl Deref for StoreHandle {
@@ -190,9 +168,6 @@ pub enum CapabilityError {
     /// The store does not implement [`OperationQueue`].
     #[error("this store does not support queued operations; remove `async` from the route or use another store")]
     Queue,
-    /// The store does not implement [`ShadowStats`].
-    #[error("this store does not support shadow mode; change the route's `mode` or use another store")]
-    ShadowStats,
     /// See [`StoreHandle::supports_sql_completion`].
     #[error("this store does not support `oncekey.complete`; use PostgreSQL without encryption")]
     SqlCompletion,

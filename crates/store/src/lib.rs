@@ -9,12 +9,11 @@
 //! | [`Store`] | Executing and replaying requests |
 //! | [`StoreAdmin`] | The admin API, operator commands and store gauges |
 //! | [`OperationQueue`] | Asynchronous routes |
-//! | [`ShadowStats`] | Shadow mode |
 //! | [`OperationLocks`] | Keeping duplicates away from the store |
 //! | [`transfer::StoreTransfer`] | `oncekey copy` |
 //!
 //! Only `Store` is required. A [`StoreHandle`] holds a store and its optional *capabilities*:
-//! `StoreAdmin`, `OperationQueue` and `ShadowStats`.
+//! `StoreAdmin` and `OperationQueue`.
 //!
 //! The crate also provides [`MemoryStore`], a non-durable store for tests and trials, and the
 //! [`Clock`] abstraction.
@@ -22,13 +21,13 @@
 pub mod change;
 pub mod fault;
 pub mod queue;
-pub mod shadow;
 pub mod stored;
 pub mod transfer;
 
 mod admin;
 mod clock;
 mod error;
+mod guarantee;
 mod handle;
 mod locks;
 mod memory;
@@ -37,15 +36,13 @@ mod store;
 pub use admin::{
     AUDIT_RETENTION, ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditPage,
     AuditSubject, Cursor, Filter, Gauges, ListedRecord, MAX_ADMIN_BATCH, MAX_AUDIT_ENTRIES, Operator, Page,
-    PurgeResult, Reencryption, Resolution, ResolveResult, Stats, StoreAdmin, resolve_as_admin,
+    PurgeResult, Resolution, ResolveResult, Stats, StoreAdmin, resolve_as_admin,
 };
 pub use clock::{Clock, ManualClock, SystemClock};
 pub use error::StoreError;
+pub use guarantee::Guarantee;
 pub use handle::{CapabilityError, StoreHandle};
 pub use locks::OperationLocks;
 pub use memory::MemoryStore;
 pub use queue::{OperationQueue, QueuedRequest, ReservedOperation, RetrySchedule};
-pub use shadow::{ShadowCount, ShadowStats};
-pub use store::{
-    Claim, ClaimResult, ExpectedRecord, Guarantee, Outcome, RecordSnapshot, Store, SweepStats, WriteResult,
-};
+pub use store::{Claim, ClaimResult, ExpectedRecord, Outcome, RecordSnapshot, Store, SweepStats, WriteResult};

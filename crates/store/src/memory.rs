@@ -2,10 +2,8 @@
 
 mod audit_log;
 mod queue;
-mod shadow;
 mod table;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,12 +15,10 @@ use crate::change::{self, ClaimChange, OutcomeChange};
 use crate::{
     ActionResult, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Cursor,
     Filter, Gauges, Guarantee, ListedRecord, MAX_ADMIN_BATCH, OperationQueue, Operator, Outcome, Page, QueuedRequest,
-    RecordSnapshot, Reencryption, ReservedOperation, Resolution, ResolveResult, RetrySchedule, ShadowCount,
-    ShadowStats, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, SystemClock, WriteResult,
-    resolve_as_admin,
+    RecordSnapshot, ReservedOperation, Resolution, ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError,
+    StoreHandle, SweepStats, SystemClock, WriteResult, resolve_as_admin,
 };
-use shadow::Counts;
-use table::{EncodedResponse, Entry, Table, scope_of};
+use table::{EncodedResponse, Entry, Table};
 
 /// A non-durable store whose records are lost when the process exits.
 ///
@@ -31,13 +27,12 @@ pub struct MemoryStore {
     clock: Arc<dyn Clock>,
     namespace: Namespace,
     table: Mutex<Table>,
-    shadow: Mutex<Counts>,
 }
 
 impl MemoryStore {
     /// Creates an empty store that uses `clock`.
     pub fn new(clock: Arc<dyn Clock>) -> Self {
-        Self { clock, namespace: Namespace::default(), table: Mutex::default(), shadow: Mutex::default() }
+        Self { clock, namespace: Namespace::default(), table: Mutex::default() }
     }
 
     /// Returns an empty store with the same clock that is bound to `namespace` instead of `default`.
@@ -79,7 +74,7 @@ impl MemoryStore {
                     table.queue.remove(id); // The queued request expired with its record.
                 }
                 if let Some(request) = request {
-                    table.queue.add(id, claim.token, request, scope_of(&record), now);
+                    table.queue.add(id, claim.token, request, record.identity.scope().clone(), now);
                 }
                 table.put_claim(id, record);
                 Ok(ClaimResult::Granted { attempt, now })
@@ -177,10 +172,6 @@ impl Store for MemoryStore {
         Ok(self.table.lock().sweep(now, limit))
     }
 
-    async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        Ok(self.table.lock().count_scope(&self.namespace, scope).min(limit))
-    }
-
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         let mut table = self.table.lock();
         for (id, count) in replays {
@@ -194,11 +185,9 @@ impl Store for MemoryStore {
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        Ok(Guarantee {
-            level: GuaranteeLevel::BestEffort,
-            limits: vec!["the `memory:` store loses all records when the process exits".to_owned()],
-            declared: BTreeMap::new(),
-        })
+        let mut guarantee = Guarantee::default();
+        guarantee.limit(GuaranteeLevel::BestEffort, "the `memory:` store loses all records when the process exits");
+        Ok(guarantee)
     }
 
     fn namespace(&self) -> &Namespace {
@@ -264,10 +253,6 @@ impl StoreAdmin for MemoryStore {
         Ok(())
     }
 
-    async fn reencrypt(&self, id: RecordId, update: Reencryption) -> Result<bool, StoreError> {
-        Ok(self.table.lock().reencrypt(id, &update))
-    }
-
     async fn stats(&self) -> Result<Stats, StoreError> {
         let now = self.clock.now();
         Ok(self.table.lock().gauges(now).stats)
@@ -315,15 +300,6 @@ impl OperationQueue for MemoryStore {
         Ok(self.table.lock().queue.get(id).map(|(token, request)| (token, request.clone())))
     }
 
-    async fn replace_request(
-        &self,
-        id: RecordId,
-        queue_token: Token,
-        request: QueuedRequest,
-    ) -> Result<bool, StoreError> {
-        Ok(self.table.lock().queue.replace(id, queue_token, request))
-    }
-
     async fn reserve_except(
         &self,
         scope: &Scope,
@@ -335,17 +311,5 @@ impl OperationQueue for MemoryStore {
 
     async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
         Ok(self.table.lock().queue.bytes(scope))
-    }
-}
-
-#[async_trait]
-impl ShadowStats for MemoryStore {
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        self.shadow.lock().put(owner, counts);
-        Ok(())
-    }
-
-    async fn load_shadow_counts(&self, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        Ok(self.shadow.lock().sums(since))
     }
 }

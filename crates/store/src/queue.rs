@@ -31,8 +31,8 @@ pub trait OperationQueue: Store {
 
     /// Reserves up to `limit` unfinished operations and hides them from later calls for `reserve_for`.
     ///
-    /// Due retries come first, followed by queued operations in an order that is fair across
-    /// scopes. The cost depends on `limit`, not on the backlog. Requests whose record is missing or
+    /// Due retries come first, followed by queued operations, oldest first. A store may order different
+    /// scopes or partitions independently. The cost depends on `limit`, not on the backlog. Requests whose record is missing or
     /// finished are discarded.
     async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError>;
 
@@ -63,15 +63,6 @@ pub trait OperationQueue: Store {
 
     /// Returns an operation's queue token and request without reserving it.
     async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError>;
-
-    /// Replaces the request queued under `queue_token` with a newly encrypted equivalent. Its schedule
-    /// is unchanged. Returns `true` once the write is durable, and `false` if there is no such request.
-    async fn replace_request(
-        &self,
-        id: RecordId,
-        queue_token: Token,
-        request: QueuedRequest,
-    ) -> Result<bool, StoreError>;
 }
 
 /// An opaque serialized request. It contains credentials, so `Debug` prints only its length.

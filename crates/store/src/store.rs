@@ -4,7 +4,6 @@
 //! expires. An expired *claim* leaves its record in place. An expired *record* has outlived its TTL,
 //! so its key can be used again.
 
-use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,11 +11,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncekey_core::record::{Lifetimes, Origin};
 use oncekey_core::{
-    Cause, Event, Fingerprint, GuaranteeLevel, Identity, Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope,
-    State, Timestamp, Token,
+    Cause, Event, Fingerprint, Identity, Namespace, OwnerId, Record, RecordId, RecordedResponse, State, Timestamp,
+    Token,
 };
 
-use crate::{Resolution, ResolveResult, StoreError, StoreHandle};
+use crate::{Guarantee, Resolution, ResolveResult, StoreError, StoreHandle};
 
 /// The storage operations needed to execute and replay requests. A store is shared by all tasks of a
 /// process, and usually by other processes too.
@@ -85,17 +84,10 @@ pub trait Store: Send + Sync + 'static {
     /// database, which deletes them by its own clock. Sweeps neither delete nor report those.
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError>;
 
-    /// Counts the records in a scope, stopping at `limit`. Expired records count until they are swept.
-    ///
-    /// The cost depends only on `limit`, except that the first call may be slow while the store
-    /// builds an index.
-    async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError>;
-
     /// Adds to the replay counts of records, ignoring IDs that do not exist.
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError>;
 
-    /// Resolves a record that is `unknown` or whose claim has expired, without an audit entry. Used
-    /// for probe results.
+    /// Resolves a record that is `unknown` or whose claim has expired, without an audit entry.
     ///
     /// A store that implements [`StoreAdmin`](crate::StoreAdmin) can delegate to
     /// [`resolve_as_admin`](crate::resolve_as_admin).
@@ -104,8 +96,7 @@ pub trait Store: Send + Sync + 'static {
     /// Determines the guarantee level from the store's current settings. The result is not cached.
     async fn guarantee(&self) -> Result<Guarantee, StoreError>;
 
-    /// Returns the namespace that this store is bound to. The store also holds the shadow mode
-    /// records of that namespace; see [`Namespace::contains`].
+    /// Returns the namespace that this store is bound to.
     fn namespace(&self) -> &Namespace;
 
     /// Returns the store's type and location for display, without credentials.
@@ -149,7 +140,7 @@ pub struct Claim {
 impl Claim {
     /// Fails with `Misconfigured` unless a store that is bound to `namespace` may accept this claim.
     pub fn check_namespace(&self, namespace: &Namespace) -> Result<(), StoreError> {
-        if namespace.contains(self.identity.namespace()) {
+        if self.identity.namespace() == namespace {
             return Ok(());
         }
         let (claimed, bound) = (self.identity.namespace().as_str(), namespace.as_str());
@@ -200,7 +191,7 @@ pub struct RecordSnapshot {
 impl RecordSnapshot {
     /// Returns whether a store that is bound to `namespace` may return this record.
     pub fn belongs_to(&self, namespace: &Namespace) -> bool {
-        namespace.contains(self.record.identity.namespace())
+        self.record.identity.namespace() == namespace
     }
 
     /// Returns whether the record is still encrypted because its key is missing or its data is
@@ -243,15 +234,4 @@ pub struct SweepStats {
     pub marked_unknown: u64,
     /// Whether the batch reached its limit, so another should follow immediately.
     pub has_more: bool,
-}
-
-/// The guarantee that a store provides.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Guarantee {
-    /// The guarantee level.
-    pub level: GuaranteeLevel,
-    /// One sentence for each setting that lowers the level below `at_most_once`.
-    pub limits: Vec<String>,
-    /// Settings that the level depends on and that were declared instead of read from the store.
-    pub declared: BTreeMap<&'static str, &'static str>,
 }

@@ -44,8 +44,7 @@ pub struct Options {
 ///
 /// # Effects
 /// An execution takes effect once its body is read and its effect gate is open, even if the client
-/// has disconnected. The probe endpoint `GET /effects/SCOPE/KEY` returns the response of the first
-/// effect, or 404. Probes require HTTP/1.1 and do not count as executions.
+/// has disconnected.
 ///
 /// # Scripting
 /// These request headers control the response. A gate blocks until the test calls
@@ -133,11 +132,6 @@ impl CountingUpstream {
     /// Returns the number of effects for a scope and key.
     pub fn effects(&self, scope: &str, key: &str) -> u32 {
         self.state.effects(scope, key)
-    }
-
-    /// Returns the number of requests to `/effects`.
-    pub fn probes(&self) -> u32 {
-        self.state.probes()
     }
 
     /// Waits until the total number of effects reaches `effects`.

@@ -310,11 +310,6 @@ impl OncekeyBuilder {
         }
 
         let engine = Engine::start(self.store, Arc::new(SystemClock), self.settings).await?;
-        let uses_shadow = routes.iter().any(Route::is_shadow);
-        if uses_shadow && let Err(error) = engine.prepare_shadow().await {
-            engine.shutdown(Duration::ZERO).await;
-            return Err(error.into());
-        }
         let layer = IdempotencyLayer::new(engine.clone(), self.max_buffered)
             .with_operations_path(&self.operations_path)
             .before_enqueue(self.before_enqueue)

@@ -27,6 +27,7 @@ use crate::service::operations::{self, OperationQuery};
 use crate::service::shadow::{self, ShadowContext};
 use crate::service::{InnerService, LayerState, pass_through};
 use crate::telemetry::Observers;
+use crate::telemetry::access_log::AccessLogEntry;
 use crate::telemetry::metrics::{OutcomeLabel, RouteMetrics, UnmatchedKeys};
 use crate::telemetry::spans::RequestSpan;
 
@@ -66,9 +67,11 @@ impl IdempotencyLayer {
             unprotected_metrics: Arc::new(RouteMetrics::unprotected()),
             unmatched_keys: Arc::new(UnmatchedKeys::new()),
             observers: Observers::default(),
+            access_log: false,
             cors: None,
             budget: MemoryBudget::new(max_buffered),
             bodies: Arc::default(),
+            shadow_history: Arc::default(),
             redirects: Arc::new(RecentRedirects::new()),
             operations_path: operations::DEFAULT_PATH.into(),
             before_enqueue: Arc::new(|_: &mut request::Parts| {}),
@@ -80,6 +83,12 @@ impl IdempotencyLayer {
     #[must_use]
     pub fn with_observers(self, observers: Observers) -> Self {
         self.modify(|shared| shared.observers = observers)
+    }
+
+    /// Logs one line for each request, with the target `oncekey::access`.
+    #[must_use]
+    pub fn with_access_log(self, enabled: bool) -> Self {
+        self.modify(|shared| shared.access_log = enabled)
     }
 
     /// See [`OncekeyBuilder::cors`](crate::OncekeyBuilder::cors). `None` adds no CORS headers.
@@ -117,8 +126,7 @@ impl IdempotencyLayer {
     /// Services that are already wrapped keep their routes, so a request never sees the routes change.
     ///
     /// Fails if the store lacks a capability that a route needs. The caller must give every route a
-    /// [scope](crate::Route::scope), run [workers](Idempotency::resume) for asynchronous routes, and
-    /// call [`Engine::prepare_shadow`] for shadow routes.
+    /// [scope](crate::Route::scope) and run [workers](Idempotency::resume) for asynchronous routes.
     pub fn with_routes(&self, routes: Routes) -> Result<Self, RouteError> {
         routes.check_store(&self.shared.engine.store())?;
         Ok(self.modify(|shared| {
@@ -168,13 +176,22 @@ where
     }
 
     fn call(&mut self, request: Request<B>) -> Self::Future {
-        let Some(cors) = self.shared.cors.clone() else { return self.route_request(request) };
+        let access = self.shared.access_log.then(|| Arc::new(AccessLogEntry::new(request.method())));
+        let cors = self.shared.cors.clone();
+        if access.is_none() && cors.is_none() {
+            return self.route_request(request, None);
+        }
         let origin = request.headers().get(ORIGIN).cloned();
         let routes = Arc::clone(&self.shared.routes);
-        let response = self.route_request(request);
+        let response = self.route_request(request, access.clone());
         Box::pin(async move {
             let mut response = response.await?;
-            cors.update(origin.as_ref(), &routes, &mut response);
+            if let Some(cors) = cors {
+                cors.update(origin.as_ref(), &routes, &mut response);
+            }
+            if let Some(access) = access {
+                access.set_status(response.status());
+            }
             Ok(response)
         })
     }
@@ -184,6 +201,7 @@ impl<S> Idempotency<S> {
     fn route_request<B: InnerBody>(
         &mut self,
         request: Request<B>,
+        access: Option<Arc<AccessLogEntry>>,
     ) -> BoxFuture<'static, Result<Response<ResponseBody>, S::Error>>
     where
         S: InnerService,
@@ -197,7 +215,7 @@ impl<S> Idempotency<S> {
         let body = WithoutForgedTrailers::new(body, &shared.routes.auth_headers);
         claim_header::remove(&mut head.headers);
         let path = original_uri(&head).path();
-        let span = RequestSpan::current(&head.method, path, shared.observers.taps());
+        let span = RequestSpan::current(access);
         if let Some(query) = OperationQuery::parse(&head, &shared) {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
             return Box::pin(async move { Ok(shared.serve_operation(head, query).await) });
@@ -212,8 +230,8 @@ impl<S> Idempotency<S> {
         };
         let route = shared.routes.get(route_index);
         if route.is_shadow() {
-            span.mark_shadow(route.name());
-            let context = ShadowContext { shared, route_index, event: span.event().cloned() };
+            span.finish(route.name(), "shadow");
+            let context = ShadowContext { shared, route_index };
             return shadow::handle(inner, head, body, context);
         }
         let is_grpc = grpc::is_grpc(&head.headers);

@@ -50,7 +50,7 @@
 //! The layer emits `tracing` spans with the target [`SPAN_TARGET`](oncekey_engine::SPAN_TARGET) as
 //! children of the current span. It also fills in `oncekey.route`, `oncekey.outcome` and
 //! `oncekey.operation_id` if the current span declares them. Use [`ReplaySpan`] to link a replay to
-//! the original execution, and a [`tap`] to observe requests live.
+//! the original execution.
 //!
 //! # Features
 //!
@@ -83,9 +83,7 @@ pub use response::problem_response;
 pub use route::scope::{InvalidScope, ScopeExtractor};
 pub use route::table::{RouteError, Routes};
 pub use route::{AsyncMode, ResponseOptions, Route};
-pub use service::shadow::NotExecutedFlag;
-pub use telemetry::metrics::outcomes;
+pub use telemetry::Observers;
 pub use telemetry::mismatches::ScopeMismatches;
 pub use telemetry::spans::ReplaySpan;
 pub use telemetry::unmatched::UnmatchedPath;
-pub use telemetry::{Observers, tap};

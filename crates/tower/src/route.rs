@@ -11,7 +11,6 @@ use http::{HeaderMap, HeaderName, Method, Uri, request};
 use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, StatusSet};
 use oncekey_core::problem::ProblemFormat;
 use oncekey_core::{KeyFormat, KeySource, Recipe};
-use oncekey_engine::Probe;
 
 use crate::route::scope::ScopeExtractor;
 
@@ -52,7 +51,6 @@ pub struct Route {
     pub(crate) forward_key_as: Vec<HeaderName>,
     pub(crate) policy: Arc<Policy>,
     pub(crate) response_options: ResponseOptions,
-    pub(crate) probe: Option<Probe>,
     pub(crate) async_mode: AsyncMode,
     shadow: bool,
 }
@@ -74,7 +72,6 @@ impl Route {
             forward_key_as: Vec::new(),
             policy: Arc::default(),
             response_options: ResponseOptions::default(),
-            probe: None,
             async_mode: AsyncMode::Never,
             shadow: false,
         }
@@ -240,11 +237,6 @@ impl Route {
     /// Customizes the responses that oncekey generates.
     pub fn response_options(self, response_options: ResponseOptions) -> Self {
         Self { response_options, ..self }
-    }
-
-    /// Sets the callback that [`OnUnknown::Probe`] uses to look up an unknown outcome.
-    pub fn probe(self, probe: Probe) -> Self {
-        Self { probe: Some(probe), ..self }
     }
 
     /// Lets the handler commit its response together with its rows, in its own PostgreSQL transaction.

@@ -55,9 +55,11 @@ pub(crate) struct LayerState {
     pub(crate) unprotected_metrics: Arc<RouteMetrics>,
     pub(crate) unmatched_keys: Arc<UnmatchedKeys>,
     pub(crate) observers: Observers,
+    pub(crate) access_log: bool,
     pub(crate) cors: Option<Cors>,
     pub(crate) budget: MemoryBudget,
     pub(crate) bodies: Arc<SharedBodies>,
+    pub(crate) shadow_history: Arc<shadow::History>,
     pub(crate) redirects: Arc<RecentRedirects>,
     /// The path prefix of the operation status endpoints.
     pub(crate) operations_path: Arc<str>,

@@ -61,9 +61,8 @@ function renderGateway({ status, metrics, unmatched, mismatches }) {
 async function refreshRecords() {
   if (isLoadingRecords || !gateway?.status) return;
   isLoadingRecords = true;
-  const { namespace } = gateway.status;
-  searchIfNeeded(namespace);
-  records = await loadAttentionRecords(namespace).catch((error) => ({ error }));
+  searchIfNeeded();
+  records = await loadAttentionRecords().catch((error) => ({ error }));
   isLoadingRecords = false;
   renderAttention(gateway, records);
 }

@@ -2,7 +2,7 @@
 
 import { get } from "/dashboard/api.js";
 import { openBulkDialog } from "/dashboard/change.js";
-import { badge, button, byId, clipped, element, formValues, numberCell, relativeTime, requestLine } from "/dashboard/dom.js";
+import { button, byId, clipped, element, formValues, numberCell, relativeTime, requestLine } from "/dashboard/dom.js";
 import { openRecord, stateBadge } from "/dashboard/record.js";
 
 const PAGE_SIZE = 20;
@@ -12,8 +12,6 @@ export const STUCK_AFTER = "10m";
 
 /** The current search as `{ filter, cursor, failed }`, or null before the first one. */
 let current = null;
-/** The gateway's namespace. Any other record in a list belongs to shadow mode. */
-let ownNamespace = null;
 let onChanged = null;
 
 function listRecords(filter, limit) {
@@ -21,11 +19,11 @@ function listRecords(filter, limit) {
   return get(`/api/records?${new URLSearchParams(params)}`);
 }
 
-/** Loads unknown outcomes and long-running operations. Records of shadow mode never need action. */
-export async function loadAttentionRecords(namespace) {
+/** Loads unknown outcomes and long-running operations. */
+export async function loadAttentionRecords() {
   const [unknown, stuck] = await Promise.all([
-    listRecords({ namespace, state: "unknown" }, MAX_ATTENTION_RECORDS),
-    listRecords({ namespace, state: "processing", older_than: STUCK_AFTER }, MAX_ATTENTION_RECORDS),
+    listRecords({ state: "unknown" }, MAX_ATTENTION_RECORDS),
+    listRecords({ state: "processing", older_than: STUCK_AFTER }, MAX_ATTENTION_RECORDS),
   ]);
   return { unknown, stuck };
 }
@@ -33,12 +31,9 @@ export async function loadAttentionRecords(namespace) {
 /** Returns a table row with the columns State, Request, Result, Scope, Key and Claimed. */
 export function summaryRow(record) {
   const open = button(stateBadge(record), () => openRecord(record.id, onChanged), { class: "plain", "data-id": record.id });
-  const isShadow = ownNamespace !== null && record.namespace !== ownNamespace;
-  // Shadow mode stores a placeholder instead of the real response.
-  const status = isShadow ? null : record.response_status;
-  const result = record.cause ? element("span", record.cause, { class: "error" }) : String(status ?? "–");
+  const result = record.cause ? element("span", record.cause, { class: "error" }) : String(record.response_status ?? "–");
   return element("tr", [
-    element("td", isShadow ? [open, " ", badge("shadow", "neutral")] : open),
+    element("td", open),
     element("td", requestLine(record)),
     element("td", result),
     element("td", clipped(record.scope)),
@@ -62,8 +57,7 @@ function search() {
 }
 
 /** Runs the first search, and repeats one that failed while the store or the gateway was unavailable. */
-export function searchIfNeeded(namespace) {
-  ownNamespace = namespace;
+export function searchIfNeeded() {
   if (current === null) search();
   else if (current.failed) loadPage();
 }

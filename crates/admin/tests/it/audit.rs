@@ -115,8 +115,7 @@ async fn supports_filters_and_pagination() {
         (format!("id={}", ids[2]), 1),
         ("key=k-1".to_owned(), 1),
         ("scope=acc-1".to_owned(), 5),
-        ("scope=acc-1&key=k-1&namespace=default".to_owned(), 1),
-        ("namespace=staging".to_owned(), 0),
+        ("scope=acc-1&key=k-1".to_owned(), 1),
         ("scope=acc-1'--".to_owned(), 0),
     ] {
         assert_eq!(audit_entries(&fixture, &query).await.len(), expected, "{query}");

@@ -92,7 +92,6 @@ async fn validates_filter_and_requires_explicit_all() {
     for (filter, hint) in [
         (json!({}), "\"all\": true"),
         (json!({"filter": {}}), "\"all\": true"),
-        (json!({"filter": {"namespace": "default"}}), "\"all\": true"),
         (json!({"filter": null, "all": false}), "\"all\": true"),
         (json!({"filter": {"scope": ""}}), "`filter.scope` is empty"),
         (json!({"filter": {"scope": "a\0b"}}), "NUL"),

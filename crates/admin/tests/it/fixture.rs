@@ -88,7 +88,6 @@ fn node_hooks(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBo
         unmatched: Box::new(|| {
             vec![UnmatchedPath { method: "POST".to_owned(), path: "/coupons".to_owned(), count: 2, idle_seconds: 7 }]
         }),
-        tap: crate::tap::fake_source(),
     }
 }
 

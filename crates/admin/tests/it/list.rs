@@ -35,8 +35,7 @@ async fn applies_filters_and_ignores_empty_values() {
         ("route=%2Forders", vec!["timed-out", "running", "old"]),
         ("route=*", vec![]),
         ("older_than=10s", vec!["old"]),
-        ("namespace=default&key=old", vec!["old"]),
-        ("namespace=staging", vec![]),
+        ("key=old", vec!["old"]),
     ];
     for (query, expected) in cases {
         assert_eq!(keys(&fixture, query).await, expected, "{query}");

@@ -13,4 +13,3 @@ mod json;
 mod list;
 mod listener;
 mod openapi;
-mod tap;

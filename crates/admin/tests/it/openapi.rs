@@ -108,25 +108,6 @@ async fn responses_match_schemas() {
     }
 }
 
-#[tokio::test]
-async fn tap_lines_match_schema() {
-    let fixture = fixture().await;
-    let document = document(&fixture).await;
-    let schema = &document["paths"]["/api/tap"]["get"]["responses"]["200"]["content"]["application/x-ndjson"]["schema"];
-    let response = fixture.get("/api/tap").await;
-    let mut lines: Vec<Value> = response.text().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-    for line in &lines {
-        assert_valid(&document, schema, line, "a line without an identity");
-    }
-    let event = &mut lines[0];
-    for name in ["id", "namespace", "scope", "scope_source", "key"] {
-        event[name] = json!("a");
-    }
-    assert_valid(&document, schema, event, "an event with an identity");
-    event["extra"] = json!(1);
-    assert!(validate(&document, schema, event).is_err(), "flattened schemas also reject undescribed members");
-}
-
 /// Validates a value against the subset of JSON Schema that the document uses.
 fn assert_valid(document: &Value, schema: &Value, value: &Value, context: &str) {
     if let Err(error) = validate(document, schema, value) {

@@ -33,8 +33,7 @@ pub(crate) async fn list(store: &dyn StoreAdmin, filter: &Filter, console: &mut 
         console.print(&format!("{opening}{JSON_CLOSING}\n"))?;
     } else if is_empty {
         // Mention the namespace: the user may be searching the default one by accident.
-        let suffix = filter.namespace.as_ref().map(|name| format!(" in the namespace `{name}`")).unwrap_or_default();
-        console.note(&format!("No record matches{suffix}."));
+        console.note(&format!("No record matches in the namespace `{}`.", store.namespace().as_str()));
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 use oncekey_admin::view::StatsView;
 use oncekey_admin::{SweepView, store_now};
 use oncekey_config::RouteConfig;
+use oncekey_core::GuaranteeLevel;
 use oncekey_gateway::guarantee_levels;
 use oncekey_store::{Operator, StoreAdmin, StoreError};
 
@@ -42,10 +43,11 @@ async fn sweep_all(store: &dyn StoreAdmin, totals: &mut SweepView) -> Result<(),
 pub(crate) async fn stats(
     store: &dyn StoreAdmin,
     routes: &[RouteConfig],
+    assumed: Option<GuaranteeLevel>,
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
     let stats = store.stats().await?;
-    let guarantee = store.guarantee().await?;
+    let guarantee = store.guarantee().await?.assume(assumed);
     let levels = guarantee_levels(routes, &guarantee);
     let view = StatsView::new(stats, &levels, store.describe(), env!("CARGO_PKG_VERSION"));
     if console.json {
@@ -69,8 +71,8 @@ fn render_table(view: &StatsView) -> String {
     for (route, level) in &view.route_guarantees {
         add_row(&format!("guarantee for {}", escape(route)), level);
     }
-    for (setting, value) in &view.declared {
-        add_row(&format!("declared {setting}"), value);
+    if view.assumed {
+        add_row("assumed", "yes");
     }
     for route in &view.shadow {
         add_row("shadow route", &escape(route));

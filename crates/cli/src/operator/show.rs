@@ -18,10 +18,9 @@ pub(crate) async fn show(
     with_response: bool,
     console: &mut Console<'_>,
 ) -> Result<(), CliError> {
-    let namespace = Some(store.namespace().as_str().to_owned());
     let id = match id {
         Some(id) => id,
-        None => find_unique(store, &Filter { namespace, scope, key, ..Filter::default() }).await?,
+        None => find_unique(store, &Filter { scope, key, ..Filter::default() }).await?,
     };
     let (record, snapshot) = read_record(store, id).await?;
     let filter = AuditFilter { id: Some(id), ..AuditFilter::default() };

@@ -4,7 +4,6 @@ mod audit_log;
 mod changes;
 mod maintenance;
 mod queries;
-mod shadow_report;
 
 use std::sync::Arc;
 

@@ -91,7 +91,7 @@ async function rendersUntrustedContentAsText(page) {
 
 async function purgesRecord(page) {
   await search(page, "acc-purge");
-  await page.locator("#records tbody button").click();
+  await page.locator("#records tbody tr", { hasText: "acc-purge" }).getByRole("button").click();
   await page.locator("#purge").click();
   await page.locator("#change-effect", { hasText: "as a new operation" }).waitFor();
   await page.locator("#change-apply").click();

@@ -133,17 +133,18 @@ fn missing_secret_warns_in_check_config_and_fails_serve() {
 }
 
 #[test]
-fn missing_probe_secret_warns_in_check_config() {
+fn missing_secret_warns_in_check_config() {
     let directory = tempfile::tempdir().expect("create temp dir");
-    let probe = "[[route]]\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{scope}/{key}\"\n\
-                 probe_headers = { Authorization = \"env:PROBE_TOKEN\" }\n";
-    let file = write_file(directory.path(), "oncekey.toml", probe);
+    let file = write_file(directory.path(), "oncekey.toml", "[admin]\ntoken = \"env:ADMIN_TOKEN\"\n");
     let checked = run(&["check-config", &file]);
     assert_eq!(checked.status.code(), Some(0));
     let warning = stderr(&checked);
-    assert!(warning.starts_with(&format!("warning: {file}:4:17: route.probe_headers: ")), "{warning}");
-    assert!(warning.ends_with("PROBE_TOKEN is not set; `serve` needs it\n"), "{warning}");
-    assert_eq!(stderr(&run_with_env(&["check-config", &file], &[("PROBE_TOKEN", "Bearer t")])), "");
+    assert!(warning.starts_with(&format!("warning: {file}:2:9: admin.token: ")), "{warning}");
+    assert!(warning.ends_with("ADMIN_TOKEN is not set; `serve` needs it\n"), "{warning}");
+    assert_eq!(
+        stderr(&run_with_env(&["check-config", &file], &[("ADMIN_TOKEN", "a-sufficiently-long-admin-token")])),
+        ""
+    );
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! End-to-end gateway tests over real sockets. See `faults` for crashes, pauses and network failures.
 
+mod access_log;
 mod admin;
 mod applications;
 mod async_operations;
@@ -40,7 +41,6 @@ mod startup;
 mod store_connections;
 mod stored_formats;
 mod supervision;
-mod tap;
 mod tls;
 mod traces;
 mod unknowns;

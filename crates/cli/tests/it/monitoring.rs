@@ -152,7 +152,7 @@ fn markdown_files(directory: &Path) -> Vec<PathBuf> {
 
 /// Distinguishes metrics and recording rules from other names that start with `oncekey`.
 fn is_metric_name(name: &str) -> bool {
-    const SQL_NAMES: [&str; 2] = ["oncekey_schema", "oncekey_shadow_counts"];
+    const SQL_NAMES: [&str; 1] = ["oncekey_schema"];
     let crate_directory = name.trim_start_matches("oncekey_").replace('_', "-");
     let is_rust_path = name.contains("::") || repo_path("crates").join(crate_directory).is_dir();
     let is_prefix = name.ends_with('_');
@@ -163,12 +163,10 @@ fn is_metric_name(name: &str) -> bool {
 
 #[tokio::test]
 async fn docs_reference_existing_metrics() {
-    // Exported only if a store setting is declared.
-    const CONDITIONAL_METRIC: &str = "oncekey_guarantee_assumed";
     let (exposition, _) = Exposition::scrape_gateway().await;
     let rules = read_file("deploy/prometheus/rules.yml") + &read_file("deploy/prometheus/parameters.yml");
     let recorded: BTreeSet<_> = values_after(&rules, "- record: ").into_iter().collect();
-    let exists = |name: &str| exposition.has(name) || recorded.contains(name) || name == CONDITIONAL_METRIC;
+    let exists = |name: &str| exposition.has(name) || recorded.contains(name);
     let mut pages = markdown_files(&repo_path("docs"));
     pages.push(repo_path("README.md"));
     let mut unknown = Vec::new();

@@ -11,7 +11,7 @@ use toml::Value;
 use super::{load_error, load_with};
 use crate::layers::{Level, SETTINGS, Setting};
 use crate::overrides::variables;
-use crate::{ConfigSource, Environment, LoadedConfig, Purpose, Sources, is_redis_setting, resolve};
+use crate::{ConfigSource, Environment, LoadedConfig, Purpose, Sources, resolve};
 
 /// Loads settings without validating combinations.
 fn load_without_cross_checks(file: &str, environment: Environment) -> LoadedConfig {
@@ -136,7 +136,7 @@ fn ranges_are_inclusive_and_enforced() {
 #[test]
 fn every_numeric_setting_changes_the_config() {
     let load = |line: &str| {
-        let file = format!("auth.url = 'http://auth'\njwt.jwks = 'file:keys'\ndefaults.on_unknown = 'probe'\n{line}");
+        let file = format!("auth.url = 'http://auth'\njwt.jwks = 'file:keys'\n{line}");
         format!("{:?}", load_without_cross_checks(&file, Environment::default()).config)
     };
     let unchanged = load("");
@@ -144,25 +144,6 @@ fn every_numeric_setting_changes_the_config() {
         let Some([_, max]) = limits(setting) else { continue };
         let line = format!("{} = {}", setting.level.qualify(setting.name), to_value(&max));
         assert_ne!(load(&line), unchanged, "{line}");
-    }
-}
-
-#[test]
-fn declared_values_reach_the_matching_store() {
-    for setting in SETTINGS.iter() {
-        let Some(name) = setting.name.strip_prefix("declare.") else { continue };
-        for word in allowed_values(setting).split(", ") {
-            let config =
-                load_without_cross_checks(&format!("declare.{name} = '{word}'"), Environment::default()).config;
-            let value = config.store.declared[name];
-            assert_eq!(value, word);
-            let postgres = oncekey_store_postgres::PostgresOptions::from_url("postgres://host")
-                .unwrap()
-                .with_declared(name, value);
-            let redis = oncekey_store_redis::RedisOptions::from_url("redis://host").unwrap().with_declared(name, value);
-            assert_eq!(postgres.is_ok(), !is_redis_setting(name), "{name} = {value}");
-            assert_eq!(redis.is_ok(), is_redis_setting(name), "{name} = {value}");
-        }
     }
 }
 

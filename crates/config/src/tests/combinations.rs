@@ -4,8 +4,6 @@
 //! `SOURCE: SETTING: MESSAGE`, where the source is `oncekey.toml:LINE:COLUMN`, or `default` for a
 //! built-in value. `docs/configuration.md` describes the settings and their defaults.
 
-use std::time::Duration;
-
 use oncekey_core::policy::OnUnknown;
 use oncekey_tower::Route;
 
@@ -45,14 +43,6 @@ fn invalid_combinations_are_rejected() {
             "oncekey.toml:1:12: upstream: points to the gateway's own `listen` address, which would cause a loop",
         ),
         (
-            "[declare]\nstandbys = \"none\"",
-            "oncekey.toml:2:12: declare.standbys: only applies to a postgres:// store, but the store is sqlite:oncekey.db, which needs no declarations",
-        ),
-        (
-            "store = \"postgres://db/x\"\n[declare]\nstandbys = \"synchronous\"\nsynchronous_commit = \"local\"",
-            "oncekey.toml:3:12: declare.standbys: \"synchronous\" contradicts `synchronous_commit` = \"local\", which does not wait for standbys; allowed with it: none, asynchronous",
-        ),
-        (
             "[[route]]\nkey_header = \"X-Account-Id\"",
             "default: route.scope: the key header cannot also be a scope source",
         ),
@@ -71,22 +61,6 @@ fn invalid_combinations_are_rejected() {
         (
             "[[route]]\nscope = [\"header:X-A\"]\nforward_key_as = [\"X-B\", \"X-A\"]",
             "oncekey.toml:3:18: route.forward_key_as: must not include the scope header, which is forwarded unchanged",
-        ),
-        (
-            "[[route]]\non_unknown = \"probe\"",
-            "oncekey.toml:2:14: route.on_unknown: \"probe\" needs `probe_url`; allowed without it: hold, retry",
-        ),
-        (
-            "[[route]]\non_unknown = \"retry\"\nprobe_url = \"http://api/{key}\"",
-            "oncekey.toml:3:13: route.probe_url: requires `on_unknown = \"probe\"`",
-        ),
-        (
-            "[defaults]\nprobe_settle = \"1h\"\n[[route]]\n[[route]]\npath = \"/a\"",
-            "oncekey.toml:2:16: defaults.probe_settle: requires `on_unknown = \"probe\"`",
-        ),
-        (
-            "[[route]]\nprobe_headers = { X-A = \"a\" }",
-            "oncekey.toml:2:17: route.probe_headers: requires `on_unknown = \"probe\"`",
         ),
         (
             "[defaults]\nrequire = \"at_most_once\"\n[[route]]\non_unknown = \"retry\"",
@@ -122,47 +96,14 @@ fn invalid_combinations_are_rejected() {
 }
 
 #[test]
-fn default_probe_may_apply_to_some_routes() {
-    let text = r#"
-        [defaults]
-        probe_url = "http://api/{scope}/{key}"
-        probe_headers = { Authorization = "env:T", X-A = "a b" }
-
-        [[route]]
-        path = "/a"
-        on_unknown = "probe"
-        probe_settle = "1h"
-
-        [[route]]
-        path = "/b"
-        max_attempts = 7
-        trust_outcome = true
-    "#;
-    let mut loaded = load_file(text).expect("valid config");
-    assert_eq!(loaded.warnings.len(), 0);
-    let routes = &loaded.config.routes;
+fn recovery_settings_apply_to_their_route() {
+    let text =
+        "[[route]]\npath = '/a'\non_unknown = 'retry'\n[[route]]\npath = '/b'\nmax_attempts = 7\ntrust_outcome = true";
+    let routes = load_file(text).expect("valid config").config.routes;
     let policy = |index: usize| routes[index].route.get_policy();
-    assert_eq!(policy(0).on_unknown, OnUnknown::Probe { settle: Duration::from_hours(1) });
+    assert_eq!(policy(0).on_unknown, OnUnknown::Retry);
     assert_eq!((policy(1).on_unknown, policy(1).max_attempts), (OnUnknown::Hold, 7));
     assert!(policy(1).recording.trust_outcome && !policy(0).recording.trust_outcome);
-    assert!(routes[0].probe.is_some() && routes[1].probe.is_none());
-
-    let error = loaded.resolve_probe_headers(&Environment::default()).expect_err("the secret is missing").to_string();
-    assert_eq!(error, "oncekey.toml:4:25: defaults.probe_headers: `authorization`: T is not set");
-    loaded.resolve_probe_headers(&Environment::from([("T", "Bearer s3cret")])).expect("secret is set");
-    let headers = &loaded.config.routes[0].probe.as_ref().expect("route has a probe").resolved_headers;
-    assert_eq!((headers["authorization"].as_bytes(), headers["x-a"].as_bytes()), (&b"Bearer s3cret"[..], &b"a b"[..]));
-    assert!(headers["authorization"].is_sensitive());
-    assert!(!format!("{:?}", loaded.config).contains("s3cret"));
-    assert!(!loaded.to_toml().contains("s3cret"));
-}
-
-#[test]
-fn probe_settle_defaults_to_upstream_timeout() {
-    let text =
-        "[defaults]\nupstream_timeout = \"7m\"\non_unknown = \"probe\"\nprobe_url = \"http://api/{operation_id}\"\n";
-    let config = load_file(text).expect("valid config").config;
-    assert_eq!(config.routes[0].route.get_policy().on_unknown, OnUnknown::Probe { settle: Duration::from_mins(7) });
 }
 
 #[test]
@@ -264,15 +205,6 @@ fn risky_settings_produce_warnings() {
         (
             "[defaults]\non_unknown = \"retry\"\nmax_attempts = 1",
             "oncekey.toml:3:16: defaults.max_attempts: 1 allows no further execution after an unknown outcome",
-        ),
-        (
-            "[defaults]\non_unknown = \"probe\"\nprobe_url = \"http://api/{key}\"",
-            "oncekey.toml:3:13: defaults.probe_url: has no {scope} placeholder: scopes that use the same key could receive each other's responses",
-        ),
-        (
-            "[defaults]\non_unknown = \"probe\"\nprobe_url = \"http://api/{scope}/{key}\"\nprobe_settle = \"9m\"",
-            "oncekey.toml:4:16: defaults.probe_settle: shorter than `upstream_timeout`: a 404 may be trusted while the \
-             execution is still running",
         ),
         (
             "[defaults]\nretry_status = [200, 504]\nunknown_status = [504]",

@@ -23,13 +23,10 @@ const CASES: &[(&str, &str)] = &[
     ("admin = \"127.0.0.1:1\"", "1:9: admin: expected a table; allowed in it: listen, token, read_token"),
     ("[tls]\nkeys = 1", "2:1: tls.keys: no such setting; did you mean `key`?"),
     ("[encryption]\nkeys = []", "2:8: encryption.keys: the list is empty; allowed: a list of env:NAME, file:PATH"),
+    ("[client_cert]\ndurability = \"always\"", "2:1: client_cert.durability: no such setting; allowed here: ca"),
     (
-        "[declare]\ndurability = \"always\"",
-        "2:1: declare.durability: no such setting; allowed here: fsync, full_page_writes, synchronous_commit, standbys, maxmemory_policy, appendonly, appendfsync",
-    ),
-    (
-        "[declare]\nstandbys = \"sync\"",
-        "2:12: declare.standbys: `sync` is not a valid value; allowed: none, synchronous, asynchronous",
+        "[encryption]\nunencrypted = \"sync\"",
+        "2:15: encryption.unencrypted: `sync` is not a valid value; allowed: read, refuse",
     ),
     ("[defaults]\nfingerprint = []", "2:15: defaults.fingerprint: expected a table; allowed in it: ignore, headers"),
     (
@@ -343,8 +340,6 @@ fn errors_never_include_secrets() {
         "store = \"s3cret\"",
         "admin = 's3cret'",
         "encryption.keys = 's3cret'",
-        "defaults.probe_headers = 'Authorization: s3cret'",
-        "defaults.probe_headers.Authorization = 's3cret'",
         "upstream = \"http://me:s3cret@api\"",
         "upstream = \"https://me:s3cret@api\"",
         "[admin]\ntoken = \"s3cret\"",

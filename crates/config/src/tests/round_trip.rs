@@ -55,10 +55,7 @@ fingerprint = { ignore = [], headers = [] }
 [[route]]
 scope = ["jwt:sub", "client-cert"]
 stream = true
-on_unknown = "probe"
-probe_url = "https://api.example/{scope}/{key}"
-probe_headers = { X-Asks = "oncekey", Authorization = "env:PROBE_TOKEN" }
-probe_settle = "20m"
+on_unknown = "retry"
 forward_key_as = ["Idempotence-Key"]
 "#;
 

@@ -144,7 +144,7 @@ fn pattern(name: &str) -> Option<&'static str> {
     Some(match name {
         "listen" | "admin.listen" => r"^([0-9.]+|\[.+\]):[0-9]+$",
         "upstream" => r"^\s*([Hh][Tt][Tt][Pp][Ss]?://|unix:).",
-        "auth.url" | "probe_url" => r"^\s*[Hh][Tt][Tt][Pp][Ss]?:.",
+        "auth.url" => r"^\s*[Hh][Tt][Tt][Pp][Ss]?:.",
         "store" => "^(memory:$|(sqlite|postgres(ql)?|(redis|valkey)[a-z+-]*|env|file):.)",
         "redis_lock" => "^((redis|valkey)[a-z+-]*|env|file):.",
         "namespace" => "^[A-Za-z0-9._-]{1,64}$",
@@ -291,7 +291,7 @@ fn schema_and_parser_reject_mistakes() {
         "store_connections = 1001",
         "auto_migrate = 'yes'",
         "admin.token = 'inline-secret'",
-        "declare.fsync = true",
+        "assume_guarantee = true",
         "defaults.key = 'requird'",
         "defaults.scope = 'authorization'",
         "defaults.scope = []",

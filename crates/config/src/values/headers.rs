@@ -6,7 +6,6 @@ use serde::Deserializer;
 use toml::Value;
 
 use super::{as_str, deserialize_string, deserialize_value, parse_list, wrong_type};
-use crate::probe::{HeaderSource, ProbeHeaders};
 
 fn is_framing(name: &str) -> bool {
     matches!(name, "connection" | "keep-alive" | "proxy-connection" | "upgrade")
@@ -115,21 +114,4 @@ pub(crate) fn response<'de, D: Deserializer<'de>>(de: D) -> Result<HeaderMap, D:
         _ => Err(wrong_type(value, "a table or a list")),
     });
     headers.map(HeaderMap::from_iter)
-}
-
-/// Parses `probe_headers`, which are sent when asking the upstream about an unknown outcome. The value
-/// of a credential header must be an `env:` or `file:` reference.
-pub(crate) fn probe<'de, D: Deserializer<'de>>(de: D) -> Result<ProbeHeaders, D::Error> {
-    let parse = |name: &str, text: &str| {
-        let header =
-            parse_unreserved(name, |name| name == "accept-encoding" || (is_reserved(name) && !is_credential(name)))?;
-        let source = if text.starts_with("env:") || text.starts_with("file:") || is_credential(header.as_str()) {
-            HeaderSource::Secret(text.parse().map_err(|error| format!("`{name}`: {error}"))?)
-        } else {
-            HeaderSource::Literal(parse_value(name, text)?)
-        };
-        Ok((header, source))
-    };
-    let allowed = "a table of header names and values; a value may be env:NAME or file:PATH";
-    deserialize_value(de, allowed, |value| parse_table(value, parse)).map(ProbeHeaders)
 }

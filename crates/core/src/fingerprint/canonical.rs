@@ -15,7 +15,7 @@ use super::encoder::Encoder;
 use super::json::Document;
 use super::media_type::MediaType;
 use super::multipart::{self, Part};
-use super::pairs::{Pairs, by_list, by_name};
+use super::pairs::Pairs;
 use super::recipe::{Encoding, Recipe};
 use crate::normalize_path;
 
@@ -102,15 +102,13 @@ impl<'a> CanonicalRequest<'a> {
         };
         let query = request.query.unwrap_or_default().as_bytes();
         let (query, content) = match recipe.encoding {
-            Encoding::V1 => (Pairs::parse(query, by_name), content_v1(request, &media_type)),
-            Encoding::WithoutPayload => (Pairs::parse(b"", by_name), Content::Raw(RawBody::default())),
-            Encoding::V2 | Encoding::V3 | Encoding::Encrypted(_) => {
-                let query = Pairs::parse(query, by_list).without(|name| recipe.ignores_query_parameter(name));
-                (query, content_v2(request, &media_type, recipe))
+            Encoding::WithoutPayload => (Pairs::parse(b""), Content::Raw(RawBody::default())),
+            Encoding::V3 | Encoding::Encrypted(_) => {
+                let query = Pairs::parse(query).without(|name| recipe.ignores_query_parameter(name));
+                (query, parse_content(request, &media_type, recipe))
             }
         };
-        let covers_overrides = matches!(recipe.encoding, Encoding::V3 | Encoding::WithoutPayload);
-        let overrides = METHOD_OVERRIDES.iter().filter(|name| covers_overrides && request.headers.contains_key(*name));
+        let overrides = METHOD_OVERRIDES.iter().filter(|name| request.headers.contains_key(*name));
         Self {
             recipe,
             method: request.method,
@@ -129,11 +127,8 @@ impl<'a> CanonicalRequest<'a> {
 
     /// Computes the fingerprint.
     pub fn fingerprint(&self) -> Fingerprint {
-        let mut encoder = Encoder::new(match self.recipe.encoding {
-            Encoding::V1 => "oncekey/fingerprint/v1",
-            // Later versions select other inputs but encode them in the same way.
-            _ => "oncekey/fingerprint/v2",
-        });
+        // The label is part of every stored digest, so it does not follow the version of the recipe.
+        let mut encoder = Encoder::new("oncekey/fingerprint/v2");
         encoder.bytes(self.method.as_str().as_bytes());
         encoder.bytes(self.path.as_bytes());
         encode_pairs(&self.query, &mut encoder);
@@ -148,18 +143,7 @@ impl<'a> CanonicalRequest<'a> {
     }
 }
 
-fn content_v1<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>) -> Content<'a> {
-    let bytes = request.body.raw();
-    if media_type.is_json()
-        && !request.body.is_encoded()
-        && let Some(document) = Document::parse(bytes, &[])
-    {
-        return Content::Json(document);
-    }
-    Content::Raw(RawBody { bytes, ..RawBody::default() })
-}
-
-fn content_v2<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>, recipe: &Recipe) -> Content<'a> {
+fn parse_content<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>, recipe: &Recipe) -> Content<'a> {
     // Only a multipart body needs the whole header, which contains its boundary.
     let content_type =
         if media_type.is_multipart() { request.headers.get(CONTENT_TYPE).map(HeaderValue::as_bytes) } else { None };
@@ -173,7 +157,7 @@ fn content_v2<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>, recipe
     let parsed = if media_type.is_json() {
         Document::parse(body, recipe.ignored_pointers()).map(Content::Json)
     } else if media_type.is("application/x-www-form-urlencoded") {
-        Some(Content::Form(Pairs::parse(body, by_list).without(|name| recipe.ignores_form_field(name))))
+        Some(Content::Form(Pairs::parse(body).without(|name| recipe.ignores_form_field(name))))
     } else if media_type.is("multipart/form-data") {
         content_type.and_then(|content_type| multipart::parse(content_type, body)).map(|mut parts| {
             parts.retain(|part| !recipe.ignores_form_field(part.name));

@@ -77,11 +77,6 @@ impl<'a> Body<'a> {
         self.raw
     }
 
-    /// Whether the request declares a coding other than `identity`.
-    pub(super) const fn is_encoded(&self) -> bool {
-        !matches!(self.decoded, DecodedBody::Identity)
-    }
-
     /// Returns the decoded bytes, or `None` if decoding failed.
     pub(super) fn decoded(&self) -> Option<&[u8]> {
         match &self.decoded {

@@ -11,6 +11,7 @@ use super::json::difference::diff_json;
 use super::media_type::MediaType;
 use super::multipart::Part;
 use super::pairs::Pairs;
+use super::pairs::sort_key;
 use crate::json_text::write_string;
 
 /// Number of raw bytes to show, starting at the first difference.
@@ -58,7 +59,7 @@ fn diff_pairs(part: &'static str, left: &Pairs, right: &Pairs, diffs: &mut Vec<D
     let mut by_name: BTreeMap<_, [Vec<_>; 2]> = BTreeMap::new();
     for (side, pairs) in [left, right].into_iter().enumerate() {
         for (full_name, value) in pairs.iter() {
-            let name = pairs.sort_key(full_name);
+            let name = sort_key(full_name);
             let member = &full_name[name.len()..];
             by_name.entry(name).or_default()[side].push((member, value));
         }

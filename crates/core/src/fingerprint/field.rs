@@ -7,7 +7,7 @@ use http::header::CONTENT_TYPE;
 
 use super::canonical::RequestParts;
 use super::media_type::MediaType;
-use super::pairs::{Pairs, by_name};
+use super::pairs::Pairs;
 use super::pointer::{Pointer, PointerError};
 use super::{json, multipart};
 use crate::KeyError;
@@ -100,7 +100,7 @@ fn read_form(request: &RequestParts<'_>, body: &[u8], name: &str) -> Result<Opti
 }
 
 fn read_pair(encoded: &[u8], name: &str) -> Result<Option<String>, KeyError> {
-    single_value(Pairs::parse(encoded, by_name).iter(), name)
+    single_value(Pairs::parse(encoded).iter(), name)
 }
 
 fn single_value<'a>(pairs: impl Iterator<Item = (&'a [u8], &'a [u8])>, name: &str) -> Result<Option<String>, KeyError> {

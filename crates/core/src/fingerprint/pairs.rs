@@ -9,19 +9,10 @@
 pub(super) struct Pairs {
     buffer: Vec<u8>,
     sorted: Vec<Pair>,
-    key_fn: SortKeyFn,
 }
 
-/// Extracts the sort key from a name.
-pub(super) type SortKeyFn = fn(&[u8]) -> &[u8];
-
-/// Sorts by the whole name.
-pub(super) const fn by_name(name: &[u8]) -> &[u8] {
-    name
-}
-
-/// Sorts by the name up to and including the first `[]`.
-pub(super) fn by_list(name: &[u8]) -> &[u8] {
+/// Returns the name up to and including the first `[]`.
+pub(super) fn sort_key(name: &[u8]) -> &[u8] {
     let list = name.windows(2).position(|pair| pair == b"[]");
     list.map_or(name, |offset| &name[..offset + 2])
 }
@@ -46,26 +37,22 @@ impl Pair {
 
 impl Pairs {
     /// Parses `raw`. A pair without `=` has an empty value. Empty segments are skipped.
-    pub(super) fn parse(raw: &[u8], key_fn: SortKeyFn) -> Self {
+    pub(super) fn parse(raw: &[u8]) -> Self {
         let mut buffer = Vec::with_capacity(raw.len());
         let split = || raw.split(|byte| *byte == b'&').filter(|pair| !pair.is_empty());
         let mut sorted = Vec::with_capacity(split().count());
         sorted.extend(split().map(|pair| parse_pair(pair, &mut buffer)));
         // Breaking ties by offset makes the sort stable without allocating. The pair `=` occupies no
         // bytes, so only its end distinguishes it from the next pair.
-        let key = |pair: &Pair| (key_fn(pair.name(&buffer)), pair.name_start, pair.end);
+        let key = |pair: &Pair| (sort_key(pair.name(&buffer)), pair.name_start, pair.end);
         sorted.sort_unstable_by(|a, b| key(a).cmp(&key(b)));
-        Self { buffer, sorted, key_fn }
+        Self { buffer, sorted }
     }
 
     /// Removes the pairs whose name satisfies `is_ignored`.
     pub(super) fn without(mut self, is_ignored: impl Fn(&[u8]) -> bool) -> Self {
         self.sorted.retain(|pair| !is_ignored(pair.name(&self.buffer)));
         self
-    }
-
-    pub(super) fn sort_key<'a>(&self, name: &'a [u8]) -> &'a [u8] {
-        (self.key_fn)(name)
     }
 
     pub(super) const fn len(&self) -> usize {
@@ -113,11 +100,11 @@ fn hex_value(digit: u8) -> u8 {
 
 #[cfg(test)]
 mod tests {
-    use super::{Pairs, by_list};
+    use super::Pairs;
 
     fn parse(query: &str) -> Vec<(String, String)> {
         let lossless = |bytes: &[u8]| bytes.iter().map(|byte| char::from(*byte)).collect();
-        let pairs = Pairs::parse(query.as_bytes(), by_list);
+        let pairs = Pairs::parse(query.as_bytes());
         assert_eq!(pairs.len(), pairs.iter().count());
         pairs.iter().map(|(name, value)| (lossless(name), lossless(value))).collect()
     }

@@ -37,11 +37,7 @@ static NO_SETTINGS: Settings =
 /// The encoding version. Existing versions must not change. New fingerprints use the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum Encoding {
-    /// Parses only JSON. Compressed bodies are hashed as raw bytes.
-    V1,
-    /// Also parses forms and multipart bodies, and decodes content codings.
-    V2,
-    /// Also covers the headers that override the method.
+    /// Covers the whole request. Versions 1 and 2 belong to development builds and are refused.
     #[default]
     V3,
     /// Like `V3`, but with a normalized path and without the query, media type and body.
@@ -138,8 +134,6 @@ impl fmt::Display for Recipe {
     /// fields are percent-encoded. An encrypted recipe is `sealed HEX`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.encoding {
-            Encoding::V1 => f.write_str("v1")?,
-            Encoding::V2 => f.write_str("v2")?,
             Encoding::V3 => f.write_str("v3")?,
             Encoding::WithoutPayload => f.write_str("v3-no-payload")?,
             Encoding::Encrypted(bytes) => {
@@ -181,8 +175,6 @@ impl FromStr for Recipe {
         let unknown = || RecipeError::Unknown(text.to_owned());
         let mut fields = text.split(' ');
         let encoding = match fields.next() {
-            Some("v1") => Encoding::V1,
-            Some("v2") => Encoding::V2,
             Some("v3") => Encoding::V3,
             Some("v3-no-payload") => Encoding::WithoutPayload,
             Some("sealed") => {
@@ -200,7 +192,7 @@ impl FromStr for Recipe {
                     let names = list.split(',').map(|name| HeaderName::from_bytes(name.as_bytes()));
                     headers = names.collect::<Result<_, _>>().map_err(|_| unknown())?;
                 }
-                "ignore" if encoding != Encoding::V1 => {
+                "ignore" => {
                     ignore = list.split(',').map(parse_field).collect::<Option<_>>().ok_or_else(unknown)?;
                 }
                 _ => return Err(unknown()),

@@ -1,12 +1,10 @@
 //! Chooses how to recover from an unknown outcome (protocol rule E7), and reports how a route's
 //! policy limits its guarantee. The engine performs the chosen action.
 
-use std::time::Duration;
-
 use http::StatusCode;
 
 use super::{OnStoreError, Policy, ResponseClass};
-use crate::{GuaranteeLevel, Record, State, Timestamp};
+use crate::{GuaranteeLevel, Record, State};
 
 /// How a route handles unknown outcomes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -16,12 +14,6 @@ pub enum OnUnknown {
     Hold,
     /// The next retry executes again with the same key. The upstream must be idempotent itself.
     Retry,
-    /// The next retry queries the upstream for the outcome.
-    Probe {
-        /// How long after the claim a "not found" result can be trusted. Before then, the request
-        /// may still be running.
-        settle: Duration,
-    },
 }
 
 /// The action to take when a request finds a record with an unknown outcome.
@@ -33,21 +25,15 @@ pub enum RecoveryAction {
     Wait,
     /// Take the record over and execute.
     Execute,
-    /// Query the upstream. If it reports no execution and `may_execute` is set, take over the record.
-    Probe {
-        /// Whether the settle time has passed and an attempt remains.
-        may_execute: bool,
-    },
 }
 
 impl Policy {
-    /// Chooses the action for a record whose effective state is unknown. `now` is the store's time,
-    /// read before any probe is sent.
+    /// Chooses the action for a record whose effective state is unknown.
     ///
-    /// A clock that jumped ahead makes live owners look dead and recent claims look old. If
+    /// A clock that jumped ahead makes live owners look dead. If
     /// `trust_clock` is false, no execution is allowed on the basis of time. Retrying a record that
     /// is stored as `unknown` does not depend on the clock.
-    pub fn recovery_action(&self, record: &Record, now: Timestamp, trust_clock: bool) -> RecoveryAction {
+    pub fn recovery_action(&self, record: &Record, trust_clock: bool) -> RecoveryAction {
         let has_attempts_left = record.attempts < self.max_attempts;
         match self.on_unknown {
             OnUnknown::Retry if has_attempts_left && (trust_clock || record.state == State::Unknown) => {
@@ -55,9 +41,6 @@ impl Policy {
             }
             OnUnknown::Retry if has_attempts_left => RecoveryAction::Wait,
             OnUnknown::Hold | OnUnknown::Retry => RecoveryAction::Hold,
-            OnUnknown::Probe { settle } => RecoveryAction::Probe {
-                may_execute: has_attempts_left && trust_clock && now >= record.times.started.after(settle),
-            },
         }
     }
 
@@ -66,7 +49,6 @@ impl Policy {
         match self.on_unknown {
             OnUnknown::Hold => false,
             OnUnknown::Retry => attempts < self.max_attempts,
-            OnUnknown::Probe { .. } => true,
         }
     }
 
@@ -78,10 +60,8 @@ impl Policy {
         }
         let mut limits = Vec::new();
         let mut add = |level, setting| limits.push(GuaranteeLimit { level, setting });
-        match self.on_unknown {
-            OnUnknown::Hold => {}
-            OnUnknown::Retry => add(GuaranteeLevel::BestEffort, "on_unknown = \"retry\""),
-            OnUnknown::Probe { .. } => add(GuaranteeLevel::AtMostOnceUntilFailover, "on_unknown = \"probe\""),
+        if self.on_unknown == OnUnknown::Retry {
+            add(GuaranteeLevel::BestEffort, "on_unknown = \"retry\"");
         }
         if self.on_store_error == OnStoreError::Open {
             add(GuaranteeLevel::BestEffort, "on_store_error = \"open\"");

@@ -41,8 +41,6 @@ pub enum Code {
     AuthUnavailable,
     /// A memory or concurrency limit was reached.
     Overloaded,
-    /// The scope has reached `max_records_per_scope`.
-    QuotaExceeded,
     /// The record exists but cannot be read.
     RecordUnreadable,
 }
@@ -71,7 +69,7 @@ impl Retry {
 
 impl Code {
     /// All codes, for example to register every counter at startup.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 16] = [
         Self::KeyMissing,
         Self::KeyInvalid,
         Self::ScopeMissing,
@@ -87,7 +85,6 @@ impl Code {
         Self::StoreUnavailable,
         Self::AuthUnavailable,
         Self::Overloaded,
-        Self::QuotaExceeded,
         Self::RecordUnreadable,
     ];
 
@@ -109,7 +106,6 @@ impl Code {
             Self::StoreUnavailable => "store-unavailable",
             Self::AuthUnavailable => "auth-unavailable",
             Self::Overloaded => "overloaded",
-            Self::QuotaExceeded => "quota-exceeded",
             Self::RecordUnreadable => "record-unreadable",
         }
     }
@@ -145,7 +141,6 @@ impl Code {
             Self::BodyTooLarge => StatusCode::PAYLOAD_TOO_LARGE,
             Self::UpstreamUnreachable => StatusCode::BAD_GATEWAY,
             Self::OutcomeUnknown => StatusCode::GATEWAY_TIMEOUT,
-            Self::QuotaExceeded => StatusCode::TOO_MANY_REQUESTS,
             Self::NotCommitted | Self::StoreUnavailable | Self::AuthUnavailable | Self::Overloaded => {
                 StatusCode::SERVICE_UNAVAILABLE
             }
@@ -169,8 +164,7 @@ impl Code {
             | Self::OutcomeUnknown
             | Self::StoreUnavailable
             | Self::AuthUnavailable
-            | Self::Overloaded
-            | Self::QuotaExceeded => Retry::SameKey,
+            | Self::Overloaded => Retry::SameKey,
             Self::ResponseNotStored | Self::RecordUnreadable => Retry::Never,
         }
     }
@@ -185,7 +179,6 @@ impl Code {
                 | Self::StoreUnavailable
                 | Self::AuthUnavailable
                 | Self::Overloaded
-                | Self::QuotaExceeded
         )
     }
 
@@ -207,7 +200,6 @@ impl Code {
             Self::StoreUnavailable => "Store unavailable",
             Self::AuthUnavailable => "Authentication unavailable",
             Self::Overloaded => "Overloaded",
-            Self::QuotaExceeded => "Quota exceeded",
             Self::RecordUnreadable => "Record unreadable",
         }
     }
@@ -249,10 +241,6 @@ impl Code {
             }
             Self::Overloaded => {
                 "This attempt was not executed because the server is overloaded; retry shortly with the same key."
-            }
-            Self::QuotaExceeded => {
-                "Nothing was executed because this account has too many stored operations; retry with the \
-                 same key after some have expired."
             }
             Self::RecordUnreadable => {
                 "The record of this operation cannot be read; report the operation ID to the service \

@@ -160,11 +160,9 @@ CREATE TABLE oncekey.idempotency_queue (
     request BYTEA NOT NULL,
     -- Never before the record's `created_at`. A newer record means that the key was reused.
     enqueued_at TIMESTAMPTZ NOT NULL,
-    -- A hash of namespace and scope. Colliding scopes share their turns.
+    -- A hash of namespace and scope. Colliding scopes share their limits.
     scope BIGINT NOT NULL,
-    -- The position in the round-robin order across scopes. Workers take the lowest turn first. Each
-    -- operation of a scope gets a later turn than the one before, so one scope's backlog cannot
-    -- starve the others. NULL once the operation has been reserved or rescheduled.
+    -- The position in arrival order. NULL once the operation has been reserved or rescheduled.
     turn BIGINT,
     -- When a worker may take a reserved or rescheduled operation again.
     due_at TIMESTAMPTZ,
@@ -188,12 +186,11 @@ ALTER TABLE oncekey.idempotency_queue ALTER COLUMN request SET STORAGE EXTERNAL;
 -- all its entries are dead, and here they die one at a time.
 CREATE INDEX idempotency_queue_turn ON oncekey.idempotency_queue (namespace, turn, enqueued_at)
     WITH (deduplicate_items = off) WHERE turn IS NOT NULL;
--- The last turn of a scope.
+-- Finds operations outside a busy scope.
 CREATE INDEX idempotency_queue_scope ON oncekey.idempotency_queue (scope, turn) WHERE turn IS NOT NULL;
 -- Reserved and rescheduled operations.
 CREATE INDEX idempotency_queue_due ON oncekey.idempotency_queue (namespace, due_at)
     WITH (deduplicate_items = off) WHERE due_at IS NOT NULL;
 
--- The turn for a scope with nothing queued: one after the last reserved turn. It is a sequence
--- because it changes constantly and small errors affect only fairness.
+-- Numbers queued operations in arrival order.
 CREATE SEQUENCE oncekey.idempotency_turns MINVALUE 0 OWNED BY oncekey.idempotency_queue.turn;

@@ -62,14 +62,7 @@ fn digests(version: &str) -> [String; 2] {
 #[test]
 fn encodings_are_stable() {
     assert_eq!(
-        digests("v1"),
-        [
-            "a6c1f36d911f46f908898b4a3240b5858bb778c055bf945dbc13682f3569f4c0",
-            "bbe15e0f846815fa9c78b06627779f957c0c73d5a2790302b4574ce6af7d7e00"
-        ]
-    );
-    assert_eq!(
-        digests("v2"),
+        digests("v3"),
         [
             "67db3391b0a505c5083d51bcafe9e5c70f8fdda9f267225924ed6c0f4160c0d9",
             "d9e568b17144a51f49f6e610a621c8f4d2ae60fd660866478f489fa819f9ca90"
@@ -95,17 +88,8 @@ fn encodings_are_stable() {
 }
 
 #[test]
-fn v1_parses_only_json() {
-    let v1: Recipe = "v1".parse().unwrap();
-    let form = [("content-type", "application/x-www-form-urlencoded")];
-    assert_ne!(hash_request(&form, b"a=1&b=2", &v1), hash_request(&form, b"b=2&a=1", &v1));
-    let gzip = [JSON, ("content-encoding", "gzip")];
-    assert_ne!(hash_request(&gzip, b"[1]", &v1), hash_request(&gzip, b"[ 1]", &v1));
-    assert_eq!(hash_request(&[JSON], b"[1]", &v1), hash_request(&[JSON], b"[ 1]", &v1));
-    assert_eq!(hash_request(&[("content-encoding", "gzip")], b"x", &v1), hash_request(&[], b"x", &v1));
-    // Only later versions preserve the order of the members of a list.
+fn list_members_keep_their_order() {
     let lists = ["i[][a]=1&i[][b]=2", "i[][b]=2&i[][a]=1"].map(Some);
-    assert_eq!(hash_query_with(lists[0], &v1), hash_query_with(lists[1], &v1));
     assert_ne!(hash_query(lists[0]), hash_query(lists[1]));
 }
 
@@ -199,17 +183,14 @@ fn recipe_sorts_headers_and_rejects_authorization() {
 #[test]
 fn recipe_parses_only_canonical_text() {
     for stored in [
-        "v1",
-        "v1 headers=x-a",
-        "v1 headers=x-a,x-b",
-        "v2",
-        "v2 headers=x-a",
-        "v2 ignore=/a",
+        "v3 headers=x-a",
+        "v3 headers=x-a,x-b",
+        "v3 ignore=/a",
         "v3",
         "v3 ignore=/a,form%3Acsrf,query%3Aa%20b",
         "v3-no-payload headers=x-a",
-        "v2 ignore=/,/a,/a/0,/a%20b%2C%25%3D/~1",
-        "v2 headers=x-a,x-b ignore=/a",
+        "v3 ignore=/,/a,/a/0,/a%20b%2C%25%3D/~1",
+        "v3 headers=x-a,x-b ignore=/a",
         "sealed 00",
         "sealed 0aff",
     ] {
@@ -218,35 +199,35 @@ fn recipe_parses_only_canonical_text() {
     for invalid in [
         "",
         "v",
+        "v1",
+        "v2",
         "v4",
         "v10",
-        "v1 ",
-        "v1 headers=",
+        "v3 ",
+        "v3 headers=",
         "sealed +1",
-        "v2 ignore=/%+1",
-        "v1 headers=a,",
-        "v1 headers=a b",
-        "v1 ignore=/a",
-        "v1 headers=x-a ignore=/a",
-        "V1",
-        "v2 headers=b,a",
-        "v2 headers=A",
-        "v2 headers=a headers=a",
-        "v2 ignore=",
-        "v2 ignore=a",
-        "v2 ignore=/a,",
-        "v2 ignore=/b,/a",
-        "v2 ignore=/a,/a",
-        "v2 ignore=/%61",
-        "v2 ignore=/%2c",
-        "v2 ignore=/%+1",
-        "v2 ignore=/%",
-        "v2 ignore=/%FF",
-        "v2 ignore=/é",
-        "v2 ignore=/~2",
-        "v2 ignore=/a headers=a",
-        "v2 other=/a",
-        "v2  ",
+        "v3 ignore=/%+1",
+        "v3 headers=a,",
+        "v3 headers=a b",
+        "V3",
+        "v3 headers=b,a",
+        "v3 headers=A",
+        "v3 headers=a headers=a",
+        "v3 ignore=",
+        "v3 ignore=a",
+        "v3 ignore=/a,",
+        "v3 ignore=/b,/a",
+        "v3 ignore=/a,/a",
+        "v3 ignore=/%61",
+        "v3 ignore=/%2c",
+        "v3 ignore=/%+1",
+        "v3 ignore=/%",
+        "v3 ignore=/%FF",
+        "v3 ignore=/é",
+        "v3 ignore=/~2",
+        "v3 ignore=/a headers=a",
+        "v3 other=/a",
+        "v3  ",
         "sealed",
         "sealed ",
         "sealed 0",
@@ -257,7 +238,7 @@ fn recipe_parses_only_canonical_text() {
     ] {
         assert_eq!(invalid.parse::<Recipe>(), Err(RecipeError::Unknown(invalid.to_owned())));
     }
-    assert_eq!("v1 headers=authorization".parse::<Recipe>(), Err(RecipeError::Authorization));
+    assert_eq!("v3 headers=authorization".parse::<Recipe>(), Err(RecipeError::Authorization));
 }
 
 #[test]
@@ -351,13 +332,12 @@ proptest! {
 }
 
 #[test]
-fn method_override_is_fingerprinted_except_for_older_records() {
+fn method_override_is_fingerprinted() {
     for header in ["x-http-method-override", "x-http-method", "x-method-override"] {
         let hash = |method: &str, recipe: &Recipe| hash_request(&[(header, method)], b"", recipe);
-        let (current, older) = (Recipe::default(), "v2".parse().unwrap());
+        let current = Recipe::default();
         assert_ne!(hash("PUT", &current), hash("DELETE", &current));
         assert_ne!(hash("PUT", &current), hash_body(&[], ""));
-        assert_eq!(hash("PUT", &older), hash("DELETE", &older));
     }
 }
 

@@ -1,8 +1,8 @@
 //! Fingerprints of URL-encoded forms.
 
-use oncekey_core::{Fingerprint, Recipe};
+use oncekey_core::Fingerprint;
 
-use crate::fingerprint::{hash_body, hash_request};
+use crate::fingerprint::hash_body;
 
 const FORM: (&str, &str) = ("content-type", "application/x-www-form-urlencoded");
 
@@ -41,8 +41,6 @@ fn pair_order_matters_within_lists() {
 fn parsed_form_differs_from_raw_bytes() {
     assert_ne!(hash_form("a=1"), hash_body(&[("content-type", "text/plain")], "a=1"));
     assert_ne!(hash_form("a=1"), hash_body(&[FORM, FORM], "a=1"), "a repeated content type disables parsing");
-    let v1: Recipe = "v1".parse().unwrap();
-    assert_ne!(hash_form("a=1"), hash_request(&[FORM], b"a=1", &v1));
 }
 
 /// Tiny pairs expose any high per-pair cost.

@@ -143,20 +143,6 @@ fn identity_debug_omits_scope_and_key() {
 }
 
 #[test]
-fn shadow_namespaces_can_be_stored_but_not_configured() {
-    let longest: Namespace = "n".repeat(64).parse().unwrap();
-    for shadow in [longest.shadow(), longest.shadow_keys()] {
-        assert!(shadow.as_str().parse::<Namespace>().is_err(), "{}", shadow.as_str());
-        assert_eq!(Namespace::from_stored(shadow.as_str()), Ok(shadow));
-    }
-    assert_eq!(Namespace::from_stored(longest.as_str()), Ok(longest.clone()));
-    assert_ne!(longest.shadow(), longest.shadow_keys());
-    for invalid in ["~shadow", "a~other", "a~shadow~shadow", "a b~keys", ""] {
-        assert!(Namespace::from_stored(invalid).is_err(), "{invalid}");
-    }
-}
-
-#[test]
 fn validates_namespace_length_and_characters() {
     assert_eq!(Namespace::default().as_str(), "default");
     for text in ["a", "prod.eu_1-b", &"n".repeat(64)] {

@@ -35,7 +35,6 @@ fn statuses_and_retry_advice_match_protocol() {
         ("store-unavailable", [503, 503, 503], "same-key"),
         ("auth-unavailable", [503, 503, 503], "same-key"),
         ("overloaded", [503, 503, 503], "same-key"),
-        ("quota-exceeded", [429, 429, 429], "same-key"),
         ("record-unreadable", [500, 500, 500], "never"),
     ];
     let statuses =

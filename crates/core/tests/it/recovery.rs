@@ -1,22 +1,17 @@
 //! Recovery from unknown outcomes, guarantee limits, and the `Oncekey-Outcome` header.
 //!
 //! A route's `on_unknown` policy decides what a retry does: `Hold` leaves the record to an operator,
-//! `Retry` executes again, and `Probe` asks the upstream what happened. A guarantee limit is a setting
+//! and `Retry` executes again. A guarantee limit is a setting
 //! that could allow a second execution and so lowers the route's guarantee level. The store's clock is
 //! untrusted after it has jumped ahead.
-
-use std::time::Duration;
 
 use http::{HeaderMap, StatusCode};
 use oncekey_core::policy::{
     InvalidOutcomeHeader, OnStoreError, OnUnknown, Policy, RecordingPolicy, RecoveryAction, ResponseClass, StatusSet,
 };
-use oncekey_core::{Cause, GuaranteeLevel, Record, State, Timestamp};
+use oncekey_core::{Cause, GuaranteeLevel, Record, State};
 
 use crate::effective_state::record;
-
-/// How long after a claim a probe may first allow another execution.
-const SETTLE: Duration = Duration::from_micros(100);
 
 fn policy_with(on_unknown: OnUnknown) -> Policy {
     Policy { on_unknown, max_attempts: 3, ..Policy::default() }
@@ -26,15 +21,15 @@ fn record_with(attempts: u32, state: State) -> Record {
     Record { attempts, ..record(state, None) }
 }
 
-/// Returns the recovery action at `now`, in microseconds, when the store's clock is trusted.
-fn action_at(policy: &Policy, record: &Record, now: i64) -> RecoveryAction {
-    policy.recovery_action(record, Timestamp::from_micros(now), true)
+/// Returns the recovery action when the store's clock is trusted.
+fn trusted_action(policy: &Policy, record: &Record) -> RecoveryAction {
+    policy.recovery_action(record, true)
 }
 
 #[test]
 fn hold_never_recovers() {
     let policy = policy_with(OnUnknown::Hold);
-    assert_eq!(action_at(&policy, &record_with(1, State::Unknown), i64::MAX), RecoveryAction::Hold);
+    assert_eq!(trusted_action(&policy, &record_with(1, State::Unknown)), RecoveryAction::Hold);
     assert!(!policy.can_recover(1));
 }
 
@@ -47,7 +42,7 @@ fn retry_executes_until_max_attempts() {
         (3, RecoveryAction::Hold),
         (9, RecoveryAction::Hold),
     ] {
-        assert_eq!(action_at(&policy, &record_with(attempts, State::Unknown), 0), expected, "{attempts}");
+        assert_eq!(trusted_action(&policy, &record_with(attempts, State::Unknown)), expected, "{attempts}");
         assert_eq!(policy.can_recover(attempts), expected == RecoveryAction::Execute, "{attempts}");
     }
 }
@@ -56,26 +51,9 @@ fn retry_executes_until_max_attempts() {
 fn untrusted_clock_prevents_takeover_of_expired_claim() {
     let policy = policy_with(OnUnknown::Retry);
     let trust_clock = false;
-    let action = |state| policy.recovery_action(&record_with(1, state), Timestamp::from_micros(0), trust_clock);
+    let action = |state| policy.recovery_action(&record_with(1, state), trust_clock);
     assert_eq!(action(State::Processing), RecoveryAction::Wait);
     assert_eq!(action(State::Unknown), RecoveryAction::Execute);
-}
-
-#[test]
-fn probe_allows_execution_after_settle_time_within_max_attempts() {
-    let policy = policy_with(OnUnknown::Probe { settle: SETTLE });
-    for state in [State::Unknown, State::Processing] {
-        for (attempts, now, may_execute) in [(1, 99, false), (1, 100, true), (2, 100, true), (3, 100, false)] {
-            assert_eq!(
-                action_at(&policy, &record_with(attempts, state), now),
-                RecoveryAction::Probe { may_execute },
-                "{attempts} {now}"
-            );
-        }
-        let untrusted = policy.recovery_action(&record_with(1, state), Timestamp::from_micros(100), false);
-        assert_eq!(untrusted, RecoveryAction::Probe { may_execute: false });
-    }
-    assert!(policy.can_recover(99), "a probe can still find the outcome");
 }
 
 #[test]
@@ -83,10 +61,9 @@ fn reexecution_policies_limit_guarantee() {
     let level = |on_unknown| policy_with(on_unknown).guarantee_limits().first().map(|limit| limit.level);
     assert_eq!(level(OnUnknown::Hold), None);
     assert_eq!(level(OnUnknown::Retry), Some(GuaranteeLevel::BestEffort));
-    assert_eq!(level(OnUnknown::Probe { settle: SETTLE }), Some(GuaranteeLevel::AtMostOnceUntilFailover));
-    let open = Policy { on_store_error: OnStoreError::Open, ..policy_with(OnUnknown::Probe { settle: SETTLE }) };
+    let open = Policy { on_store_error: OnStoreError::Open, ..policy_with(OnUnknown::Retry) };
     let levels: Vec<_> = open.guarantee_limits().iter().map(|limit| limit.level).collect();
-    assert_eq!(levels, [GuaranteeLevel::AtMostOnceUntilFailover, GuaranteeLevel::BestEffort]);
+    assert_eq!(levels, [GuaranteeLevel::BestEffort; 2]);
 }
 
 #[test]

@@ -126,10 +126,6 @@ impl<A> Completion<A> {
         }
     }
 
-    pub(super) fn deletes_record(&self) -> bool {
-        self.record.event == Event::Release
-    }
-
     /// Starts streaming to the caller, and adds the body to the outcome if the stream ends in time.
     /// The status has already shown that the operation completed, so a failure only loses the body.
     async fn capture_stream(&mut self, cx: &mut Context<A>, capture: StreamCapture, deadline: Instant) {
@@ -260,7 +256,7 @@ pub(super) async fn record<A>(cx: &mut Context<A>, granted: Granted, completion:
     Next::Finish(Replies { caller, waiters, hand_over })
 }
 
-/// Returns the outcome of a record that an operator, a probe or another execution has taken over.
+/// Returns the outcome of a record that an operator or another execution has taken over.
 ///
 /// Returns `None` if the record belongs to a different request or still has this token. The
 /// execution's own result applies then.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{Namespace, OwnerId, RecordId, Timestamp, Token};
 use oncekey_store::{
     Claim, ClaimResult, Guarantee, Outcome, RecordSnapshot, Resolution, ResolveResult, Store, StoreError, StoreHandle,
     SweepStats, WriteResult,
@@ -79,10 +79,6 @@ impl Store for BrokenStore {
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
         self.inner.sweep(now, limit).await
-    }
-
-    async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        self.inner.count_scope(scope, limit).await
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {

@@ -162,7 +162,6 @@ fn describe_shared(outcome: &SharedOutcome) -> String {
         SharedOutcome::Unknown { recoverable: false } => "unknown".to_owned(),
         SharedOutcome::Unknown { recoverable: true } => "unknown, recoverable".to_owned(),
         SharedOutcome::NotExecuted => "not executed".to_owned(),
-        SharedOutcome::QuotaExceeded => "quota exceeded".to_owned(),
         SharedOutcome::NotCommitted => "not committed".to_owned(),
         SharedOutcome::Overloaded => "overloaded".to_owned(),
         SharedOutcome::StoreUnavailable => "store unavailable".to_owned(),

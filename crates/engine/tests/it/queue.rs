@@ -13,7 +13,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, Fingerprint, OwnerId, Recipe, State};
-use oncekey_engine::{Call, Engine, ExecutionMode, Probe, ProbeResult, Settings};
+use oncekey_engine::{Call, Engine, ExecutionMode, Settings};
 use oncekey_store::{ExpectedRecord, OperationQueue, QueuedRequest, ReservedOperation, Store, StoreAdmin};
 use oncekey_store_test::{Fault, Op, advance_time, granted, samples};
 
@@ -43,10 +43,6 @@ fn spawn_workers_with(
             Ok(customize(Call { identity: reserved.snapshot.record.identity.clone(), ..upstream.call(key) }))
         }),
     );
-}
-
-fn fixed_probe(result: ProbeResult) -> Probe {
-    Probe::new(move |_| Box::pin(std::future::ready(result.clone())))
 }
 
 impl Fixture {
@@ -185,14 +181,9 @@ async fn unreachable_upstream_uses_no_attempts() {
 
 #[tokio::test(start_paused = true)]
 async fn operation_of_dead_worker_follows_policy() {
-    let settle = Duration::from_mins(1);
-    let completed = ProbeResult::Completed(samples::response("found"));
-    for (on_unknown, probe, final_state, runs) in [
-        (OnUnknown::Hold, None, EffectiveState::Unknown, 0),
-        (OnUnknown::Retry, None, EffectiveState::Completed, 1),
-        (OnUnknown::Probe { settle }, Some(fixed_probe(completed)), EffectiveState::Completed, 0),
-        (OnUnknown::Probe { settle }, Some(fixed_probe(ProbeResult::Absent)), EffectiveState::Completed, 1),
-    ] {
+    for (on_unknown, final_state, runs) in
+        [(OnUnknown::Hold, EffectiveState::Unknown, 0), (OnUnknown::Retry, EffectiveState::Completed, 1)]
+    {
         let (fixture, upstream, engine) = setup().await;
         engine.run(enqueue_call(&upstream, "k")).await;
         // Simulate a worker that dies: reserve and claim the operation as an owner that sends no
@@ -204,7 +195,6 @@ async fn operation_of_dead_worker_follows_policy() {
         assert_eq!(granted(&fixture.store.claim(dead).await), 1);
         spawn_workers_with(&engine, &upstream, move |call| Call {
             policy: Arc::new(Policy { on_unknown, ..Policy::default() }),
-            probe: probe.clone(),
             ..call
         });
         fixture.advance_until("k", final_state).await;
@@ -230,24 +220,13 @@ async fn unknown_outcome_discards_queued_request() {
 
 #[tokio::test(start_paused = true)]
 async fn enqueue_on_unknown_record_follows_policy() {
-    let settle = Duration::ZERO;
-    for (on_unknown, probe, expected, runs) in [
-        (OnUnknown::Hold, None, "unknown", 1),
-        (OnUnknown::Retry, None, "accepted", 2),
-        (
-            OnUnknown::Probe { settle },
-            Some(fixed_probe(ProbeResult::Completed(samples::response("found")))),
-            "replay found",
-            1,
-        ),
-        (OnUnknown::Probe { settle }, Some(fixed_probe(ProbeResult::Absent)), "accepted", 2),
-    ] {
+    for (on_unknown, expected, runs) in [(OnUnknown::Hold, "unknown", 1), (OnUnknown::Retry, "accepted", 2)] {
         let (fixture, upstream, engine) = setup().await;
         let policy = Policy { on_unknown, ..Policy::default() };
         upstream.push(Behavior::Disconnect);
-        engine.run(Call { probe: None, ..upstream.call_with_policy("k", policy.clone()) }).await;
+        engine.run(upstream.call_with_policy("k", policy.clone())).await;
         fixture.advance(Duration::from_secs(1)).await;
-        let retry = Call { policy: Arc::new(policy.clone()), probe: probe.clone(), ..enqueue_call(&upstream, "k") };
+        let retry = Call { policy: Arc::new(policy.clone()), ..enqueue_call(&upstream, "k") };
         assert_eq!(send(&engine, retry).await, expected, "{on_unknown:?}");
         spawn_workers(&engine, &upstream, policy);
         fixture.advance(Duration::from_mins(5)).await;
@@ -354,12 +333,10 @@ async fn abandoned_worker_claim_is_requeued() {
 /// Failing open could execute the operation now and again in a worker.
 #[tokio::test(start_paused = true)]
 async fn enqueue_never_fails_open() {
-    let (fixture, upstream, engine) = setup_with(Settings { max_records_per_scope: Some(10), ..settings() }).await;
-    for op in [Op::CountScope, Op::Enqueue] {
-        fixture.store.fail_next(op, Fault::NotApplied);
-        let call = Call { mode: enqueue_call(&upstream, "k").mode, ..upstream.fail_open_call("k") };
-        assert_eq!(send(&engine, call).await, "store unavailable", "{op:?}");
-    }
+    let (fixture, upstream, engine) = setup().await;
+    fixture.store.fail_next(Op::Enqueue, Fault::NotApplied);
+    let call = Call { mode: enqueue_call(&upstream, "k").mode, ..upstream.fail_open_call("k") };
+    assert_eq!(send(&engine, call).await, "store unavailable");
     assert_eq!(upstream.runs(), 0);
 }
 

@@ -6,15 +6,14 @@
 
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{Cause, EffectiveState, State};
-use oncekey_engine::Settings;
 use oncekey_store_test::{Fault, Op};
 
-use crate::fixture::{join, run_until_idle, send, settings, setup, setup_with, spawn, start_gated};
+use crate::fixture::{join, run_until_idle, send, setup, spawn, start_gated};
 use crate::upstream::{Behavior, Upstream};
 
 #[tokio::test(start_paused = true)]
-async fn released_key_leaves_no_record_or_quota_use() {
-    let (fixture, upstream, engine) = setup_with(Settings { max_records_per_scope: Some(1), ..settings() }).await;
+async fn released_key_leaves_no_record() {
+    let (fixture, upstream, engine) = setup().await;
     fixture.store.fail_next(Op::RecordOutcome, Fault::ReplyLost);
     for key in ["a", "b"] {
         upstream.push(Behavior::RELEASE);
@@ -22,7 +21,6 @@ async fn released_key_leaves_no_record_or_quota_use() {
         assert_eq!(fixture.state(key).await, EffectiveState::Absent);
     }
     assert_eq!(send(&engine, upstream.mismatched_call("a")).await, "executed run 3");
-    assert_eq!(send(&engine, upstream.call("b")).await, "quota exceeded");
 }
 
 #[tokio::test(start_paused = true)]

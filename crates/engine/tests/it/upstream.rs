@@ -104,7 +104,6 @@ impl Upstream {
             policy: Arc::new(policy),
             handler: self.handler(),
             fail_open: None,
-            probe: None,
             mode: ExecutionMode::Immediate,
             wait_timer: Arc::default(),
         }

@@ -221,18 +221,18 @@ async fn one_scope_cannot_take_all_permits() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn full_node_shares_waiter_slots_between_scopes() {
+async fn one_scope_cannot_take_all_waiter_slots() {
     let (_, upstream, engine) = setup_with(Settings { max_waiters_all: 4, ..settings() }).await;
     let gates = ["acc-1", "acc-2"].map(|_| upstream.push_gated(Behavior::COMPLETE));
-    // Each scope sends one call that executes and four duplicates. The first scope takes all four
-    // waiter slots, and must give up two of them to the second.
+    // Each scope sends one call that executes and four duplicates. The first scope gets three of
+    // the four waiter slots.
     let early: Vec<_> = (0..5).map(|_| spawn(&engine, upstream.call("k"))).collect();
     run_until_idle().await;
     let late: Vec<_> = (0..5).map(|_| spawn(&engine, in_other_scope(upstream.call("k")))).collect();
     run_until_idle().await;
     assert_eq!(engine.waiters(), 4);
     gates.iter().for_each(Gate::open);
-    assert_eq!(count(&join_all(early).await, "waited run 1"), 2);
-    assert_eq!(count(&join_all(late).await, "waited run 2"), 2);
+    assert_eq!(count(&join_all(early).await, "waited run 1"), 3);
+    assert_eq!(count(&join_all(late).await, "waited run 2"), 1);
     assert_eq!(engine.waiters(), 0);
 }

@@ -8,7 +8,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use oncekey_config::{Config, PostgresUrl, RedisUrl, RouteConfig, StoreConfig, StoreUrl};
+use oncekey_config::{Config, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
 use oncekey_core::Timestamp;
 use oncekey_store::{Clock as _, Guarantee, MemoryStore, Store, StoreError, StoreHandle, SystemClock};
 use oncekey_store_postgres::{FunctionStatus, inspect_functions};
@@ -108,12 +108,6 @@ async fn check_postgres(url: &PostgresUrl, config: &Config, report: &mut Report)
     for (is_needed, missing, purpose) in [
         (true, &info.missing, ""),
         (store.auto_migrate, &info.missing_for_migration, ", which the pending migration requires"),
-        (config.limits.records_per_scope > 0, &info.missing_for_quotas, ", which max_records_per_scope requires"),
-        (
-            config.routes.iter().any(RouteConfig::is_shadow),
-            &info.missing_for_shadow_mode,
-            ", which shadow mode requires",
-        ),
     ] {
         if is_needed && !missing.is_empty() {
             let message = format!("the role lacks {}{purpose}", missing.join(", "));
@@ -288,7 +282,7 @@ async fn check_sql_functions(config: &StoreConfig, report: &mut Report) {
 /// Reports the guarantee levels of the store and routes, and checks them against `require`.
 fn check_guarantee(result: Result<Guarantee, StoreError>, config: &Config, report: &mut Report) {
     let guarantee = match result {
-        Ok(guarantee) => guarantee,
+        Ok(guarantee) => guarantee.assume(config.store.assume_guarantee),
         Err(error) => return report.error(GUARANTEE_CHECK, error, "check the store"),
     };
     let level = guarantee_levels(&config.routes, &guarantee).lowest();

@@ -63,7 +63,7 @@ fn counterpart_of(node: usize) -> usize {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Encryption {
     Off,
-    /// One namespace starts encrypted. The other enables encryption at its first rekey.
+    /// One namespace starts encrypted. The other enables encryption at its first rotation.
     On,
 }
 
@@ -153,17 +153,14 @@ impl<'a> Cluster<'a> {
     }
 
     fn open_store(&self, node: usize) -> StoreHandle {
-        match self.encryption_keys[namespace_of(node)] {
-            Some(key) => self.encrypted(node, &[key], PlaintextPolicy::Reject).into(),
-            None => self.backend.stores[node].clone(),
-        }
-    }
-
-    fn encrypted(&self, node: usize, keys: &[u32], plaintext: PlaintextPolicy) -> EncryptedStore {
+        let store = self.backend.stores[node].clone();
+        let Some(newest) = self.encryption_keys[namespace_of(node)] else { return store };
         // Pad each number to 44 characters, which form the Base64 encoding of a 32-byte key.
-        let keys: Vec<_> = keys.iter().map(|number| format!("{number:042}A=")).collect();
+        let keys: Vec<_> = (0..=newest).rev().map(|number| format!("{number:042}A=")).collect();
         let keys = Keys::parse(keys.iter().map(String::as_str)).expect("valid keys");
-        EncryptedStore::new(self.backend.stores[node].clone(), Arc::new(keys), plaintext)
+        let started_encrypted = namespace_of(node) == 0;
+        let plaintext = if started_encrypted { PlaintextPolicy::Reject } else { PlaintextPolicy::Allow };
+        EncryptedStore::new(store, Arc::new(keys), plaintext).into()
     }
 
     /// Returns a node's store without faults, as an operator would use it.
@@ -176,7 +173,7 @@ impl<'a> Cluster<'a> {
         let key = step.key;
         let node = nodes_of(key.namespace).start + step.node;
         self.active = match step.action {
-            Action::Respond(_) | Action::Deliver(_) | Action::Wait(_) | Action::Rekey => ALL_NODES,
+            Action::Respond(_) | Action::Deliver(_) | Action::Wait(_) | Action::RotateKey => ALL_NODES,
             _ => nodes_of(key.namespace),
         };
         {
@@ -223,8 +220,8 @@ impl<'a> Cluster<'a> {
                 self.apply(outsider, &[key.identity().id()], &samples::command(AdminAction::Purge));
                 assert!(self.get(outsider, key).is_none(), "another namespace read {key:?}");
             }
-            Action::Rekey if self.encryption == Encryption::On => self.rekey(node),
-            Action::Rekey => {}
+            Action::RotateKey if self.encryption == Encryption::On => self.rotate_key(node),
+            Action::RotateKey => {}
         }
         self.settle();
         self.advance_nodes(RETRY_DELAY);
@@ -386,15 +383,12 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    fn rekey(&mut self, node: usize) {
+    fn rotate_key(&mut self, node: usize) {
         let namespace = namespace_of(node);
         let new_key = self.encryption_keys[namespace].map_or(1, |key| key + 1);
-        // Deliver all delayed writes first. One that arrived after the rekey would still be encrypted
-        // with the old key, which the nodes no longer have.
+        // A delayed call still uses the old list, so it could not read a record with the new key. A real
+        // rotation avoids that by giving every node the key before any of them encrypts with it.
         while self.deliver(Pick::Oldest) {}
-        let store = self.encrypted(node, &[new_key, new_key - 1], PlaintextPolicy::Allow);
-        let (stats, next) = self.backend.call(store.rekey(None, PAGE_SIZE, false)).expect("rekey");
-        assert_eq!((stats.changed, stats.unreadable, next), (0, 0, None), "rekey did not finish");
         self.encryption_keys[namespace] = Some(new_key);
         for node in [node, peer_of(node)] {
             *self.nodes[node].connection.store.lock() = self.open_store(node);
@@ -459,7 +453,6 @@ fn new_call(network: &SharedNetwork, request: Request) -> Call<()> {
         }),
         handler: Arc::new(move |attempt| Box::pin(execute(Arc::clone(&network), request.clone(), attempt))),
         fail_open: None,
-        probe: None,
         mode: ExecutionMode::Immediate,
         wait_timer: Arc::default(),
     }

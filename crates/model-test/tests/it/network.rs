@@ -265,12 +265,8 @@ impl Store for Connection {
         unreachable!("nodes crash instead of shutting down")
     }
 
-    async fn count_scope(&self, _: &Scope, _: u64) -> Result<u64, StoreError> {
-        unreachable!("there is no quota")
-    }
-
     async fn resolve(&self, _: RecordId, _: Resolution) -> Result<ResolveResult, StoreError> {
-        unreachable!("there is no probe")
+        unreachable!("only operators resolve records")
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
@@ -350,10 +346,6 @@ impl OperationQueue for Connection {
     }
 
     async fn load_request(&self, _: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
-        unreachable!("only operators rekey")
-    }
-
-    async fn replace_request(&self, _: RecordId, _: Token, _: QueuedRequest) -> Result<bool, StoreError> {
-        unreachable!("only operators rekey")
+        unreachable!("nodes never load a request")
     }
 }

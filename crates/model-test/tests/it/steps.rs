@@ -85,8 +85,8 @@ pub(crate) enum Action {
     ResolveFailed,
     /// Tries to read, resolve and purge the record from the other namespace.
     AccessFromOtherNamespace,
-    /// Enables encryption or rotates the key, then removes the old key.
-    Rekey,
+    /// Enables encryption or rotates the key. The old keys stay in the list.
+    RotateKey,
 }
 
 /// Selects which held response or delayed call to release.
@@ -180,7 +180,7 @@ impl ReferenceStateMachine for Scenario {
             (3, Action::ResolveCompleted),
             (4, Action::ResolveFailed),
             (2, Action::AccessFromOtherNamespace),
-            (1, Action::Rekey),
+            (1, Action::RotateKey),
         ]);
         let key = weighted([(40, state.key)].into_iter().chain(Key::all().map(|key| (1, key))));
         let upstream = weighted([

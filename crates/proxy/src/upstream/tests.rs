@@ -244,7 +244,6 @@ async fn start_execution_with(connect_timeout: Duration) -> PendingExecution {
             std::future::pending().boxed()
         }),
         fail_open: None,
-        probe: None,
         mode: ExecutionMode::Immediate,
         wait_timer: Arc::default(),
     };

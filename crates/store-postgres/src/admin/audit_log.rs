@@ -16,7 +16,7 @@ use crate::admin::listing::parse_cursor;
 use crate::connection::{Param, Session};
 use crate::error::PgError;
 use crate::schema::row::{PgId, PgTimestamp, micros};
-use crate::sql::{MICROSECOND, Statement, in_namespace};
+use crate::sql::{MICROSECOND, Statement};
 
 /// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) async fn log_sweep(session: &Session, stats: SweepStats, operator: &Operator) -> Result<(), PgError> {
@@ -43,20 +43,15 @@ pub(crate) async fn list(
     cursor: Option<Cursor>,
     limit: u32,
 ) -> Result<AuditPage, PgError> {
-    static LIST: Statement = Statement::new(|| {
-        format!(
-            "SELECT seq, created_at, id, namespace, scope_source, account_id, idempotency_key, route, before, after,
+    const LIST: &str =
+        "SELECT seq, created_at, id, namespace, scope_source, account_id, idempotency_key, route, before, after,
                  response_status, deleted, marked_unknown, operator_name, interface, source_address, reason, call_id
              FROM oncekey.idempotency_audit
-             WHERE seq < $1 AND {in_namespace}
+             WHERE seq < $1 AND namespace = $3
                  AND ($2 IS NULL OR id = $2)
-                 AND ($3 IS NULL OR namespace = $3 AND id IS NOT NULL)
                  AND ($4 IS NULL OR account_id = $4)
                  AND ($5 IS NULL OR idempotency_key = $5)
-             ORDER BY seq DESC LIMIT $6",
-            in_namespace = in_namespace("$7")
-        )
-    });
+             ORDER BY seq DESC LIMIT $6";
     let before = cursor.map_or(Ok(i64::MAX), |cursor| parse_cursor(&cursor))?;
     let id = filter.id.map(PgId);
     // One extra row shows whether there is another page.
@@ -64,14 +59,13 @@ pub(crate) async fn list(
     let params: &[Param<'_>] = &[
         (&before, Type::INT8),
         (&id, Type::UUID),
-        (&filter.namespace, Type::TEXT),
+        (&session.server().namespace().as_str(), Type::TEXT),
         (&filter.scope, Type::TEXT),
         (&filter.key, Type::TEXT),
         (&fetch_limit, Type::INT8),
-        (&session.server().namespace().as_str(), Type::TEXT),
     ];
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let rows = session.read(&LIST, params).await?;
+    let rows = session.read(LIST, params).await?;
     let entries = rows.iter().take(limit).map(decode).collect::<Result<Vec<_>, _>>()?;
     let has_more = rows.len() > limit;
     let last = rows.iter().take(limit).next_back().filter(|_| has_more);
@@ -129,15 +123,14 @@ pub(crate) async fn trim(session: &Session, now: Timestamp, limit: i64) -> Resul
                  SELECT seq FROM oldest WHERE created_at <= $1 - $3 * {MICROSECOND}
              ), over_limit AS (
                  SELECT seq FROM oncekey.idempotency_audit
-                 WHERE (SELECT max(seq) - min(seq) FROM oncekey.idempotency_audit) >= $4 AND {in_namespace}
+                 WHERE (SELECT max(seq) - min(seq) FROM oncekey.idempotency_audit) >= $4 AND namespace = $5
                  ORDER BY seq DESC LIMIT $2 OFFSET $4
              ), locked AS MATERIALIZED (
                  SELECT seq FROM oncekey.idempotency_audit AS entry
                      JOIN (SELECT seq FROM too_old UNION SELECT seq FROM over_limit) AS excess USING (seq)
                  LIMIT $2 FOR UPDATE OF entry SKIP LOCKED
              )
-             DELETE FROM oncekey.idempotency_audit AS entry USING locked WHERE entry.seq = locked.seq RETURNING 1",
-            in_namespace = in_namespace("$5")
+             DELETE FROM oncekey.idempotency_audit AS entry USING locked WHERE entry.seq = locked.seq RETURNING 1"
         )
     });
     let at = PgTimestamp(now);

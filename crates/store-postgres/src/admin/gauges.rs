@@ -17,7 +17,7 @@ use crate::connection::Session;
 use crate::error::PgError;
 use crate::queue::scan_cursor::ScanPosition;
 use crate::schema::row::PgTimestamp;
-use crate::sql::{IS_RUNNING, IS_SAFE_TO_RETRY, in_namespace};
+use crate::sql::{IS_RUNNING, IS_SAFE_TO_RETRY};
 
 /// Pages to sample (4 MB). Smaller tables are counted exactly.
 const SAMPLE_PAGES: f64 = 500.0;
@@ -112,13 +112,13 @@ pub(crate) async fn read(session: &Session, queue_start: ScanPosition) -> Result
     );
     // A namespace contains no quotes. Its dots are escaped, so that `oncekey.` is not taken for the schema.
     let namespace = format!("E'{}'", session.server().namespace().as_str().replace('.', "\\."));
-    let visible = in_namespace(&namespace);
+    let visible = format!("namespace = {namespace}");
     let sql = [
         FORCE_INDEXES.to_owned(),
         processing_sql(&now, &visible),
         unknown_sql(&visible),
         expired_sql(&now, &visible),
-        backlog_sql(&now, &namespace, queue_start.turn.0),
+        backlog_sql(&now, &namespace, queue_start.turn),
     ]
     .join("; ");
     let rows = session.read_simple(&sql).await?;

@@ -13,19 +13,17 @@ use tokio_postgres::types::Type;
 use crate::connection::{Param, Session};
 use crate::error::PgError;
 use crate::schema::row::{self, RECORD_COLUMNS, micros};
-use crate::sql::{IS_NOT_RUNNING, IS_QUEUED, IS_RUNNING, IS_SAFE_TO_RETRY, MICROSECOND, NOW, Statement, in_namespace};
+use crate::sql::{IS_NOT_RUNNING, IS_QUEUED, IS_RUNNING, IS_SAFE_TO_RETRY, MICROSECOND, NOW, Statement};
 
 /// Prefilters record `k`. `Filter::matches` makes the final decision on each decoded record. The
 /// parameters follow the order of `params` in [`list`].
 static MATCHES_FILTER: Statement = Statement::new(|| {
     format!(
-        "{in_namespace}
-         AND ($3 IS NULL OR k.namespace = $3)
+        "namespace = $3
          AND ($4 IS NULL OR k.account_id = $4)
          AND ($5 IS NULL OR k.idempotency_key = $5)
          AND ($6 IS NULL OR k.route = $6)
-         AND ($7 IS NULL OR k.started_at <= {NOW} - $7 * {MICROSECOND})",
-        in_namespace = in_namespace("$10")
+         AND ($7 IS NULL OR k.started_at <= {NOW} - $7 * {MICROSECOND})"
     )
 });
 
@@ -101,17 +99,16 @@ pub(crate) async fn list(
     let mut last = None;
     loop {
         let now = session.server().clock_override();
-        let params: [Param<'_>; 10] = [
+        let params: [Param<'_>; 9] = [
             (&now, Type::TIMESTAMPTZ),
             (&before, Type::INT8),
-            (&filter.namespace, Type::TEXT),
+            (&session.server().namespace().as_str(), Type::TEXT),
             (&filter.scope, Type::TEXT),
             (&filter.key, Type::TEXT),
             (&filter.route, Type::TEXT),
             (&filter.older_than.map(micros), Type::INT8),
             (&filter.state.map(State::name), Type::TEXT),
             (&chunk_rows, Type::INT8),
-            (&session.server().namespace().as_str(), Type::TEXT),
         ];
         let rows = session.read(sql, &params).await?;
         for row in &rows {
@@ -161,9 +158,8 @@ pub(crate) async fn count(session: &Session, max_pages: f64) -> Result<(Stats, b
                  ELSE 'unknown'
              END AS effective_state, count(*)
              FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM ($2) LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
-             WHERE {in_namespace}
-             GROUP BY effective_state",
-            in_namespace = in_namespace("$3")
+             WHERE namespace = $3
+             GROUP BY effective_state"
         )
     });
     let sizes = session.read(SIZE, &[]).await?;

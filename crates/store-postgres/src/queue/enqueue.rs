@@ -3,8 +3,7 @@
 //! Enqueueing has its own writer, so large or numerous requests do not delay immediate claims. The
 //! statements are variants of those in `claims`.
 //!
-//! The queue is the table `idempotency_queue`. A *turn* is an operation's position in the queue's
-//! round-robin order across scopes. Lower turns run first, and `enqueued_at` breaks ties.
+//! The queue is the table `idempotency_queue`. A *turn* is an operation's position in arrival order.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -27,52 +26,32 @@ use crate::sql::{FEW_ROWS_HINT, NOW, Statement};
 pub(crate) struct Enqueue {
     claim: PendingClaim,
     request: QueuedRequest,
-    /// The turn before which the queue is known to be empty.
-    first_turn: i64,
 }
 
 impl Enqueue {
-    pub(crate) fn new(claim: Arc<Claim>, request: QueuedRequest, first_turn: i64) -> Self {
-        Self { claim: PendingClaim::new(claim), request, first_turn }
+    pub(crate) fn new(claim: Arc<Claim>, request: QueuedRequest) -> Self {
+        Self { claim: PendingClaim::new(claim), request }
     }
 }
 
 /// Returns the end of a statement that has the CTEs `claims` and `granted`. It stores the requests of the
 /// granted claims, replacing leftover requests, and selects those claims.
 ///
-/// The parameters from number `first_param` are the requests, the namespace and the turn before which
-/// the queue is known to be empty. `enqueued_at` is the SQL for the enqueue time.
-///
-/// An operation gets the turn after the last one of its scope, or the queue's next turn if that is
-/// later. A scope with nothing queued therefore does not wait for the backlog of other scopes
-/// (protocol rule L6).
-///
-/// The next turn comes from a sequence that all namespaces share, so a busy namespace can push it far
-/// ahead. A new scope would then land behind this namespace's whole backlog. The next turn is
-/// therefore capped at one past the lowest turn queued in this namespace.
+/// The parameters from number `first_param` are the requests and the namespace.
+/// `enqueued_at` is the SQL for the enqueue time.
 ///
 /// `IS TRUE` makes PostgreSQL look up `granted` in a hash table. A join would take quadratic time.
 fn store_requests_sql(first_param: usize, enqueued_at: &str) -> String {
-    let [requests, namespace, first_turn] = std::array::from_fn(|offset| first_param + offset);
+    let (requests, namespace) = (first_param, first_param + 1);
     format!(
         "added AS MATERIALIZED (
              SELECT id, token, ordinal, hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0) AS scope
              FROM claims WHERE (id IN (SELECT id FROM granted)) IS TRUE
-         ), queue AS MATERIALIZED (
-             SELECT least(last_value, (
-                 SELECT turn + 1 FROM oncekey.idempotency_queue WHERE namespace = ${namespace} AND turn >= ${first_turn}
-                 ORDER BY turn, enqueued_at LIMIT 1
-             )) AS next_turn
-             FROM oncekey.idempotency_turns
          ), stored_requests AS (
              INSERT INTO oncekey.idempotency_queue (namespace, id, token, request, enqueued_at, scope, turn)
              SELECT ${namespace}, id, token, (${requests}::bytea[])[ordinal], {enqueued_at}, scope,
-                 greatest(next_turn, (
-                     SELECT queued.turn + 1 FROM oncekey.idempotency_queue AS queued
-                     WHERE queued.scope = added.scope AND queued.turn >= next_turn
-                     ORDER BY queued.scope DESC, queued.turn DESC LIMIT 1
-                 )) + row_number() OVER (PARTITION BY scope ORDER BY ordinal) - 1
-             FROM added, queue
+                 nextval('oncekey.idempotency_turns')
+             FROM added ORDER BY ordinal
              ON CONFLICT (id) DO UPDATE SET token = excluded.token, request = excluded.request,
                  enqueued_at = excluded.enqueued_at, scope = excluded.scope, turn = excluded.turn, due_at = NULL
          )
@@ -124,22 +103,14 @@ impl BatchWrite for Enqueue {
         (): &mut (),
     ) -> Result<Vec<ItemResult<Self>>, PgError> {
         let namespace = session.server().namespace().as_str();
-        let first_turn = batch.iter().map(|item| item.first_turn).min();
         let mut results = HashMap::with_capacity(batch.len());
         let replacing: Vec<&Self> = batch.iter().filter(|item| item.claim.replaces()).copied().collect();
         if !replacing.is_empty() {
             let (claims, requests) = claims_and_requests(&replacing);
             let expected = ExpectedColumns::new(&claims);
             let [token, state, expired, cause] = expected.params();
-            let extra_params = [
-                token,
-                state,
-                expired,
-                cause,
-                (&requests as _, Type::BYTEA_ARRAY),
-                (&namespace as _, Type::TEXT),
-                (&first_turn as _, Type::INT8),
-            ];
+            let extra_params =
+                [token, state, expired, cause, (&requests as _, Type::BYTEA_ARRAY), (&namespace as _, Type::TEXT)];
             let rows = query_with_claims(&REENQUEUE, &claims, &extra_params, session, lock_timeout).await?;
             collect_results(&mut results, &rows)?;
         }
@@ -152,8 +123,7 @@ impl BatchWrite for Enqueue {
             .collect();
         if !remaining.is_empty() {
             let (claims, requests) = claims_and_requests(&remaining);
-            let extra_params =
-                [(&requests as _, Type::BYTEA_ARRAY), (&namespace as _, Type::TEXT), (&first_turn as _, Type::INT8)];
+            let extra_params = [(&requests as _, Type::BYTEA_ARRAY), (&namespace as _, Type::TEXT)];
             let rows = query_with_claims(&ENQUEUE, &claims, &extra_params, session, lock_timeout).await?;
             collect_results(&mut results, &rows)?;
         }

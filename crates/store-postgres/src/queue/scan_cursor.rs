@@ -5,7 +5,7 @@
 //! far it has drained the queue.
 //!
 //! The queue has two indexes, so a position has two parts. New operations are ordered by *turn*,
-//! their place in the round-robin order across scopes. All others are ordered by the time they are
+//! their place in arrival order. All others are ordered by the time they are
 //! due again.
 
 use std::time::Duration;
@@ -20,19 +20,19 @@ const COMMIT_LAG: Duration = Duration::from_secs(10);
 /// How often a scan starts at the beginning of the queue.
 const FULL_SCAN_INTERVAL: Duration = Duration::from_mins(1);
 
-pub(crate) const MIN_TIME: Timestamp = Timestamp::from_micros(i64::MIN);
+const MIN_TIME: Timestamp = Timestamp::from_micros(i64::MIN);
 
 /// A position in the queue. A scan has reserved all operations before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ScanPosition {
     /// Position among reserved and rescheduled operations.
     pub(crate) due_at: Timestamp,
-    /// Position among new operations, ordered by turn and enqueue time.
-    pub(crate) turn: (i64, Timestamp),
+    /// Position among new operations.
+    pub(crate) turn: i64,
 }
 
 impl ScanPosition {
-    const START: Self = Self { due_at: MIN_TIME, turn: (0, MIN_TIME) };
+    const START: Self = Self { due_at: MIN_TIME, turn: 0 };
 
     fn min(self, other: Self) -> Self {
         Self { due_at: self.due_at.min(other.due_at), turn: self.turn.min(other.turn) }
@@ -104,7 +104,7 @@ mod tests {
     }
 
     fn position(seconds: i64) -> ScanPosition {
-        ScanPosition { due_at: at(seconds), turn: (seconds, at(seconds)) }
+        ScanPosition { due_at: at(seconds), turn: seconds }
     }
 
     /// Simulates one scan per second, each draining the queue.
@@ -138,7 +138,7 @@ mod tests {
     #[test]
     fn late_operation_rewinds_cursor() {
         let mut cursor = cursor_after(60);
-        let late = ScanPosition { turn: (3, at(3)), ..position(61) };
+        let late = ScanPosition { turn: 3, ..position(61) };
         for second in 61..80 {
             cursor.start_scan();
             cursor.update(late, at(second));

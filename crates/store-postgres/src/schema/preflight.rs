@@ -44,20 +44,6 @@ const MISSING_TO_CREATE: &str = "SELECT 'CREATE on schema ' || nspname FROM pg_n
     UNION ALL SELECT format('CREATE on database %s (to create the schema %s)', current_database(), $1) \
     WHERE NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = $1) AND NOT has_database_privilege(current_database(), 'CREATE')";
 
-/// Lists the missing privileges for building the scope index, unless it already exists.
-const MISSING_FOR_QUOTAS: &str = "SELECT wanted FROM own, LATERAL (VALUES \
-        ('ownership of idempotency_keys', pg_has_role(relowner, 'USAGE')), \
-        ('CREATE on the schema', has_schema_privilege(relnamespace, 'CREATE'))) AS needs (wanted, held) \
-    WHERE relname = 'idempotency_keys' AND NOT held AND NOT EXISTS ( \
-        SELECT FROM own JOIN pg_index ON indexrelid = own.oid WHERE relname = 'idempotency_keys_scope' AND indisvalid)";
-
-/// Lists the missing privileges for creating and using the table of shadow mode counts.
-const MISSING_FOR_SHADOW_MODE: &str = "SELECT wanted || ' on oncekey_shadow_counts' \
-    FROM unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS wanted \
-    WHERE NOT has_table_privilege((SELECT oid FROM own WHERE relname = 'oncekey_shadow_counts'), wanted) \
-    UNION ALL SELECT 'CREATE on the schema' FROM pg_namespace WHERE nspname = $1 \
-        AND NOT has_schema_privilege(oid, 'CREATE') AND NOT EXISTS (SELECT FROM own WHERE relname = 'oncekey_shadow_counts')";
-
 /// Lists direct grants, and the members of the predefined roles that can access every table.
 const OTHER_ROLES: &str = "SELECT DISTINCT coalesce(rolname::text, 'PUBLIC') \
     FROM own, LATERAL (SELECT grantee FROM aclexplode(relacl) \
@@ -86,10 +72,6 @@ pub struct PreflightReport {
     pub missing: Vec<String>,
     /// Privileges that the role lacks for a pending migration. Empty if the schema is up to date.
     pub missing_for_migration: Vec<String>,
-    /// Privileges that the role lacks to build the index that quotas need.
-    pub missing_for_quotas: Vec<String>,
-    /// Privileges that the role lacks to store shadow mode counts.
-    pub missing_for_shadow_mode: Vec<String>,
     /// Other roles with access to the tables, excluding the owner and superusers.
     pub other_roles: Vec<String>,
     /// Other schemas of the database that also contain oncekey's tables.
@@ -126,11 +108,9 @@ async fn inspect(options: &PostgresOptions) -> Result<PreflightReport, PgError> 
         may_create,
         missing,
         missing_for_migration,
-        missing_for_quotas: list(&session, MISSING_FOR_QUOTAS).await?,
-        missing_for_shadow_mode: list(&session, MISSING_FOR_SHADOW_MODE).await?,
         other_roles: list(&session, OTHER_ROLES).await?,
         other_schemas: list(&session, OTHER_SCHEMAS).await?,
-        guarantee: guarantee::read(&session).await?.guarantee(&options.declared),
+        guarantee: guarantee::read(&session).await?.guarantee(),
     })
 }
 

@@ -187,7 +187,7 @@ impl<'a> RowDecoder<'a> {
     fn identity(&self) -> Result<Identity, PgError> {
         let unreadable = "invalid namespace, scope or key";
         let identity = Identity::new(
-            Namespace::from_stored(self.text(column::NAMESPACE)?).map_err(|_| self.corrupt(unreadable))?,
+            self.text(column::NAMESPACE)?.parse::<Namespace>().map_err(|_| self.corrupt(unreadable))?,
             Scope::new(self.text(column::SCOPE_SOURCE)?, self.text(column::ACCOUNT_ID)?)
                 .map_err(|_| self.corrupt(unreadable))?,
             Key::from_decoded(self.text(column::IDEMPOTENCY_KEY)?).map_err(|_| self.corrupt(unreadable))?,

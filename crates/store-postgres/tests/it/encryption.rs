@@ -5,13 +5,11 @@
 //! `sealed` for encrypted or `stored` for plaintext. `get` returns a record still encrypted if it
 //! cannot decrypt it.
 
-use oncekey_core::State;
 use oncekey_store::Store;
-use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy, RekeyStats};
-use oncekey_store_test::samples::claim_for;
-use oncekey_store_test::{granted, insert_completed, samples};
+use oncekey_store_sealed::{EncryptedStore, PlaintextPolicy};
+use oncekey_store_test::insert_completed;
 
-use crate::fixture::{NEW_KEY, OLD_KEY, keys, store_and_client};
+use crate::fixture::{OLD_KEY, keys, store_and_client};
 
 /// Runs the SQL in `damage` and returns whether each of two records is unreadable.
 async fn unreadable_after(damage: &str) -> [bool; 2] {
@@ -51,24 +49,4 @@ async fn tampered_rows_are_unreadable() {
     ] {
         assert_eq!(unreadable_after(&damage).await, expected, "{damage}");
     }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn rekey_covers_every_row() {
-    let (inner, _) = store_and_client().await;
-    let old = EncryptedStore::new(inner.clone(), keys(&[OLD_KEY]), PlaintextPolicy::Allow);
-    let ids = [insert_completed(&*inner, "clear", "x").await, insert_completed(&old, "old", "x").await];
-    let running = claim_for("running");
-    granted(&old.claim(running.clone()).await);
-    let new = EncryptedStore::new(inner.clone(), keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow);
-    let (stats, next) = new.rekey(None, 10, false).await.expect("rekey succeeds");
-    assert_eq!((stats, next.is_none()), (RekeyStats { scanned: 3, reencrypted: 3, ..RekeyStats::default() }, true));
-
-    let new_key_only = EncryptedStore::new(inner, keys(&[NEW_KEY]), PlaintextPolicy::Reject);
-    for id in ids {
-        let found = new_key_only.get(id).await.expect("read").expect("record exists");
-        assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("x"))));
-    }
-    let found = new_key_only.get(running.identity.id()).await.expect("read").expect("record exists");
-    assert_eq!(found.record.fingerprint, running.fingerprint);
 }

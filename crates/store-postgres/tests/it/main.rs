@@ -10,7 +10,6 @@ mod plans;
 mod prepared;
 mod queue;
 mod schema;
-mod scopes;
 mod sql_completion;
 mod sql_interface;
 mod standbys;

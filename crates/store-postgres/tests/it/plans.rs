@@ -27,7 +27,7 @@ const FILL: &str = "INSERT INTO oncekey.idempotency_keys (id, namespace, scope_s
         token, owner, claim_no, request_hash, recipe, route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, \
         created_at, started_at, deadline, completed_at, expires_at, attempts) \
     SELECT md5(n::text)::uuid, 'default', 'static', 'filler', n::text, 'completed', \
-        'token of 16 byte', 'owner of 16 byte', nextval('oncekey.idempotency_claims'), sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, \
+        'token of 16 byte', 'owner of 16 byte', nextval('oncekey.idempotency_claims'), sha256('x'), 'v3', '*', 'POST', '/', 1, 1, 1, \
         now(), now(), now(), now(), now(), 1 \
     FROM generate_series(1, 5000) AS n";
 

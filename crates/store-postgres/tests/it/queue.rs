@@ -1,7 +1,7 @@
 //! The cost of reserving queued operations, and the cleanup of their requests.
 //!
-//! The queue is the table `idempotency_queue`. A *turn* is an operation's position in the queue's
-//! round-robin order across scopes. `db.flushed_count` reads one of PostgreSQL's statistics counters
+//! The queue is the table `idempotency_queue`. A *turn* is an operation's position in arrival
+//! order. `db.flushed_count` reads one of PostgreSQL's statistics counters
 //! once it is up to date.
 
 use std::time::Duration;
@@ -45,7 +45,7 @@ fn worker_claim(reserved: &ReservedOperation) -> Claim {
 ///
 /// The rows are inserted directly, in the column order of the schema. The SQL derives each ID as
 /// `RecordId` does, because reads verify it. The owner `'accepted, queued'` and a deadline 250 years
-/// ahead mark a record as queued. Operation `n` has scope `n % 1000` and turn `n / 1000`.
+/// ahead mark a record as queued. Operation `n` has scope `n % 1000` and turn `n`.
 /// The `set_byte` calls set the ID's UUID version and variant bits.
 async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
     const ID: &str = "substring(sha256('oncekey/operation/v1'::bytea || int8send(7) || 'default' || int8send(19) || 'header:X-Account-Id' \
@@ -62,11 +62,12 @@ async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
              token, owner, claim_no, request_hash, recipe, route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, \
              created_at, started_at, deadline, attempts) \
          SELECT id, 'default', 'header:X-Account-Id', scope, key, 'processing', \
-             decode(md5(key), 'hex'), 'accepted, queued', nextval('oncekey.idempotency_claims'), sha256('x'), 'v1', '*', 'POST', '/', 1, 1, 1, \
+             decode(md5(key), 'hex'), 'accepted, queued', nextval('oncekey.idempotency_claims'), sha256('x'), 'v3', '*', 'POST', '/', 1, 1, 1, \
              t, t, t + interval '2190000 hours', 0 \
              FROM filling, (VALUES (timestamptz '2026-11-30')) AS v (t); \
-         INSERT INTO oncekey.idempotency_queue SELECT id, decode(md5(key), 'hex'), 'a request', timestamptz '2026-11-30', n % 1000, n / 1000, \
-             NULL, 'default' FROM filling"
+         INSERT INTO oncekey.idempotency_queue SELECT id, decode(md5(key), 'hex'), 'a request', timestamptz '2026-11-30', n % 1000, n, \
+             NULL, 'default' FROM filling; \
+         SELECT setval('oncekey.idempotency_turns', {operations})"
     );
     let database = migrated(server).await;
     let db = SqlClient::connect_to(&server.url(&database)).await;
@@ -131,11 +132,10 @@ async fn skipping_scope_does_not_read_its_backlog() {
     const READS: &str = "SELECT (seq_tup_read + (SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relid = t.relid))::bigint \
         FROM pg_stat_user_tables AS t WHERE relname = 'idempotency_queue'";
     let (database, db) = fill_queue(&POSTGRES_15, 5000).await;
-    // Move all operations to the scope `many`, except that of scope 1 in turn 4. With 5,000 operations
-    // in 1,000 scopes, turn 4 is the last, so at least 4,000 are ahead of it.
+    // Move all operations to the scope `many`, except one that has 4,001 ahead of it.
     db.execute(
         "UPDATE oncekey.idempotency_queue SET scope = hashtextextended('default header:X-Account-Id many', 0) \
-         WHERE (scope, turn) <> (1, 4)",
+         WHERE turn <> 4001",
     )
     .await;
     // Rewrite the table, so that dead rows from the update do not count as reads.

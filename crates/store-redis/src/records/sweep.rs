@@ -31,11 +31,8 @@ pub(crate) async fn sweep(client: &RedisClient, now: Timestamp, limit: u32) -> R
     has_more |= more_due;
     let deleted = sweep_each(client, records::read_metadata(client, &ids, Some(now)).await?, delete_expired).await?;
 
-    // The script deletes expired leases and counters, and returns 1 if it stopped at its limit.
-    let share = bucket_share(client, limit);
-    for reply in client.run_per_bucket(|bucket| client.script_at(&SWEEP, bucket, Some(now)).arg(share)).await? {
-        has_more |= reply.count()? > 0;
-    }
+    // The script deletes expired leases and totals.
+    client.run_per_bucket(|bucket| client.script_at(&SWEEP, bucket, Some(now))).await?;
     has_more |= audit_log::trim(client, now, limit).await? == limit;
     Ok(SweepStats { deleted, marked_unknown, has_more })
 }

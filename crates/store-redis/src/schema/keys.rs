@@ -16,7 +16,6 @@
 //! | `waiting`, `later` | Sorted set | Queued operations that are ready, and those that are delayed |
 //! | `served` | String | The scope whose queued operation was reserved last |
 //! | `trail` | Sorted set | The audit log |
-//! | `quota`, `counted`, `scopes` | String, sorted set, hash | Record counts per scope, if there is a quota |
 
 use std::fmt;
 use std::ops::Range;
@@ -151,8 +150,8 @@ fn tag(prefix: &str, bucket: u8) -> String {
     format!("{{{prefix}:{bucket}}}:")
 }
 
-/// Identifies a namespace and scope in the queue and the quota counts. Eight bytes suffice, since a collision is
-/// unlikely and only merges two counts.
+/// Identifies a namespace and scope in the queue. Eight bytes suffice, since a collision is
+/// unlikely and only merges two scopes.
 pub(crate) fn scope_digest(namespace: &Namespace, scope: &Scope) -> [u8; 8] {
     let mut digest = Sha256::new();
     for part in [namespace.as_str(), scope.source(), scope.value()] {

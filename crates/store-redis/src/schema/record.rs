@@ -308,7 +308,7 @@ impl RecordValue {
     fn identity(&self, details: &Details<'_>) -> Result<Identity, Error> {
         let unreadable = "invalid namespace, scope or key";
         let identity = Identity::new(
-            Namespace::from_stored(details.namespace).map_err(|_| self.corrupt(unreadable))?,
+            details.namespace.parse::<Namespace>().map_err(|_| self.corrupt(unreadable))?,
             Scope::new(details.scope_source, details.scope).map_err(|_| self.corrupt(unreadable))?,
             Key::from_decoded(details.key).map_err(|_| self.corrupt(unreadable))?,
         );

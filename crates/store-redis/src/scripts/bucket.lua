@@ -102,29 +102,6 @@ local function add_total(name, amount, expires, retention)
   redis.call('HINCRBY', prefix .. 'totals', name .. format_integer(period_end), format_integer(amount))
 end
 
--- Counts a record toward its scope's quota, unless it is counted already. Only call this if the
--- bucket has the `quota` key. Sweeps stop counting a settled record at its expiry. They check on
--- other records every hour, in case the server has evicted them.
---
--- `scopes` holds the count of each scope. `counted` has one member per counted record: its ID followed
--- by its scope digest, scored by the time of the next check.
-local function count_in_scope(id, value)
-  local scope = string.sub(value, SCOPE, SCOPE + 7)
-  local check_at = INDEXES[state_of(value)] and now + 3600 * 1000000 or expiry(value)
-  if redis.call('ZADD', prefix .. 'counted', format_integer(check_at), id .. scope) == 1 then
-    redis.call('HINCRBY', prefix .. 'scopes', scope, '1')
-  end
-end
-
--- Reverses `count_in_scope`. Does nothing if the record is not counted.
-local function uncount_in_scope(id, scope)
-  if redis.call('ZREM', prefix .. 'counted', id .. scope) == 1 then
-    if redis.call('HINCRBY', prefix .. 'scopes', scope, '-1') <= 0 then
-      redis.call('HDEL', prefix .. 'scopes', scope)
-    end
-  end
-end
-
 -- Removes a record from all state indexes except those of `state`.
 local function unindex_except(id, state)
   for letter, index in pairs(INDEXES) do

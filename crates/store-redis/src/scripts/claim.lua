@@ -12,8 +12,7 @@
 -- Claim `n` has its ID in ARGV[2 * n + 1] and its value in ARGV[2 * n + 2].
 local keys = {}
 for n = 1, #ARGV / 2 - 1 do keys[n] = record_prefix .. ARGV[2 * n + 1] end
--- `values[1]` is set if scopes have a quota, and `values[n + 1]` is the existing record of claim `n`.
-local values = redis.call('MGET', prefix .. 'quota', unpack(keys))
+local values = redis.call('MGET', unpack(keys))
 
 local reply = { stamp }
 local inserted = {} -- New values by record ID, in case the batch names a record twice.
@@ -22,7 +21,7 @@ local set_args, index_args, arg_count = {}, {}, 0 -- The arguments of MSETNX and
 local score = format_integer(server_time)
 for n, key in ipairs(keys) do
   local id = ARGV[2 * n + 1]
-  local existing = values[n + 1] or inserted[id]
+  local existing = values[n] or inserted[id]
   if existing then
     reply[n + 1] = snapshot(existing)
   else
@@ -50,8 +49,5 @@ if arg_count >= 8 then -- At least four new claims.
   redis.call('ZREM', running, long_member)
 else
   redis.call('ZADD', running, unpack(index_args))
-end
-if values[1] then
-  for id, value in pairs(inserted) do count_in_scope(id, value) end
 end
 return reply

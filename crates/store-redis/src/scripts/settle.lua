@@ -11,14 +11,13 @@
 --
 -- `common.lua` and `bucket.lua` are prepended. They define the helpers, KEYS, ARGV[1] and ARGV[2].
 
--- Operation `n` is in ARGV[2 * n + 1], its response in ARGV[2 * n + 2] and its record in `values[n + 1]`.
+-- Operation `n` is in ARGV[2 * n + 1], its response in ARGV[2 * n + 2] and its record in `values[n]`.
 local ids, keys = {}, {}
 for n = 1, #ARGV / 2 - 1 do
   ids[n] = string.sub(ARGV[2 * n + 1], 1, 16)
   keys[n] = record_prefix .. ids[n]
 end
-local values = redis.call('MGET', prefix .. 'quota', unpack(keys))
-local has_quota = values[1]
+local values = redis.call('MGET', unpack(keys))
 allow_at_maxmemory(prefix)
 
 local reply = { stamp }
@@ -27,14 +26,13 @@ local groups = {} -- The key TTL and the totals for each retention.
 local written = {} -- New values by record ID (false if deleted), in case the batch names a record twice.
 for n, id in ipairs(ids) do
   local operation, value = ARGV[2 * n + 1], written[id]
-  if value == nil then value = values[n + 1] end
+  if value == nil then value = values[n] end
   -- The state 'r' means running, and the kind '1' means a first attempt.
   local is_first_attempt = value and #value >= HEADER_LENGTH and string.sub(value, STATE, KIND) == 'r1'
   if not is_first_attempt or string.sub(value, TOKEN, TOKEN + 15) ~= string.sub(operation, 17, 32) then
     reply[n + 1] = snapshot(value)
   elseif #operation == 32 then -- There is no new state, so delete the record.
     redis.call('DEL', keys[n])
-    if has_quota then uncount_in_scope(id, string.sub(value, SCOPE, SCOPE + 7)) end
     ended[#ended + 1] = id
     written[id] = false
     reply[n + 1] = 0
@@ -49,7 +47,6 @@ for n, id in ipairs(ids) do
     local total = string.sub(operation, 33, 33) == 'c' and 'completed' or 'failed'
     group[total] = group[total] + 1
     group.bytes = group.bytes + #value
-    if has_quota then count_in_scope(id, value) end
     ended[#ended + 1] = id
     written[id] = value
     reply[n + 1] = retention

@@ -1,8 +1,4 @@
--- Deletes a bucket's expired leases and totals, and stops counting expired records toward quotas.
---
--- ARGV[3]: maximum number of counted records to check
---
--- Returns 1 if it reached that limit, otherwise 0.
+-- Deletes a bucket's expired leases and totals.
 --
 -- `common.lua` and `bucket.lua` are prepended. They define the helpers, KEYS, ARGV[1] and ARGV[2].
 
@@ -21,16 +17,4 @@ for _, field in ipairs(redis.call('HKEYS', prefix .. 'totals')) do
   if period_end <= now then redis.call('HDEL', prefix .. 'totals', field) end
 end
 
--- A member of `counted` is a 16-byte record ID followed by an 8-byte scope digest.
-local due = redis.call('ZRANGE', prefix .. 'counted', '-inf', format_integer(now), 'BYSCORE', 'LIMIT', '0', ARGV[3])
-for _, member in ipairs(due) do
-  local id, scope = string.sub(member, 1, 16), string.sub(member, 17)
-  local header = redis.call('GETRANGE', record_prefix .. id, '0', HEADER_LENGTH - 1)
-  local is_unsettled = INDEXES[state_of(header)] ~= nil
-  if is_unsettled and scope == string.sub(header, SCOPE, SCOPE + 7) then
-    count_in_scope(id, header) -- This only schedules the next check.
-  else
-    uncount_in_scope(id, scope)
-  end
-end
-return #due == tonumber(ARGV[3]) and 1 or 0
+return 'done'

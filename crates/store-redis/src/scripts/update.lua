@@ -59,12 +59,6 @@ if was_settled then
   add_total('b', -old_length, expiry(old))
 end
 
-if not state then
-  uncount_in_scope(id, string.sub(old, SCOPE, SCOPE + 7))
-elseif redis.call('EXISTS', prefix .. 'quota') == 1 then
-  count_in_scope(id, value)
-end
-
 if dequeued ~= '' then
   redis.call('ZREM', prefix .. 'waiting', dequeued)
   redis.call('ZREM', prefix .. 'later', dequeued)

@@ -7,14 +7,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::HeaderValue;
-use oncekey_core::{Event, Fingerprint, Recipe, RecordedResponse, State};
+use oncekey_core::{Event, Fingerprint, Recipe, RecordedResponse};
 use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, Store, StoreAdmin};
 use oncekey_store_redis::RedisStore;
-use oncekey_store_sealed::RekeyStats;
 use oncekey_store_test::{granted, insert_completed, samples, written};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 
-use crate::fixture::{NEW_KEY, OLD_KEY, encrypted, options};
+use crate::fixture::{OLD_KEY, encrypted, options};
 
 /// Returns a store with a unique prefix and a pattern that matches its keys.
 async fn open() -> (Arc<dyn StoreAdmin>, String) {
@@ -38,7 +37,7 @@ async fn count_canaries(store: &dyn StoreAdmin, pattern: &str) -> usize {
         ("unknown", samples::unknown()),
     ] {
         let mut claim = samples::claim_for(key);
-        let recipe: Recipe = "v2 headers=x-canary-tenant".parse().expect("recipe should be valid");
+        let recipe: Recipe = "v3 headers=x-canary-tenant".parse().expect("recipe should be valid");
         claim.fingerprint = Fingerprint::from_parts(FINGERPRINT, recipe);
         granted(&store.claim(claim.clone()).await);
         written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
@@ -121,31 +120,6 @@ async fn tampered_records_are_unreadable() {
     }
     // Control: changes nothing.
     assert_eq!(unreadable_after(&replace_with("metadata(own) .. response(own)")).await, [false, false]);
-}
-
-#[tokio::test]
-async fn rekey_covers_all_records_and_preserves_expiry() {
-    let (inner, pattern) = open().await;
-    let old = encrypted(inner.clone(), &[OLD_KEY]);
-    let ids = [insert_completed(&*inner, "one", "x").await, insert_completed(&old, "other", "x").await];
-    let running = samples::claim_for("running");
-    granted(&old.claim(running.clone()).await);
-    // The absolute expiry times of the keys, in milliseconds.
-    let expiries =
-        || run_script(&pattern, "return { redis.call('PEXPIRETIME', one), redis.call('PEXPIRETIME', other) }");
-    let before = expiries();
-    let new = encrypted(inner.clone(), &[NEW_KEY, OLD_KEY]);
-    let (stats, next) = new.rekey(None, 10, false).await.expect("rekey");
-    assert_eq!((stats, next.is_none()), (RekeyStats { scanned: 3, reencrypted: 3, ..RekeyStats::default() }, true));
-    assert_eq!(expiries(), before);
-
-    let new_key_only = encrypted(inner, &[NEW_KEY]);
-    for id in ids {
-        let found = new_key_only.get(id).await.expect("read").expect("record exists");
-        assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("x"))));
-    }
-    let found = new_key_only.get(running.identity.id()).await.expect("read").expect("record exists");
-    assert_eq!(found.record.fingerprint, running.fingerprint);
 }
 
 #[tokio::test]

@@ -263,17 +263,12 @@ async fn sweep_removes_index_entries_of_evicted_records() {
         claims.push(claim);
     }
     written(&store.record_outcome(claims[1].identity.id(), claims[1].token, samples::completed("x")).await);
-    let identity = &claims[0].identity;
-    let count = async || store.count_scope(identity.scope(), 10).await.expect("count");
-    assert_eq!(count().await, 2);
     for claim in &claims {
         drop_record(&server, &prefix, claim.identity.id());
     }
-    assert_eq!(count().await, 2, "the count is stale until a sweep");
     assert!(store.list(&Filter::default(), None, 10).await.expect("list page").records.is_empty());
     clock.advance(samples::LIFETIMES.ttl * 2);
     store.sweep(clock.now(), 100).await.expect("sweep");
-    assert_eq!(count().await, 0);
     assert!(store.stats().await.expect("stats").records.values().all(|count| *count == 0));
 }
 

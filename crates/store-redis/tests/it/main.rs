@@ -10,7 +10,6 @@ mod locks;
 mod queue;
 mod records;
 mod settled;
-mod shadow;
 mod tls;
 
 mod redis_7 {

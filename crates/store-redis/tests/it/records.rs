@@ -33,7 +33,6 @@ async fn withdraw_fully_removes_only_own_claim() {
     store.withdraw(id, first.token).await.expect("withdraw is idempotent");
     assert!(store.get(id).await.expect("read").is_none());
     assert!(store.list(&Filter::default(), None, 10).await.expect("list page").records.is_empty());
-    assert_eq!(store.count_scope(identity.scope(), 10).await.expect("count"), 0);
     assert!(store.stats().await.expect("stats").records.values().all(|count| *count == 0));
     assert_eq!(
         store.apply(&[id], &samples::command(AdminAction::Purge)).await.expect("store call"),

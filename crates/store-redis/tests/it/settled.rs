@@ -8,7 +8,7 @@ use oncekey_core::record::Lifetimes;
 use oncekey_store::{Claim, Clock as _, ManualClock, Outcome, Store as _, StoreAdmin as _, SystemClock};
 use oncekey_store_redis::RedisStore;
 use oncekey_store_test::{START, granted, insert_completed, samples, written};
-use oncekey_testkit::shared::{REDIS_7, REDIS_CLUSTER_URL, key_prefix};
+use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::wait_until;
 
 use crate::fixture::{key_command, open, options, server};
@@ -41,21 +41,15 @@ async fn key_expires_just_after_its_record() {
 /// Memory would grow without bound if any key outlived the records.
 #[tokio::test]
 async fn expired_records_leave_nothing_behind() {
-    for has_quota in [false, true] {
-        let server = server("").await;
-        let store = open(options(&server.url())).await;
-        if has_quota {
-            store.count_scope(samples::identity("acc-1", "k").scope(), 1).await.expect("count");
-        }
-        let keys: Vec<_> = (0..200).map(|number| number.to_string()).collect();
-        join_all(keys.iter().map(|key| insert(&store, key, Duration::from_millis(1), samples::completed("x")))).await;
-        // Only the key that enables the quota counts may remain.
-        wait_until("all keys to be deleted", async || {
-            store.sweep(SystemClock.now(), 1000).await.expect("sweep");
-            (server.command(&["DBSIZE"]).expect("count keys") == u8::from(has_quota).to_string()).then_some(())
-        })
-        .await;
-    }
+    let server = server("").await;
+    let store = open(options(&server.url())).await;
+    let keys: Vec<_> = (0..200).map(|number| number.to_string()).collect();
+    join_all(keys.iter().map(|key| insert(&store, key, Duration::from_millis(1), samples::completed("x")))).await;
+    wait_until("all keys to be deleted", async || {
+        store.sweep(SystemClock.now(), 1000).await.expect("sweep");
+        (server.command(&["DBSIZE"]).expect("count keys") == "0").then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -79,18 +73,4 @@ async fn counts_follow_purges_and_expiry() {
     assert_eq!(counts().await, (0, 1, true));
     clock.advance(ttl + ttl / 50);
     assert_eq!(counts().await, (0, 0, false));
-}
-
-#[tokio::test]
-async fn first_scope_count_includes_existing_records() {
-    let store = open(options(&REDIS_CLUSTER_URL)).await;
-    let keys: Vec<_> = (0..300).map(|number| number.to_string()).collect();
-    join_all(keys.iter().map(|key| insert_completed(&store, key, "x"))).await;
-    let running = samples::claim_for("running");
-    granted(&store.claim(running.clone()).await);
-    let count = async || store.count_scope(running.identity.scope(), 1000).await.expect("count");
-    assert_eq!(count().await, 301);
-    written(&store.record_outcome(running.identity.id(), running.token, samples::completed("x")).await);
-    insert_completed(&store, "later", "x").await;
-    assert_eq!(count().await, 302);
 }

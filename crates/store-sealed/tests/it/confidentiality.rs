@@ -28,24 +28,24 @@ async fn store_canaries(store: &StoreHandle) {
         ("completed", Outcome { event: Event::Complete, response: Some(canary_response()) }),
         ("failed", Outcome { event: Event::Fail, response: Some(canary_response()) }),
         ("unknown", samples::unknown()),
-        ("probed", samples::unknown()),
+        ("resolved", samples::unknown()),
     ] {
         let mut claim = samples::claim_for(key);
-        let recipe: Recipe = "v2 headers=x-canary-tenant".parse().expect("recipe should be valid");
+        let recipe: Recipe = "v3 headers=x-canary-tenant".parse().expect("recipe should be valid");
         claim.fingerprint = Fingerprint::from_parts(FINGERPRINT, recipe);
         granted(&store.claim(claim.clone()).await);
         written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
     }
     let resolution = Resolution::Completed { response: canary_response(), token: samples::token() };
-    let probed = store.resolve(samples::identity("acc-1", "probed").id(), resolution.clone()).await;
-    assert_eq!(probed.expect("resolved"), ResolveResult::Done);
+    let resolved = store.resolve(samples::identity("acc-1", "resolved").id(), resolution.clone()).await;
+    assert_eq!(resolved.expect("resolved"), ResolveResult::Done);
     let ids = [samples::identity("acc-1", "unknown").id()];
     let command = samples::command(AdminAction::Resolve(resolution));
     assert_eq!(
         store.admin().expect("admin capability").apply(&ids, &command).await.expect("resolved"),
         [ActionResult::Done]
     );
-    for key in ["completed", "failed", "unknown", "probed"] {
+    for key in ["completed", "failed", "unknown", "resolved"] {
         let found = store.get(samples::identity("acc-1", key).id()).await.expect("read").expect("record exists");
         assert_eq!((found.response, found.record.fingerprint.digest()), (Some(canary_response()), &FINGERPRINT));
     }

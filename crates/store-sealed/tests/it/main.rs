@@ -2,7 +2,7 @@
 
 mod confidentiality;
 mod fixture;
-mod rekey;
+mod rotation;
 mod tampering;
 
 mod memory {

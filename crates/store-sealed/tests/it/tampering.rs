@@ -47,7 +47,7 @@ async fn after_tampering(damage: &str, policy: PlaintextPolicy) -> [String; 2] {
 }
 
 /// Makes record `one` look as if it predates encryption, with the response body `1`.
-const FORGE_FIRST: &str = "UPDATE records SET recipe = 'v2', fingerprint = randomblob(32) WHERE seq = 1; \
+const FORGE_FIRST: &str = "UPDATE records SET recipe = 'v3', fingerprint = randomblob(32) WHERE seq = 1; \
     UPDATE responses SET head = CAST('1 201 stored' || char(10, 10) AS BLOB), body = x'31' WHERE seq = 1";
 
 const BOTH_UNREADABLE: [&str; 2] = ["unreadable"; 2];

@@ -15,7 +15,7 @@ use crate::admin::listing::parse_cursor;
 use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
 use crate::schema::row::micros;
-use crate::sql::{Statement, in_namespace};
+use crate::sql::Statement;
 
 /// See [`oncekey_store::StoreAdmin::log_sweep`].
 pub(crate) struct LogSweep {
@@ -97,15 +97,7 @@ pub(crate) fn list(
     let id = filter.id.as_ref().map(RecordId::as_bytes);
     // One extra row shows whether there is a next page.
     let fetch_limit = i64::from(limit).saturating_add(1);
-    let mut rows = statement.query(params![
-        before,
-        id,
-        filter.namespace,
-        filter.scope,
-        filter.key,
-        fetch_limit,
-        namespace.as_str()
-    ])?;
+    let mut rows = statement.query(params![before, id, namespace.as_str(), filter.scope, filter.key, fetch_limit])?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let mut page = AuditPage { entries: Vec::new(), next: None };
     let mut last = None;
@@ -126,12 +118,10 @@ fn list_sql(id_condition: &str) -> String {
         "SELECT seq, created_at, id, namespace, scope_source, scope, key, route, before, after, response_status,
              deleted, marked_unknown, operator_name, interface, source_address, reason, call_id
          FROM audit
-         WHERE seq < ?1 AND {id_condition} AND {in_namespace}
-             AND (?3 IS NULL OR namespace = ?3 AND id IS NOT NULL)
+         WHERE seq < ?1 AND {id_condition} AND namespace = ?3
              AND (?4 IS NULL OR scope = ?4)
              AND (?5 IS NULL OR key = ?5)
-         ORDER BY seq DESC LIMIT ?6",
-        in_namespace = in_namespace("?7")
+         ORDER BY seq DESC LIMIT ?6"
     )
 }
 
@@ -184,23 +174,18 @@ pub(crate) fn trim(
     // The first SELECT finds entries up to the cutoff time (?1). The second finds those beyond the
     // namespace's newest ?3 entries. That needs a scan, so its LIMIT is 0 unless the range of entry
     // numbers shows that the whole log may exceed the size limit.
-    static EXCESS: Statement = Statement::new(|| {
-        format!(
-            "WITH oldest AS (
+    const EXCESS: &str = "WITH oldest AS (
                  SELECT seq, created_at FROM audit ORDER BY seq LIMIT ?2
              ), over_limit AS (
-                 SELECT seq FROM audit WHERE {in_namespace} ORDER BY seq DESC
+                 SELECT seq FROM audit WHERE namespace = ?4 ORDER BY seq DESC
                  LIMIT iif((SELECT max(seq) FROM audit) - (SELECT min(seq) FROM audit) >= ?3, ?2, 0) OFFSET ?3
              )
-             SELECT seq FROM oldest WHERE created_at <= ?1 UNION SELECT seq FROM over_limit LIMIT ?2",
-            in_namespace = in_namespace("?4")
-        )
-    });
+             SELECT seq FROM oldest WHERE created_at <= ?1 UNION SELECT seq FROM over_limit LIMIT ?2";
     let cutoff = now.as_micros().saturating_sub(micros(AUDIT_RETENTION));
     let parameters = params![cutoff, limit, MAX_AUDIT_ENTRIES.cast_signed(), namespace.as_str()];
     let excess: Vec<i64> = transaction
         .connection()
-        .prepare_cached(&EXCESS)?
+        .prepare_cached(EXCESS)?
         .query_map(parameters, |row| row.get(0))?
         .collect::<Result<_, _>>()?;
     for number in &excess {

@@ -16,7 +16,7 @@ use rusqlite::{Connection, params};
 
 use crate::admin::listing;
 use crate::error::Error;
-use crate::sql::{IS_OPEN, Statement, in_namespace};
+use crate::sql::{IS_OPEN, Statement};
 
 /// The maximum number of index entries read per count.
 const SCAN_LIMIT: i64 = 50_000;
@@ -27,15 +27,10 @@ const SAMPLE_SIZE: i64 = 50;
 
 /// Selects the earliest expiry in the namespace `?1`. All namespaces share the expiry index. Reading only
 /// its first 1000 entries bounds the cost when other namespaces have many older records.
-static FIRST_EXPIRY: Statement = Statement::new(|| {
-    format!(
-        "SELECT min(expires) FROM (
+const FIRST_EXPIRY: &str = "SELECT min(expires) FROM (
              SELECT expires, namespace FROM records INDEXED BY records_expiry
              WHERE expires IS NOT NULL ORDER BY expires LIMIT 1000
-         ) WHERE {in_namespace}",
-        in_namespace = in_namespace("?1")
-    )
-});
+         ) WHERE namespace = ?1";
 
 /// See [`oncekey_store::StoreAdmin::gauges`]. The size includes the write-ahead log.
 pub(crate) fn gauges(
@@ -68,7 +63,7 @@ fn gauges_with_limit(
             connection.prepare_cached(select)?.query_row([namespace.as_str()], |row| row.get::<_, Option<i64>>(0))?;
         Ok::<_, Error>(time.map(Timestamp::from_micros))
     };
-    let first_expiry = time(&FIRST_EXPIRY)?;
+    let first_expiry = time(FIRST_EXPIRY)?;
     let queued_since = time("SELECT min(enqueued_at) FROM queue INDEXED BY queue_age WHERE namespace = ?1")?;
     Ok(Gauges {
         stats: Stats { records, bytes: listing::size(connection, database)? },
@@ -94,9 +89,8 @@ fn count_running(
              FROM (
                  SELECT started, deadline > ?1 AND ifnull(alive_until > ?1, FALSE) AS is_live
                  FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner)
-                 WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 0 AND {in_namespace} LIMIT ?2
-             )",
-            in_namespace = in_namespace("?3")
+                 WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 0 AND namespace = ?3 LIMIT ?2
+             )"
         )
     });
     let mut select = connection.prepare_cached(&COUNT)?;
@@ -143,18 +137,13 @@ fn count_queued(connection: &Connection, namespace: &Namespace, limit: i64) -> R
 /// Returns `[completed, failed, unknown]` among the first `limit` finished records of all
 /// namespaces, and whether that limit was reached.
 fn count_ended(connection: &Connection, namespace: &Namespace, limit: i64) -> Result<([i64; 3], bool), Error> {
-    static COUNT: Statement = Statement::new(|| {
-        format!(
-            "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'),
+    const COUNT: &str = "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'),
                  count(*) FILTER (WHERE state = 'unknown'), count(*) >= ?1
              FROM (
-                 SELECT iif({in_namespace}, state, NULL) AS state FROM records INDEXED BY records_expiry
+                 SELECT iif(namespace = ?2, state, NULL) AS state FROM records INDEXED BY records_expiry
                  WHERE expires IS NOT NULL LIMIT ?1
-             )",
-            in_namespace = in_namespace("?2")
-        )
-    });
-    let mut count = connection.prepare_cached(&COUNT)?;
+             )";
+    let mut count = connection.prepare_cached(COUNT)?;
     Ok(count.query_row(params![limit, namespace.as_str()], |row| {
         Ok(([row.get(0)?, row.get(1)?, row.get(2)?], row.get(3)?))
     })?)
@@ -165,9 +154,8 @@ fn count_unknown(connection: &Connection, namespace: &Namespace, limit: i64) -> 
         format!(
             "SELECT count(*) FROM (
                  SELECT 1 FROM records INDEXED BY records_open
-                 WHERE {IS_OPEN} AND state = 'unknown' AND {in_namespace} LIMIT ?1
-             )",
-            in_namespace = in_namespace("?2")
+                 WHERE {IS_OPEN} AND state = 'unknown' AND namespace = ?2 LIMIT ?1
+             )"
         )
     });
     let mut count = connection.prepare_cached(&COUNT)?;
@@ -178,21 +166,16 @@ fn count_unknown(connection: &Connection, namespace: &Namespace, limit: i64) -> 
 /// sampling each. The sample's offset varies between ranges, so that a repeating pattern in the
 /// data does not bias the result.
 fn estimate_counts(connection: &Connection, namespace: &Namespace) -> Result<[i64; 3], Error> {
-    static COUNT: Statement = Statement::new(|| {
-        format!(
-            "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'),
+    const COUNT: &str = "SELECT count(*) FILTER (WHERE state = 'completed'), count(*) FILTER (WHERE state = 'failed'),
                  count(*) FILTER (WHERE is_queued)
-             FROM records WHERE seq >= ?1 AND seq < ?2 AND {in_namespace}",
-            in_namespace = in_namespace("?3")
-        )
-    });
+             FROM records WHERE seq >= ?1 AND seq < ?2 AND namespace = ?3";
     let bounds = "SELECT (SELECT min(seq) FROM records), (SELECT max(seq) FROM records)";
     let bounds: (Option<i64>, Option<i64>) =
         connection.prepare_cached(bounds)?.query_row([], |row| Ok((row.get(0)?, row.get(1)?)))?;
     let (Some(first), Some(last)) = bounds else { return Ok([0; 3]) };
     let span = last - first + 1;
     let range_len = (span / SAMPLES).max(SAMPLE_SIZE);
-    let mut count = connection.prepare_cached(&COUNT)?;
+    let mut count = connection.prepare_cached(COUNT)?;
     let mut total = [0; 3];
     let mut scanned = 0;
     for sample in 0..span.div_euclid(range_len).min(SAMPLES) {
@@ -224,7 +207,7 @@ mod tests {
         let fill = "WITH RECURSIVE series(value) AS (SELECT 1 UNION ALL SELECT value + 1 FROM series LIMIT 240000) \
             INSERT INTO records SELECT value, randomblob(16), 'default', 's', 's', value, \
             CASE WHEN value % 40000 = 7 THEN 'unknown' WHEN value % 10 = 0 THEN 'failed' ELSE 'completed' END, \
-            zeroblob(16), zeroblob(16), zeroblob(32), 'v1', '/', 'POST', '/', 1, 1, 1, 1, 1, 1, 1, 1000 + value, NULL, 1, 0, NULL \
+            zeroblob(16), zeroblob(16), zeroblob(32), 'v3', '/', 'POST', '/', 1, 1, 1, 1, 1, 1, 1, 1000 + value, NULL, 1, 0, NULL \
             FROM series WHERE value NOT BETWEEN 60001 AND 100000";
         connection.execute_batch(fill).expect("insert records");
         let gauges = gauges_with_limit(&connection, &Namespace::default(), &path, Timestamp::from_micros(0), 10_000)

@@ -13,21 +13,19 @@ use rusqlite::{Connection, params};
 
 use crate::error::Error;
 use crate::schema::row::{self, RECORD_COLUMNS, micros};
-use crate::sql::{IS_OPEN, Statement, in_namespace};
+use crate::sql::{IS_OPEN, Statement};
 
 /// Returns the query for the records of `source` that satisfy `state_condition`. It only prefilters.
 /// `Filter::matches` makes the final decision on the decoded record.
 fn list_sql(source: &str, state_condition: &str) -> String {
     format!(
         "SELECT {RECORD_COLUMNS} FROM {source} LEFT JOIN nodes USING (owner)
-         WHERE records.seq < ?1 AND {state_condition} AND {in_namespace}
-             AND (?2 IS NULL OR namespace = ?2)
+         WHERE records.seq < ?1 AND {state_condition} AND namespace = ?2
              AND (?3 IS NULL OR scope = ?3)
              AND (?4 IS NULL OR key = ?4)
              AND (?5 IS NULL OR route = ?5)
              AND (?6 IS NULL OR started <= ?6)
-         ORDER BY records.seq DESC",
-        in_namespace = in_namespace("?8")
+         ORDER BY records.seq DESC"
     )
 }
 
@@ -54,13 +52,12 @@ pub(crate) fn list(
     let mut statement = connection.prepare_cached(if is_open { &LIST_OPEN } else { &LIST })?;
     let mut rows = statement.query(params![
         before,
-        filter.namespace,
+        namespace.as_str(),
         filter.scope,
         filter.key,
         filter.route,
         filter.older_than.map(|age| now.as_micros().saturating_sub(micros(age))),
         filter.state.map(State::name),
-        namespace.as_str(),
     ])?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let mut page = Page { records: Vec::new(), next: None };
@@ -98,15 +95,14 @@ pub(crate) fn stats(
     static COUNT: Statement = Statement::new(|| {
         format!(
             "SELECT state, count(*) FROM records INDEXED BY records_expiry
-             WHERE expires IS NOT NULL AND {in_namespace} GROUP BY state
+             WHERE expires IS NOT NULL AND namespace = ?2 GROUP BY state
              UNION ALL
              SELECT state, count(*) FROM records INDEXED BY records_open
-             WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 1 AND {in_namespace} GROUP BY state
+             WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 1 AND namespace = ?2 GROUP BY state
              UNION ALL
              SELECT iif(deadline > ?1 AND alive_until > ?1, 'processing', 'unknown'), count(*)
              FROM records INDEXED BY records_open LEFT JOIN nodes USING (owner)
-             WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 0 AND {in_namespace} GROUP BY 1",
-            in_namespace = in_namespace("?2")
+             WHERE {IS_OPEN} AND state = 'processing' AND is_queued = 0 AND namespace = ?2 GROUP BY 1"
         )
     });
     let mut records: BTreeMap<_, _> = State::ALL.map(|state| (state.name(), 0)).into();

@@ -218,7 +218,7 @@ mod tests {
         let fill = format!(
             "WITH RECURSIVE n(n) AS (SELECT 1000 UNION ALL SELECT n + 1 FROM n LIMIT {backlog})
              INSERT INTO records SELECT n, randomblob(16), 'n', 's', 's', n, 'processing', zeroblob(16), \
-                 CAST('accepted, queued' AS BLOB), zeroblob(32), 'v1', '/', 'POST', '/', 1, 1, 1, 1, 1, NULL, {far}, \
+                 CAST('accepted, queued' AS BLOB), zeroblob(32), 'v3', '/', 'POST', '/', 1, 1, 1, 1, 1, NULL, {far}, \
                  NULL, NULL, 0, 0, NULL FROM n;
              INSERT INTO queue SELECT seq, id, token, 1, iif(seq % 3, 'default', 'n'), 's', seq % 100, \
                  iif(seq % 2, seq, NULL), iif(seq % 2, NULL, {far} + seq) FROM records WHERE seq >= 1000;",

@@ -182,7 +182,7 @@ impl Columns<'_> {
     fn identity(&self) -> Result<Identity, Error> {
         let unreadable = "invalid namespace, scope or key";
         let identity = Identity::new(
-            Namespace::from_stored(self.text(column::NAMESPACE)?).map_err(|_| self.corrupt(unreadable))?,
+            self.text(column::NAMESPACE)?.parse::<Namespace>().map_err(|_| self.corrupt(unreadable))?,
             Scope::new(self.text(column::SCOPE_SOURCE)?, self.text(column::SCOPE)?)
                 .map_err(|_| self.corrupt(unreadable))?,
             Key::from_decoded(self.text(column::KEY)?).map_err(|_| self.corrupt(unreadable))?,

@@ -135,17 +135,15 @@ CREATE TABLE queue (
     namespace TEXT NOT NULL,
     scope_source TEXT NOT NULL,
     scope TEXT NOT NULL,
-    -- The position in the round-robin order across scopes. Workers take the lowest turn first. Each
-    -- operation of a scope gets a later turn than the one before, so one scope's backlog cannot
-    -- starve the others. NULL once the operation has been reserved or rescheduled.
+    -- The position in arrival order. NULL once the operation has been reserved or rescheduled.
     turn INTEGER,
     -- When a worker may take a reserved or rescheduled operation again.
     not_before INTEGER,
     CHECK ((turn IS NULL) <> (not_before IS NULL))
 ) STRICT;
 
--- These find the next operation, the last turn of a scope, delayed operations that are due, and the
--- oldest operation.
+-- These find the next operation, operations outside a busy scope, delayed operations that are due,
+-- and the oldest operation.
 CREATE INDEX queue_turn ON queue (namespace, turn) WHERE turn IS NOT NULL;
 CREATE INDEX queue_scope ON queue (namespace, scope, scope_source, turn) WHERE turn IS NOT NULL;
 CREATE INDEX queue_delayed ON queue (namespace, not_before) WHERE not_before IS NOT NULL;

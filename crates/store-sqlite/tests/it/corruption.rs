@@ -26,11 +26,10 @@ async fn corrupt_record_fails_everything_but_purge() {
     for sql in [
         "UPDATE records SET recipe = 'v9'",
         // `Authorization` is never allowed in a fingerprint, so this recipe is invalid.
-        "UPDATE records SET recipe = 'v1 headers=authorization'",
+        "UPDATE records SET recipe = 'v3 headers=authorization'",
         "UPDATE records SET key = 'other'",
         "UPDATE records SET scope = 'acc-2'",
         "UPDATE records SET scope_source = 'static'",
-        "UPDATE records SET namespace = 'default~shadow'",
         "UPDATE records SET ttl = -1",
         "UPDATE records SET attempts = -1",
         "UPDATE records SET response_status = 70000",
@@ -91,7 +90,7 @@ async fn corrupt_response_is_reported() {
 
 #[tokio::test]
 async fn control_valid_edit_stays_readable() {
-    let (database, claim) = corrupted_database("UPDATE records SET recipe = 'v1 headers=x-tenant'").await;
+    let (database, claim) = corrupted_database("UPDATE records SET recipe = 'v3 headers=x-tenant'").await;
     let found = database.open(clock()).get(claim.identity.id()).await.expect("read").expect("record exists");
     assert_eq!(found.response, Some(samples::response("x")));
 }

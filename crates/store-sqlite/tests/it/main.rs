@@ -6,7 +6,6 @@ mod durability;
 mod files;
 mod fixture;
 mod queue_storage;
-mod scopes;
 
 use fixture::fixture;
 use oncekey_store_test::suite;

@@ -106,14 +106,13 @@ async fn deleted_requests_are_erased_from_all_files() {
     assert!(has_secret(), "control");
     for (n, claim) in claims.iter().enumerate() {
         let id = claim.identity.id();
-        match n % 4 {
+        match n % 3 {
             0 => _ = written(&store.record_outcome(id, claim.token, samples::completed("done")).await),
             1 => _ = store.purge(id).await.expect("purge"),
-            2 => {
+            _ => {
                 written(&store.record_outcome(id, claim.token, samples::unknown()).await);
                 store.discard(id, claim.token).await.expect("discard");
             }
-            _ => assert!(store.replace_request(id, claim.token, QueuedRequest("other".into())).await.expect("replace")),
         }
     }
     wait_until("the requests to be erased", async || (!has_secret()).then_some(())).await;

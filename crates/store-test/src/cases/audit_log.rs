@@ -142,7 +142,7 @@ pub async fn audit_log_is_paginated(fixture: Fixture) {
     }
 }
 
-/// Filters by record, namespace, scope and key can be combined, and never match a sweep.
+/// Filters by record, scope and key can be combined, and never match a sweep.
 pub async fn audit_filters_apply(fixture: Fixture) {
     for (scope, key) in [("acc-1", "a"), ("acc-1", "b"), ("acc-2", "a")] {
         let id = create_unknown(&fixture, scope, key).await;
@@ -154,8 +154,6 @@ pub async fn audit_filters_apply(fixture: Fixture) {
     let cases = [
         (any(), 4),
         (AuditFilter { id: Some(samples::identity("acc-2", "a").id()), ..any() }, 1),
-        (AuditFilter { namespace: text("default"), ..any() }, 3),
-        (AuditFilter { namespace: text("staging"), ..any() }, 0),
         (AuditFilter { scope: text("acc-1"), ..any() }, 2),
         (AuditFilter { key: text("a"), ..any() }, 2),
         (AuditFilter { scope: text("acc-1"), key: text("a"), ..any() }, 1),

@@ -130,7 +130,7 @@ pub async fn claims_on_distinct_keys_are_all_granted(fixture: Fixture) {
 /// Namespace, scope source, scope and key are separate, case-sensitive parts of the identity.
 pub async fn identities_do_not_collide(fixture: Fixture) {
     let new_identity = |namespace: &str, source: &str, scope: &str, key: &str| {
-        let namespace = Namespace::from_stored(namespace).expect("namespace should be valid");
+        let namespace = namespace.parse::<Namespace>().expect("namespace should be valid");
         Identity::new(
             namespace,
             Scope::new(source, scope).expect("scope should be valid"),
@@ -143,7 +143,6 @@ pub async fn identities_do_not_collide(fixture: Fixture) {
         new_identity("default", "header:X-Account-Id", "a", "c"),
         new_identity("default", "header:X-Merchant", "a", "c"),
         new_identity("default", "static", "a", "c"),
-        new_identity("default~shadow", "header:X-Account-Id", "a", "c"),
         new_identity("default", "header:X-Account-Id", "A", "c"),
         new_identity("default", "header:X-Account-Id", "a", "C"),
     ];

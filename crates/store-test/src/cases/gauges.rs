@@ -8,9 +8,8 @@
 use std::time::Duration;
 
 use oncekey_core::{GuaranteeLevel, State};
-use oncekey_store::ExpectedRecord;
 
-use crate::{Fixture, granted, samples};
+use crate::{Fixture, samples};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -28,48 +27,6 @@ pub async fn replays_accumulate(fixture: Fixture) {
     assert_eq!(after.response, before.response);
     assert_eq!(after.record.times, before.record.times);
     assert!(fixture.store.get(absent).await.expect("read").is_none());
-}
-
-/// Only records with the same namespace, scope source and scope are counted, whichever node wrote
-/// them. The count stops at the limit.
-pub async fn scope_count_matches_exact_scope(fixture: Fixture) {
-    let count = async |scope: &str, limit| {
-        let identity = samples::identity(scope, "k");
-        fixture.store.count_scope(identity.scope(), limit).await.expect("count")
-    };
-    assert_eq!(count("acc-1", 100).await, 0);
-    for key in ["a", "b", "c"] {
-        fixture.claimed("acc-1", key).await;
-    }
-    fixture.claimed("acc-2", "a").await;
-    let other_namespace = samples::identity("acc-1", "d").with_namespace(fixture.store.namespace().shadow());
-    let other_source = samples::with_scope(&samples::identity("acc-1", "e"), "jwt:sub", "acc-1");
-    for identity in [&other_namespace, &other_source] {
-        granted(&fixture.store.claim(samples::claim(identity, fixture.owner().await)).await);
-    }
-    let remote_claim = samples::claim(&samples::identity("acc-1", "f"), fixture.owner().await);
-    granted(&fixture.other.claim(remote_claim).await);
-    assert_eq!(count("acc-1", 100).await, 4);
-    assert_eq!((count("acc-1", 4).await, count("acc-1", 3).await, count("acc-1", 0).await), (4, 3, 0));
-    assert_eq!((count("acc-2", 100).await, count("acc", 100).await), (1, 0));
-}
-
-/// A record counts once, whatever its state, until it is purged or swept.
-pub async fn scope_count_follows_record_lifecycle(fixture: Fixture) {
-    let identity = samples::identity("acc-1", "a");
-    let count = async || fixture.store.count_scope(identity.scope(), 100).await.expect("count");
-    let (a, b) = (fixture.claimed("acc-1", "a").await, fixture.claimed("acc-1", "b").await);
-    assert_eq!(count().await, 2);
-    fixture.finish(&a, samples::completed("x")).await;
-    fixture.finish(&b, samples::failed()).await;
-    let expected = ExpectedRecord { token: b.token, state: State::Failed, expired: false };
-    assert_eq!(granted(&fixture.store.claim(samples::retry(&b.identity, fixture.owner().await, expected)).await), 2);
-    assert_eq!(count().await, 2);
-    fixture.admin().purge(a.identity.id()).await.expect("purge");
-    assert_eq!(count().await, 1);
-    fixture.clock.advance(samples::LIFETIMES.run + samples::LIFETIMES.unknown_ttl);
-    fixture.store.sweep(fixture.now(), 100).await.expect("sweep");
-    assert_eq!(count().await, 0);
 }
 
 /// Every state has a count, even if it is zero. Expired claims count as unknown.

@@ -64,10 +64,6 @@ pub async fn newest_claim_comes_first(fixture: Fixture) {
 /// Filters match exactly and can be combined.
 pub async fn filters_apply(fixture: Fixture) {
     fixture.claimed("acc-1", "plain").await;
-    claim_with(&fixture, "namespace", |claim| {
-        claim.identity = claim.identity.with_namespace(claim.identity.namespace().shadow());
-    })
-    .await;
     claim_with(&fixture, "scope", |claim| claim.identity = samples::with_scope(&claim.identity, "static", "acc-2"))
         .await;
     claim_with(&fixture, "route", |claim| claim.origin.route = "/refunds/{id}".into()).await;
@@ -78,7 +74,6 @@ pub async fn filters_apply(fixture: Fixture) {
 
     let some = |text: &str| Some(text.to_owned());
     let cases = [
-        (Filter { namespace: some("default~shadow"), ..Filter::default() }, vec!["namespace"]),
         (Filter { scope: some("acc-2"), ..Filter::default() }, vec!["scope"]),
         (Filter { scope: some("%"), ..Filter::default() }, vec!["100%"]),
         (Filter { scope: some("acc"), ..Filter::default() }, vec![]),
@@ -87,14 +82,11 @@ pub async fn filters_apply(fixture: Fixture) {
         (Filter { route: some("/refunds/{id}"), ..Filter::default() }, vec!["route"]),
         (
             Filter { older_than: Some(Duration::from_mins(1)), ..Filter::default() },
-            vec!["100%", "route", "scope", "namespace", "plain"],
+            vec!["100%", "route", "scope", "plain"],
         ),
         (Filter { older_than: Some(Duration::from_micros(60_000_001)), ..Filter::default() }, vec![]),
         (Filter { older_than: Some(Duration::MAX), ..Filter::default() }, vec![]),
-        (
-            Filter { scope: some("acc-1"), route: some("/orders"), ..Filter::default() },
-            vec!["young", "namespace", "plain"],
-        ),
+        (Filter { scope: some("acc-1"), route: some("/orders"), ..Filter::default() }, vec!["young", "plain"]),
         (Filter { scope: some("acc-2"), key: some("plain"), ..Filter::default() }, vec![]),
     ];
     for (filter, expected) in cases {

@@ -8,29 +8,24 @@ use std::time::Duration;
 use oncekey_core::{Identity, OwnerId};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditFilter, Filter, Gauges, OperationQueue, QueuedRequest, Resolution,
-    ResolveResult, ShadowCount, StoreError, SweepStats,
+    ResolveResult, StoreError, SweepStats,
 };
 
 use crate::{Fixture, granted, samples};
 
 /// Records, the audit log and all counts of one namespace are invisible in the other.
 pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
-    // Fill the first namespace with four records, two audit entries and a shadow count.
+    // Fill the first namespace with three records and two audit entries.
     let expired = fixture.finished("acc-1", "expired", samples::completed("x")).await;
     fixture.clock.advance(samples::LIFETIMES.ttl * 2);
-    let shadow =
-        samples::claim(&expired.identity.with_namespace(fixture.store.namespace().shadow()), fixture.owner().await);
-    granted(&fixture.store.claim(shadow.clone()).await);
     let unknown = fixture.finished("acc-1", "unknown", samples::unknown()).await;
     let running = fixture.claimed("acc-1", "running").await;
-    let ids = [&expired, &shadow, &unknown, &running].map(|claim| claim.identity.id());
+    let ids = [&expired, &unknown, &running].map(|claim| claim.identity.id());
     let purged = fixture.finished("acc-1", "purged", samples::failed()).await;
     fixture.admin().apply(&[purged.identity.id()], &samples::command(AdminAction::Purge)).await.expect("purge");
     fixture.admin().log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
-    let count = ShadowCount { route: "/orders".to_owned(), kind: "executed".to_owned(), day: 1, count: 1 };
-    fixture.shadow_stats().save_shadow_counts(running.owner, &[count]).await.expect("save counts");
     // This read also fills the store's cache, if it has one, so the checks below cover leaks from it.
-    assert_eq!(fixture.store.get_metadata(&ids).await.expect("read").len(), 4);
+    assert_eq!(fixture.store.get_metadata(&ids).await.expect("read").len(), 3);
 
     // The other namespace cannot read, resolve or purge the records.
     let other = fixture.other_admin();
@@ -42,22 +37,16 @@ pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
     }
     for filter in [None, Some(Filter::default())] {
         let purge = AdminCommand { filter, ..samples::command(AdminAction::Purge) };
-        assert_eq!(other.apply(&ids, &purge).await.expect("purge"), [ActionResult::NotFound; 4]);
+        assert_eq!(other.apply(&ids, &purge).await.expect("purge"), [ActionResult::NotFound; 3]);
     }
-    // Its listings and counts are empty, even if a filter names the first namespace.
-    for namespace in [None, Some("default".to_owned())] {
-        let filter = Filter { namespace: namespace.clone(), ..Filter::default() };
-        assert_eq!(other.list(&filter, None, 10).await.expect("list").records.len(), 0);
-        let filter = AuditFilter { namespace, ..AuditFilter::default() };
-        assert_eq!(other.audit_log(&filter, None, 10).await.expect("list").entries, []);
-    }
+    // Its listings and counts are empty.
+    assert_eq!(other.list(&Filter::default(), None, 10).await.expect("list").records.len(), 0);
+    assert_eq!(other.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries, []);
     let gauges = other.gauges().await.expect("gauges");
     assert_eq!(gauges, Gauges { stats: gauges.stats.clone(), ..Gauges::default() });
     for stats in [gauges.stats, other.stats().await.expect("stats")] {
         assert_eq!(stats.records.values().sum::<u64>(), 0);
     }
-    assert_eq!(other.count_scope(running.identity.scope(), 10).await.expect("count"), 0);
-    assert_eq!(fixture.other_shadow_stats().load_shadow_counts(0).await.expect("load counts"), []);
     // It refuses a claim that belongs to the first namespace.
     let foreign = other.claim(samples::claim_for("new")).await;
     assert!(matches!(foreign, Err(StoreError::Misconfigured(_))), "{foreign:?}");
@@ -66,7 +55,7 @@ pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
     let same_key = running.identity.with_namespace(other.namespace().clone());
     granted(&other.claim(samples::claim(&same_key, samples::owner())).await);
     other.log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
-    for (store, records, entries) in [(fixture.admin(), 4, 2), (other, 1, 1)] {
+    for (store, records, entries) in [(fixture.admin(), 3, 2), (other, 1, 1)] {
         assert_eq!(store.list(&Filter::default(), None, 10).await.expect("list").records.len(), records);
         assert_eq!(store.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries.len(), entries);
     }
@@ -75,13 +64,8 @@ pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
 const RESERVATION: Duration = Duration::from_secs(30);
 
 async fn enqueue(queue: &dyn OperationQueue, scope: &str, count: usize) {
-    // Some stores split the queue into partitions by the first byte of the ID, and take turns between
-    // scopes only within a partition. Using a single partition makes the order predictable there too.
-    const PARTITIONS: u8 = 64;
-    let identities = (0..u32::MAX)
-        .map(|n| samples::identity(scope, &format!("k-{n}")).with_namespace(queue.namespace().clone()))
-        .filter(|identity| identity.id().as_bytes()[0] % PARTITIONS == 0)
-        .take(count);
+    let identities =
+        (0..count).map(|n| samples::identity(scope, &format!("k-{n}")).with_namespace(queue.namespace().clone()));
     for identity in identities {
         granted(&queue.enqueue(samples::claim(&identity, OwnerId::UNASSIGNED), QueuedRequest("request".into())).await);
     }
@@ -92,9 +76,8 @@ async fn reserve(queue: &dyn OperationQueue, limit: u32) -> Vec<Identity> {
     reserved.into_iter().map(|operation| operation.snapshot.record.identity).collect()
 }
 
-/// Workers reserve only their own operations, and their progress does not reorder the other queue.
-/// A store without a queue passes.
-pub async fn each_namespace_has_its_own_fair_queue(fixture: Fixture) {
+/// Workers reserve only their own operations. A store without a queue passes.
+pub async fn each_namespace_has_its_own_queue(fixture: Fixture) {
     if fixture.store.queue().is_err() {
         return;
     }
@@ -109,9 +92,6 @@ pub async fn each_namespace_has_its_own_fair_queue(fixture: Fixture) {
 
     enqueue(fixture.other_queue(), "busy", 10).await;
     assert_eq!(reserve(fixture.other_queue(), 100).await.len(), 10);
-    // A new scope gets an early turn, however far the other namespace's queue has advanced.
-    enqueue(fixture.queue(), "quiet", 1).await;
-    assert!(reserve(fixture.queue(), 4).await.iter().any(|identity| identity.scope().value() == "quiet"));
-    // Four of this namespace's nine operations are now reserved.
-    assert_eq!(reserve(fixture.queue(), 100).await.len(), 5);
+    // The other namespace's progress has not hidden this one's operations.
+    assert_eq!(reserve(fixture.queue(), 100).await.len(), 8);
 }

@@ -139,7 +139,7 @@ pub async fn resolve_completed_fences_late_outcome(fixture: Fixture) {
 }
 
 /// A release deletes only its own unfinished record, however late or often it arrives.
-pub async fn release_frees_key_and_quota(fixture: Fixture) {
+pub async fn release_frees_key(fixture: Fixture) {
     let first = fixture.claimed("acc-1", "k").await;
     let identity = &first.identity;
     let release = |token| fixture.store.record_outcome(identity.id(), token, outcome(Event::Release));
@@ -147,7 +147,6 @@ pub async fn release_frees_key_and_quota(fixture: Fixture) {
     crate::existing_record(fixture.other.claim(samples::claim(identity, first.owner)).await);
     written(&release(first.token).await);
     assert!(fixture.get(identity).await.is_none());
-    assert_eq!(fixture.store.count_scope(identity.scope(), 10).await.expect("count"), 0);
     assert!(fenced(release(first.token).await).is_none());
 
     let second = samples::claim(identity, first.owner);

@@ -1,4 +1,4 @@
-//! Queued operations are stored until executed, reserved fairly and started once.
+//! Queued operations are stored until executed, reserved and started once.
 //!
 //! A queued operation is a `processing` record without an owner, plus its stored request. A worker
 //! *reserves* it, which hides it from other workers for a while, and *starts* it by claiming the
@@ -206,17 +206,12 @@ pub async fn discard_requires_unknown_record_and_matching_token(fixture: Fixture
     assert!(!fixture.queue().reschedule(id, retry.token, schedule).await.expect("reschedule"));
 }
 
-/// A request can be read and replaced in place, but a deleted one is never restored.
-pub async fn request_can_be_replaced(fixture: Fixture) {
+/// A request can be read until it is deleted.
+pub async fn request_can_be_loaded(fixture: Fixture) {
     let Claim { identity, token, .. } = enqueue(&fixture, "acc-1", "k").await;
     let id = identity.id();
-    let replace = async |token| fixture.queue().replace_request(id, token, request("second")).await.expect("replace");
-    assert!(!replace(samples::token()).await);
     assert_eq!(fixture.other_queue().load_request(id).await.expect("load"), Some((token, request("first"))));
-    assert!(replace(token).await);
-    assert_eq!(reserve(&fixture).await[0].request, request("second"));
     fixture.admin().purge(id).await.expect("purge");
-    assert!(!replace(token).await);
     assert_eq!(fixture.queue().load_request(id).await.expect("load"), None);
 }
 
@@ -242,7 +237,7 @@ pub async fn queued_operation_can_be_purged(fixture: Fixture) {
     assert_eq!(reserve(&fixture).await.len(), 0);
 }
 
-/// A scope with few operations does not wait behind one with many.
+/// Workers can skip a scope with many operations to reach one with few.
 pub async fn busy_scope_does_not_starve_others(fixture: Fixture) {
     for n in 0..200 {
         enqueue(&fixture, "many", &format!("m-{n}")).await;
@@ -262,13 +257,7 @@ pub async fn busy_scope_does_not_starve_others(fixture: Fixture) {
     for n in 5..10 {
         enqueue(&fixture, "few", &format!("f-{n}")).await;
     }
-    // In arrival order, the first 130 operations would all belong to "many". A fair queue includes
-    // the five new ones of "few". The test cannot require them among the first ten, because a store
-    // may shard its queue and order each shard separately.
-    let next = fixture.queue().reserve_due(130, RESERVATION).await.expect("reserve");
-    let few = next.iter().filter(|due| due.snapshot.record.identity.scope().value() == "few").count();
-    assert_eq!((next.len(), few), (130, 5));
-    let mut seen: HashSet<_> = next.iter().map(|due| due.snapshot.record.identity.id()).collect();
+    let mut seen = HashSet::new();
     loop {
         let more = reserve(&fixture).await;
         if more.is_empty() {
@@ -325,20 +314,18 @@ pub async fn gauges_report_backlog(fixture: Fixture) {
     assert_eq!(fixture.admin().gauges().await.expect("gauges").oldest_queued, Some(Duration::from_mins(5)));
 }
 
-/// Sizes include reserved operations and follow replacements and deletions.
+/// Sizes include reserved operations and follow deletions.
 pub async fn queued_bytes_are_measured(fixture: Fixture) {
     let first = enqueue(&fixture, "acc-1", "a").await;
     let (id, scope) = (first.identity.id(), Some(first.identity.scope()));
     let bytes = async |scope| fixture.other_queue().queued_bytes(scope).await.expect("measure");
     // The request "first" has five bytes, and a wrapper such as encryption may add a fixed overhead.
-    // "second" is one byte longer, which explains the `+ 1` below.
     let size = bytes(None).await;
     assert!((5..100).contains(&size), "{size}");
     reserve(&fixture).await;
     enqueue(&fixture, "acc-1", "b").await;
     enqueue(&fixture, "acc-2", "a").await;
-    fixture.queue().replace_request(id, first.token, request("second")).await.expect("replace");
-    assert_eq!((bytes(None).await, bytes(scope).await), (3 * size + 1, 2 * size + 1));
+    assert_eq!((bytes(None).await, bytes(scope).await), (3 * size, 2 * size));
     fixture.admin().purge(id).await.expect("purge");
     assert_eq!((bytes(None).await, bytes(scope).await), (2 * size, size));
 }

@@ -8,11 +8,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Namespace, OwnerId, RecordId, RecordedResponse, Scope, Timestamp, Token};
+use oncekey_core::{Namespace, OwnerId, RecordId, RecordedResponse, Timestamp, Token};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
-    Guarantee, Operator, Outcome, Page, RecordSnapshot, Reencryption, Resolution, ResolveResult, ShadowCount,
-    ShadowStats, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult, resolve_as_admin,
+    Guarantee, Operator, Outcome, Page, RecordSnapshot, Resolution, ResolveResult, Stats, Store, StoreAdmin,
+    StoreError, StoreHandle, SweepStats, WriteResult, resolve_as_admin,
 };
 use oncekey_store_test::samples;
 
@@ -31,16 +31,11 @@ pub(crate) enum Defect {
     IgnoresCursors,
     FoldsCase,
     IgnoresLeaseRelease,
-    IgnoresScopeSource,
-    /// Adds an owner's repeated totals instead of keeping the highest.
-    DoubleCountsShadow,
     CountsExpiredAsRunning,
     PurgesLive,
     /// Applies admin commands to records that do not match the filter.
     IgnoresFilters,
     SkipsAuditLog,
-    /// Reencrypts a record that has changed since it was read.
-    ReencryptsStale,
     AuditsRejections,
 }
 
@@ -122,14 +117,6 @@ impl Store for BrokenStore {
         self.inner.sweep(now.after(ahead), limit).await
     }
 
-    async fn count_scope(&self, scope: &Scope, limit: u64) -> Result<u64, StoreError> {
-        if self.has(Defect::IgnoresScopeSource) {
-            let filter = Filter { scope: Some(scope.value().to_owned()), ..Filter::default() };
-            return Ok((self.inner.admin()?.list(&filter, None, 1000).await?.records.len() as u64).min(limit));
-        }
-        self.inner.count_scope(scope, limit).await
-    }
-
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         self.inner.add_replays(replays).await
     }
@@ -151,7 +138,7 @@ impl Store for BrokenStore {
     }
 
     fn into_handle(self: Arc<Self>) -> StoreHandle {
-        StoreHandle::minimal(self.clone()).with_admin(self.clone()).with_shadow_stats(self)
+        StoreHandle::minimal(self.clone()).with_admin(self)
     }
 }
 
@@ -199,15 +186,6 @@ impl StoreAdmin for BrokenStore {
         self.inner.admin()?.log_sweep(stats, operator).await
     }
 
-    async fn reencrypt(&self, id: RecordId, mut update: Reencryption) -> Result<bool, StoreError> {
-        if self.has(Defect::ReencryptsStale)
-            && let Some(found) = self.inner.get(id).await?
-        {
-            (update.token, update.state) = (found.record.token, found.record.state);
-        }
-        self.inner.admin()?.reencrypt(id, update).await
-    }
-
     async fn stats(&self) -> Result<Stats, StoreError> {
         self.inner.admin()?.stats().await
     }
@@ -219,17 +197,5 @@ impl StoreAdmin for BrokenStore {
             *gauges.stats.records.entry("processing").or_default() += unknown;
         }
         Ok(gauges)
-    }
-}
-
-#[async_trait]
-impl ShadowStats for BrokenStore {
-    async fn save_shadow_counts(&self, owner: OwnerId, counts: &[ShadowCount]) -> Result<(), StoreError> {
-        let owner = if self.has(Defect::DoubleCountsShadow) { samples::owner() } else { owner };
-        self.inner.shadow_stats()?.save_shadow_counts(owner, counts).await
-    }
-
-    async fn load_shadow_counts(&self, since: u32) -> Result<Vec<ShadowCount>, StoreError> {
-        self.inner.shadow_stats()?.load_shadow_counts(since).await
     }
 }

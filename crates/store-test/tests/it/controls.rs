@@ -43,13 +43,10 @@ controls! {
     control_folds_case: FoldsCase is caught by claims::identities_do_not_collide;
     control_ignores_lease_release: IgnoresLeaseRelease is caught by leases::released_lease_expires_claims;
     control_purges_live: PurgesLive is caught by admin::live_claim_is_not_purged;
-    control_ignores_scope_source: IgnoresScopeSource is caught by gauges::scope_count_matches_exact_scope;
-    control_double_counts_shadow: DoubleCountsShadow is caught by shadow::shadow_counts_sum_owner_totals;
     control_counts_expired_as_running: CountsExpiredAsRunning is caught by gauges::gauges_agree_with_stats;
     control_ignores_cursors: IgnoresCursors is caught by listing::last_page_has_no_cursor,
         audit_log::audit_log_is_paginated;
     control_ignores_filters: IgnoresFilters is caught by admin::command_rechecks_filter;
-    control_reencrypts_stale: ReencryptsStale is caught by reencrypt::changed_record_is_not_reencrypted;
     control_skips_audit_log: SkipsAuditLog is caught by audit_log::every_change_is_logged;
     control_audits_rejections: AuditsRejections is caught by audit_log::no_op_and_unaudited_commands_are_not_logged;
 }

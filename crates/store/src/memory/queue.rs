@@ -2,23 +2,16 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use oncekey_core::{Namespace, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{RecordId, Scope, Timestamp, Token};
 
 use crate::QueuedRequest;
 
 struct QueueEntry {
     queue_token: Token,
     request: QueuedRequest,
-    scope: (Namespace, Scope),
+    scope: Scope,
     enqueued_at: Timestamp,
     position: QueuePosition,
-}
-
-impl QueueEntry {
-    fn is_in(&self, scope: &Scope) -> bool {
-        let (_, own_scope) = &self.scope;
-        own_scope == scope
-    }
 }
 
 #[derive(Clone, Copy)]
@@ -29,25 +22,14 @@ enum QueuePosition {
     Delayed(Timestamp),
 }
 
-/// A queue that is fair across scopes. Operations run in order of their turn number. A new
-/// operation gets the number after the last one of its scope, or the number at the head of the
-/// queue if that is higher. A scope with one operation is therefore served next, whatever the
-/// backlog of other scopes.
+/// A first-in, first-out queue.
 #[derive(Default)]
 pub(super) struct Queue {
     requests: HashMap<RecordId, QueueEntry>,
     ready: BTreeSet<(u64, RecordId)>,
     delayed: BTreeSet<(Timestamp, RecordId)>,
-    /// The scopes that have ready operations.
-    scopes: HashMap<(Namespace, Scope), ScopeTurns>,
-}
-
-#[derive(Default)]
-struct ScopeTurns {
-    /// The number of ready operations.
-    ready: usize,
-    /// The turn number of the operation that was added last.
-    last_turn: u64,
+    /// The number of ready operations of each scope that has any.
+    scopes: HashMap<Scope, usize>,
 }
 
 impl Queue {
@@ -57,15 +39,12 @@ impl Queue {
         id: RecordId,
         queue_token: Token,
         request: QueuedRequest,
-        scope: (Namespace, Scope),
+        scope: Scope,
         now: Timestamp,
     ) {
         self.remove(id);
-        let head_turn = self.ready.first().map_or(0, |(turn, _)| *turn);
-        let turns = self.scopes.entry(scope.clone()).or_default();
-        let turn = if turns.ready == 0 { head_turn } else { head_turn.max(turns.last_turn + 1) };
-        turns.ready += 1;
-        turns.last_turn = turn;
+        let turn = self.ready.last().map_or(0, |(turn, _)| turn + 1);
+        *self.scopes.entry(scope.clone()).or_default() += 1;
         self.ready.insert((turn, id));
         self.requests.insert(
             id,
@@ -79,13 +58,13 @@ impl Queue {
         }
     }
 
-    fn unlink(&mut self, id: RecordId, position: QueuePosition, scope: &(Namespace, Scope)) {
+    fn unlink(&mut self, id: RecordId, position: QueuePosition, scope: &Scope) {
         match position {
             QueuePosition::Ready(turn) => {
                 self.ready.remove(&(turn, id));
-                if let Some(turns) = self.scopes.get_mut(scope) {
-                    turns.ready -= 1;
-                    if turns.ready == 0 {
+                if let Some(ready) = self.scopes.get_mut(scope) {
+                    *ready -= 1;
+                    if *ready == 0 {
                         self.scopes.remove(scope);
                     }
                 }
@@ -114,22 +93,14 @@ impl Queue {
     /// Returns the next ready operation of another scope.
     pub(super) fn next_except(&self, scope: &Scope) -> Option<RecordId> {
         // Avoid scanning the whole queue when all of it belongs to the skipped scope.
-        if self.scopes.keys().all(|(_, ready_scope)| ready_scope == scope) {
+        if self.scopes.keys().all(|ready_scope| ready_scope == scope) {
             return None;
         }
-        self.ready.iter().map(|(_, id)| *id).find(|id| !self.requests[id].is_in(scope))
+        self.ready.iter().map(|(_, id)| *id).find(|id| self.requests[id].scope != *scope)
     }
 
     pub(super) fn get(&self, id: RecordId) -> Option<(Token, &QueuedRequest)> {
         self.requests.get(&id).map(|entry| (entry.queue_token, &entry.request))
-    }
-
-    pub(super) fn replace(&mut self, id: RecordId, queue_token: Token, request: QueuedRequest) -> bool {
-        let Some(entry) = self.requests.get_mut(&id).filter(|entry| entry.queue_token == queue_token) else {
-            return false;
-        };
-        entry.request = request;
-        true
     }
 
     pub(super) fn len(&self) -> usize {
@@ -137,7 +108,7 @@ impl Queue {
     }
 
     pub(super) fn bytes(&self, scope: Option<&Scope>) -> u64 {
-        let entries = self.requests.values().filter(|entry| scope.is_none_or(|scope| entry.is_in(scope)));
+        let entries = self.requests.values().filter(|entry| scope.is_none_or(|scope| entry.scope == *scope));
         entries.map(|entry| entry.request.0.len() as u64).sum()
     }
 

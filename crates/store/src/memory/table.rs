@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use foldhash::HashMap;
-use oncekey_core::{Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope, State, Timestamp};
+use oncekey_core::{OwnerId, Record, RecordId, RecordedResponse, Scope, State, Timestamp};
 
 use super::audit_log::AuditLog;
 use super::queue::Queue;
 use crate::change::{self, CommandChange};
-use crate::{ActionResult, AdminCommand, Gauges, RecordSnapshot, Reencryption, ReservedOperation, Stats, SweepStats};
+use crate::{ActionResult, AdminCommand, Gauges, RecordSnapshot, ReservedOperation, Stats, SweepStats};
 
 /// A record with its response.
 pub(super) struct Entry {
@@ -56,10 +56,6 @@ impl Entry {
     }
 }
 
-pub(super) fn scope_of(record: &Record) -> (Namespace, Scope) {
-    (record.identity.namespace().clone(), record.identity.scope().clone())
-}
-
 /// All records, indexed so that the cost of a sweep or a page does not grow with the table.
 #[derive(Default)]
 pub(super) struct Table {
@@ -75,9 +71,6 @@ pub(super) struct Table {
     pub(super) queue: Queue,
 }
 
-/// Clients choose their scopes, so this map needs the standard hasher, which resists collision attacks.
-type ScopeCounts = std::collections::HashMap<(Namespace, Scope), u64>;
-
 /// The indexes and totals that change with a record's contents.
 #[derive(Default)]
 struct Indexes {
@@ -86,15 +79,10 @@ struct Indexes {
     /// The number of records in each stored state, in the order of [`State::ALL`].
     counts: [u64; State::ALL.len()],
     bytes: u64,
-    /// Record counts by scope. Built on first use, so it costs nothing without quotas.
-    by_scope: Option<ScopeCounts>,
 }
 
 impl Indexes {
     fn add(&mut self, id: RecordId, entry: &Entry) {
-        if let Some(counts) = &mut self.by_scope {
-            *counts.entry(scope_of(&entry.record)).or_default() += 1;
-        }
         self.counts[entry.record.state as usize] += 1;
         self.bytes += entry.size();
         if entry.record.state == State::Processing {
@@ -106,15 +94,6 @@ impl Indexes {
     }
 
     fn remove(&mut self, id: RecordId, entry: &Entry) {
-        if let Some(counts) = &mut self.by_scope {
-            let scope = scope_of(&entry.record);
-            if let Some(count) = counts.get_mut(&scope) {
-                *count -= 1;
-                if *count == 0 {
-                    counts.remove(&scope);
-                }
-            }
-        }
         self.counts[entry.record.state as usize] -= 1;
         self.bytes -= entry.size();
         self.processing.remove(&id);
@@ -153,15 +132,6 @@ impl Table {
         }
     }
 
-    /// Replaces the encrypted parts of a record unless it has changed since it was read.
-    pub(super) fn reencrypt(&mut self, id: RecordId, update: &Reencryption) -> bool {
-        let Some(entry) = self.records.get(&id) else { return false };
-        let Some(record) = change::on_reencrypt(&entry.record, update) else { return false };
-        let response = update.response.as_deref().map(EncodedResponse::new).or_else(|| entry.response.clone());
-        self.put(id, record, response);
-        true
-    }
-
     pub(super) fn remove(&mut self, id: RecordId) {
         if let Some(entry) = self.records.remove(&id) {
             self.by_claim.remove(&entry.seq);
@@ -195,18 +165,6 @@ impl Table {
             self.queue.delay_until(id, now.after(reserve_for.max(Duration::from_micros(1))));
         }
         reserved
-    }
-
-    pub(super) fn count_scope(&mut self, namespace: &Namespace, scope: &Scope) -> u64 {
-        let records = &self.records;
-        let counts = self.indexes.by_scope.get_or_insert_with(|| {
-            let mut counts = ScopeCounts::new();
-            for entry in records.values() {
-                *counts.entry(scope_of(&entry.record)).or_default() += 1;
-            }
-            counts
-        });
-        counts.get(&(namespace.clone(), scope.clone())).copied().unwrap_or(0)
     }
 
     pub(super) fn add_replays(&mut self, id: RecordId, count: u32) {

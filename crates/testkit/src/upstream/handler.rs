@@ -2,8 +2,8 @@
 //!
 //! A script is the set of `X-Test-*` request headers that tells the test server how to respond. A gate
 //! is a named point at which a request waits until the test opens it. An execution is counted when a
-//! request arrives. Its effect, which stands for a database write, is counted after the body is read. A
-//! probe is a request that asks whether an effect happened. See `CountingUpstream` in `../upstream.rs`.
+//! request arrives. Its effect, which stands for a database write, is counted after the body is read.
+//! See `CountingUpstream` in `../upstream.rs`.
 
 use std::convert::Infallible;
 use std::io;
@@ -22,7 +22,7 @@ use hyper_util::rt::TokioIo;
 
 use super::content::Content;
 use super::script::{BodyKind, Framing, Script};
-use super::state::{RecordedRequest, State, parse_probe};
+use super::state::{RecordedRequest, State};
 use super::{Connection, raw, script};
 
 type Body = UnsyncBoxBody<Bytes, Infallible>;
@@ -34,9 +34,6 @@ pub(super) async fn handle(connection: Arc<Connection>, mut request: Request<Inc
         *upgrade.lock() = Some(hyper::upgrade::on(&mut request));
     }
     let (head, body) = request.into_parts();
-    if let Some((scope, key)) = parse_probe(&head) {
-        return Ok(probe_response(state.probe(scope, key)));
-    }
     let recorded = state.record(&head);
     if upgrade.lock().is_some() {
         return Ok(switch_protocols());
@@ -117,23 +114,6 @@ fn response_body(script: Script, content: Content, state: Arc<State>) -> Body {
     let trailers = HeaderMap::from_iter(script.trailers);
     let trailer_frame = (!trailers.is_empty()).then(|| Ok(Frame::trailers(trailers)));
     StreamBody::new(chunks.chain(stream::iter(trailer_frame))).boxed_unsync()
-}
-
-/// Returns the response of the execution that took effect, or 404.
-fn probe_response(effect: Option<RecordedRequest>) -> Response<Body> {
-    let Some(recorded) = effect else {
-        let mut response = Response::new(Full::default().boxed_unsync());
-        *response.status_mut() = StatusCode::NOT_FOUND;
-        return response;
-    };
-    let content = Content::new(BodyKind::Json, &recorded, Bytes::new());
-    let mut response = Response::new(());
-    *response.status_mut() = StatusCode::CREATED;
-    response.headers_mut().insert("x-serial", recorded.serial.into());
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    response.headers_mut().insert(CONTENT_LENGTH, content.length().into());
-    let chunks = (0..).map_while(move |index| content.chunk(index)).map(|chunk| Ok(Frame::data(chunk)));
-    response.map(|()| StreamBody::new(stream::iter(chunks)).boxed_unsync())
 }
 
 fn script_error(message: String) -> Response<Body> {

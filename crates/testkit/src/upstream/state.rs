@@ -1,7 +1,7 @@
 //! The counting upstream's request history, counters and gates.
 //!
 //! An execution is counted when a request arrives. Its effect, which stands for a database write, is
-//! counted after the body is read. A probe is a request that asks whether an effect happened. A gate is
+//! counted after the body is read. A gate is
 //! a named point at which a request waits until the test opens it. See `CountingUpstream` in
 //! `../upstream.rs`.
 
@@ -53,7 +53,6 @@ struct History {
     executions: HashMap<(String, String), u32>,
     refused: HashSet<(String, String)>,
     effects: HashMap<(String, String), Vec<RecordedRequest>>,
-    probes: u32,
     requests: Vec<RecordedRequest>,
 }
 
@@ -90,13 +89,6 @@ impl State {
             self.refusal_count.send_modify(|count| *count += 1);
         }
         first
-    }
-
-    /// Counts a probe and returns the first effect for the scope and key.
-    pub(super) fn probe(&self, scope: &str, key: &str) -> Option<RecordedRequest> {
-        let mut history = self.history.lock();
-        history.probes += 1;
-        history.effects.get(&(scope.to_owned(), key.to_owned()))?.first().cloned()
     }
 
     /// Applies the effect once the gate opens, even if this future is dropped. Returns the
@@ -141,10 +133,6 @@ impl State {
         self.history.lock().effects.get(&(scope.to_owned(), key.to_owned())).map_or(0, |effects| to_u32(effects.len()))
     }
 
-    pub(super) fn probes(&self) -> u32 {
-        self.history.lock().probes
-    }
-
     pub(super) fn total(&self) -> u32 {
         to_u32(self.history.lock().requests.len())
     }
@@ -167,12 +155,6 @@ impl State {
     fn gate(&self, name: &str) -> watch::Sender<bool> {
         self.gates.lock().entry(name.to_owned()).or_default().clone()
     }
-}
-
-/// Returns the scope and key if the request is `GET /effects/SCOPE/KEY`.
-pub(super) fn parse_probe(head: &Parts) -> Option<(&str, &str)> {
-    let path = head.uri.path().strip_prefix("/effects/").filter(|_| head.method == Method::GET)?;
-    path.split_once('/')
 }
 
 fn scope_and_key(head: &Parts) -> (String, String) {

@@ -1,7 +1,7 @@
 //! Counting, gates and effects of the counting upstream.
 //!
 //! An execution is counted when a request arrives. Its effect, which stands for a database write, is
-//! counted after the body is read. A probe is a request that asks whether an effect happened. A gate is
+//! counted after the body is read. A gate is
 //! a named point at which a request waits until the test opens it. See `CountingUpstream` in
 //! `src/upstream.rs`.
 
@@ -118,15 +118,9 @@ async fn gated_effect_survives_client_disconnect() {
             () = upstream.wait_for_bodies(1) => {}
         }
     }
-    let probe_client = Client::new(upstream.address());
-    let probe = TestRequest::get("/effects/a/1");
-    assert_eq!(probe_client.call(&probe).await.unwrap().status, 404);
     assert_eq!(upstream.effects("a", "1"), 0);
 
     upstream.open_gate("effect");
     upstream.wait_for_effects(1).await;
-    let probed = probe_client.call(&probe).await.unwrap();
-    assert_eq!((probed.status, probed.header("x-serial")), (http::StatusCode::CREATED, Some("1")));
-    assert_eq!(probed.json(), serde_json::json!({"serial": 1, "execution": 1, "scope": "a", "key": "1"}));
-    assert_eq!((upstream.total(), upstream.probes()), (1, 2));
+    assert_eq!((upstream.total(), upstream.effects("a", "1")), (1, 1));
 }

@@ -121,7 +121,7 @@ const fn problem_status(problem: &Problem) -> u16 {
     match problem.code {
         Code::OutcomeUnknown => grpc_code::UNKNOWN,
         Code::KeyReused => grpc_code::FAILED_PRECONDITION,
-        Code::BodyTooLarge | Code::QuotaExceeded => grpc_code::RESOURCE_EXHAUSTED,
+        Code::BodyTooLarge => grpc_code::RESOURCE_EXHAUSTED,
         Code::RecordUnreadable => grpc_code::DATA_LOSS,
         _ => match problem.retry {
             Retry::SameKey => grpc_code::UNAVAILABLE,
@@ -263,7 +263,6 @@ mod tests {
             ("key-reused", 9),
             ("in-progress", 14),
             ("body-too-large", 8),
-            ("quota-exceeded", 8),
             ("response-not-stored", 9),
             ("outcome-unknown", 2),
             ("store-unavailable", 14),

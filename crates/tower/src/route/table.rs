@@ -185,9 +185,6 @@ impl Routes {
             if route.is_async() {
                 store.queue().map_err(unsupported)?;
             }
-            if route.is_shadow() {
-                store.shadow_stats().map_err(unsupported)?;
-            }
         }
         Ok(())
     }

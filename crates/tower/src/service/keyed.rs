@@ -162,11 +162,7 @@ impl RequestContext {
             Box::pin(auth.authorize(head, self.route())).await.map_err(|error| self.auth_response(error, sent_key))?;
         }
         let scope = extract_scope(head, self.route()).map_err(|problem| self.problem(&problem, Some(sent_key)))?;
-        let identity = Identity::new(self.shared.namespace.clone(), scope, key);
-        if let Some(event) = self.span.event() {
-            event.set_identity(&identity);
-        }
-        Ok(identity)
+        Ok(Identity::new(self.shared.namespace.clone(), scope, key))
     }
 
     fn auth_response(&self, error: AuthError, sent_key: &SentKey) -> Response<ResponseBody> {
@@ -175,9 +171,6 @@ impl RequestContext {
         };
         let mut response = denied_response(*denial, self.route());
         sent_key.echo(response.headers_mut());
-        if let Some(event) = self.span.event() {
-            event.set_status(response.status());
-        }
         response
     }
 
@@ -232,14 +225,11 @@ impl RequestContext {
             let (outcome, response) = self.build_response(replay.into(), sent_key, identity.id(), identity.scope());
             metrics_guard.outcome = outcome;
             self.metrics().record_overhead(started.elapsed(), Duration::ZERO, Duration::ZERO);
-            return self.finish_response(response, announce_trailers);
+            return Self::finish_response(response, announce_trailers);
         }
         // If the client disconnects while the engine runs, the request is counted with this label.
         metrics_guard.outcome = OutcomeLabel::InProgress;
         let (wait_timer, execution_timer) = self.metrics().stopwatches();
-        if let Some(event) = self.span.event() {
-            event.set_stopwatches(&wait_timer, &execution_timer);
-        }
         // The block drops its variables before the next `await`, which keeps this future small.
         let (inputs, engine_future) = {
             let is_nested = outer_uri(&request.head).is_some();
@@ -255,14 +245,11 @@ impl RequestContext {
         let (outcome, response) = self.respond(engine_future.await, &inputs);
         metrics_guard.outcome = outcome;
         self.metrics().record_overhead(started.elapsed(), execution_timer.elapsed(), wait_timer.elapsed());
-        self.finish_response(response, announce_trailers)
+        Self::finish_response(response, announce_trailers)
     }
 
-    /// Reports the status to taps, and names the trailers for a client that needs that.
-    fn finish_response(&self, mut response: Response<ResponseBody>, announce_trailers: bool) -> Response<ResponseBody> {
-        if let Some(event) = self.span.event() {
-            event.set_status(response.status());
-        }
+    /// Names the trailers for a client that needs that.
+    fn finish_response(mut response: Response<ResponseBody>, announce_trailers: bool) -> Response<ResponseBody> {
         if announce_trailers {
             trailers::announce(&mut response);
         }
@@ -331,7 +318,7 @@ impl RequestContext {
         fingerprint: Fingerprint,
         (wait_timer, execution_timer): (Arc<Stopwatch>, Arc<Stopwatch>),
     ) -> Call<Response<ResponseBody>> {
-        let Route { policy, probe, .. } = self.route();
+        let Route { policy, .. } = self.route();
         let origin = request.origin(self.route());
         let original = Arc::clone(&request);
         let executor = Arc::new(Executor {
@@ -346,13 +333,7 @@ impl RequestContext {
             let executor = Arc::clone(&executor);
             Arc::new(move || Box::pin(Arc::clone(&executor).execute_fail_open()))
         });
-        let event = self.span.event().cloned();
-        let handler: Handler<_> = Arc::new(move |attempt| {
-            if let Some(event) = &event {
-                event.set_attempt(&attempt);
-            }
-            Box::pin(Arc::clone(&executor).execute(attempt))
-        });
+        let handler: Handler<_> = Arc::new(move |attempt| Box::pin(Arc::clone(&executor).execute(attempt)));
         Call {
             identity,
             fingerprint,
@@ -363,7 +344,6 @@ impl RequestContext {
             policy: Arc::clone(policy),
             handler,
             fail_open,
-            probe: probe.clone(),
             mode: ExecutionMode::Immediate,
             wait_timer,
         }
@@ -417,9 +397,6 @@ impl RequestContext {
                 (OutcomeLabel::Failed, Problem::new(Code::UpstreamUnreachable))
             }
             CallOutcome::Shared(SharedOutcome::Overloaded) => (OutcomeLabel::Rejected, Problem::new(Code::Overloaded)),
-            CallOutcome::Shared(SharedOutcome::QuotaExceeded) => {
-                return (OutcomeLabel::Rejected, self.problem(&Problem::new(Code::QuotaExceeded), Some(sent_key)));
-            }
             CallOutcome::Shared(SharedOutcome::NotCommitted) => {
                 (OutcomeLabel::Failed, Problem::new(Code::NotCommitted))
             }
@@ -492,9 +469,7 @@ impl RequestContext {
         if let Some(sent_key) = sent_key {
             sent_key.echo(response.headers_mut());
         }
-        if let Some(event) = self.span.event() {
-            event.set_problem(problem.code, response.status());
-        }
+        self.span.record_problem(problem.code);
         response
     }
 }

@@ -6,12 +6,11 @@ use std::time::Duration;
 use http::Method;
 use metrics::{Counter, Histogram, counter, histogram};
 use oncekey_core::problem::Code;
-use oncekey_engine::{ShadowOutcome, Stopwatch};
+use oncekey_engine::Stopwatch;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::telemetry::spans::RequestSpan;
-use crate::telemetry::tap::EventBuilder;
 
 /// The `outcome` label of `oncekey_requests_total`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,38 +75,36 @@ impl OutcomeLabel {
     }
 }
 
-/// Shadow routes use these labels and `no_key`. `shadow_in_progress` is always zero, and is exported
-/// so that the same alerts and dashboards work in both modes.
-const SHADOW_LABELS: [&str; 10] = [
-    "shadow_executed",
-    "shadow_replayed",
-    "shadow_waited",
-    "shadow_key_reused",
-    "shadow_unknown",
-    "shadow_failed",
-    "shadow_rejected",
-    "shadow_store_error",
-    "shadow_missed",
-    "shadow_in_progress",
-];
-
-/// Returns all outcome labels used in metrics, spans and taps.
-pub fn outcomes() -> impl Iterator<Item = &'static str> {
-    OutcomeLabel::ALL.map(OutcomeLabel::label).into_iter().chain(SHADOW_LABELS)
+/// The `outcome` label for a request on a shadow route.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ShadowOutcome {
+    /// This node has not seen the key in this scope.
+    First,
+    /// The request repeats an earlier one.
+    Repeat,
+    /// The key was already used for a different request.
+    KeyReused,
+    /// Enforcement would reject the request before claiming its key.
+    Rejected,
+    /// The request has no key and needs none.
+    NoKey,
+    /// The request could not be evaluated.
+    Missed,
 }
 
-const fn shadow_label(outcome: ShadowOutcome) -> &'static str {
-    match outcome {
-        ShadowOutcome::Execute => "shadow_executed",
-        ShadowOutcome::Fail => "shadow_failed",
-        ShadowOutcome::Replay => "shadow_replayed",
-        ShadowOutcome::Wait => "shadow_waited",
-        ShadowOutcome::Mismatch => "shadow_key_reused",
-        ShadowOutcome::Unknown => "shadow_unknown",
-        ShadowOutcome::Reject(_) => "shadow_rejected",
-        ShadowOutcome::Pass => OutcomeLabel::NoKey.label(),
-        ShadowOutcome::StoreError => "shadow_store_error",
-        ShadowOutcome::Missed => "shadow_missed",
+impl ShadowOutcome {
+    const ALL: [Self; 6] = [Self::First, Self::Repeat, Self::KeyReused, Self::Rejected, Self::NoKey, Self::Missed];
+
+    /// The labels mirror those of enforced routes, so that one dashboard serves both modes.
+    pub(crate) const fn label(self) -> &'static str {
+        match self {
+            Self::First => "shadow_executed",
+            Self::Repeat => "shadow_replayed",
+            Self::KeyReused => "shadow_key_reused",
+            Self::Rejected => "shadow_rejected",
+            Self::NoKey => OutcomeLabel::NoKey.label(),
+            Self::Missed => "shadow_missed",
+        }
     }
 }
 
@@ -115,7 +112,7 @@ const fn shadow_label(outcome: ShadowOutcome) -> &'static str {
 pub(crate) struct RouteMetrics {
     route: String,
     requests: Vec<(OutcomeLabel, Counter)>,
-    shadow: Vec<(&'static str, Counter)>,
+    shadow: Vec<(ShadowOutcome, Counter)>,
     problems: Vec<(Code, Counter)>,
     wait: Histogram,
     execution: Histogram,
@@ -124,12 +121,11 @@ pub(crate) struct RouteMetrics {
 
 impl RouteMetrics {
     pub(crate) fn new(route: &str) -> Self {
-        let shadow_labels = SHADOW_LABELS.into_iter().chain([OutcomeLabel::NoKey.label()]);
         let seconds = |name: &'static str| histogram!(name, "route" => route.to_owned());
         Self {
             route: route.to_owned(),
             requests: OutcomeLabel::ALL.map(|outcome| (outcome, request_counter(route, outcome.label()))).into(),
-            shadow: shadow_labels.map(|outcome| (outcome, request_counter(route, outcome))).collect(),
+            shadow: ShadowOutcome::ALL.map(|outcome| (outcome, request_counter(route, outcome.label()))).into(),
             problems: Code::ALL.map(|code| (code, problem_counter(route, code))).into(),
             wait: seconds("oncekey_wait_duration_seconds"),
             execution: seconds("oncekey_execution_duration_seconds"),
@@ -157,11 +153,8 @@ impl RouteMetrics {
     }
 
     /// Counts a shadow outcome, which may only be known after the response was sent.
-    pub(crate) fn record_shadow(&self, outcome: ShadowOutcome, event: Option<&Arc<EventBuilder>>) {
-        increment(&self.shadow, shadow_label(outcome));
-        if let Some(event) = event {
-            event.publish(&self.route, shadow_label(outcome));
-        }
+    pub(crate) fn record_shadow(&self, outcome: ShadowOutcome) {
+        increment(&self.shadow, outcome);
     }
 
     pub(crate) fn record_problem(&self, code: Code) {

@@ -4,18 +4,18 @@
 //! on the application's request span, and the layer fills them in. The route is the configured
 //! pattern, and the outcome matches the label of `oncekey_requests_total`.
 //!
-//! The same outcome goes to any *taps*, which are live subscriptions to request events (see
-//! `tap.rs`).
+//! The same values go to the access log, if it is enabled.
 
 use std::sync::Arc;
 
-use http::{Method, Response};
+use http::Response;
+use oncekey_core::problem::Code;
 use oncekey_core::{RecordId, TraceContext};
 use oncekey_engine::SPAN_TARGET;
 use tracing::Span;
 
 use crate::body::ResponseBody;
-use crate::telemetry::tap::{EventBuilder, Taps};
+use crate::telemetry::access_log::AccessLogEntry;
 
 /// A response extension that lets a trace exporter link a replay to the original execution.
 ///
@@ -48,44 +48,40 @@ impl ReplaySpan {
     }
 }
 
-/// Reports a request to the application's span and to tap subscribers.
+/// Reports a request to the application's span and to the access log.
 pub(crate) struct RequestSpan {
     span: Span,
-    event: Option<Arc<EventBuilder>>,
+    access: Option<Arc<AccessLogEntry>>,
 }
 
 impl RequestSpan {
-    pub(crate) fn current(method: &Method, path: &str, taps: &Taps) -> Self {
-        Self { span: Span::current(), event: EventBuilder::start(method, path, taps) }
+    pub(crate) fn current(access: Option<Arc<AccessLogEntry>>) -> Self {
+        Self { span: Span::current(), access }
     }
 
     /// Returns a disabled span for queued operations, which have no waiting client.
     pub(crate) fn none() -> Self {
-        Self { span: Span::none(), event: None }
-    }
-
-    pub(crate) const fn event(&self) -> Option<&Arc<EventBuilder>> {
-        self.event.as_ref()
+        Self { span: Span::none(), access: None }
     }
 
     pub(crate) fn record_operation(&self, id: RecordId) {
         self.span.record("oncekey.operation_id", tracing::field::display(id));
+        if let Some(access) = &self.access {
+            access.set_operation(id);
+        }
     }
 
-    /// Tap subscribers are notified later, when the shadow outcome is known.
-    pub(crate) fn mark_shadow(&self, route: &str) {
-        self.record(route, "shadow");
-    }
-
-    fn record(&self, route: &str, outcome: &'static str) {
-        self.span.record("oncekey.route", route);
-        self.span.record("oncekey.outcome", outcome);
+    pub(crate) fn record_problem(&self, code: Code) {
+        if let Some(access) = &self.access {
+            access.set_problem(code);
+        }
     }
 
     pub(crate) fn finish(&self, route: &str, outcome: &'static str) {
-        self.record(route, outcome);
-        if let Some(event) = &self.event {
-            event.publish(route, outcome);
+        self.span.record("oncekey.route", route);
+        self.span.record("oncekey.outcome", outcome);
+        if let Some(access) = &self.access {
+            access.set_outcome(route, outcome);
         }
     }
 }

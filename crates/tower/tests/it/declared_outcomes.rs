@@ -4,12 +4,10 @@
 //! status. The header counts only on routes with `trust_outcome`.
 
 use bytes::Bytes;
-use http::{HeaderMap, Response, StatusCode};
+use http::{Response, StatusCode};
 use http_body_util::BodyExt;
+use oncekey_core::State;
 use oncekey_core::policy::{OnUnknown, Policy};
-use oncekey_core::response::RecordedBody;
-use oncekey_core::{RecordedResponse, State};
-use oncekey_engine::{Probe, ProbeResult};
 
 use crate::bodies::{TestBody, from_chunks, full};
 use crate::harness::*;
@@ -179,28 +177,4 @@ async fn hold_or_exhausted_attempts_omit_retry_after() {
         }
         assert_eq!(harness.runs(), 1);
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn probe_response_is_replayed() {
-    let route = orders().on_unknown(OnUnknown::Probe { settle: MINUTE }).probe(Probe::new(|identity| {
-        assert_eq!((identity.scope().value(), identity.key().as_str()), ("acc-1", "k"));
-        Box::pin(async {
-            let headers = HeaderMap::from_iter([("x-upstream".parse().unwrap(), "yes".parse().unwrap())]);
-            let recording = &Policy::default().recording;
-            let body = RecordedBody::Stored("order 7".into());
-            ProbeResult::Completed(RecordedResponse::new(StatusCode::OK, &headers, body, recording).into())
-        })
-    }));
-    let harness = Setup::with_route(route).start(reset_once()).await;
-    let first = harness.send(order("k")).await;
-    assert_eq!((problem(&first), header_values(&first, "Retry-After")), (Some("outcome-unknown"), vec!["2"]));
-    let retry = harness.send(order("k")).await;
-    assert_eq!((retry.status().as_u16(), retry.body().as_ref()), (200, &b"order 7"[..]));
-    assert!(replayed(&retry));
-    assert_eq!(
-        (header_values(&retry, "X-Upstream"), header_values(&retry, "Idempotency-Key")),
-        (vec!["yes"], vec!["k"])
-    );
-    assert_eq!(harness.runs(), 1);
 }

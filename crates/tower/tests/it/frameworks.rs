@@ -300,18 +300,4 @@ mod nested_routers {
         let accepted = api().layer(oncekey.layer()).oneshot(request).await.unwrap();
         assert!(header_values(&accepted, "Location")[0].starts_with("/.//orders?"));
     }
-
-    #[tokio::test(start_paused = true)]
-    async fn shadow_mode_compares_full_path() {
-        let store = oncekey_store::StoreHandle::from(MemoryStore::default());
-        let builder = Oncekey::builder(store.clone(), ScopeExtractor::fixed("all"));
-        let oncekey = builder.route(Route::all().shadow()).build().await.unwrap();
-        let app = nest_twice(api().layer(oncekey.layer()));
-        for path in ["/a/orders", "/b/orders"] {
-            send(&app, order(path, Some("k"))).await;
-        }
-        oncekey.shutdown().await;
-        let counts = store.shadow_stats().unwrap().load_shadow_counts(0).await.unwrap();
-        assert!(counts.iter().any(|count| count.kind == "mismatch"), "{counts:?}");
-    }
 }

@@ -141,15 +141,11 @@ async fn invalid_operations_path_fails_startup() {
 async fn missing_capability_fails_startup_and_reconfiguration() {
     let builder = || Oncekey::builder(StoreHandle::minimal(Arc::new(MemoryStore::default())), account_scope());
     let running = builder().build().await.unwrap();
-    for (route, missing) in [
-        (orders().async_mode(AsyncMode::Allowed), CapabilityError::Queue),
-        (orders().shadow(), CapabilityError::ShadowStats),
-    ] {
-        let expected = RouteError::Unsupported("/orders".to_owned(), missing);
-        let error = builder().route(route.clone()).enqueue_only().build().await.unwrap_err();
-        assert!(matches!(&error, BuildError::Route(error) if *error == expected), "{error}");
-        assert_eq!(running.layer().with_routes(Routes::new(vec![route]).unwrap()).unwrap_err(), expected);
-    }
+    let route = orders().async_mode(AsyncMode::Allowed);
+    let expected = RouteError::Unsupported("/orders".to_owned(), CapabilityError::Queue);
+    let error = builder().route(route.clone()).enqueue_only().build().await.unwrap_err();
+    assert!(matches!(&error, BuildError::Route(error) if *error == expected), "{error}");
+    assert_eq!(running.layer().with_routes(Routes::new(vec![route]).unwrap()).unwrap_err(), expected);
 }
 
 #[tokio::test]

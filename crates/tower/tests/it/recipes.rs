@@ -1,7 +1,7 @@
 //! After an upgrade or reload, retries are compared using the recipe stored in the record.
 //!
 //! A *recipe* is the version and settings with which a fingerprint is computed, such as the headers
-//! to include and the JSON fields to ignore. `v1` is an older version than `Recipe::default()`.
+//! to include and the JSON fields to ignore.
 
 use http::{HeaderName, Request};
 use oncekey_core::Recipe;
@@ -20,10 +20,6 @@ fn request(content_type: &str, encoding: &str, region: &str, body: &[u8]) -> Req
 
 fn json(region: &str, body: &str) -> Request<TestBody> {
     request("application/json", "identity", region, body.as_bytes())
-}
-
-fn v1() -> Recipe {
-    "v1".parse().unwrap()
 }
 
 fn ignoring(pointer: &str) -> Recipe {
@@ -55,29 +51,10 @@ async fn check_retries(
     assert_eq!(new.runs(), 0);
 }
 
-/// `v1` fingerprints forms and compressed bodies as raw bytes.
 #[tokio::test(start_paused = true)]
-async fn v1_records_use_v1_comparison() {
-    let form = |body: &str| request(FORM, "identity", "eu", body.as_bytes());
-    let retries = vec![(form("b=1&a=2"), Replay), (form("a=2&b=1"), KeyReused), (form("b=1&a=3"), KeyReused)];
-    check_retries(v1(), Recipe::default(), form("b=1&a=2"), retries).await;
-
-    let order = "{\"amount\": 1200}";
-    let compressed = |level| request("application/json", "gzip", "eu", &gzip(order, level));
-    let retries = vec![(compressed(9), Replay), (compressed(0), KeyReused), (json("eu", order), KeyReused)];
-    check_retries(v1(), Recipe::default(), compressed(9), retries).await;
-
-    let retries = vec![(json("eu", "{\"amount\":1.2e3}"), Replay), (json("eu", "{\"amount\":1}"), KeyReused)];
-    check_retries(v1(), Recipe::default(), json("eu", order), retries).await;
-}
-
-/// Control for the test above: the current recipe does match a reordered form.
-#[tokio::test(start_paused = true)]
-async fn current_records_match_reordered_forms() {
+async fn records_match_reordered_forms() {
     let form = |body: &str| request(FORM, "identity", "eu", body.as_bytes());
     check_retries(Recipe::default(), Recipe::default(), form("b=1&a=2"), vec![(form("a=2&b=1"), Replay)]).await;
-    let after_downgrade = vec![(form("b=1&a=2"), Replay), (form("a=2&b=1"), Replay)];
-    check_retries(Recipe::default(), v1(), form("b=1&a=2"), after_downgrade).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -13,7 +13,7 @@ use oncekey_testkit::by_tier;
 use crate::bodies::{UnreadBody, channel_body, full};
 use crate::harness::*;
 
-const OUTCOMES: [&str; 22] = [
+const OUTCOMES: [&str; 17] = [
     "executed",
     "replayed",
     "waited",
@@ -26,16 +26,11 @@ const OUTCOMES: [&str; 22] = [
     "unguarded",
     "store_error",
     "accepted",
-    // Shadow outcomes. `shadow_in_progress` is always zero.
+    // Shadow outcomes.
     "shadow_executed",
     "shadow_replayed",
-    "shadow_waited",
     "shadow_key_reused",
-    "shadow_in_progress",
-    "shadow_unknown",
-    "shadow_failed",
     "shadow_rejected",
-    "shadow_store_error",
     "shadow_missed",
 ];
 

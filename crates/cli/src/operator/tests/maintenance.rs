@@ -4,12 +4,12 @@
 
 use std::time::Duration;
 
-use oncekey_store_test::{Fault, Op, START, samples};
+use oncekey_store_test::{Fault, Op, samples};
 use serde_json::json;
 
 use super::{JSON, TEXT, faulty_fixture, fixture, insert_record, try_records};
 use crate::exit::ExitStatus;
-use crate::operator::{report, stats, sweep};
+use crate::operator::{stats, sweep};
 
 #[tokio::test]
 async fn store_errors_map_to_exit_statuses() {
@@ -20,13 +20,12 @@ async fn store_errors_map_to_exit_statuses() {
         (Fault::RequestLost, ExitStatus::Unavailable),
         (Fault::Corrupt, ExitStatus::Failed),
     ] {
-        for op in [Op::List, Op::Get, Op::Purge, Op::Resolve, Op::Stats, Op::AuditLog, Op::LoadShadowCounts] {
+        for op in [Op::List, Op::Get, Op::Purge, Op::Resolve, Op::Stats, Op::AuditLog] {
             store.fail_always(op, fault.clone());
         }
         let mut outputs = vec![
             TEXT.run(async |console| sweep(&*store, &samples::operator("c"), console).await).await,
-            TEXT.run(async |console| stats(&*store, &[], console).await).await,
-            TEXT.run(async |console| report(&*store, START, 7, console).await).await,
+            TEXT.run(async |console| stats(&*store, &[], None, console).await).await,
         ];
         for args in ["list", "show ID", "resolve ID --as failed", "purge ID", "purge --all --yes", "audit"] {
             outputs.push(try_records(&fixture, &args.replace("ID", &id.to_string()), None).await);
@@ -58,7 +57,7 @@ async fn stats_match_admin_api_format() {
     let fixture = fixture();
     insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
     let bytes = fixture.admin().stats().await.unwrap().bytes;
-    let output = JSON.run(async |console| stats(fixture.admin(), &[], console).await).await.success();
+    let output = JSON.run(async |console| stats(fixture.admin(), &[], None, console).await).await.success();
     let expected = json!({
         "records": {"processing": 0, "completed": 1, "failed": 0, "unknown": 0},
         "bytes": bytes,
@@ -69,7 +68,7 @@ async fn stats_match_admin_api_format() {
     });
     assert_eq!(output.json(), expected);
 
-    let output = TEXT.run(async |console| stats(fixture.admin(), &[], console).await).await.success();
+    let output = TEXT.run(async |console| stats(fixture.admin(), &[], None, console).await).await.success();
     assert!(output.stdout.lines().any(|line| line == "completed   1"), "{output:?}");
     assert!(output.stdout.contains("\nguarantee   best_effort\n"), "{output:?}");
 }

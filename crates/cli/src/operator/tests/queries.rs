@@ -46,10 +46,7 @@ async fn json_list_joins_pages_into_one_document() {
 #[tokio::test]
 async fn empty_list_prints_note_to_stderr() {
     let output = TEXT.run(async |console| list(fixture().admin(), &Filter::default(), console).await).await.success();
-    assert_eq!(output.streams(), ("", "No record matches.\n"));
-    let filter = Filter { namespace: Some("pay".to_owned()), ..Filter::default() };
-    let output = TEXT.run(async |console| list(fixture().admin(), &filter, console).await).await.success();
-    assert_eq!(output.streams(), ("", "No record matches in the namespace `pay`.\n"));
+    assert_eq!(output.streams(), ("", "No record matches in the namespace `default`.\n"));
 }
 
 #[tokio::test]

@@ -1,7 +1,6 @@
-//! Recovery from unknown outcomes with the `retry` and `probe` policies, after repeated kills or a
+//! Recovery from unknown outcomes with the `retry` policy, after repeated kills or a
 //! pause longer than the lease.
 
-mod probe;
 mod retry;
 
 use oncekey_testkit::{TestResponse, wait_until};

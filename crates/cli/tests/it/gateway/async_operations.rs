@@ -261,7 +261,7 @@ async fn purge_by_filter_cancels_queued_and_reports_running_operations() {
 }
 
 #[tokio::test]
-async fn operation_queued_before_encryption_is_rekeyed_and_runs() {
+async fn operation_queued_before_encryption_runs() {
     let (upstream, mut unencrypted) = setup(&format!("async_workers = 0\n{SETTINGS}")).await;
     let request = order("k").header("prefer", "respond-async, return=minimal").header("authorization", "Bearer canary");
     let url = location(&unencrypted.send(&request).await);
@@ -276,7 +276,6 @@ async fn operation_queued_before_encryption_is_rekeyed_and_runs() {
     let settings = format!("{SETTINGS}{KEY_1_CONFIG}");
     let mut gateway =
         unencrypted.start_peer_with_env(&[KEY_1], &upstream.url(), &format!("async_workers = 0\n{settings}")).await;
-    assert_eq!(stdout_json(&gateway.run_cli_with_env(&[KEY_1], &["rekey", "--json"]))["rekeyed"], 1);
     assert_eq!(upstream.total(), 0, "no worker should have run");
     gateway.reload(&settings).await;
     assert_eq!(wait_for_outcome(&gateway.client(), &url).await["status"], "completed");
@@ -358,11 +357,10 @@ async fn reload_protects_queued_operations_and_existing_keys() {
     assert!(!gateway.reload(&renamed).await.contains("identity"));
 }
 
-/// Small scopes do not wait behind large ones, and the backlog is not held in memory.
+/// One scope cannot take all workers, and the backlog is not held in memory.
 /// `ONCEKEYTEST_BACKLOG=99000` takes several minutes.
 #[tokio::test]
-async fn backlog_is_fair_and_not_held_in_memory() {
-    const LARGE_SCOPES: usize = 2;
+async fn large_backlog_leaves_workers_and_is_not_held_in_memory() {
     const SMALL_SCOPES: usize = 10;
     #[expect(clippy::disallowed_methods, reason = "test-only variable")]
     let configured = std::env::var("ONCEKEYTEST_BACKLOG").ok().and_then(|count| count.parse().ok());
@@ -374,8 +372,8 @@ async fn backlog_is_fair_and_not_held_in_memory() {
         gateway.send(&async_order(key).header("x-test-gate", "response")).await;
     }
     upstream.wait_for_requests(2).await;
-    let enqueue = async |scope: &str, count: usize| {
-        let responses = stream::iter(0..count).map(|number| {
+    let enqueue = async |scope: &str, keys: std::ops::Range<usize>| {
+        let responses = stream::iter(keys).map(|number| {
             let request = TestRequest::post("/orders").scope(scope).key(&number.to_string()).json(r#"{"amount":1}"#);
             gateway.send(&request.header("prefer", "respond-async"))
         });
@@ -384,31 +382,31 @@ async fn backlog_is_fair_and_not_held_in_memory() {
 
     // Measure memory only over the second half. During the first, SQLite's page cache grows, which
     // could be mistaken for a backlog held in memory.
-    enqueue("large-1", backlog / 2).await;
+    enqueue("large", 0..backlog / 2).await;
     let before = gateway.process.memory().expect("read memory usage").resident;
-    enqueue("large-2", backlog - backlog / 2).await;
+    enqueue("large", backlog / 2..backlog).await;
     let growth = gateway.process.memory().expect("read memory usage").resident.saturating_sub(before);
     eprintln!("{backlog} queued operations; the second half added {growth} bytes");
     assert!(growth < 24 * 1024 * 1024, "memory grew by {growth} bytes for {backlog} queued operations");
 
     for scope in 0..SMALL_SCOPES {
-        enqueue(&format!("small-{scope}"), per_small_scope).await;
+        enqueue(&format!("small-{scope}"), 0..per_small_scope).await;
     }
     upstream.open_gate("response");
-    // Workers take one operation from each scope per round, so the small scopes finish after
-    // `per_small_scope` rounds. Allow two more rounds, and add the two blocked operations.
-    let expected = (LARGE_SCOPES + SMALL_SCOPES) * (per_small_scope + 2) + 2;
+    // In arrival order, the whole backlog would run first. The large scope keeps one of the two workers,
+    // so the small scopes finish well before it. The margin allows for differences in speed.
+    let limit = backlog * 2 / 3;
     // Wait in batches, so that the timeout applies only when progress stops.
-    for arrived in (1000..expected).step_by(1000).chain([expected]) {
+    for arrived in (100..=limit).step_by(100) {
         upstream.wait_for_requests(u32::try_from(arrived).expect("value should fit")).await;
+        let arrivals = upstream.requests();
+        let from_small_scopes =
+            arrivals[..arrived].iter().filter(|arrival| arrival.scope.starts_with("small-")).count();
+        if from_small_scopes == SMALL_SCOPES * per_small_scope {
+            return;
+        }
     }
-    let arrivals = upstream.requests();
-    let from_small_scopes = arrivals[..expected].iter().filter(|arrival| arrival.scope.starts_with("small-")).count();
-    assert_eq!(
-        from_small_scopes,
-        SMALL_SCOPES * per_small_scope,
-        "small scopes should finish within the first {expected} requests"
-    );
+    panic!("small scopes should finish within the first {limit} requests");
 }
 
 #[tokio::test]

@@ -203,7 +203,8 @@ async fn fails_when_serve_would_before_the_first_start() {
     assert_check_and_serve_fail(&["--store", "memory:"], &[("OTEL_EXPORTER_OTLP_ENDPOINT", "not a URL")], "OTEL_")
         .await;
     let url = POSTGRES_15.url(&server::database().await);
-    assert_check_and_serve_fail(&["--store", &url], &[require, ("ONCEKEY_DECLARE_FSYNC", "off")], "require").await;
+    assert_check_and_serve_fail(&["--store", &url], &[require, ("ONCEKEY_ASSUME_GUARANTEE", "best_effort")], "require")
+        .await;
     assert_check_and_serve_fail(
         &["--store", &url, "--redis-lock", "rediss://cache?tls_ca=/absent.pem"],
         &[],
@@ -232,8 +233,6 @@ async fn fails_when_postgres_role_cannot_serve_and_warns_about_shared_tables() {
     execute("GRANT ALL ON ALL SEQUENCES IN SCHEMA private TO GATEWAY").await;
     assert_check_and_serve_fail(&store, &[], "USAGE on schema private").await;
     execute("GRANT USAGE ON SCHEMA private TO GATEWAY").await;
-    assert_check_and_serve_fail(&store, &[("ONCEKEY_MAX_RECORDS_PER_SCOPE", "10")], "max_records_per_scope").await;
-    assert_check_and_serve_fail(&store, &[("ONCEKEY_MODE", "shadow")], "shadow mode").await;
 
     // These warnings appear once other roles can read the tables, a second schema has tables too, and
     // the server's settings are hidden.

@@ -93,7 +93,7 @@ async fn insert_samples(store: &Arc<dyn StoreTransfer>) {
     insert(store, identity(store, "not-stored"), Outcome { response, ..samples::completed("") }).await;
     insert(store, identity(store, "failed"), samples::failed()).await;
     insert(store, identity(store, "unknown"), samples::unknown()).await;
-    insert(store, identity(store, "shadow").with_namespace(store.namespace().shadow()), samples::failed()).await;
+    insert(store, identity(store, "failed-too"), samples::failed()).await;
 
     let resolution = Resolution::Completed { response: samples::response("found"), token: samples::token() };
     for (key, action) in [("resolved", AdminAction::Resolve(resolution)), ("purged", AdminAction::Purge)] {
@@ -149,8 +149,6 @@ async fn every_field_of_every_namespace_survives_every_store() {
     let counts = originals[0].stats().await.expect("stats").records;
     for copy in &copies {
         assert_eq!(copy.stats().await.expect("stats").records, counts, "{}", copy.describe());
-        // Of the nine records from `insert_samples`, the shadow record does not count toward the scope.
-        assert_eq!(copy.count_scope(identity(&**copy, "k").scope(), 100).await.expect("count"), 8);
     }
     for copy in copies {
         let store = copy.into_handle();
@@ -160,7 +158,7 @@ async fn every_field_of_every_namespace_survives_every_store() {
         assert_eq!(due.iter().map(|due| &due.request.0).collect::<Vec<_>>(), ["ready"], "{store:?}");
         store.sweep(due[0].snapshot.now.after(samples::LIFETIMES.unknown_ttl), 100).await.expect("sweep");
         // Only the two queued records survive the sweep.
-        assert_eq!(store.count_scope(due[0].snapshot.record.identity.scope(), 100).await.expect("count"), 2);
+        assert_eq!(store.admin().expect("admin").stats().await.expect("stats").records.values().sum::<u64>(), 2);
     }
 }
 

@@ -87,9 +87,7 @@ async fn every_store_reports_method_path_and_cause() {
         gateway.send(&request).await;
 
         // This is the query behind the dashboard's list of unknown outcomes.
-        let status = gateway.admin_get("/api/status?samples=false").await.json();
-        let query = format!("/api/records?state=unknown&namespace={}", status["namespace"].as_str().expect("name"));
-        let listed = gateway.admin_get(&query).await.json()["records"][0].take();
+        let listed = gateway.admin_get("/api/records?state=unknown").await.json()["records"][0].take();
         let shown = gateway.admin_get(&format!("/api/records/{}", listed["id"].as_str().expect("ID"))).await.json();
         for record in [listed, shown] {
             let actual = json!([record["method"], record["path"], record["route"], record["cause"]]);

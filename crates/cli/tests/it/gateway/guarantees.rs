@@ -1,8 +1,8 @@
-//! Guarantee levels on PostgreSQL: declared settings and changes at run time.
+//! Guarantee levels on PostgreSQL: `assume_guarantee` and changes at run time.
 //!
 //! The gateway derives its guarantee level from the server's durability settings; see
-//! `docs/concepts/guarantees.md`. If it cannot read one of them, the operator can state its value in
-//! the `[declare]` section.
+//! `docs/concepts/guarantees.md`. If it cannot read one of them, the operator can set
+//! `assume_guarantee`.
 
 use oncekey_testkit::{CountingUpstream, PostgresServer};
 
@@ -53,27 +53,26 @@ async fn create_restricted_role(server: &PostgresServer) -> (String, String) {
 }
 
 #[tokio::test]
-async fn unreadable_setting_can_be_declared() {
+async fn unreadable_setting_can_be_assumed() {
     let upstream = CountingUpstream::start().await;
     let server = start_postgres("fsync = on").await;
     let (database, store) = create_restricted_role(&server).await;
-    assert_failure(&serve_to_exit(&store, REQUIRED), EXIT_USAGE, &["pg_monitor or declare `standbys`"]);
+    assert_failure(&serve_to_exit(&store, REQUIRED), EXIT_USAGE, &["pg_monitor", "assume_guarantee"]);
 
-    let declared = format!("[declare]\nstandbys = \"none\"\nsynchronous_commit = \"on\"\n{REQUIRED}");
-    let gateway = Gateway::on_store(&store, &upstream.url(), &declared).await;
+    let assumed = format!("assume_guarantee = \"at_most_once\"\n{REQUIRED}");
+    let gateway = Gateway::on_store(&store, &upstream.url(), &assumed).await;
     gateway.wait_for_guarantee("at_most_once").await;
     let stats = gateway.stats().await;
-    // Settings that could be read are not reported as declared.
-    assert_eq!(stats["declared"], serde_json::json!({"standbys": "none"}), "{stats}");
+    assert_eq!(stats["assumed"], true, "{stats}");
     let metrics = gateway.metrics().await;
-    assert!(metrics.contains("oncekey_guarantee_assumed{setting=\"standbys\"} 1"), "{metrics}");
-    gateway.wait_for_log("store setting `standbys` is none (declared").await;
+    assert!(metrics.contains("oncekey_guarantee_assumed 1"), "{metrics}");
+    gateway.wait_for_log("is assumed, not verified").await;
     let output = gateway.run_cli(&["stats", "--config", gateway.config_file()]);
-    assert!(stdout(&output).contains("declared standbys"), "{output:?}");
+    assert!(stdout(&output).contains("assumed"), "{output:?}");
     gateway.stop().await;
 
-    // A declaration cannot override a setting that can be read.
+    // An assumption cannot override a setting that can be read.
     let weaker = format!("ALTER DATABASE {database} SET synchronous_commit = off");
     server.execute(&database, &weaker).await.expect("change setting");
-    assert_failure(&serve_to_exit(&store, &declared), EXIT_USAGE, &["`synchronous_commit` is off"]);
+    assert_failure(&serve_to_exit(&store, &assumed), EXIT_USAGE, &["`synchronous_commit` is off"]);
 }

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use super::harness::{Gateway, assert_problem, keyed, order, setup};
 use crate::server::postgres_url;
 
-const OUTCOMES: [&str; 22] = [
+const OUTCOMES: [&str; 17] = [
     "executed",
     "replayed",
     "waited",
@@ -32,13 +32,8 @@ const OUTCOMES: [&str; 22] = [
     // Shadow mode.
     "shadow_executed",
     "shadow_replayed",
-    "shadow_waited",
     "shadow_key_reused",
-    "shadow_in_progress",
-    "shadow_unknown",
-    "shadow_failed",
     "shadow_rejected",
-    "shadow_store_error",
     "shadow_missed",
 ];
 

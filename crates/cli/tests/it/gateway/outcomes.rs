@@ -29,8 +29,8 @@ async fn following_slash_redirect_creates_one_order() {
 }
 
 #[tokio::test]
-async fn unauthenticated_requests_occupy_neither_keys_nor_quota() {
-    let (_upstream, gateway) = setup("max_records_per_scope = 2\n").await;
+async fn unauthenticated_requests_occupy_no_keys() {
+    let (_upstream, gateway) = setup("").await;
     for key in ["a", "b", "c"] {
         assert_eq!(gateway.send(&keyed(key).header("x-test-status", "401")).await.status, 401);
     }

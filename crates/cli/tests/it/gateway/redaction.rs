@@ -1,37 +1,33 @@
 //! Puts a canary string in every key, scope, credential, body and query, with trace logging and
-//! span export enabled. Logs, metrics and spans must not contain it. The audit log and tap may show
+//! span export enabled. Logs, metrics and spans must not contain it. The audit log may show
 //! only scopes and keys.
 //!
-//! The `control_*` test enables a deliberate bug from `oncekey_store::fault`, to show that it is
-//! detected. `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists
+//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists
 //! them. `x-test-cut` makes the upstream execute and then drop the connection.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{CloseMode, CountingUpstream, FaultProxy, Process, TestRequest, TestResponse};
+use oncekey_testkit::{CloseMode, CountingUpstream, FaultProxy, TestRequest, TestResponse};
 
 use super::harness::Gateway;
 use super::scopes::Issuer;
 use super::traces::collector::Collector;
-use crate::command::{oncekey, stderr, stdout};
+use crate::command::{stderr, stdout};
 use crate::server;
 
 const CANARY: &str = "canary";
 
-fn settings(upstream: &CountingUpstream, issuer: &Issuer) -> String {
-    let probe_url = format!("{}/effects/{{scope}}/{{key}}", upstream.url());
+fn settings(issuer: &Issuer) -> String {
     format!(
-        "store_timeout = \"1s\"\n
+        "store_timeout = \"1s\"\naccess_log = true\n
          [admin]\ntoken = \"env:WRITE_TOKEN\"\nread_token = \"env:READ_TOKEN\"\n
          {jwt}
          [[route]]\npath = \"/orders\"\n
          [[route]]\npath = \"/token\"\nscope = [\"jwt:sub\"]\n
          [[route]]\npath = \"/cookie\"\nscope = [\"cookie:session\"]\n
          [[route]]\npath = \"/authorized\"\nscope = [\"authorization\"]\nforward_key_as = [\"Provider-Key\"]\n
-         [[route]]\npath = \"/probed\"\non_unknown = \"probe\"\nprobe_url = \"{probe_url}\"\n
-         [[route]]\npath = \"/probe-fails\"\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{{scope}}/{{key}}\"\n
          [[route]]\npath = \"/retried\"\non_unknown = \"retry\"\n
          [[route]]\npath = \"/small\"\nmax_request = \"64\"\nmax_response = \"64\"\n
          [[route]]\npath = \"/open\"\non_store_error = \"open\"\n",
@@ -74,9 +70,7 @@ async fn exercise_routes(gateway: &Gateway, issuer: &Issuer) {
         ("x-test-header", "Content-Encoding: canary"),
         ("x-test-framing", "chunked"),
     ];
-    for path in
-        ["/orders", "/cookie", "/authorized", "/retried", "/probed", "/probe-fails", "/small", "/open", "/unguarded"]
-    {
+    for path in ["/orders", "/cookie", "/authorized", "/retried", "/small", "/open", "/unguarded"] {
         // Execution, replay and mismatch.
         send(canary_request(path, "a")).await;
         send(canary_request(path, "a")).await;
@@ -154,11 +148,10 @@ async fn collect_leaks(mut gateway: Gateway, collector: &Collector) -> Vec<Strin
     output
 }
 
-fn environment<'a>(collector: &'a str, broken_rules: &'a str) -> [(&'a str, &'a str); 5] {
+fn environment(collector: &str) -> [(&str, &str); 4] {
     [
         ("OTEL_EXPORTER_OTLP_ENDPOINT", collector),
         ("RUST_LOG", "trace"),
-        ("ONCEKEYTEST_BREAK", broken_rules),
         ("WRITE_TOKEN", WRITE_TOKEN),
         ("READ_TOKEN", READ_TOKEN),
     ]
@@ -167,7 +160,7 @@ fn environment<'a>(collector: &'a str, broken_rules: &'a str) -> [(&'a str, &'a 
 const WRITE_TOKEN: &str = "canary-secret-write";
 const READ_TOKEN: &str = "canary-secret-read";
 
-/// Values that must not appear even in the audit log or tap output.
+/// Values that must not appear even in the audit log.
 const SECRETS: [&str; 8] = [
     "canary-secret",
     "canary-query",
@@ -179,23 +172,14 @@ const SECRETS: [&str; 8] = [
     "canary-wrong",
 ];
 
-async fn start_tap(gateway: &Gateway) -> Process {
-    let mut tap = oncekey();
-    tap.args(["tap", &gateway.admin.to_string(), "--json", "--log-level", "trace"]);
-    tap.args(["--config", gateway.config_file()]).envs(environment("", ""));
-    let tap = Process::start(&mut tap).expect("start oncekey");
-    tap.stderr().wait_for("Streaming requests").await.expect("subscribe to tap");
-    tap
-}
-
 async fn admin_call(gateway: &Gateway, request: TestRequest, token: &str) -> TestResponse {
     let request = request.header("authorization", &format!("Bearer {token}"));
     gateway.admin_send(&request).await
 }
 
-/// Sends admin requests with each role and a wrong token, then checks the audit log and tap output
+/// Sends admin requests with each role and a wrong token, then checks the audit log
 /// for leaks. Scopes and keys must appear, because operators search by them.
-async fn exercise_admin_api(gateway: &Gateway, mut tap: Process) {
+async fn exercise_admin_api(gateway: &Gateway) {
     let listed =
         admin_call(gateway, TestRequest::get("/api/records?state=unknown&limit=1000"), READ_TOKEN).await.json();
     let id = listed["records"][0]["id"].as_str().expect("unknown record should exist").to_owned();
@@ -214,31 +198,15 @@ async fn exercise_admin_api(gateway: &Gateway, mut tap: Process) {
     );
     let malformed = TestRequest::post("/api/records/purge").json(r#"{"filter":{"canary-name":"canary"}}"#);
     assert_eq!(admin_call(gateway, malformed, WRITE_TOKEN).await.status, 400);
-    assert_eq!(
-        admin_call(gateway, TestRequest::get("/api/tap?outcome=canary&key=canary"), READ_TOKEN).await.status,
-        400
-    );
 
     let audit_log = admin_call(gateway, TestRequest::get("/api/audit?limit=1000"), READ_TOKEN).await;
     let audit_log = String::from_utf8(audit_log.body.to_vec()).expect("string");
-    gateway.send(&TestRequest::get("/last")).await;
-    tap.stdout().wait_for("/last").await.expect("tap event");
-    tap.kill9().await.expect("SIGKILL");
-    let tap_output = tap.stdout().wait_for_eof().await.join("\n");
     assert!(
         audit_log.contains("canary-scope") && audit_log.contains("canary-reason") && audit_log.contains("canary-key-"),
         "{audit_log}"
     );
-    assert!(
-        tap_output.contains("canary-scope") && tap_output.contains("canary-key-orders-a"),
-        "tap should show scopes and keys"
-    );
-    for output in [&audit_log, &tap_output] {
-        let leaks: Vec<_> = SECRETS.iter().filter(|secret| output.contains(**secret)).collect();
-        assert!(leaks.is_empty(), "{leaks:?} in {output}");
-    }
-    let tap_log = tap.stderr().wait_for_eof().await;
-    assert!(!tap_log.iter().any(|line| line.contains(CANARY)), "{tap_log:?}");
+    let leaks: Vec<_> = SECRETS.iter().filter(|secret| audit_log.contains(**secret)).collect();
+    assert!(leaks.is_empty(), "{leaks:?} in {audit_log}");
 }
 
 #[tokio::test]
@@ -247,11 +215,10 @@ async fn no_leaks_on_sqlite() {
     let collector = Collector::http().await;
     let issuer = Issuer::start().await;
     let url = collector.url();
-    let settings = settings(&upstream, &issuer);
-    let gateway = Gateway::start_with_env(&environment(&url, ""), &upstream.url(), &settings).await;
-    let tap = start_tap(&gateway).await;
+    let settings = settings(&issuer);
+    let gateway = Gateway::start_with_env(&environment(&url), &upstream.url(), &settings).await;
     exercise_routes(&gateway, &issuer).await;
-    exercise_admin_api(&gateway, tap).await;
+    exercise_admin_api(&gateway).await;
     // Stop the upstream, so that connection errors are logged and searched too.
     drop(upstream);
     gateway.send(&canary_request("/orders", "unreachable")).await;
@@ -264,19 +231,17 @@ async fn no_leaks_on_sqlite() {
 }
 
 /// Like the SQLite test, with store connection resets and timeouts. Returns the leaks.
-async fn leaks_on_postgres(broken_rules: &str) -> Vec<String> {
+async fn leaks_on_postgres(extra_routes: &str) -> Vec<String> {
     let upstream = CountingUpstream::start().await;
     let collector = Collector::http().await;
     let issuer = Issuer::start().await;
     let url = collector.url();
     let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let store = oncekey_testkit::PostgresServer::url_at(proxy.address(), &server::database().await);
-    let settings = settings(&upstream, &issuer);
-    let gateway =
-        Gateway::on_store_with_env(&environment(&url, broken_rules), &store, &upstream.url(), &settings).await;
-    let tap = start_tap(&gateway).await;
+    let settings = settings(&issuer) + extra_routes;
+    let gateway = Gateway::on_store_with_env(&environment(&url), &store, &upstream.url(), &settings).await;
     exercise_routes(&gateway, &issuer).await;
-    exercise_admin_api(&gateway, tap).await;
+    exercise_admin_api(&gateway).await;
     proxy.cut(CloseMode::Rst);
     gateway.send(&canary_request("/orders", "cut")).await;
     proxy.blackhole();
@@ -295,9 +260,11 @@ async fn no_leaks_on_postgres() {
     assert_eq!(leaks_on_postgres("").await, Vec::<String>::new());
 }
 
-#[cfg(feature = "fault-points")]
+/// Route patterns appear in logs and metrics, so the search must find a canary there.
 #[tokio::test]
-async fn control_logging_probe_urls() {
-    let leaks = leaks_on_postgres("log_urls").await;
-    assert!(leaks.iter().any(|output| output.contains("/canary-scope/canary-key-")), "{leaks:?}");
+async fn control_canary_in_route_pattern() {
+    let leaks = leaks_on_postgres("[[route]]\npath = \"/canary-route\"\n").await;
+    for source in ["\"level\":", "oncekey_requests_total"] {
+        assert!(leaks.iter().any(|output| output.contains(source) && output.contains("/canary-route")), "{leaks:?}");
+    }
 }

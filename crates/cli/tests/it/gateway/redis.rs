@@ -1,8 +1,8 @@
 //! The gateway on Redis: guarantee levels and startup checks.
 //!
 //! The gateway derives its guarantee level from the server's durability settings; see
-//! `docs/concepts/guarantees.md`. If it cannot read one of them, the operator can state its value in
-//! the `[declare]` section.
+//! `docs/concepts/guarantees.md`. If it cannot read one of them, the operator can set
+//! `assume_guarantee`.
 
 use oncekey_testkit::CountingUpstream;
 
@@ -46,7 +46,7 @@ async fn guarantee_tracks_config_changes() {
 
 /// Managed Redis services often disable `CONFIG`.
 #[tokio::test]
-async fn unreadable_setting_can_be_declared() {
+async fn unreadable_setting_can_be_assumed() {
     let upstream = CountingUpstream::start().await;
     let server = start_redis("appendonly yes\nappendfsync always").await;
     let user = ["ACL", "SETUSER", "managed", "on", ">s3cret", "~*", "&*", "+@all", "-config"];
@@ -55,29 +55,20 @@ async fn unreadable_setting_can_be_declared() {
     let output = serve_to_exit(&url, REQUIRED);
     assert_failure(&output, EXIT_USAGE, &["`appendfsync` cannot be read"]);
     assert!(!stderr(&output).contains("s3cret"), "{output:?}");
-    let declared = format!("[declare]\nappendfsync = \"always\"\n{REQUIRED}");
-    let gateway = Gateway::on_store(&url, &upstream.url(), &declared).await;
+    let assumed = format!("assume_guarantee = \"at_most_once_until_failover\"\n{REQUIRED}");
+    let gateway = Gateway::on_store(&url, &upstream.url(), &assumed).await;
     let stats = gateway.stats().await;
-    assert_eq!(stats["declared"], serde_json::json!({"appendfsync": "always"}), "{stats}");
+    assert_eq!(stats["assumed"], true, "{stats}");
     gateway.stop().await;
-    // Negative control: declaring weaker settings fails the requirement.
-    let output = serve_to_exit(&url, &format!("[declare]\nappendonly = \"no\"\nappendfsync = \"always\"\n{REQUIRED}"));
+    // Negative control: assuming a lower level fails the requirement.
+    let output = serve_to_exit(&url, &format!("assume_guarantee = \"best_effort\"\n{REQUIRED}"));
     assert_failure(&output, EXIT_USAGE, &[]);
 }
 
 #[tokio::test]
-async fn settings_for_other_store_are_rejected() {
-    for (store, settings, expected) in [
-        ("sqlite:x.db", "wait_replicas = 1", "wait_replicas: only applies to a Redis store"),
-        ("redis://127.0.0.1:1", "[declare]\nfsync = \"on\"", "declare.fsync: only applies to a postgres:// store"),
-        (
-            "postgres://127.0.0.1:1/x",
-            "[declare]\nappendonly = \"yes\"",
-            "declare.appendonly: only applies to a Redis store",
-        ),
-    ] {
-        assert_failure(&serve_to_exit(store, settings), EXIT_USAGE, &[expected]);
-    }
+async fn wait_replicas_is_rejected_for_other_stores() {
+    let output = serve_to_exit("sqlite:x.db", "wait_replicas = 1");
+    assert_failure(&output, EXIT_USAGE, &["wait_replicas: only applies to a Redis store"]);
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! Scopes from verified JWTs and cookies, JWKS rotation, derived keys, quotas and fail-open routes.
+//! Scopes from verified JWTs and cookies, JWKS rotation, derived keys and fail-open routes.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-use super::harness::{Gateway, assert_problem, order, serve_to_exit, setup};
+use super::harness::{Gateway, order, serve_to_exit, setup};
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, stdout_json};
 
 /// A JWT issuer that serves its JWKS until dropped.
@@ -210,24 +210,6 @@ async fn derived_key_cannot_be_forged_or_stripped() {
     let keys: Vec<_> = headers.get_all("idempotence-key").iter().collect();
     assert_eq!(keys, ["0461b51f-6dcf-4c20-a31d-d3b5d0381b4e"]);
     assert_eq!(headers["idempotency-key"], "abc");
-}
-
-#[tokio::test]
-async fn scope_quota_is_enforced() {
-    let (upstream, gateway) = setup("max_records_per_scope = 2\n").await;
-    let problem = async |request: TestRequest| gateway.send(&request).await.problem().map(str::to_owned);
-    assert_eq!((problem(order("a")).await, problem(order("b")).await), (None, None));
-    let rejected = gateway.send(&order("c")).await;
-    assert_problem(&rejected, 429, "quota-exceeded");
-    assert_eq!((rejected.header("retry-after"), rejected.header("oncekey-operation-id")), (Some("2"), None));
-    assert_eq!(rejected.json()["retry"], "same-key");
-    assert!(gateway.send(&order("a")).await.is_replay());
-    let other = TestRequest::post("/orders").scope("acc-2").key("c").json("{}");
-    assert_eq!(problem(other).await, None);
-    assert_eq!(upstream.total(), 3);
-    let purged = gateway.run_cli(&["records", "purge", "--key", "a", "--yes"]);
-    assert!(purged.status.success(), "{purged:?}");
-    wait_until("quota to be freed", async || gateway.send(&order("c")).await.problem().is_none().then_some(())).await;
 }
 
 #[tokio::test]

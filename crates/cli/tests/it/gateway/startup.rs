@@ -18,10 +18,9 @@ fn rejects_store_below_required_guarantee() {
 #[test]
 fn rejects_policy_below_required_guarantee() {
     let directory = scratch_dir().expect("create directory");
-    for (policy, required) in [
-        ("on_unknown = \"retry\"", "at_most_once_until_failover"),
-        ("on_unknown = \"probe\"\nprobe_url = \"http://api/{scope}/{key}\"", "at_most_once"),
-    ] {
+    for (policy, required) in
+        [("on_unknown = \"retry\"", "at_most_once_until_failover"), ("on_store_error = \"open\"", "at_most_once")]
+    {
         let settings = format!("[[route]]\npath = \"/orders\"\n{policy}\nrequire = \"{required}\"\n");
         let output = serve_in(directory.path(), &settings, &["--store", "sqlite:oncekey.db"], &[]);
         assert_failure(
@@ -33,16 +32,11 @@ fn rejects_policy_below_required_guarantee() {
 }
 
 #[test]
-fn missing_probe_secret_is_reported_with_location() {
+fn missing_secret_is_reported_with_location() {
     let directory = scratch_dir().expect("create directory");
-    let settings = "[[route]]\non_unknown = \"probe\"\nprobe_url = \"http://api/{scope}/{key}\"\n\
-                    probe_headers = { Authorization = \"env:PROBE_TOKEN\" }\n";
+    let settings = "[admin]\ntoken = \"env:ADMIN_TOKEN\"\n";
     let output = serve_in(directory.path(), settings, &[], &[]);
-    assert_failure(
-        &output,
-        EXIT_USAGE,
-        &["oncekey.toml:4:17: route.probe_headers: `authorization`: PROBE_TOKEN is not set"],
-    );
+    assert_failure(&output, EXIT_USAGE, &["oncekey.toml:2:9: admin.token: ADMIN_TOKEN is not set"]);
 }
 
 #[test]

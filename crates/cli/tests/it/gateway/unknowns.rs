@@ -1,8 +1,8 @@
 //! The `on_unknown` and `trust_outcome` settings and their effect on guarantee levels.
 //! Statistics, logs and metrics report the guarantee level as `class`.
 //!
-//! After an unknown outcome, `retry` executes again (a *takeover*), `probe` asks the upstream whether
-//! the operation took effect, and the default, `hold`, keeps reporting it as unknown.
+//! After an unknown outcome, `retry` executes again (a *takeover*), and
+//! the default, `hold`, keeps reporting it as unknown.
 //!
 //! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
 //! `x-test-cut` makes the upstream execute and then drop the connection. `x-serial` numbers the
@@ -14,7 +14,6 @@ use super::harness::{Gateway, order, setup};
 use crate::command::stdout_json;
 
 const ROUTES: &str = "[[route]]\npath = \"/orders\"\non_unknown = \"retry\"\n\
-                      [[route]]\npath = \"/probed\"\non_unknown = \"probe\"\nprobe_url = \"http://127.0.0.1:1/{scope}/{key}\"\n\
                       [[route]]\npath = \"/held\"\n";
 
 #[tokio::test]
@@ -24,11 +23,7 @@ async fn route_policy_lowers_guarantee_level() {
     // The store's own guarantee level depends on the test machine's file system.
     let store_level = baseline.stats().await["class"].as_str().expect("guarantee level").to_owned();
     let stats = gateway.stats().await;
-    let lowered = if store_level == "at_most_once" { "at_most_once_until_failover" } else { store_level.as_str() };
-    assert_eq!(
-        stats["classes"],
-        serde_json::json!({"/orders": "best_effort", "/probed": lowered, "/held": store_level})
-    );
+    assert_eq!(stats["classes"], serde_json::json!({"/orders": "best_effort", "/held": store_level}));
     assert_eq!(stats["class"], "best_effort");
     for (route, class) in stats["classes"].as_object().expect("classes") {
         let line = format!("\"message\":\"guarantee level\",\"route\":\"{route}\",\"class\":{class}");
@@ -62,25 +57,6 @@ async fn retry_policy_reexecutes_and_counts_takeover() {
     assert_eq!(attempts, ["1", "2"]);
     let metrics = gateway.metrics().await;
     assert!(metrics.contains("oncekey_takeovers_total 1"), "{metrics}");
-}
-
-#[tokio::test]
-async fn probe_response_becomes_outcome() {
-    let upstream = CountingUpstream::start().await;
-    let settings = format!(
-        "[[route]]\npath = \"/orders\"\non_unknown = \"probe\"\nprobe_url = \"{}/effects/{{scope}}/{{key}}\"\n",
-        upstream.url()
-    );
-    let gateway = Gateway::start(&upstream.url(), &settings).await;
-    let cut = gateway.send(&order("k").header("x-test-cut", "rst")).await;
-    assert_eq!((cut.problem(), cut.header("retry-after")), (Some("outcome-unknown"), Some("2")));
-    let probed = gateway.send(&order("k")).await;
-    assert_eq!(probed.status, 201);
-    assert!(probed.is_replay());
-    assert_eq!(probed.header("x-serial"), Some("1"));
-    assert_eq!((probed.header("idempotency-key"), probed.header("oncekey-operation-id").is_some()), (Some("k"), true));
-    assert!(gateway.send(&order("k")).await.is_replay());
-    assert_eq!((upstream.total(), upstream.probes()), (1, 1));
 }
 
 #[tokio::test]

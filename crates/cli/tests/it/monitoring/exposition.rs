@@ -7,13 +7,14 @@ use oncekey_testkit::{CountingUpstream, TestRequest};
 use crate::gateway::harness::{Gateway, order};
 
 /// The name, type and labels of every metric.
-const EXPECTED_METRICS: [(&str, &str, &[&str]); 28] = [
+const EXPECTED_METRICS: [(&str, &str, &[&str]); 29] = [
     ("oncekey_requests_total", "counter", &["route", "outcome"]),
     ("oncekey_problems_total", "counter", &["route", "code"]),
     ("oncekey_unmatched_keys_total", "counter", &[]),
     ("oncekey_build_info", "gauge", &["version"]),
     ("oncekey_store_up", "gauge", &[]),
     ("oncekey_guarantee_level", "gauge", &["level"]),
+    ("oncekey_guarantee_assumed", "gauge", &[]),
     ("oncekey_config_last_reload_successful", "gauge", &[]),
     ("oncekey_wait_duration_seconds", "histogram", &["route"]),
     ("oncekey_execution_duration_seconds", "histogram", &["route"]),

@@ -40,7 +40,7 @@ async fn invalid_argument_is_named() {
             ("key", "repeat('~', 255)", &["''", "repeat('a', 256)", "'a b'", "'é'", r"E'a\n'"]),
             ("fingerprint", "sha256('')", &["''", "sha224('')", "sha512('')"]),
             ("ttl", "'100 years'", &["'0'", "'-1 hour'", "'101 years'"]),
-            ("namespace", "repeat('n', 64)", &["''", "repeat('n', 65)", "'a~shadow'"]),
+            ("namespace", "repeat('n', 64)", &["''", "repeat('n', 65)", "'a~b'"]),
             ("route", "'/orders'", &["repeat('a', 1025)"]),
             ("method", "'POST'", &["repeat('a', 1025)"]),
             ("path", "'/orders'", &["repeat('a', 1025)"]),

@@ -59,7 +59,7 @@ async fn record_without_key_is_unreadable_and_never_rerun() {
     }
 }
 
-/// Plaintext records stay readable. After `rekey`, plaintext can be rejected.
+/// Plaintext records stay readable, unless plaintext is refused.
 #[tokio::test]
 async fn encryption_can_be_enabled_on_existing_store() {
     let (upstream, gateway) = setup("").await;
@@ -70,21 +70,12 @@ async fn encryption_can_be_enabled_on_existing_store() {
     assert_eq!(encrypted.send(&order("before")).await.body, first.body);
     assert_eq!(strict.send(&order("before")).await.problem(), Some("record-unreadable"));
 
-    let dry_run = stdout_json(&encrypted.run_cli_with_env(&[KEY_1], &["rekey", "--dry-run", "--json"]));
-    assert_eq!(dry_run["records"], 1);
-    assert_eq!(dry_run["rekeyed"], 1);
-    assert_eq!(dry_run["unreadable"], 0);
-    assert_eq!(
-        strict.run_cli_with_env(&[KEY_1], &["rekey"]).status.code(),
-        Some(1),
-        "rekey should not encrypt rejected plaintext"
-    );
-    assert_eq!(stdout_json(&encrypted.run_cli_with_env(&[KEY_1], &["rekey", "--json"]))["rekeyed"], 1);
-    let replay = strict.send(&order("before")).await;
-    assert_eq!((&replay.body, replay.is_replay()), (&first.body, true));
+    let after = encrypted.send(&order("after")).await;
+    let replay = strict.send(&order("after")).await;
+    assert_eq!((&replay.body, replay.is_replay()), (&after.body, true));
     let shown =
-        encrypted.run_cli_with_env(&[KEY_1], &["records", "show", "--key", "before", "--scope", "acc-1", "--body"]);
-    assert!(stdout(&shown).contains("\"key\":\"before\""), "{shown:?}");
+        encrypted.run_cli_with_env(&[KEY_1], &["records", "show", "--key", "after", "--scope", "acc-1", "--body"]);
+    assert!(stdout(&shown).contains("\"key\":\"after\""), "{shown:?}");
     for gateway in [gateway, encrypted, strict] {
         gateway.stop().await;
     }
@@ -97,17 +88,12 @@ async fn invalid_key_is_rejected_without_being_printed() {
     let short = "c2hvcnQtYnV0LXNlY3JldA==";
     for (value, expected) in [(None, "ONCEKEY_KEY_1 is not set"), (Some(short), "the key must be 32 bytes in base64")] {
         let variable = value.map(|value| ("ONCEKEY_KEY_1", value));
-        for command in [&["stats"][..], &["rekey"], &["records", "list"]] {
+        for command in [&["stats"][..], &["records", "list"]] {
             let output = gateway.run_cli_with_env(variable.as_slice(), command);
             assert_failure(&output, EXIT_USAGE, &["encryption.keys: ", expected]);
             assert!(!stderr(&output).contains(short), "{output:?}");
         }
     }
-    let report = gateway.run_cli_with_env(&[], &["report"]);
-    assert!(report.status.success(), "`report` needs no keys: {report:?}");
-    let output = gateway.run_cli(&["rekey"]);
-    assert_eq!(output.status.code(), Some(EXIT_USAGE), "{}", stderr(&output));
-    assert!(stderr(&output).contains("--config"), "{}", stderr(&output));
     gateway.stop().await;
 }
 

@@ -2,7 +2,7 @@
 //! The `keys` tests show what happens if the old key is dropped too early.
 //!
 //! A gateway encrypts with its first key and decrypts with any. The steps are: add the new key last,
-//! move it to the front, run `rekey`, and remove the old key.
+//! move it to the front, and keep the old key until its records have expired.
 //!
 //! `by_tier(a, b)` is `b` under `cargo xtask test --full`, and `a` otherwise.
 
@@ -14,7 +14,7 @@ use std::time::Duration;
 use oncekey_testkit::{Client, CountingUpstream, by_tier, wait_until};
 use tokio::task::JoinSet;
 
-use super::{KEY_1, KEY_1_CONFIG, KEY_2, KEY_2_CONFIG};
+use super::{KEY_1, KEY_1_CONFIG, KEY_2};
 use crate::gateway::harness::{Gateway, order};
 use crate::server::{RedisVariant, postgres_url, redis};
 
@@ -88,7 +88,7 @@ async fn send_order(targets: &Mutex<Vec<SocketAddr>>, number: usize, index: usiz
 
 /// Runs the rotation. `cache_config` is prepended to each node's settings.
 async fn rotate(store: Option<String>, cache_config: &str) {
-    let [old_key_only, new_key_only] = [KEY_1_CONFIG, KEY_2_CONFIG].map(|keys| format!("{cache_config}{keys}"));
+    let old_key_only = format!("{cache_config}{KEY_1_CONFIG}");
     let upstream = CountingUpstream::start().await;
     let url = upstream.url();
     let both_keys = [KEY_1, KEY_2];
@@ -108,13 +108,6 @@ async fn rotate(store: Option<String>, cache_config: &str) {
             let next = store_owner.start_peer_with_env(&both_keys, &url, &format!("{cache_config}{settings}")).await;
             load.replace(node, next).await;
         }
-    }
-    // Reencrypt while the load continues.
-    let rekey = nodes[0].run_cli_with_env(&both_keys, &["rekey", "--json"]);
-    assert!(rekey.status.success(), "{rekey:?}");
-    for node in &mut nodes {
-        let next = store_owner.start_peer_with_env(&[KEY_2], &url, &new_key_only).await;
-        load.replace(node, next).await;
     }
     load.wait_for_orders(20).await;
     let orders = load.finish().await;

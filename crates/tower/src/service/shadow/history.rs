@@ -1,0 +1,81 @@
+//! The keys that this node has recently seen on shadow routes.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use oncekey_core::{Fingerprint, RecordId};
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use crate::telemetry::metrics::ShadowOutcome;
+
+/// The number of keys in one generation. Two full generations use about 13 MB.
+const GENERATION_SIZE: usize = 50_000;
+
+/// Remembers at least the last [`GENERATION_SIZE`] keys, and at most twice as many.
+#[derive(Default)]
+pub(crate) struct History(Mutex<Generations>);
+
+/// When `current` is full, it replaces `previous`.
+#[derive(Default)]
+struct Generations {
+    current: HashMap<RecordId, FirstRequest>,
+    previous: HashMap<RecordId, FirstRequest>,
+}
+
+struct FirstRequest {
+    fingerprint: Fingerprint,
+    arrived: Instant,
+}
+
+impl History {
+    /// Compares a request with the first one that used its key within `ttl`, or remembers it as the first.
+    pub(super) fn observe(&self, id: RecordId, fingerprint: Fingerprint, ttl: Duration) -> ShadowOutcome {
+        let Generations { current, previous } = &mut *self.0.lock();
+        if let Some(first) = current.get(&id).or_else(|| previous.get(&id))
+            && first.arrived.elapsed() < ttl
+        {
+            // After a reload has changed the recipe, the digests cannot be compared.
+            let differs = first.fingerprint.recipe() == fingerprint.recipe() && first.fingerprint != fingerprint;
+            return if differs { ShadowOutcome::KeyReused } else { ShadowOutcome::Repeat };
+        }
+        if current.len() >= GENERATION_SIZE {
+            std::mem::swap(current, previous);
+            current.clear();
+        }
+        current.insert(id, FirstRequest { fingerprint, arrived: Instant::now() });
+        ShadowOutcome::First
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use oncekey_core::Recipe;
+
+    use super::*;
+
+    const TTL: Duration = Duration::from_hours(1);
+
+    fn observe(history: &History, number: usize) -> ShadowOutcome {
+        let id = RecordId::from_bytes((number as u128).to_be_bytes());
+        history.observe(id, Fingerprint::from_parts([0; 32], Recipe::default()), TTL)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn oldest_keys_are_forgotten_first() {
+        let history = History::default();
+        for number in 0..=2 * GENERATION_SIZE {
+            assert_eq!(observe(&history, number), ShadowOutcome::First);
+        }
+        assert_eq!(observe(&history, GENERATION_SIZE), ShadowOutcome::Repeat);
+        assert_eq!(observe(&history, GENERATION_SIZE - 1), ShadowOutcome::First);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn key_is_forgotten_after_ttl() {
+        let history = History::default();
+        observe(&history, 1);
+        tokio::time::advance(TTL).await;
+        assert_eq!([observe(&history, 1), observe(&history, 1)], [ShadowOutcome::First, ShadowOutcome::Repeat]);
+    }
+}
