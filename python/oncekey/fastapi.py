@@ -286,6 +286,9 @@ class _Route:
             _exchange.reset(token)
 
     async def _serve(self, exchange: Exchange, scope: Scope, receive: Receive, send: Send) -> None:
+        while scope[_UNHANDLED]:
+            # Middleware has caught the route's exception and is trying again.
+            await scope[_UNHANDLED].pop().abandon()
         try:
             body = exchange.request.body = await _read_body(receive, exchange.settings.max_request_size)
             while body is not None and not await self._attempt(exchange, scope, body, send):

@@ -318,6 +318,32 @@ def test_exception_that_middleware_handles_is_recorded(database: Database, engin
     assert database.entries("key") == ["declined"]
 
 
+def test_middleware_can_retry_after_an_exception(database: Database, engine: Engine) -> None:
+    attempts = iter(["failed", "order"])
+
+    def create() -> None:
+        add(engine, name := next(attempts))
+        if name == "failed":
+            raise LookupError
+
+    def retry(route: Any) -> Any:
+        async def middleware(scope: Any, receive: Any, send: Any) -> None:
+            async def no_body() -> dict[str, str]:
+                return {"type": "http.request"}
+
+            try:
+                await route(scope, no_body, send)
+            except LookupError:
+                await route(scope, no_body, send)
+
+        return middleware
+
+    app = protect(engine, create)
+    app.add_middleware(retry)
+    post_twice(app)
+    assert database.entries("key") == ["order"]
+
+
 def test_dependencies_neither_repeat_their_writes_nor_hide_the_replay(database: Database, engine: Engine) -> None:
     def charge_quota() -> None:
         add(engine, "quota")
