@@ -212,7 +212,6 @@ pub(super) async fn record<A>(cx: &mut Context<A>, granted: Granted, completion:
     if let Some(continuation) = continuation {
         cx.node.spawn_abortable(continuation);
     }
-    let timed_out = first_write.is_err();
     let result = if let Ok(result) = first_write {
         result
     } else {
@@ -226,9 +225,9 @@ pub(super) async fn record<A>(cx: &mut Context<A>, granted: Granted, completion:
         }
         recorder.write(id, token, outcome).instrument(span.clone()).await
     };
-    // A store call went unacknowledged, so a delayed write could still recreate this claim after the
+    // A copy of the claim went unacknowledged, so it could still arrive and recreate the claim after the
     // record is deleted. That would block the key, so keep checking for it (see `late_claims.rs`).
-    if granted.was_resent || (timed_out && result.is_some()) {
+    if granted.was_resent {
         recorder.watch_finished(id, token, event, result.as_ref());
     }
     match result {
