@@ -185,7 +185,8 @@ impl<A: Send + 'static> Leader<A> {
             return Continue(());
         }
         retry.may_have_run = true;
-        self.cx.guard.flight.set_phase(Phase::Running);
+        // Not `Running`: followers answer from that phase, and the lock may be stale.
+        self.cx.guard.flight.set_phase(Phase::Claiming);
         self.wait_for_owner().await
     }
 
@@ -270,7 +271,7 @@ impl<A: Send + 'static> Leader<A> {
             ClaimPurpose::Execute
         };
         let claim = Box::new(Claim { transactional: self.cx.policy.transactional, ..self.new_claim(retry) });
-        let token = claim.token;
+        let (token, claim_lifetime) = (claim.token, claim.lifetimes.run);
         let abandon_action = purpose.abandon_action(&claim);
         let heartbeat_at = self.cx.node.last_heartbeat();
         let requested_at = self.cx.node.clock.elapsed();
@@ -307,7 +308,11 @@ impl<A: Send + 'static> Leader<A> {
             None => self.run_attempt(granted, handler, attempt).await,
             Some(locks) => {
                 let value = lock::new_value(&node.store, &self.cx.guard.flight.fingerprint());
-                Box::pin(lock::hold(locks, self.cx.id(), &value, self.run_attempt(granted, handler, attempt))).await
+                let is_claim_valid =
+                    || node.has_lease() && node.clock.elapsed().saturating_sub(requested_at) < claim_lifetime;
+                let id = self.cx.id();
+                Box::pin(lock::hold(locks, id, &value, is_claim_valid, self.run_attempt(granted, handler, attempt)))
+                    .await
             }
         };
         claim_guard.disarm();
@@ -523,25 +528,29 @@ impl<A: Send + 'static> Leader<A> {
     /// Polls while any local call is waiting. Returns `None` if the record can be claimed again.
     async fn poll_until_finished(&mut self) -> Option<SharedOutcome> {
         let mut timer = Some(self.cx.caller.wait_timer.start());
+        let mut next_read = Instant::now() + lock::READ_INTERVAL;
         loop {
             let deadline = self.cx.caller.needs_reply().then(|| self.cx.wait_deadline());
             let is_locked = lock::wait_for_unlock(&self.cx.node.store, self.cx.id(), deadline).await;
+            // The lock may be stale, so the record is also read at intervals and when the caller's wait ends.
+            let is_due = Instant::now() >= deadline.map_or(next_read, |deadline| deadline.min(next_read));
             // An application can commit its response long before its attempt ends and frees the lock.
-            if !is_locked || self.cx.policy.transactional {
+            if !is_locked || is_due || self.cx.policy.transactional {
+                next_read = Instant::now() + lock::READ_INTERVAL;
                 let requested_at = self.cx.node.clock.elapsed();
                 match timeout(POLL_TIMEOUT, self.cx.node.poller.poll(self.cx.id())).await {
                     Ok(PollResult::Unavailable) | Err(_) => sleep(POLL_RETRY_DELAY).await,
                     Ok(PollResult::Missing) => return None,
                     Ok(PollResult::Found(snapshot)) => {
                         match self.decide_and_cache(&snapshot, requested_at, ReadTime::AfterWait) {
-                            Decision::WaitForOwner => {}
+                            Decision::WaitForOwner => self.cx.guard.flight.set_phase(Phase::Running),
                             _ => return self.read_final_outcome().await,
                         }
                     }
                 }
-            }
-            if self.cx.expire_caller() {
-                drop(timer.take());
+                if self.cx.expire_caller() {
+                    drop(timer.take());
+                }
             }
             let is_awaited = self.cx.caller.needs_reply() || self.cx.guard.flight.has_waiters();
             if !is_awaited || self.cx.node.abort.is_cancelled() {

@@ -189,15 +189,19 @@ impl Node {
         *self.last_heartbeat.lock()
     }
 
+    /// Returns whether the last heartbeat is recent enough to keep this node's claims valid.
+    pub(crate) fn has_lease(&self) -> bool {
+        self.clock.elapsed().saturating_sub(self.last_heartbeat()) < self.settings.lease
+    }
+
     /// Returns whether the store is still in service. Call this before enqueuing, which does not
     /// verify the lease. If the lease has expired, `oncekey copy` may
     /// have moved the records to another store, which would never see a new write.
     pub(crate) async fn confirm_store_in_service(&self) -> bool {
-        let has_lease = || self.clock.elapsed().saturating_sub(self.last_heartbeat()) < self.settings.lease;
-        if !has_lease() {
+        if !self.has_lease() {
             Box::pin(self.heartbeat()).await;
         }
-        has_lease()
+        self.has_lease()
     }
 
     /// Renews the lease (protocol rule E4). A failed heartbeat does not stop running executions,

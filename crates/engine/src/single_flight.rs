@@ -18,7 +18,7 @@ use crate::call::SharedOutcome;
 pub(crate) enum Phase {
     AwaitingPermit,
     Claiming,
-    /// The operation is running on this or another node.
+    /// The store has confirmed that the operation is running on this or another node.
     Running,
     /// The request is running without a claim.
     FailOpen,

@@ -2,7 +2,7 @@
 //!
 //! A node takes the lock after the store has granted its claim, and frees it after recording the
 //! outcome. Duplicates on other nodes wait for the lock instead of claiming and polling. A missing lock
-//! therefore only adds queries, and a stale one only delays duplicates until it expires.
+//! therefore only adds queries, and a stale one only delays duplicates until they read the record.
 //!
 //! A lock's value is 16 random bytes that identify its holder, followed by the record's fingerprint.
 
@@ -15,13 +15,16 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::random;
 
-/// The longest time that duplicates wait for the lock of a node that has died.
+/// How long the lock of a node that has died remains.
 const TTL: Duration = Duration::from_secs(2);
 
 const RENEW_INTERVAL: Duration = Duration::from_millis(500);
 
 /// How often a waiter looks at the lock, in case it has expired or a notification was lost.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+/// How often a waiter reads the record while the lock is held, in case the lock is stale.
+pub(super) const READ_INTERVAL: Duration = Duration::from_secs(1);
 
 const HOLDER_LEN: usize = 16;
 
@@ -39,11 +42,12 @@ fn encode(fingerprint: &Fingerprint) -> Vec<u8> {
 /// Holds the lock during `execution`, which does not wait for it.
 ///
 /// The lock is freed before this returns, so that the client's next request is not taken for a
-/// duplicate of a running one.
+/// duplicate of a running one. It is freed earlier if the claim expires, so that a retry can take over.
 pub(super) async fn hold<T>(
     locks: &dyn OperationLocks,
     id: RecordId,
     value: &[u8],
+    is_claim_valid: impl Fn() -> bool,
     execution: impl Future<Output = T>,
 ) -> T {
     let finished = Notify::new();
@@ -55,7 +59,7 @@ pub(super) async fn hold<T>(
     let renew = async {
         loop {
             locks.lock(id, value, TTL).await;
-            if timeout(RENEW_INTERVAL, finished.notified()).await.is_ok() {
+            if timeout(RENEW_INTERVAL, finished.notified()).await.is_ok() || !is_claim_valid() {
                 return locks.unlock(id, value).await;
             }
         }

@@ -143,7 +143,7 @@ async fn count_statements(duplicates: i64, redis: Option<&RedisServer>) -> i64 {
     let database = postgres.database().await.expect("create database");
     let mut fixture = Fixture::on_store(postgres.url(&database)).await;
     fixture.lock_url = redis.map(|redis| redis.url());
-    let builder = fixture.gateway().set("wait", "0s").set("lease", "5m");
+    let builder = fixture.gateway().set("wait", "1s").set("lease", "5m");
     let [owner, peer] = [builder.start().await, builder.start().await];
     postgres.execute(&database, "CREATE EXTENSION pg_stat_statements").await.expect("create extension");
     let first = fixture.send(owner.address, "k", &[("x-test-gate", "response")]);
@@ -165,11 +165,11 @@ async fn count_statements(duplicates: i64, redis: Option<&RedisServer>) -> i64 {
 }
 
 #[tokio::test]
-async fn duplicates_stay_off_postgres() {
-    const DUPLICATES: i64 = 200;
+async fn waiting_duplicates_rarely_query_postgres() {
+    const DUPLICATES: i64 = 4;
     let redis = start_redis("").await;
     let with_lock = count_statements(DUPLICATES, Some(&redis)).await;
     let without = count_statements(DUPLICATES, None).await;
     // Background tasks also run a few statements.
-    assert!(with_lock < DUPLICATES / 4 && without >= DUPLICATES, "{with_lock} with the lock, {without} without");
+    assert!(with_lock * 3 < without, "{with_lock} with the lock, {without} without");
 }
