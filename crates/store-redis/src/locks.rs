@@ -40,7 +40,7 @@ pub struct RedisLocks {
     client: Arc<RedisClient>,
     listener: CompletionListener,
     /// Servers in a cluster fail independently, so each bucket has its own breaker.
-    breakers: Arc<[CircuitBreaker]>,
+    breakers: Box<[CircuitBreaker]>,
     slow_calls: Mutex<JoinSet<()>>,
 }
 
@@ -65,16 +65,17 @@ impl RedisLocks {
 
     /// Returns `None` if Redis is unavailable or slow.
     async fn run(&self, call: Call) -> Option<Value> {
-        let bucket = usize::from(call.bucket);
-        if !self.breakers[bucket].allow() {
+        let breaker = &self.breakers[usize::from(call.bucket)];
+        if !breaker.allow() {
             return None;
         }
-        let (client, breakers) = (Arc::clone(&self.client), Arc::clone(&self.breakers));
-        let mut call = Box::pin(async move { breakers[bucket].observe(client.run(call).await) });
+        let client = Arc::clone(&self.client);
+        let mut call = Box::pin(async move { client.run(call).await });
         if let Ok(reply) = timeout(REQUEST_TIMEOUT, &mut call).await {
-            return reply;
+            return breaker.observe(reply);
         }
-        self.breakers[bucket].on_timeout();
+        // The breaker ignores the late reply. Otherwise a slow server would keep the circuit closed.
+        breaker.on_timeout();
         let mut slow_calls = self.slow_calls.lock();
         while slow_calls.try_join_next().is_some() {}
         if slow_calls.len() < MAX_BACKGROUND_CALLS {
@@ -117,7 +118,7 @@ struct CircuitBreaker(Mutex<BreakerState>);
 
 #[derive(Default)]
 struct BreakerState {
-    /// Timeouts since the last success.
+    /// Timeouts since the last reply that came in time.
     timeouts: u32,
     /// While the circuit is open, the time of the next trial call.
     open_until: Option<Instant>,

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use oncekey_store::OperationLocks;
 use oncekey_store_redis::{RedisLocks, RedisOptions};
 use oncekey_store_test::samples;
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
-use oncekey_testkit::{TEST_TIMEOUT, wait_until};
-use tokio::time::timeout;
+use oncekey_testkit::{FaultProxy, RedisRelease, RedisServer, TEST_TIMEOUT, wait_until};
+use tokio::time::{sleep, timeout};
 
 fn locks(prefix: &str) -> RedisLocks {
     RedisLocks::new(RedisOptions::from_url(&REDIS_7.url()).expect("valid URL").with_subprefix(prefix)).expect("client")
@@ -53,4 +54,25 @@ async fn unlock_wakes_another_node() {
         woken = timeout(TEST_TIMEOUT, waiter.watch_unlock(id)) => woken.expect("the waiter wakes"),
         () = unlock => {}
     }
+}
+
+#[tokio::test]
+async fn late_replies_open_the_circuit() {
+    let server = RedisServer::start(RedisRelease::Redis7).expect("start Redis");
+    let proxy = FaultProxy::start(server.address()).await;
+    let options = RedisOptions::from_url(&format!("redis://{}", proxy.address())).expect("valid URL");
+    let locks = RedisLocks::new(options).expect("client");
+    let id = samples::identity("acc-1", "k").id();
+    for _ in 0..20 {
+        proxy.hold_responses();
+        let mut read = locks.get(id);
+        // Only an open circuit answers without waiting.
+        if (&mut read).now_or_never().is_some() {
+            return;
+        }
+        assert_eq!(read.await, None);
+        proxy.release();
+        sleep(Duration::from_millis(50)).await;
+    }
+    panic!("the circuit stayed closed");
 }
