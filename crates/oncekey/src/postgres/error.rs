@@ -4,7 +4,8 @@ pub(super) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 /// An error from [`Claim`](super::Claim), [`Operation`](super::Operation) or [`sweep`](super::sweep).
 ///
-/// Drop the transaction afterwards. Only after [`Error::Commit`] may it have committed.
+/// Drop the transaction afterwards. Only after [`Error::Commit`] may it have committed. If you call the
+/// driver's `commit` yourself, wrap its error in that variant, because `?` gives [`Error::Database`].
 ///
 /// Errors of the drivers convert to this type. An axum handler can return it, which logs it and
 /// responds with 500. On a transactional route, the client then gets the committed response if there

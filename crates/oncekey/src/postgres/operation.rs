@@ -24,7 +24,7 @@ use super::error::{BoxError, Error};
 ///         ClaimResult::Claimed(claim) => {
 ///             transaction.execute("INSERT INTO invoices (content) VALUES ($1)", &[&payload]).await?;
 ///             claim.complete(&mut transaction, &Response::new("sent")).await?;
-///             transaction.commit().await?;
+///             transaction.commit().await.map_err(|error| Error::Commit(error.into()))?;
 ///         }
 ///         ClaimResult::Completed(_) => { /* a redelivery: acknowledge it */ }
 ///         ClaimResult::InProgress => { /* deliver it again later */ }
