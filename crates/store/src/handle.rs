@@ -67,7 +67,7 @@ impl StoreHandle {
     /// Creates a handle that has the same capabilities as this one and sends every call to `wrapper`.
     ///
     /// The wrapper must implement every trait so that no call can bypass it. Otherwise an encrypting
-    /// wrapper could store queued requests in plaintext, or a cache could miss a purge.
+    /// wrapper could store queued requests in plaintext.
     #[must_use]
     pub fn wrap<W: StoreAdmin + OperationQueue>(&self, wrapper: Arc<W>) -> Self {
         Self(Arc::new(Parts {

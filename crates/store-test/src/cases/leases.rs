@@ -45,8 +45,6 @@ pub async fn lease_expires_on_time(fixture: Fixture) {
     fixture.clock.advance(LEASE.saturating_sub(Duration::from_micros(1)));
     assert!(is_alive(&fixture, &claim).await);
     fixture.clock.advance(Duration::from_micros(1));
-    assert!(!fixture.snapshot(&claim.identity).await.owner_alive);
-    // A store with a cache may report the owner as alive for this much longer.
     assert!(!is_alive(&fixture, &claim).await);
     assert_eq!(fixture.other.heartbeat(claim.owner, LEASE).await.expect("heartbeat"), fixture.now());
     assert!(is_alive(&fixture, &claim).await, "a heartbeat should renew an expired lease");

@@ -24,7 +24,6 @@ pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
     let purged = fixture.finished("acc-1", "purged", samples::failed()).await;
     fixture.admin().apply(&[purged.identity.id()], &samples::command(AdminAction::Purge)).await.expect("purge");
     fixture.admin().log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
-    // This read also fills the store's cache, if it has one, so the checks below cover leaks from it.
     assert_eq!(fixture.store.get_metadata(&ids).await.expect("read").len(), 3);
 
     // The other namespace cannot read, resolve or purge the records.

@@ -143,7 +143,6 @@ pub async fn release_frees_key(fixture: Fixture) {
     let first = fixture.claimed("acc-1", "k").await;
     let identity = &first.identity;
     let release = |token| fixture.store.record_outcome(identity.id(), token, outcome(Event::Release));
-    // This duplicate fills the store's cache, if it has one. The release must invalidate it.
     crate::existing_record(fixture.other.claim(samples::claim(identity, first.owner)).await);
     written(&release(first.token).await);
     assert!(fixture.get(identity).await.is_none());
