@@ -20,7 +20,7 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    # Longer than the gateway's `drain` of 70 seconds. Compose stops the gateway before its dependencies.
+    # Longer than the gateway's `shutdown_timeout` of 70 seconds. Compose stops the gateway before its dependencies.
     stop_grace_period: 90s
     healthcheck:
       test: [CMD, /usr/local/bin/oncekey, health]

@@ -12,8 +12,8 @@ data:
   oncekey.toml: |
     upstream = "http://127.0.0.1:8000"
     namespace = "orders"
-    drain_delay = "10s"
-    drain = "70s"
+    shutdown_delay = "10s"
+    shutdown_timeout = "70s"
 
     [auth]
     url = "http://127.0.0.1:8000/auth"
@@ -38,7 +38,7 @@ spec:
       labels:
         app.kubernetes.io/name: orders
     spec:
-      # `drain_delay` and `drain`, plus 20 seconds for the gateway to exit and 20 for the API.
+      # `shutdown_delay` and `shutdown_timeout`, plus 20 seconds for the gateway to exit and 20 for the API.
       terminationGracePeriodSeconds: 120
       # A Service named "oncekey" would otherwise set variables that the gateway reports as unknown settings.
       enableServiceLinks: false

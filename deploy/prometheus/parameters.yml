@@ -29,7 +29,7 @@ groups:
       - record: oncekey:alert_parameter
         labels: {name: store_errors}
         expr: 5
-      # OncekeySweepLag: maximum time between expiry and deletion. Set it above `sweep.every`.
+      # OncekeySweepLag: maximum time between expiry and deletion. Set it above `sweep.interval`.
       - record: oncekey:alert_parameter
         labels: {name: sweep_lag_seconds}
         expr: 900

@@ -7,7 +7,7 @@ groups:
     rules:
       # Keyed requests per second on protected routes.
       - record: oncekey:keyed_requests:rate5m
-        expr: sum by (job, route) (rate(oncekey_requests_total{outcome!~"no_key|unguarded|shadow_.*"}[5m]))
+        expr: sum by (job, route) (rate(oncekey_requests_total{outcome!~"no_key|unmatched|fail_open|shadow_.*"}[5m]))
       # Fraction of keyed requests that were replayed or found their operation still running.
       - record: oncekey:repeats:ratio5m
         expr: >-
@@ -207,7 +207,7 @@ groups:
 
       - alert: OncekeyUnprotectedRequests
         expr: >-
-          sum by (job, route) (increase(oncekey_requests_total{outcome="unguarded", route!="-"}[5m]))
+          sum by (job, route) (increase(oncekey_requests_total{outcome="fail_open"}[5m]))
           > scalar(oncekey:alert_parameter{name="unprotected_requests"})
         labels: {severity: critical}
         annotations:

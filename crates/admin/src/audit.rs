@@ -1,4 +1,4 @@
-//! `GET /api/audit`: the audit log of operator actions.
+//! `GET /api/v1/audit`: the audit log of operator actions.
 //!
 //! To *resolve* a record is to settle its unknown outcome, as `completed` with a response to replay or
 //! as `failed` so that a retry executes. To *purge* a record is to delete it.
@@ -64,24 +64,20 @@ pub struct AuditView {
     #[schema(required)]
     pub deleted: Option<u64>,
     /// Expired claims that a sweep marked `unknown`.
-    #[serde(rename = "lapsed")]
     #[schema(required)]
     pub marked_unknown: Option<u64>,
     /// The API role, or the user who ran the command.
-    #[serde(rename = "who")]
     pub operator: String,
     /// `api` or `cli`.
     #[schema(value_type = AuditSource)]
     pub via: String,
     /// The peer address of an API call.
-    #[serde(rename = "from")]
     #[schema(required)]
     pub address: Option<String>,
     /// The reason given by the operator.
     #[schema(required)]
     pub reason: Option<String>,
     /// An ID shared by all entries from the same call or command.
-    #[serde(rename = "call")]
     pub call_id: String,
 }
 
@@ -140,7 +136,7 @@ pub struct AuditListView {
 
 /// Lists operator actions, newest first.
 #[utoipa::path(
-    get, path = "/api/audit", operation_id = "listAudit",
+    get, path = "/api/v1/audit", operation_id = "listAudit",
     params(
         ("id" = Option<String>, Query, description = "The operation ID."),
         ("scope" = Option<String>, Query),
@@ -158,7 +154,7 @@ pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParam
     Ok(Json(AuditListView { entries, next }))
 }
 
-/// The parsed query of `GET /api/audit`.
+/// The parsed query of `GET /api/v1/audit`.
 struct AuditQuery {
     filter: AuditFilter,
     cursor: Option<Cursor>,

@@ -1,4 +1,4 @@
-//! `POST /api/records/resolve` and `/api/records/purge`: bulk changes by filter.
+//! `POST /api/v1/records/resolve` and `/api/v1/records/purge`: bulk changes by filter.
 //!
 //! A call finds the matching records and then changes them in batches, one transaction each.
 //! Finished batches are not rolled back. Changed records no longer match, so repeating a call
@@ -80,7 +80,7 @@ struct BulkRequest {
 
 /// Resolves the unknown records that match a filter.
 #[utoipa::path(
-    post, path = "/api/records/resolve", operation_id = "resolveRecords", request_body = BulkResolveJson,
+    post, path = "/api/v1/records/resolve", operation_id = "resolveRecords", request_body = BulkResolveJson,
     responses((status = 200, description = "The number of records matched and changed.", body = BulkResultView)),
 )]
 pub(crate) async fn resolve(
@@ -97,7 +97,7 @@ pub(crate) async fn resolve(
 
 /// Deletes the records that match a filter. Cancels queued operations and skips running ones.
 #[utoipa::path(
-    post, path = "/api/records/purge", operation_id = "purgeRecords", request_body = BulkPurgeJson,
+    post, path = "/api/v1/records/purge", operation_id = "purgeRecords", request_body = BulkPurgeJson,
     responses((status = 200, description = "The number of records matched and changed.", body = BulkResultView)),
 )]
 pub(crate) async fn purge(

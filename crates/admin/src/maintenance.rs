@@ -1,4 +1,4 @@
-//! Store maintenance endpoints: `/api/sweep` and `/api/stats`.
+//! Store maintenance endpoints: `/api/v1/sweep` and `/api/v1/stats`.
 //!
 //! A *sweep* deletes expired records and marks expired claims `unknown`. Expiry uses the store's clock.
 //! If that clock jumps ahead, the node stops trusting it and refuses to sweep, because records would be
@@ -32,7 +32,6 @@ pub struct SweepView {
     /// Expired records deleted.
     pub deleted: u64,
     /// Expired claims marked `unknown`.
-    #[serde(rename = "lapsed")]
     pub marked_unknown: u64,
 }
 
@@ -64,7 +63,7 @@ pub async fn store_now(store: &dyn StoreAdmin) -> Result<Option<Timestamp>, Stor
 ///
 /// An audit entry is written even if the sweep fails partway.
 #[utoipa::path(
-    post, path = "/api/sweep", request_body = Option<ReasonJson>,
+    post, path = "/api/v1/sweep", request_body = Option<ReasonJson>,
     responses((status = 200, description = "The totals of the sweep.", body = SweepView)),
 )]
 pub(crate) async fn sweep(
@@ -98,7 +97,7 @@ async fn sweep_all(admin: &AdminState, totals: &mut SweepView) -> Result<(), Api
 
 /// Returns record counts, the store's size and the guarantee levels.
 #[utoipa::path(
-    get, path = "/api/stats",
+    get, path = "/api/v1/stats",
     responses((status = 200, description = "The statistics.", body = StatsView)),
 )]
 pub(crate) async fn stats(State(admin): State<Arc<AdminState>>) -> ApiResult<StatsView> {

@@ -1,4 +1,4 @@
-//! `GET /api/metrics`: up to 24 hours of this node's metrics, for the dashboard's charts and tables.
+//! `GET /api/v1/metrics`: up to 24 hours of this node's metrics, for the dashboard's charts and tables.
 //!
 //! The history is a few ring buffers of equal length and different resolutions. Its size depends only
 //! on the number of routes that have had traffic.
@@ -86,7 +86,6 @@ struct RouteView {
     /// False if a reload has removed the route or changed its mode.
     configured: bool,
     /// The guarantee level. Null unless the route is enforcing now.
-    #[serde(rename = "class")]
     #[schema(required)]
     guarantee: Option<&'static str>,
     requests: RequestCounts,
@@ -177,7 +176,7 @@ fn route_views(start: &Reading, end: &Reading, guarantees: &Guarantees) -> Vec<R
 
 /// Returns this node's metrics for a time range that ends now, even while the store is unavailable.
 #[utoipa::path(
-    get, path = "/api/metrics", operation_id = "metricsHistory",
+    get, path = "/api/v1/metrics", operation_id = "metricsHistory",
     params(("range" = Option<String>, Query, description = "A duration from `1m` to `24h` (default `15m`).")),
     responses((status = 200, description = "The metrics.", body = MetricsView)),
 )]
@@ -235,11 +234,11 @@ mod tests {
             ("unknown", 64),
             ("store_error", 128),
             ("no_key", 256),
-            ("unguarded", 512),
+            ("fail_open", 512),
             ("shadow_replayed", 1024),
         ];
         let mut text = outcomes.map(|(outcome, count)| requests("/orders", outcome, count)).concat();
-        text += &requests("-", "unguarded", 2048);
+        text += &requests("-", "unmatched", 2048);
         text += "oncekey_problems_total{route=\"/orders\",code=\"in-progress\"} 15\n\
                  oncekey_problems_total{route=\"/orders\",code=\"key-reused\"} 32\n";
         let total = &first_minute(&text, &enforcing(&[]))["total"];
@@ -247,12 +246,12 @@ mod tests {
             ("keyed", 255.0),
             ("executed", 3.0),
             ("repeats", 28.0),
-            ("conflicts", 32.0),
+            ("key_reused", 32.0),
             ("in_progress", 15.0),
             ("unknown", 64.0),
             ("errors", 128.0),
             ("no_key", 256.0),
-            ("failed_open", 512.0),
+            ("fail_open", 512.0),
         ];
         for (name, count) in expected {
             assert_eq!(total["requests"][name], count, "{name}");
@@ -309,7 +308,7 @@ mod tests {
         let view = first_minute(&text.concat(), &routes);
         let summarize = |row: &Value| {
             let counts = &row["requests"];
-            json!([row["route"], row["shadow"], row["configured"], row["class"], counts["keyed"], counts["no_key"]])
+            json!([row["route"], row["shadow"], row["configured"], row["guarantee"], counts["keyed"], counts["no_key"]])
         };
         let expected = [
             json!(["/enforced-now", false, true, "at_most_once", 2.0, 0.0]),

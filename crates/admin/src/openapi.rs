@@ -21,7 +21,7 @@ use crate::{audit, bulk, health, maintenance, metrics, metrics_history, records,
         health::live, health::ready, metrics::render,
         records::list, records::show, records::resolve, records::purge, bulk::resolve, bulk::purge,
         audit::list, maintenance::sweep, maintenance::stats, status::status, metrics_history::show,
-        status::mismatches, status::unmatched, document,
+        status::key_reuse, status::unmatched, document,
     ),
     components(schemas(ErrorBody)),
     security(("token" = [])),
@@ -31,7 +31,7 @@ struct ApiDoc;
 
 /// Returns the OpenAPI document.
 #[utoipa::path(
-    get, path = "/api/openapi.json", operation_id = "openapi",
+    get, path = "/api/v1/openapi.json", operation_id = "openapi",
     responses((status = 200, description = "This document.", body = Object)),
 )]
 pub(crate) async fn document() -> Json<utoipa::openapi::OpenApi> {

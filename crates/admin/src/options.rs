@@ -18,7 +18,7 @@ use utoipa::ToSchema;
 use crate::access::Access;
 use crate::recent_metrics::RecentMetrics;
 use crate::response::ApiError;
-use crate::view::{Guarantees, ScopeMismatches, UnmatchedPath};
+use crate::view::{Guarantees, ScopeKeyReuse, UnmatchedPath};
 
 /// The number of API calls that run at once. Additional calls wait. Each call may buffer 16 MiB,
 /// and admin calls must not starve application traffic.
@@ -73,7 +73,7 @@ pub struct NodeHooks {
     pub is_store_time_trusted: Box<dyn Fn(Timestamp) -> bool + Send + Sync>,
     /// Returns the scopes that most often reused a key for a different request since startup, highest
     /// count first. The argument is the maximum number of scopes.
-    pub mismatches: Box<dyn Fn(usize) -> Vec<ScopeMismatches> + Send + Sync>,
+    pub key_reuse: Box<dyn Fn(usize) -> Vec<ScopeKeyReuse> + Send + Sync>,
     /// Returns the paths of keyed writes that matched no route, highest count first.
     pub unmatched: Box<dyn Fn() -> Vec<UnmatchedPath> + Send + Sync>,
 }

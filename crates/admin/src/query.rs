@@ -19,7 +19,7 @@ pub(crate) const CURSOR_KIND: &str = "records";
 
 const PARAMETERS: [&str; 7] = ["scope", "key", "state", "route", "older_than", "limit", "cursor"];
 
-/// The parsed query of `GET /api/records`.
+/// The parsed query of `GET /api/v1/records`.
 #[derive(Debug)]
 pub(crate) struct ListQuery {
     pub(crate) filter: Filter,

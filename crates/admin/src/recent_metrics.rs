@@ -1,5 +1,5 @@
 //! Samples this node's metrics every five seconds. The last 30 minutes of samples and the health
-//! derived from them are served at `/api/status`. Each sample also extends the [`MetricsHistory`].
+//! derived from them are served at `/api/v1/status`. Each sample also extends the [`MetricsHistory`].
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -32,7 +32,7 @@ const SUMMED_METRICS: [(&str, &str); 11] = [
     ("oncekey_overhead_duration_seconds_sum", "overhead_sum"),
     ("oncekey_overhead_duration_seconds_count", "overhead_count"),
     ("oncekey_store_errors_total", "store_errors"),
-    ("oncekey_records_deleted_total", "swept"),
+    ("oncekey_records_deleted_total", "records_deleted"),
     ("oncekey_fenced_writes_total", "fenced"),
     ("oncekey_executions_in_flight", "inflight"),
     ("oncekey_waiters", "waiters"),
@@ -233,7 +233,7 @@ mod tests {
     const TEXT: &str = "# HELP oncekey_requests_total Requests.\n\
         oncekey_requests_total{route=\"/orders\",outcome=\"executed\"} 3\n\
         oncekey_requests_total{route=\"/refunds\",outcome=\"executed\"} 2\n\
-        oncekey_requests_total{route=\"-\",outcome=\"unguarded\"} 7\n\
+        oncekey_requests_total{route=\"-\",outcome=\"unmatched\"} 7\n\
         oncekey_problems_total{route=\"/orders\",code=\"upstream-unreachable\"} 1\n\
         oncekey_wait_duration_seconds_sum{route=\"/orders\"} 0.5\n\
         oncekey_store_up 1\n";
@@ -263,7 +263,7 @@ mod tests {
     fn sample_sums_across_routes() {
         let sample = parse_sample(TEXT);
         assert_eq!(sample.requests["executed"].to_bits(), 5f64.to_bits());
-        assert_eq!(sample.requests["unguarded"].to_bits(), 7f64.to_bits());
+        assert_eq!(sample.requests["fail_open"].to_bits(), 7f64.to_bits());
         assert_eq!(sample.sums["wait_sum"].to_bits(), 0.5f64.to_bits());
         assert_eq!(sample.store_up, Some(true));
     }

@@ -1,4 +1,4 @@
-//! `/api/records`: list, show, resolve and purge. Each change is logged, audited and evicted from
+//! `/api/v1/records`: list, show, resolve and purge. Each change is logged, audited and evicted from
 //! this node's replay cache.
 //!
 //! To *resolve* a record is to settle its unknown outcome, as `completed` with a response to replay or
@@ -33,7 +33,7 @@ pub(crate) type QueryParams = Result<Query<Vec<(String, String)>>, QueryRejectio
 ///
 /// On Redis, completed and failed records come last, in no particular order.
 #[utoipa::path(
-    get, path = "/api/records", operation_id = "listRecords",
+    get, path = "/api/v1/records", operation_id = "listRecords",
     params(
         FilterJson,
         ("limit" = Option<u32>, Query, minimum = 1, maximum = 1000, description = "The page size (default 100)."),
@@ -64,7 +64,7 @@ pub(crate) async fn list(State(admin): State<Arc<AdminState>>, query: QueryParam
 
 /// Returns a record and its history.
 #[utoipa::path(
-    get, path = "/api/records/{id}", operation_id = "showRecord",
+    get, path = "/api/v1/records/{id}", operation_id = "showRecord",
     params(
         ("id" = String, Path, format = "uuid", description = "The operation ID."),
         ("body" = Option<bool>, Query, description = "Includes the recorded response."),
@@ -98,13 +98,12 @@ pub(crate) struct ActionView {
     #[schema(required, value_type = Option<RecordState>)]
     state: Option<&'static str>,
     /// Describes how the next retry will be handled.
-    #[serde(rename = "retry")]
     retry_message: String,
 }
 
 /// Resolves an unknown outcome as completed or failed.
 #[utoipa::path(
-    post, path = "/api/records/{id}/resolve", operation_id = "resolveRecord", request_body = ResolveJson,
+    post, path = "/api/v1/records/{id}/resolve", operation_id = "resolveRecord", request_body = ResolveJson,
     params(("id" = String, Path, format = "uuid", description = "The operation ID.")),
     responses(
         (status = 200, description = "The record was resolved.", body = ActionView),
@@ -124,7 +123,7 @@ pub(crate) async fn resolve(
 
 /// Deletes a record, so that the next request with its key executes as a new operation.
 #[utoipa::path(
-    delete, path = "/api/records/{id}", operation_id = "purgeRecord", request_body = Option<ReasonJson>,
+    delete, path = "/api/v1/records/{id}", operation_id = "purgeRecord", request_body = Option<ReasonJson>,
     params(("id" = String, Path, format = "uuid", description = "The operation ID.")),
     responses(
         (status = 200, description = "The record was deleted.", body = ActionView),

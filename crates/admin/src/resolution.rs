@@ -72,7 +72,7 @@ pub enum ResolveRequestError {
 }
 
 impl ResolveRequest {
-    /// Parses the body of `POST /api/records/{id}/resolve` into a request and an optional reason.
+    /// Parses the body of `POST /api/v1/records/{id}/resolve` into a request and an optional reason.
     pub(crate) fn parse(json: &[u8]) -> Result<(Self, Option<String>), ResolveRequestError> {
         let ResolveJson { state, response, reason } =
             serde_json::from_slice(json).map_err(ResolveRequestError::Json)?;

@@ -87,9 +87,9 @@ impl IntoResponse for ApiError {
 pub(crate) async fn not_found() -> ApiError {
     ApiError::new(
         StatusCode::NOT_FOUND,
-        "Available paths: / (the dashboard), /healthz, /readyz, /metrics, /api/records, /api/records/{id}, /api/records/{id}/resolve, \
-         /api/records/resolve, /api/records/purge, /api/audit, /api/sweep, /api/stats, /api/status, \
-         /api/metrics, /api/mismatches, /api/unmatched, /api/openapi.json.",
+        "Available paths: / (the dashboard), /healthz, /readyz, /metrics, /api/v1/records, /api/v1/records/{id}, /api/v1/records/{id}/resolve, \
+         /api/v1/records/resolve, /api/v1/records/purge, /api/v1/audit, /api/v1/sweep, /api/v1/stats, /api/v1/status, \
+         /api/v1/metrics, /api/v1/key-reuse, /api/v1/unmatched, /api/v1/openapi.json.",
     )
 }
 

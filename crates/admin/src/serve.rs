@@ -18,7 +18,7 @@ use crate::access::Peer;
 /// The limit on open connections. Additional connections wait in the listen backlog.
 const MAX_CONNECTIONS: usize = 256;
 /// Time limit for receiving request headers, including idle time.
-const HEAD_TIMEOUT: Duration = Duration::from_secs(30);
+const HEADER_READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long active connections may continue after shutdown begins.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -61,7 +61,7 @@ async fn serve_connection(
         current.oneshot(request.map(Body::new))
     });
     let mut http = hyper::server::conn::http1::Builder::new();
-    http.timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT);
+    http.timer(TokioTimer::new()).header_read_timeout(HEADER_READ_TIMEOUT);
     let mut connection = std::pin::pin!(http.serve_connection(TokioIo::new(stream), service));
     let result = tokio::select! {
         result = connection.as_mut() => result,

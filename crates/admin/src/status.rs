@@ -1,4 +1,4 @@
-//! `GET /api/status`: the health of the node, upstream and store, with recent metrics.
+//! `GET /api/v1/status`: the health of the node, upstream and store, with recent metrics.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::recent_metrics::{DependencyStatus, Sample, TimedState};
 use crate::records::QueryParams;
 use crate::response::{ApiError, ApiResult};
 use crate::schema::CallerRole;
-use crate::view::{ScopeMismatches, UnmatchedPath};
+use crate::view::{ScopeKeyReuse, UnmatchedPath};
 
 #[derive(Serialize, ToSchema)]
 #[schema(as = Status)]
@@ -24,7 +24,6 @@ pub(crate) struct StatusView {
     upstream: TimedState<DependencyStatus>,
     store: TimedState<DependencyStatus>,
     /// The lowest effective guarantee level.
-    #[serde(rename = "class")]
     #[schema(required, value_type = Option<TimedState<String>>)]
     guarantee: Option<TimedState<&'static str>>,
     /// The routes in shadow mode.
@@ -50,7 +49,7 @@ pub(crate) struct StatusView {
 
 /// Returns this node's health and recent metrics, even while the store is unavailable.
 #[utoipa::path(
-    get, path = "/api/status",
+    get, path = "/api/v1/status",
     params(("samples" = Option<bool>, Query, description = "Set to `false` to leave `samples` empty.")),
     responses((status = 200, description = "The status.", body = StatusView)),
 )]
@@ -87,18 +86,18 @@ pub(crate) async fn status(
 const MAX_SCOPES: usize = 20;
 
 #[derive(Serialize, ToSchema)]
-#[schema(as = Mismatches)]
-pub(crate) struct MismatchesView {
-    scopes: Vec<ScopeMismatches>,
+#[schema(as = KeyReuse)]
+pub(crate) struct KeyReuseView {
+    scopes: Vec<ScopeKeyReuse>,
 }
 
 /// Lists the scopes with the most `key-reused` responses since this node started.
 #[utoipa::path(
-    get, path = "/api/mismatches",
-    responses((status = 200, description = "The scopes, highest count first.", body = MismatchesView)),
+    get, path = "/api/v1/key-reuse",
+    responses((status = 200, description = "The scopes, highest count first.", body = KeyReuseView)),
 )]
-pub(crate) async fn mismatches(State(admin): State<Arc<AdminState>>) -> Json<MismatchesView> {
-    Json(MismatchesView { scopes: (admin.options.node.mismatches)(MAX_SCOPES) })
+pub(crate) async fn key_reuse(State(admin): State<Arc<AdminState>>) -> Json<KeyReuseView> {
+    Json(KeyReuseView { scopes: (admin.options.node.key_reuse)(MAX_SCOPES) })
 }
 
 #[derive(Serialize, ToSchema)]
@@ -109,7 +108,7 @@ pub(crate) struct UnmatchedView {
 
 /// Lists the 100 most recent paths of writes that carried a key but matched no route on this node.
 #[utoipa::path(
-    get, path = "/api/unmatched",
+    get, path = "/api/v1/unmatched",
     responses((status = 200, description = "The paths, highest count first.", body = UnmatchedView)),
 )]
 pub(crate) async fn unmatched(State(admin): State<Arc<AdminState>>) -> Json<UnmatchedView> {

@@ -213,10 +213,8 @@ pub struct BulkResultView {
     #[schema(max_items = 100)]
     pub ids: Vec<String>,
     /// Whether the call must be repeated to process more records.
-    #[serde(rename = "more")]
     pub has_more: bool,
     /// Describes how the next retry of an affected operation will be handled.
-    #[serde(rename = "retry")]
     pub retry_message: String,
 }
 
@@ -294,13 +292,12 @@ pub struct ListView {
 
 /// How often a scope reused a key for a different request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct ScopeMismatches {
+pub struct ScopeKeyReuse {
     /// The scope's value.
     pub scope: String,
     /// The estimated number of mismatches since the node started.
     pub count: u64,
     /// The maximum amount by which `count` is overestimated.
-    #[serde(rename = "over")]
     pub max_overcount: u64,
 }
 
@@ -375,10 +372,8 @@ pub struct StatsView {
     /// The size of the store in bytes.
     pub bytes: u64,
     /// The lowest effective guarantee level.
-    #[serde(rename = "class")]
     pub guarantee: &'static str,
     /// The guarantee level of each known route.
-    #[serde(rename = "classes")]
     pub route_guarantees: BTreeMap<String, &'static str>,
     /// Whether the levels depend on `assume_guarantee`. Omitted if false.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

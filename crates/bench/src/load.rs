@@ -20,7 +20,7 @@ use tokio::time::{Instant, timeout};
 use crate::Result;
 use crate::upstream::{LARGE, ORDER};
 
-/// Slightly longer than `cache_for`, the lifetime of an entry in the gateway's replay cache.
+/// Slightly longer than `replay_cache_ttl`, the lifetime of an entry in the gateway's replay cache.
 pub(crate) const CACHE_EXPIRY: Duration = Duration::from_millis(1200);
 
 /// A target fails if it completes no request for this long.

@@ -75,7 +75,7 @@ impl Server {
         }
         // Raise the time that a request may wait for an outcome, so that a stalled store shows up as
         // latency. An `in-progress` response would count as unexpected and fail the benchmark.
-        command.env("ONCEKEY_WAIT", "20s").envs(env.iter().copied());
+        command.env("ONCEKEY_DUPLICATE_WAIT", "20s").envs(env.iter().copied());
         let started = Process::start(&mut command);
         let mut process = started.map_err(|error| format!("cannot start {}: {error}", program.display()))?;
         process.wait_until_ready(admin, "/readyz").await?;

@@ -102,7 +102,7 @@ pub(crate) enum Command {
     Explain(ExplainArguments),
     /// Check from the outside that an API honors Idempotency-Key
     ///
-    /// Works with any server. Checks replay, concurrent duplicates, mismatch, scope isolation, client
+    /// Works with any server. Checks replay, concurrent duplicates, key reuse, scope isolation, client
     /// disconnect, path spellings and replay without credentials. Sends at most 100 requests, which are
     /// real writes.
     ///

@@ -35,13 +35,7 @@ fn render(report: &Report) -> String {
             Status::Warning => "warning",
             Status::Failed => "FAILED",
         };
-        // JSON output uses the check's identifier. The table shows a clearer label for these two.
-        let label = match *check {
-            "promise" => "guarantee",
-            "store rights" => "permissions",
-            other => other,
-        };
-        rows.push([result.to_owned(), label.to_owned(), escape(found)]);
+        rows.push([result.to_owned(), (*check).to_owned(), escape(found)]);
         if let Some(hint) = hint {
             rows.push([String::new(), String::new(), format!("hint: {hint}")]);
         }

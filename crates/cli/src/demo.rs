@@ -28,7 +28,7 @@ pub(crate) async fn run(arguments: &DemoArguments, console: &mut Console<'_>) ->
     let admin = listen("dashboard", arguments.admin, 9464).await?;
     let addresses = Addresses { proxy: proxy.address, api: api.address, admin: admin.address };
     // A short wait lets a duplicate of a slow order show the in-progress response.
-    let wait = ("ONCEKEY_WAIT", "1s");
+    let wait = ("ONCEKEY_DUPLICATE_WAIT", "1s");
     // The gateway serves the dashboard beyond loopback only if it has a token.
     let token = if admin.is_loopback { None } else { Some(random_token()?) };
     let environment = match &token {

@@ -116,7 +116,7 @@ impl<'a> Explanation<'a> {
             }
             Inspection::Keyed(route, identity) => {
                 explanation.route = Some(route);
-                explanation.problem = explanation.body_problem(route.get_max_request());
+                explanation.problem = explanation.body_problem(route.get_max_request_size());
                 explanation.identity = Some(identity);
             }
         }
@@ -171,7 +171,7 @@ impl<'a> Explanation<'a> {
 
     /// Returns the decoded body, or `None` if it is incomplete or too large.
     fn body(&self) -> Option<Body<'_>> {
-        let max = self.route.unwrap_or(&Route::all()).get_max_request();
+        let max = self.route.unwrap_or(&Route::all()).get_max_request_size();
         Body::decode(&self.head.headers, self.body.as_ref()?, max).ok()
     }
 

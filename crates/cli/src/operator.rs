@@ -2,7 +2,7 @@
 //! connects to a gateway's admin listener.
 //!
 //! The caller parses arguments and opens the store. `--json` output uses the admin API's types
-//! ([`oncekey_admin::view`]). Running gateways see changes within `cache_for` without being
+//! ([`oncekey_admin::view`]). Running gateways see changes within `replay_cache_ttl` without being
 //! notified.
 
 mod admin_client;

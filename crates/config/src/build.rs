@@ -13,8 +13,8 @@ use crate::layers::{MergedConfig, RouteSection};
 use crate::profiles;
 use crate::settings::{KeyPolicy, Mode, RouteSettings, Settings};
 use crate::{
-    AdminConfig, AuthConfig, Config, Diagnostic, DrainConfig, EncryptionConfig, JwtConfig, Limits, RouteConfig,
-    ServerConfig, StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamTlsConfig, UpstreamUrl,
+    AdminConfig, AuthConfig, Config, Diagnostic, EncryptionConfig, JwtConfig, Limits, RouteConfig, ServerConfig,
+    ShutdownConfig, StoreConfig, SweepConfig, TlsConfig, UpstreamConfig, UpstreamTlsConfig, UpstreamUrl,
 };
 
 /// Builds the configuration. Fails if the routes conflict.
@@ -39,12 +39,12 @@ pub(crate) fn build(merged: &MergedConfig) -> Result<Config, Diagnostic> {
             max_streams: top.max_streams.value,
             max_header_bytes: top.max_header_bytes.value.try_into().expect("the limit is 1MiB"),
             max_headers: top.max_headers.value as usize,
-            head_timeout: top.head_timeout.value,
-            body_timeout: top.body_timeout.value,
+            header_read_timeout: top.header_read_timeout.value,
+            body_read_timeout: top.body_read_timeout.value,
             write_timeout: top.write_timeout.value,
             idle_timeout: top.idle_timeout.value,
         },
-        tls: top.tls.cert.zip(top.tls.key).map(|(cert, key)| TlsConfig { cert, key, client_ca: top.client_cert.ca }),
+        tls: top.tls.cert.zip(top.tls.key).map(|(cert, key)| TlsConfig { cert, key, client_ca: top.tls.client_ca }),
         upstream: UpstreamConfig {
             tls: upstream_uses_tls.then_some(UpstreamTlsConfig {
                 ca: top.upstream_tls.ca,
@@ -55,19 +55,19 @@ pub(crate) fn build(merged: &MergedConfig) -> Result<Config, Diagnostic> {
             urls: top.upstream,
             host: top.upstream_host,
             http: top.upstream_http.value,
-            max_idle: top.upstream_idle.value,
+            idle_timeout: top.upstream_idle_timeout.value,
             connect_timeout: defaults.connect_timeout.value,
         },
         admin: AdminConfig { listen: top.admin.listen, token: top.admin.token, read_token: top.admin.read_token },
-        sweep: SweepConfig { interval: top.sweep.every.value, batch: top.sweep.batch.value },
+        sweep: SweepConfig { interval: top.sweep.interval.value, batch_size: top.sweep.batch_size.value },
         limits: Limits {
             inflight: top.max_inflight.value as usize,
-            buffered: top.max_buffered.value,
-            waiters: top.max_waiters_all.value as usize,
+            buffered: top.max_buffer_size.value,
+            waiters: top.max_waiters_total.value as usize,
             workers: top.async_workers.value as usize,
-            queued: top.max_queued.value,
+            queued: top.max_queue_size.value,
         },
-        drain: DrainConfig { delay: top.drain_delay.value, timeout: top.drain.value },
+        shutdown: ShutdownConfig { delay: top.shutdown_delay.value, timeout: top.shutdown_timeout.value },
         auth: top.auth.url.map(|url| AuthConfig { url, headers: top.auth.headers, timeout: top.auth.timeout.value }),
         jwt: top.jwt.jwks.map(|jwks| JwtConfig {
             jwks,
@@ -96,8 +96,8 @@ fn store_config(top: &Settings) -> StoreConfig {
         }),
         start_timeout: top.start_timeout.value,
         auto_migrate: top.auto_migrate,
-        record_retry: top.record_retry.value,
-        cache_for: top.cache_for.value,
+        record_retry_timeout: top.record_retry_timeout.value,
+        replay_cache_ttl: top.replay_cache_ttl.value,
     }
 }
 
@@ -134,7 +134,7 @@ fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings)
         .key_from(settings.key_from)
         .key_format(settings.key_format.value)
         .fingerprint(recipe.with_ignored(settings.fingerprint.ignore))
-        .max_request(settings.max_request.value)
+        .max_request_size(settings.max_request_size.value)
         .forward_key_as(settings.forward_key_as)
         .async_mode(settings.async_mode.value);
     if settings.key.value == KeyPolicy::Required || settings.transactional {
@@ -152,7 +152,7 @@ fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings)
     if settings.mode.value == Mode::Shadow {
         route = route.shadow();
     }
-    RouteConfig { route, scope: settings.scope, require: settings.require.map(|level| level.value) }
+    RouteConfig { route, scope: settings.scope, min_guarantee: settings.min_guarantee.map(|level| level.value) }
 }
 
 pub(crate) fn policy(route: &RouteSettings) -> Policy {
@@ -161,9 +161,9 @@ pub(crate) fn policy(route: &RouteSettings) -> Policy {
         timing: Timing {
             ttl: route.ttl.value,
             unknown_ttl: route.unknown_ttl.value,
-            wait: route.wait.map(|wait| wait.value),
+            duplicate_wait: route.duplicate_wait.map(|wait| wait.value),
             retry_after: route.retry_after,
-            answer_timeout: route.answer_timeout.value,
+            response_timeout: route.response_timeout.value,
             upstream_timeout: route.upstream_timeout.value,
             connect_timeout: route.connect_timeout.value,
             record_timeout: route.record_timeout.value,
@@ -172,15 +172,15 @@ pub(crate) fn policy(route: &RouteSettings) -> Policy {
             release_status: route.release_status.clone(),
             retry_status: route.retry_status.clone(),
             unknown_status: route.unknown_status.clone(),
-            max_response: route.max_response.value,
+            max_response_size: route.max_response_size.value,
             stream: route.stream,
             store_set_cookie: route.store_set_cookie,
             preserve_accept_encoding: route.preserve_accept_encoding,
             drop_headers: route.drop_headers.clone(),
             trust_outcome: route.trust_outcome,
         },
-        max_waiters: route.max_waiters.value as usize,
-        on_store_error: route.on_store_error.value,
+        max_waiters_per_key: route.max_waiters_per_key.value as usize,
+        fail_open: route.fail_open,
         on_unknown: route.on_unknown.value,
         max_attempts: route.max_attempts.value,
         transactional: route.transactional,
@@ -191,5 +191,5 @@ fn response_options(top: &Settings, route: &RouteSettings) -> ResponseOptions {
     let mut format = ProblemFormat::new(profiles::effective(top, route));
     format.in_progress = route.in_progress_status.unwrap_or(format.in_progress);
     format.type_base.clone_from(route.problem_type_base.as_ref().unwrap_or(&top.problem_type_base));
-    ResponseOptions::new(format, route.answer_headers.clone())
+    ResponseOptions::new(format, route.error_headers.clone())
 }

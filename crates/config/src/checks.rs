@@ -8,7 +8,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use http::HeaderName;
-use oncekey_core::policy::{GuaranteeLimit, OnStoreError, OnUnknown};
+use oncekey_core::policy::{GuaranteeLimit, OnUnknown};
 use oncekey_core::{KeySource, ScopeSource};
 use oncekey_tower::{AllowedOrigin, AsyncMode};
 
@@ -117,13 +117,13 @@ impl Validator<'_> {
                 }
             }
         }
-        if top.contains("client_cert.ca") {
+        if top.contains("tls.client_ca") {
             if self.config.tls.is_none() {
                 let message = "client certificates require TLS; set `tls.cert` and `tls.key`";
-                self.error("client_cert.ca", message);
+                self.error("tls.client_ca", message);
             } else if !self.config.routes.iter().any(RouteConfig::uses_client_cert) {
                 let message = "client certificates are requested, but no route has `client-cert` in its `scope`";
-                self.warn("client_cert.ca", message);
+                self.warn("tls.client_ca", message);
             }
         }
         if self.config.upstream.tls.is_none() {
@@ -188,8 +188,8 @@ impl Validator<'_> {
         if self.config.store.url == StoreUrl::Memory {
             self.warn("store", "memory: loses all records on exit; a retry after a restart executes again");
         }
-        if routes.iter().any(|route| self.config.drain.timeout < route.answer_timeout.value) {
-            self.warn("drain", "shorter than `answer_timeout`: shutdown may disconnect waiting clients");
+        if routes.iter().any(|route| self.config.shutdown.timeout < route.response_timeout.value) {
+            self.warn("shutdown_timeout", "shorter than `response_timeout`: shutdown may disconnect waiting clients");
         }
     }
 
@@ -286,29 +286,37 @@ impl RouteValidator<'_> {
         } else if route.ttl.value > Duration::from_hours(72) {
             self.warn("ttl", "over 72h: longer retention increases the store's size");
         }
-        if route.wait.is_some_and(|wait| wait.value > route.answer_timeout.value) {
-            self.warn("wait", "longer than `answer_timeout`: duplicates wait longer than the first request");
+        if route.duplicate_wait.is_some_and(|wait| wait.value > route.response_timeout.value) {
+            self.warn(
+                "duplicate_wait",
+                "longer than `response_timeout`: duplicates wait longer than the first request",
+            );
         }
-        for (name, size) in [("max_request", route.max_request.value), ("max_response", route.max_response.value)] {
+        for (name, size) in
+            [("max_request_size", route.max_request_size.value), ("max_response_size", route.max_response_size.value)]
+        {
             if size > self.config.limits.buffered {
-                let message = "larger than `max_buffered`: a single body can exceed that memory limit";
+                let message = "larger than `max_buffer_size`: a single body can exceed that memory limit";
                 self.warn(name, message);
             }
         }
     }
 
-    /// Rejects a `require` level that the route's own settings rule out, however durable the store is.
+    /// Rejects a `min_guarantee` level that the route's own settings rule out, however durable the store is.
     /// Also warns if the route runs unprotected during a store outage.
     fn check_guarantee(&mut self) {
-        if self.route.on_store_error.value == OnStoreError::Open {
-            let message = "with `open`, requests are executed without a record while the store is unavailable, so \
+        if self.route.fail_open {
+            let message = "requests are executed without a record while the store is unavailable, so \
                  every retry executes again";
-            self.warn("on_store_error", message);
+            self.warn("fail_open", message);
         }
-        let Some(required) = self.route.require.map(|level| level.value) else { return };
+        let Some(required) = self.route.min_guarantee.map(|level| level.value) else { return };
         let limits = policy(self.route).guarantee_limits();
         if let Some(GuaranteeLimit { level, setting }) = limits.iter().find(|limit| limit.level < required) {
-            self.error("require", format!("cannot require {required}: {setting} limits the guarantee to {level}"));
+            self.error(
+                "min_guarantee",
+                format!("cannot require {required}: {setting} limits the guarantee to {level}"),
+            );
         }
     }
 
@@ -335,20 +343,20 @@ impl RouteValidator<'_> {
         }
         let has_client_ca = self.config.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
         if scope.contains(&ScopeConfig::ClientCertificate) && !has_client_ca {
-            self.error("scope", "`client-cert` requires `client_cert.ca`, `tls.cert` and `tls.key`");
+            self.error("scope", "`client-cert` requires `tls.client_ca`, `tls.cert` and `tls.key`");
         }
     }
 
     /// Checks that the headers that carry the key and the scope are not also used for something else.
     fn check_header_conflicts(&mut self) {
-        let RouteSettings { scope, key_header, key_from, forward_key_as, answer_headers, .. } = self.route;
+        let RouteSettings { scope, key_header, key_from, forward_key_as, error_headers, .. } = self.route;
         let key_headers = if key_from.is_empty() {
             vec![key_header]
         } else {
             key_from.iter().filter_map(KeySource::header).collect()
         };
-        if key_headers.iter().any(|header| answer_headers.contains_key(*header)) {
-            self.error("answer_headers", "must not include the key header, which every response echoes");
+        if key_headers.iter().any(|header| error_headers.contains_key(*header)) {
+            self.error("error_headers", "must not include the key header, which every response echoes");
         }
         if key_headers.iter().any(|header| forward_key_as.contains(header)) {
             self.error("forward_key_as", "must not include the key header, which is forwarded unchanged");

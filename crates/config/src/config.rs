@@ -36,7 +36,7 @@ pub struct Config {
     /// Resource limits of this node.
     pub limits: Limits,
     /// Graceful shutdown.
-    pub drain: DrainConfig,
+    pub shutdown: ShutdownConfig,
     /// Options for responses generated before a route is matched.
     pub response_options: ResponseOptions,
     /// The origins that may read replays and generated responses, if any are configured.
@@ -67,9 +67,9 @@ pub struct ServerConfig {
     /// Maximum number of headers per request.
     pub max_headers: usize,
     /// Timeout for reading a request head, measured from its first byte.
-    pub head_timeout: Duration,
+    pub header_read_timeout: Duration,
     /// Maximum time between two chunks of a request body.
-    pub body_timeout: Duration,
+    pub body_read_timeout: Duration,
     /// Maximum time that writing a response may stall.
     pub write_timeout: Duration,
     /// Maximum time a connection stays open without a request.
@@ -112,7 +112,7 @@ pub struct UpstreamConfig {
     /// TLS settings, if any URL is `https`.
     pub tls: Option<UpstreamTlsConfig>,
     /// Keyed requests only reuse connections that have been idle for less than this.
-    pub max_idle: Duration,
+    pub idle_timeout: Duration,
     /// Connect timeout for unprotected requests. Protected requests use their route's timeout.
     pub connect_timeout: Duration,
 }
@@ -194,9 +194,9 @@ pub struct StoreConfig {
     /// Whether `serve` upgrades the schema.
     pub auto_migrate: bool,
     /// How long to retry recording an outcome.
-    pub record_retry: Duration,
+    pub record_retry_timeout: Duration,
     /// How long a completed record may be replayed from the in-memory cache.
-    pub cache_for: Duration,
+    pub replay_cache_ttl: Duration,
 }
 
 /// Encryption at rest.
@@ -216,7 +216,7 @@ pub struct SweepConfig {
     /// Time between sweeps.
     pub interval: Duration,
     /// Maximum number of records deleted per batch.
-    pub batch: u32,
+    pub batch_size: u32,
 }
 
 /// Resource limits of this node.
@@ -236,7 +236,7 @@ pub struct Limits {
 
 /// Graceful shutdown settings.
 #[derive(Clone, Copy, Debug)]
-pub struct DrainConfig {
+pub struct ShutdownConfig {
     /// How long to keep accepting connections after the signal.
     pub delay: Duration,
     /// How long to wait for running executions after `delay`.
@@ -251,7 +251,7 @@ pub struct RouteConfig {
     /// The scope sources, in order of preference.
     pub scope: Vec<ScopeConfig>,
     /// The minimum guarantee level required to start.
-    pub require: Option<GuaranteeLevel>,
+    pub min_guarantee: Option<GuaranteeLevel>,
 }
 
 impl RouteConfig {

@@ -147,9 +147,9 @@ mod tests {
 
     #[test]
     fn suggests_only_close_names() {
-        let known = ["listen", "lease", "upstream_idle"];
+        let known = ["listen", "lease", "upstream_idle_timeout"];
         assert_eq!(closest("listn", known), Some("listen"));
-        assert_eq!(closest("upstream-idle", known), Some("upstream_idle"));
+        assert_eq!(closest("upstream-idle-timeout", known), Some("upstream_idle_timeout"));
         assert_eq!(closest("Lease", known), Some("lease"));
         assert_eq!(closest("colour", known), None);
     }

@@ -42,7 +42,7 @@ use oncekey_store_sealed::Keys;
 
 pub use address::{HttpUrl, PostgresUrl, RedisUrl, StoreUrl, UpstreamUrl};
 pub use config::{
-    AdminConfig, AuthConfig, Config, DrainConfig, EncryptionConfig, Limits, RouteConfig, ServerConfig, StoreConfig,
+    AdminConfig, AuthConfig, Config, EncryptionConfig, Limits, RouteConfig, ServerConfig, ShutdownConfig, StoreConfig,
     SweepConfig, TlsConfig, UpstreamConfig, UpstreamHost, UpstreamHttp, UpstreamTlsConfig,
 };
 pub use diagnostic::{ConfigError, ConfigSource, Diagnostic};

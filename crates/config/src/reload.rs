@@ -10,7 +10,7 @@ const RELOADABLE: &[&str] = &[
     "upstream",
     "upstream_host",
     "upstream_http",
-    "upstream_idle",
+    "upstream_idle_timeout",
     "upstream_tls.ca",
     "upstream_tls.cert",
     "upstream_tls.key",
@@ -18,13 +18,13 @@ const RELOADABLE: &[&str] = &[
     "profile",
     "problem_type_base",
     "access_log",
-    "cache_for",
-    "drain",
-    "drain_delay",
+    "replay_cache_ttl",
+    "shutdown_timeout",
+    "shutdown_delay",
     "max_inflight",
-    "max_waiters_all",
+    "max_waiters_total",
     "async_workers",
-    "max_queued",
+    "max_queue_size",
     "admin.token",
     "admin.read_token",
     "auth.url",
@@ -34,8 +34,8 @@ const RELOADABLE: &[&str] = &[
     "jwt.issuer",
     "jwt.audience",
     "jwt.leeway",
-    "sweep.every",
-    "sweep.batch",
+    "sweep.interval",
+    "sweep.batch_size",
     "cors.origins",
     "cors.credentials",
 ];
@@ -120,25 +120,25 @@ mod tests {
             listen = "127.0.0.1:2"
             upstream = "http://other"
             profile = "ietf"
-            drain = "5m"
+            shutdown_timeout = "5m"
             max_inflight = 7
-            max_buffered = "1MiB"
+            max_buffer_size = "1MiB"
             admin.token = "env:T"
 
             [defaults]
-            wait = "3s"
+            duplicate_wait = "3s"
 
             [[route]]
             path = "/a"
         "#;
         let ReloadedConfig { loaded, needs_restart } =
             reload_with("listen = \"127.0.0.1:1\"\n", after).expect("valid config");
-        assert_eq!(needs_restart, ["listen", "max_buffered"]);
+        assert_eq!(needs_restart, ["listen", "max_buffer_size"]);
         let config = loaded.config;
         assert_eq!((config.listen.port(), config.limits.buffered), (1, 256 * bytesize::MIB));
         assert!(config.admin.token.is_some());
         assert_eq!(config.upstream.describe(), "http://other");
-        assert_eq!((config.drain.timeout.as_secs(), config.limits.inflight), (300, 7));
+        assert_eq!((config.shutdown.timeout.as_secs(), config.limits.inflight), (300, 7));
         let route = &config.routes[0].route;
         assert_eq!((route.name(), route.get_policy().timing.duplicate_wait().as_secs()), ("/a", 3));
         assert_eq!(route.get_response_options().format().profile.name(), "ietf");
@@ -163,15 +163,16 @@ mod tests {
     #[test]
     fn removed_setting_reverts_to_default() {
         let ReloadedConfig { loaded, needs_restart } =
-            reload_with("drain = \"5m\"\nlease = \"1m\"\n", "# all built in\n").expect("valid config");
-        assert_eq!((loaded.config.drain.timeout.as_secs(), loaded.config.store.lease.as_secs()), (70, 60));
+            reload_with("shutdown_timeout = \"5m\"\nlease = \"1m\"\n", "# all built in\n").expect("valid config");
+        assert_eq!((loaded.config.shutdown.timeout.as_secs(), loaded.config.store.lease.as_secs()), (70, 60));
         assert_eq!(needs_restart, ["lease"]);
     }
 
     #[test]
     fn invalid_file_is_rejected() {
-        let error = reload_with("", "drain = \"5m\"\n[defaults]\nwait = 3\n").expect_err("invalid config");
-        assert!(error.starts_with("oncekey.toml:3:8: defaults.wait: 3 needs a unit"), "{error}");
+        let error =
+            reload_with("", "shutdown_timeout = \"5m\"\n[defaults]\nduplicate_wait = 3\n").expect_err("invalid config");
+        assert!(error.starts_with("oncekey.toml:3:8: defaults.duplicate_wait: 3 needs a unit"), "{error}");
         assert!(reload_with("", "not toml").expect_err("invalid config").contains("invalid TOML"));
     }
 
@@ -181,7 +182,7 @@ mod tests {
         let error = reload_with("[defaults]\nscope = [\"static:us\"]\n", " \n").expect_err("empty file");
         assert!(error.starts_with("oncekey.toml: the file is now empty"), "{error}");
         reload_with("", "").expect("file was already empty");
-        reload_with("", "drain = \"5m\"\n").expect("file is no longer empty");
+        reload_with("", "shutdown_timeout = \"5m\"\n").expect("file is no longer empty");
     }
 
     #[test]

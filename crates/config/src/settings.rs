@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytesize::{GIB, KIB, MIB};
 use http::{HeaderMap, HeaderName, Method, StatusCode};
 use oncekey_core::fingerprint::Field;
-use oncekey_core::policy::{OnStoreError, OnUnknown, StatusSet};
+use oncekey_core::policy::{OnUnknown, StatusSet};
 use oncekey_core::problem::Profile;
 use oncekey_core::{GuaranteeLevel, KeyFormat, KeySource, Namespace};
 use oncekey_store_sealed::PlaintextPolicy;
@@ -42,9 +42,9 @@ pub(crate) struct Settings {
     #[serde(deserialize_with = "values::namespace")]
     pub(crate) namespace: Namespace,
     pub(crate) lease: DurationIn<SECOND, HOUR>,
-    pub(crate) upstream_idle: DurationIn<0, HOUR>,
+    pub(crate) upstream_idle_timeout: DurationIn<0, HOUR>,
     pub(crate) upstream_http: OneOf<UpstreamHttp>,
-    pub(crate) cache_for: DurationIn<0, HOUR>,
+    pub(crate) replay_cache_ttl: DurationIn<0, HOUR>,
     pub(crate) store_timeout: DurationIn<10, { 10 * MINUTE }>,
     pub(crate) store_connections: CountIn<4, 1000>,
     pub(crate) wait_replicas: CountIn<0, 100>,
@@ -56,30 +56,28 @@ pub(crate) struct Settings {
     pub(crate) single_node: bool,
     #[serde(deserialize_with = "values::boolean")]
     pub(crate) access_log: bool,
-    pub(crate) record_retry: DurationIn<0, { 7 * DAY }>,
-    pub(crate) drain: DurationIn<0, DAY>,
-    pub(crate) drain_delay: DurationIn<0, HOUR>,
+    pub(crate) record_retry_timeout: DurationIn<0, { 7 * DAY }>,
+    pub(crate) shutdown_timeout: DurationIn<0, DAY>,
+    pub(crate) shutdown_delay: DurationIn<0, HOUR>,
     pub(crate) max_inflight: CountIn<1, 1_000_000>,
-    pub(crate) max_buffered: SizeIn<{ 64 * KIB }, { 1024 * GIB }>,
-    pub(crate) max_waiters_all: CountIn<0, 10_000_000>,
+    pub(crate) max_buffer_size: SizeIn<{ 64 * KIB }, { 1024 * GIB }>,
+    pub(crate) max_waiters_total: CountIn<0, 10_000_000>,
     pub(crate) async_workers: CountIn<0, 10_000>,
-    pub(crate) max_queued: SizeIn<KIB, { 1024 * GIB }>,
+    pub(crate) max_queue_size: SizeIn<KIB, { 1024 * GIB }>,
     #[serde(deserialize_with = "values::path_prefix")]
     pub(crate) operations_path: String,
     pub(crate) max_connections: CountIn<1, 1_000_000>,
     pub(crate) max_streams: CountIn<1, 10_000>,
     pub(crate) max_header_bytes: SizeIn<{ 8 * KIB }, MIB>,
     pub(crate) max_headers: CountIn<10, 10_000>,
-    pub(crate) head_timeout: DurationIn<10, HOUR>,
-    pub(crate) body_timeout: DurationIn<10, HOUR>,
+    pub(crate) header_read_timeout: DurationIn<10, HOUR>,
+    pub(crate) body_read_timeout: DurationIn<10, HOUR>,
     pub(crate) write_timeout: DurationIn<10, HOUR>,
     pub(crate) idle_timeout: DurationIn<10, DAY>,
     #[serde(deserialize_with = "values::type_base")]
     pub(crate) problem_type_base: String,
     #[serde(default)]
     pub(crate) tls: Tls,
-    #[serde(default)]
-    pub(crate) client_cert: ClientCert,
     #[serde(default)]
     pub(crate) upstream_tls: UpstreamTls,
     pub(crate) admin: Admin,
@@ -97,13 +95,8 @@ pub(crate) struct Tls {
     pub(crate) cert: Option<PathBuf>,
     #[serde(default, deserialize_with = "values::file")]
     pub(crate) key: Option<PathBuf>,
-}
-
-#[derive(Default, Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ClientCert {
     #[serde(default, deserialize_with = "values::file")]
-    pub(crate) ca: Option<PathBuf>,
+    pub(crate) client_ca: Option<PathBuf>,
 }
 
 #[derive(Default, Deserialize, PartialEq)]
@@ -155,8 +148,8 @@ pub(crate) struct Jwt {
 #[derive(Deserialize, PartialEq)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Sweep {
-    pub(crate) every: DurationIn<100, DAY>,
-    pub(crate) batch: CountIn<1, 100_000>,
+    pub(crate) interval: DurationIn<100, DAY>,
+    pub(crate) batch_size: CountIn<1, 100_000>,
 }
 
 #[derive(Deserialize, PartialEq)]
@@ -200,7 +193,7 @@ pub(crate) struct RouteSettings {
     pub(crate) scope: Vec<ScopeConfig>,
     pub(crate) ttl: DurationIn<100, { 3650 * DAY }>,
     pub(crate) unknown_ttl: DurationIn<100, { 3650 * DAY }>,
-    pub(crate) wait: Option<DurationIn<0, HOUR>>,
+    pub(crate) duplicate_wait: Option<DurationIn<0, HOUR>>,
     #[serde(deserialize_with = "values::retry_after")]
     pub(crate) retry_after: Duration,
     #[serde(deserialize_with = "values::statuses")]
@@ -212,8 +205,9 @@ pub(crate) struct RouteSettings {
     #[serde(default, deserialize_with = "values::in_progress_status")]
     pub(crate) in_progress_status: Option<StatusCode>,
     #[serde(deserialize_with = "headers::response")]
-    pub(crate) answer_headers: HeaderMap,
-    pub(crate) on_store_error: OneOf<OnStoreError>,
+    pub(crate) error_headers: HeaderMap,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) fail_open: bool,
     pub(crate) on_unknown: OneOf<OnUnknown>,
     #[serde(rename = "async")]
     pub(crate) async_mode: OneOf<AsyncMode>,
@@ -222,12 +216,12 @@ pub(crate) struct RouteSettings {
     pub(crate) trust_outcome: bool,
     #[serde(deserialize_with = "values::boolean")]
     pub(crate) transactional: bool,
-    pub(crate) require: Option<OneOf<GuaranteeLevel>>,
-    pub(crate) max_request: SizeIn<0, { 4 * GIB }>,
-    pub(crate) max_response: SizeIn<0, { 4 * GIB }>,
-    pub(crate) max_waiters: CountIn<0, 1_000_000>,
+    pub(crate) min_guarantee: Option<OneOf<GuaranteeLevel>>,
+    pub(crate) max_request_size: SizeIn<0, { 4 * GIB }>,
+    pub(crate) max_response_size: SizeIn<0, { 4 * GIB }>,
+    pub(crate) max_waiters_per_key: CountIn<0, 1_000_000>,
     pub(crate) connect_timeout: DurationIn<10, HOUR>,
-    pub(crate) answer_timeout: DurationIn<10, DAY>,
+    pub(crate) response_timeout: DurationIn<10, DAY>,
     pub(crate) upstream_timeout: DurationIn<10, { 7 * DAY }>,
     pub(crate) record_timeout: DurationIn<10, HOUR>,
     #[serde(deserialize_with = "headers::forwarded")]
@@ -292,10 +286,6 @@ impl Keyword for KeyPolicy {
 
 impl Keyword for KeyFormat {
     const VALUES: &[(&str, Self)] = &[("any", Self::Any), ("uuid", Self::Uuid), ("uuid4", Self::Uuid4)];
-}
-
-impl Keyword for OnStoreError {
-    const VALUES: &[(&str, Self)] = &[("closed", Self::Closed), ("open", Self::Open)];
 }
 
 impl Keyword for OnUnknown {

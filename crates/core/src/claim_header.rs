@@ -19,13 +19,13 @@ pub const NAME: HeaderName = HeaderName::from_static("oncekey-claim");
 
 /// Returns the header value for one attempt. It is opaque to applications and marked as sensitive.
 ///
-/// The PostgreSQL function `oncekey.complete` parses it as `ID:MAX_RESPONSE:DROPPED_HEADERS:PROOF`.
+/// The PostgreSQL function `oncekey.complete` parses it as `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`.
 /// It carries the route's recording rules so that records do not have to store them. The proof is a
 /// hash of the token and the other fields, so changing any field invalidates the claim.
 #[expect(clippy::missing_panics_doc, reason = "digits and header names are always a valid value")]
 pub fn encode(id: RecordId, token: Token, recording: &RecordingPolicy) -> HeaderValue {
     let id = u128::from_be_bytes(*id.as_bytes());
-    let mut claim = format!("{id:032x}:{}:", recording.max_response);
+    let mut claim = format!("{id:032x}:{}:", recording.max_response_size);
     if !recording.store_set_cookie {
         let _ = write!(claim, "{SET_COOKIE}/");
     }

@@ -27,25 +27,16 @@ pub struct Policy {
     /// How responses are classified and recorded.
     pub recording: RecordingPolicy,
     /// Maximum number of duplicates that may wait on one key.
-    pub max_waiters: usize,
-    /// How to handle a store failure while claiming.
-    pub on_store_error: OnStoreError,
+    pub max_waiters_per_key: usize,
+    /// Whether to forward a request without a claim or record if the store is unavailable, instead of
+    /// rejecting it with `store-unavailable`. This lowers the guarantee to `best_effort`.
+    pub fail_open: bool,
     /// How to handle unknown outcomes.
     pub on_unknown: OnUnknown,
     /// An operation with an unknown outcome is executed again only if it has had fewer attempts than this.
     pub max_attempts: u32,
     /// Whether the application commits its response by calling `oncekey.complete` (protocol rules X1 to X6).
     pub transactional: bool,
-}
-
-/// How to handle a request if the store is unavailable when claiming.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum OnStoreError {
-    /// Reject the request with `store-unavailable` without executing it.
-    #[default]
-    Closed,
-    /// Forward the request without a claim or record. This lowers the guarantee to `best_effort`.
-    Open,
 }
 
 /// A route's record lifetimes and timeouts.
@@ -55,12 +46,12 @@ pub struct Timing {
     pub ttl: Duration,
     /// How long a record is retained after it becomes `unknown`.
     pub unknown_ttl: Duration,
-    /// How long a duplicate waits for the outcome. `None` means as long as `answer_timeout`.
-    pub wait: Option<Duration>,
+    /// How long a duplicate waits for the outcome. `None` means as long as `response_timeout`.
+    pub duplicate_wait: Option<Duration>,
     /// The value of the `Retry-After` header.
     pub retry_after: Duration,
     /// How long the first request waits before it gets an `in-progress` response.
-    pub answer_timeout: Duration,
+    pub response_timeout: Duration,
     /// Time limit for an execution, up to the last byte of the response (or its headers, if streamed).
     pub upstream_timeout: Duration,
     /// Time limit for connecting to the upstream.
@@ -72,7 +63,7 @@ pub struct Timing {
 impl Timing {
     /// Returns how long a duplicate waits for the outcome.
     pub fn duplicate_wait(&self) -> Duration {
-        self.wait.unwrap_or(self.answer_timeout)
+        self.duplicate_wait.unwrap_or(self.response_timeout)
     }
 
     /// Returns the lifetimes to store with a claim.
@@ -92,7 +83,7 @@ pub struct RecordingPolicy {
     /// Statuses that are delivered and mark the record `unknown`.
     pub unknown_status: StatusSet,
     /// Maximum size of a recorded body, in bytes.
-    pub max_response: u64,
+    pub max_response_size: u64,
     /// Whether to send every response to the first client as it arrives.
     pub stream: bool,
     /// Whether to record `Set-Cookie`.
@@ -110,9 +101,9 @@ impl Default for Timing {
         Self {
             ttl: Duration::from_hours(48),
             unknown_ttl: Duration::from_hours(30 * 24),
-            wait: None,
+            duplicate_wait: None,
             retry_after: Duration::from_secs(2),
-            answer_timeout: Duration::from_mins(1),
+            response_timeout: Duration::from_mins(1),
             upstream_timeout: Duration::from_mins(10),
             connect_timeout: Duration::from_secs(5),
             record_timeout: Duration::from_secs(5),
@@ -126,7 +117,7 @@ impl Default for RecordingPolicy {
             release_status: StatusSet::new(&[308, 401, 403]),
             retry_status: StatusSet::new(&[408, 425, 429]),
             unknown_status: StatusSet::new(&[502, 504]),
-            max_response: 1024 * 1024,
+            max_response_size: 1024 * 1024,
             stream: false,
             store_set_cookie: false,
             preserve_accept_encoding: false,
@@ -143,8 +134,8 @@ impl Default for Policy {
             route: "*".into(),
             timing: Timing::default(),
             recording: RecordingPolicy::default(),
-            max_waiters: 64,
-            on_store_error: OnStoreError::default(),
+            max_waiters_per_key: 64,
+            fail_open: false,
             on_unknown: OnUnknown::Hold,
             max_attempts: 5,
             transactional: false,

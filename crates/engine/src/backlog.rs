@@ -1,4 +1,4 @@
-//! Enforces `max_queued` and shares the queue's space between scopes (protocol rule L8).
+//! Enforces `max_queue_size` and shares the queue's space between scopes (protocol rule L8).
 //!
 //! The size of the backlog is the store's last measurement plus what this node has enqueued since.
 //! Several nodes can therefore exceed the limit by one second's worth of requests.

@@ -193,7 +193,7 @@ pub enum SharedOutcome {
         newly_queued: bool,
     },
     /// The key was already used for a different request.
-    Mismatch,
+    KeyReused,
     /// The operation may have been executed.
     Unknown {
         /// Whether a retry can determine the outcome, either through the policy or by finding out

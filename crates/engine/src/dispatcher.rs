@@ -78,7 +78,7 @@ impl<A: Send + 'static> Dispatcher<A> {
     fn outcome_from_cache(&self, id: RecordId, call: &Call<A>) -> Option<CallOutcome<A>> {
         let cached = self.node.cache.get(id, self.node.clock.elapsed())?;
         if !call.matcher().matches(&cached.fingerprint) {
-            return Some(SharedOutcome::Mismatch.into());
+            return Some(SharedOutcome::KeyReused.into());
         }
         Some(self.replay(id, &cached).into())
     }
@@ -109,7 +109,7 @@ impl<A: Send + 'static> Dispatcher<A> {
     }
 
     async fn lead(&self, guard: LeaderGuard<A>, call: Box<Call<A>>, arrived: Instant) -> CallOutcome<A> {
-        let deadline = Instant::now() + call.policy.timing.answer_timeout;
+        let deadline = Instant::now() + call.policy.timing.response_timeout;
         let flight = Arc::clone(&guard.flight);
         let recoverable = call.policy.can_recover(0);
         let commit_check = call.policy.transactional.then(|| (guard.id, call.fingerprint.clone()));
@@ -154,7 +154,7 @@ impl<A: Send + 'static> Dispatcher<A> {
             return follow_until_claimed(flight, call, deadline).await;
         }
         let id = call.identity.id();
-        let per_key = Some((id, call.policy.max_waiters));
+        let per_key = Some((id, call.policy.max_waiters_per_key));
         let Some(slot) = self.node.waiters.try_acquire(call.identity.scope().into(), per_key) else {
             return FollowResult::Finished(SharedOutcome::InProgress);
         };
@@ -214,7 +214,7 @@ async fn follow_until_claimed<A>(flight: &Flight<A>, call: Box<Call<A>>, deadlin
         let current = phase.borrow_and_update().clone();
         match current {
             Phase::Running | Phase::FailOpen if !call.matcher().matches(&flight.fingerprint()) => {
-                return FollowResult::Finished(SharedOutcome::Mismatch);
+                return FollowResult::Finished(SharedOutcome::KeyReused);
             }
             Phase::Running if matches!(call.mode, ExecutionMode::Enqueue(_)) => {
                 return FollowResult::Finished(SharedOutcome::Accepted { newly_queued: false });

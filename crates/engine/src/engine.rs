@@ -45,7 +45,7 @@ impl<A: Send + 'static> Engine<A> {
     /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.
     ///
     /// A duplicate returns within the policy's `wait`, and the call that executes returns within
-    /// `answer_timeout`. A call that fails open returns when its handler finishes.
+    /// `response_timeout`. A call that fails open returns when its handler finishes.
     pub fn run(&self, call: Call<A>) -> impl Future<Output = CallOutcome<A>> + Send {
         self.dispatcher.run(Box::new(call))
     }
@@ -102,8 +102,8 @@ impl<A: Send + 'static> Engine<A> {
         }
     }
 
-    /// Applies new values for `max_inflight`, `max_waiters_all`, `max_queued`, `cache_for`, `sweep_every` and
-    /// `sweep_batch`. Lower limits take effect as running and waiting calls finish.
+    /// Applies new values for `max_inflight`, `max_waiters_total`, `max_queue_size`, `replay_cache_ttl`, `sweep_interval` and
+    /// `sweep_batch_size`. Lower limits take effect as running and waiting calls finish.
     pub fn reconfigure(&self, settings: &Settings) {
         self.node().reconfigure(settings);
     }

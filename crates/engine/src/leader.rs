@@ -194,7 +194,7 @@ impl<A: Send + 'static> Leader<A> {
     /// not wait for one.
     async fn wait_for_permit(&self, permit: &mut FairPermit, retry: &mut RetryState) -> ControlFlow<Replies<A>> {
         let node = &self.cx.node;
-        let mut deadline = self.cx.caller.arrived + self.cx.policy.timing.answer_timeout;
+        let mut deadline = self.cx.caller.arrived + self.cx.policy.timing.response_timeout;
         // Only clients get the short overload timeout. If a worker gave up, its operation would stay
         // reserved, and no other worker could start it until the reservation expired.
         if !matches!(self.call().mode, ExecutionMode::Dequeued) {
@@ -494,7 +494,7 @@ impl<A: Send + 'static> Leader<A> {
     /// may still match the record under the old ones, so the leader hands over instead of rejecting it
     /// too.
     fn mismatch(recipe_differs: bool) -> Replies<A> {
-        Replies { hand_over: recipe_differs, ..SharedOutcome::Mismatch.into() }
+        Replies { hand_over: recipe_differs, ..SharedOutcome::KeyReused.into() }
     }
 
     /// Pauses before another attempt to replace a record that an application has locked. Workers do
@@ -565,7 +565,7 @@ impl<A: Send + 'static> Leader<A> {
         match self.cx.node.read(self.cx.id()).await {
             Ok(snapshot) => match self.decide_and_cache(&snapshot?, requested_at, ReadTime::AfterWait) {
                 Decision::Reply(outcome) => Some(outcome),
-                Decision::Mismatch { recipe_differs: false } => Some(SharedOutcome::Mismatch),
+                Decision::Mismatch { recipe_differs: false } => Some(SharedOutcome::KeyReused),
                 Decision::Mismatch { recipe_differs: true } | Decision::Reclaim(_) | Decision::WaitForOwner => None,
             },
             Err(StoreError::Corrupt(_)) => Some(SharedOutcome::Unreadable),

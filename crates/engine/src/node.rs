@@ -92,8 +92,8 @@ impl Node {
         let store_time = Arc::new(StoreTime::default());
         store_time.observe(now, requested_at);
         let node = Arc::new(Self {
-            waiters: WaiterLimit::new(settings.max_waiters_all, gauge!("oncekey_waiters")),
-            cache: ReplayCache::new(settings.cache_for, settings.cache_bytes),
+            waiters: WaiterLimit::new(settings.max_waiters_total, gauge!("oncekey_waiters")),
+            cache: ReplayCache::new(settings.replay_cache_ttl, settings.cache_bytes),
             replays: ReplayCounts::default(),
             recorder,
             poller,
@@ -104,11 +104,11 @@ impl Node {
                 |max| max - max / 128,
                 gauge!("oncekey_executions_in_flight"),
             ),
-            sweep_config: watch::Sender::new((settings.sweep_every, settings.sweep_batch)),
+            sweep_config: watch::Sender::new((settings.sweep_interval, settings.sweep_batch_size)),
             executions,
             abort: ShutdownSignal::default(),
             enqueued: Notify::new(),
-            backlog: Backlog::new(settings.max_queued),
+            backlog: Backlog::new(settings.max_queue_size),
             workers: AtomicUsize::new(0),
             draining: ShutdownSignal::default(),
             store_time,
@@ -155,10 +155,10 @@ impl Node {
     /// See [`crate::Engine::reconfigure`].
     pub(crate) fn reconfigure(&self, settings: &Settings) {
         self.inflight.resize(settings.max_inflight as u64);
-        self.waiters.set_max(settings.max_waiters_all);
-        self.backlog.set_limit(settings.max_queued);
-        self.cache.set_ttl(settings.cache_for);
-        let sweep_config = (settings.sweep_every, settings.sweep_batch);
+        self.waiters.set_max(settings.max_waiters_total);
+        self.backlog.set_limit(settings.max_queue_size);
+        self.cache.set_ttl(settings.replay_cache_ttl);
+        let sweep_config = (settings.sweep_interval, settings.sweep_batch_size);
         self.sweep_config.send_if_modified(|current| {
             let is_changed = *current != sweep_config;
             *current = sweep_config;

@@ -227,6 +227,6 @@ where
         sleep(delay).await;
         delay = MAX_DELAY.min(delay * 2);
     }
-    tracing::error!(operation = %id, "outcome not recorded within record_retry; giving up");
+    tracing::error!(operation = %id, "outcome not recorded within record_retry_timeout; giving up");
     None
 }

@@ -1,4 +1,4 @@
-//! Caches completed records for at most `cache_for` and never past their expiry (protocol rule R8).
+//! Caches completed records for at most `replay_cache_ttl` and never past their expiry (protocol rule R8).
 //!
 //! A record is cached when a duplicate first reads it, because most operations have no duplicates.
 

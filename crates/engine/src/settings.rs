@@ -8,28 +8,28 @@ pub struct Settings {
     /// How long a node's claims stay valid without a heartbeat. Heartbeats are sent three times per lease.
     pub lease: Duration,
     /// How long a completed record may be replayed from memory. Zero disables the cache.
-    pub cache_for: Duration,
+    pub replay_cache_ttl: Duration,
     /// The size limit of the replay cache in bytes.
     pub cache_bytes: u64,
     /// The timeout for claims and other store calls.
     pub store_timeout: Duration,
     /// How long to keep retrying an outcome write.
-    pub record_retry: Duration,
+    pub record_retry_timeout: Duration,
     /// The byte limit for outcomes that are still unrecorded after their response was sent. Further
     /// outcomes are recorded without their body.
     pub unrecorded_bytes: usize,
     /// The maximum number of concurrent executions.
     pub max_inflight: usize,
     /// The maximum number of waiters across all keys.
-    pub max_waiters_all: usize,
+    pub max_waiters_total: usize,
     /// The approximate limit for the total size of queued requests, in bytes.
-    pub max_queued: u64,
+    pub max_queue_size: u64,
     /// Whether this node sweeps. A sweep also ends the expired claims of other nodes.
     pub sweeps: bool,
     /// The interval between sweeps.
-    pub sweep_every: Duration,
+    pub sweep_interval: Duration,
     /// The number of records per sweep batch.
-    pub sweep_batch: u32,
+    pub sweep_batch_size: u32,
 }
 
 impl Settings {
@@ -38,10 +38,10 @@ impl Settings {
         self.lease / 3
     }
 
-    /// Returns how long an outcome write may take with its retries. Even if `record_retry` is zero,
+    /// Returns how long an outcome write may take with its retries. Even if `record_retry_timeout` is zero,
     /// the first write gets the time of any other store call.
     pub(crate) fn record_time_limit(&self) -> Duration {
-        self.record_retry.max(self.store_timeout)
+        self.record_retry_timeout.max(self.store_timeout)
     }
 }
 
@@ -49,17 +49,17 @@ impl Default for Settings {
     fn default() -> Self {
         Self {
             lease: Duration::from_secs(30),
-            cache_for: Duration::from_secs(1),
+            replay_cache_ttl: Duration::from_secs(1),
             cache_bytes: 32 * 1024 * 1024,
             store_timeout: Duration::from_secs(5),
-            record_retry: Duration::from_mins(10),
+            record_retry_timeout: Duration::from_mins(10),
             unrecorded_bytes: 32 * 1024 * 1024,
             max_inflight: 4096,
-            max_waiters_all: 10_000,
-            max_queued: 1024 * 1024 * 1024,
+            max_waiters_total: 10_000,
+            max_queue_size: 1024 * 1024 * 1024,
             sweeps: true,
-            sweep_every: Duration::from_mins(1),
-            sweep_batch: 1000,
+            sweep_interval: Duration::from_mins(1),
+            sweep_batch_size: 1000,
         }
     }
 }

@@ -92,7 +92,7 @@ pub(crate) fn on_wait(span: &Span, shared: Option<&SharedOutcome>) {
         None => "retry",
         Some(SharedOutcome::Replayed { .. }) => "replayed",
         Some(SharedOutcome::InProgress | SharedOutcome::Accepted { .. }) => "in_progress",
-        Some(SharedOutcome::Mismatch) => "key_reused",
+        Some(SharedOutcome::KeyReused) => "key_reused",
         Some(_) => "not_replayed",
     };
     set_outcome(span, outcome);

@@ -15,7 +15,7 @@ use oncekey_admin::{
 use oncekey_config::Config;
 use oncekey_engine::Engine;
 use oncekey_store::Clock;
-use oncekey_tower::{Observers, ResponseBody, ScopeMismatches, UnmatchedPath};
+use oncekey_tower::{Observers, ResponseBody, ScopeKeyReuse, UnmatchedPath};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
@@ -88,9 +88,9 @@ pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, Gat
 }
 
 fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) -> NodeHooks {
-    let to_view = |entry: ScopeMismatches| oncekey_admin::view::ScopeMismatches {
+    let to_view = |entry: ScopeKeyReuse| oncekey_admin::view::ScopeKeyReuse {
         scope: entry.scope.value().to_owned(),
-        count: entry.mismatches,
+        count: entry.count,
         max_overcount: entry.max_overcount,
     };
     let to_path_view = |entry: UnmatchedPath| oncekey_admin::view::UnmatchedPath {
@@ -112,9 +112,9 @@ fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) ->
             let engine = engine.clone();
             Box::new(move |now| engine.is_store_time_trusted(now))
         },
-        mismatches: {
+        key_reuse: {
             let observers = observers.clone();
-            Box::new(move |limit| observers.top_mismatches(limit).into_iter().map(to_view).collect())
+            Box::new(move |limit| observers.top_key_reuse(limit).into_iter().map(to_view).collect())
         },
         unmatched: {
             let observers = observers.clone();

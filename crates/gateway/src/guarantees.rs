@@ -1,11 +1,10 @@
-//! Computes the effective guarantee levels, enforces `require`, and monitors the store for changes
+//! Computes the effective guarantee levels, enforces `min_guarantee`, and monitors the store for changes
 //! (protocol rules G1, G2 and G4).
 //!
 //! A *guarantee level*, such as `at_most_once`, states how well a route is protected against a second
 //! execution (see `docs/concepts/guarantees.md`). The store's durability settings determine its level.
 //! A route's policy can lower that level, and a transactional route raises `at_most_once` to
-//! `exactly_once`. A route's `require` setting is the lowest level it accepts. Log fields call the
-//! level `class`.
+//! `exactly_once`. A route's `min_guarantee` setting is the lowest level it accepts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -90,7 +89,7 @@ fn transactional_level(store: GuaranteeLevel) -> GuaranteeLevel {
 }
 
 impl GuaranteeMonitor {
-    /// Computes and logs the levels. Fails if a route's `require` is not met.
+    /// Computes and logs the levels. Fails if a route's `min_guarantee` is not met.
     pub(crate) async fn new(store: StoreHandle, config: &Config) -> Result<Self, GatewayError> {
         let guarantees = Self::read(store, config).await?;
         guarantees.set_routes(&config.routes)?;
@@ -112,7 +111,7 @@ impl GuaranteeMonitor {
     }
 
     /// Replaces the routes and logs their levels. Fails without changing anything if the store's
-    /// last reported guarantee does not meet a route's `require`.
+    /// last reported guarantee does not meet a route's `min_guarantee`.
     pub(crate) fn set_routes(&self, routes: &[RouteConfig]) -> Result<(), GatewayError> {
         let mut inputs = self.inputs.lock();
         check_requirements(routes, &inputs.guarantee)?;
@@ -128,16 +127,16 @@ impl GuaranteeMonitor {
         }
         for route_limits in &current.enforcing {
             let route = &route_limits.route;
-            tracing::info!(route, class = %route_limits.level(guarantee.level), "guarantee level");
+            tracing::info!(route, guarantee = %route_limits.level(guarantee.level), "guarantee level");
             for GuaranteeLimit { level, setting } in &route_limits.limits {
-                tracing::warn!(route, class = %level, "{setting} limits the route's guarantee level");
+                tracing::warn!(route, guarantee = %level, "{setting} limits the route's guarantee level");
             }
         }
         if guarantee.is_assumed {
-            tracing::info!(class = %guarantee.level, "the store's guarantee level is assumed, not verified");
+            tracing::info!(guarantee = %guarantee.level, "the store's guarantee level is assumed, not verified");
         }
         for limit in &guarantee.limits {
-            tracing::warn!(class = %guarantee.level, "{limit}");
+            tracing::warn!(guarantee = %guarantee.level, "{limit}");
         }
         self.publish(compute_levels(current, guarantee));
     }
@@ -196,14 +195,14 @@ fn compute_levels(routes: &Routes, store: &Guarantee) -> Guarantees {
     levels.with_shadow_routes(routes.shadow.clone())
 }
 
-/// Fails on the first route whose `require` is not met.
+/// Fails on the first route whose `min_guarantee` is not met.
 pub(crate) fn check_requirements(routes: &[RouteConfig], guarantee: &Guarantee) -> Result<(), GatewayError> {
     routes.iter().filter(|route| !route.is_shadow()).try_for_each(|route| check_requirement(route, guarantee))
 }
 
 /// Checks one route. The error names the store or route setting that lowers the level.
 fn check_requirement(config: &RouteConfig, guarantee: &Guarantee) -> Result<(), GatewayError> {
-    let Some(required) = config.require else { return Ok(()) };
+    let Some(required) = config.min_guarantee else { return Ok(()) };
     let route_limits = RouteLimits::new(config);
     if route_limits.level(guarantee.level) >= required {
         return Ok(());
@@ -211,14 +210,14 @@ fn check_requirement(config: &RouteConfig, guarantee: &Guarantee) -> Result<(), 
     let RouteLimits { route, limits, .. } = route_limits;
     if guarantee.level < required {
         return Err(GatewayError::config(format_args!(
-            "route {route}: require = \"{required}\", but the store only guarantees {}. {}",
+            "route {route}: min_guarantee = \"{required}\", but the store only guarantees {}. {}",
             guarantee.level,
             guarantee.limits.join(" ")
         )));
     }
     match limits.iter().find(|limit| limit.level < required) {
         Some(GuaranteeLimit { level, setting }) => Err(GatewayError::config(format_args!(
-            "route {route}: require = \"{required}\", but {setting} limits the guarantee to {level}"
+            "route {route}: min_guarantee = \"{required}\", but {setting} limits the guarantee to {level}"
         ))),
         None => Ok(()),
     }

@@ -218,7 +218,7 @@ impl Gateway {
     async fn shutdown(&self) {
         tracing::info!("draining in-flight requests; send a second signal to exit immediately");
         self.admin.readiness.send_replace(Readiness::Draining);
-        let config = self.loaded.config.drain;
+        let config = self.loaded.config.shutdown;
         systemd::notify_stopping(config.delay.saturating_add(config.timeout));
         // `fault::broken` is false in production. Tests use it to introduce a bug and prove that they
         // detect it.

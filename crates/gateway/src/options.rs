@@ -4,7 +4,7 @@ use oncekey_config::Config;
 use oncekey_engine::Settings;
 use oncekey_proxy::server::ServerOptions;
 
-/// The `max_buffered` memory limit is split into this many equal shares.
+/// The `max_buffer_size` memory limit is split into this many equal shares.
 const MEMORY_SHARES: u64 = 8;
 
 /// The engine uses one share for the replay cache, and one for outcomes that it has not yet been able
@@ -20,17 +20,17 @@ pub(crate) fn engine_settings(config: &Config) -> Settings {
     let share = config.limits.buffered / MEMORY_SHARES;
     Settings {
         lease: config.store.lease,
-        cache_for: config.store.cache_for,
+        replay_cache_ttl: config.store.replay_cache_ttl,
         cache_bytes: share,
         store_timeout: config.store.timeout,
-        record_retry: config.store.record_retry,
+        record_retry_timeout: config.store.record_retry_timeout,
         unrecorded_bytes: usize::try_from(share).unwrap_or(usize::MAX),
         max_inflight: config.limits.inflight,
-        max_waiters_all: config.limits.waiters,
-        max_queued: config.limits.queued,
+        max_waiters_total: config.limits.waiters,
+        max_queue_size: config.limits.queued,
         sweeps: true,
-        sweep_every: config.sweep.interval,
-        sweep_batch: config.sweep.batch,
+        sweep_interval: config.sweep.interval,
+        sweep_batch_size: config.sweep.batch_size,
     }
 }
 
@@ -41,8 +41,8 @@ pub(crate) fn server_options(config: &Config) -> ServerOptions {
         max_streams: server.max_streams,
         max_header_bytes: server.max_header_bytes,
         max_headers: server.max_headers,
-        head_timeout: server.head_timeout,
-        body_timeout: server.body_timeout,
+        header_read_timeout: server.header_read_timeout,
+        body_read_timeout: server.body_read_timeout,
         write_timeout: server.write_timeout,
         idle_timeout: server.idle_timeout,
     }

@@ -140,7 +140,7 @@ fn build_upstream(config: &Config, urls: &[UpstreamUrl], tls: &Tls, clock: Arc<d
             UpstreamHttp::Http2 => HttpVersion::Http2,
         },
         traces: TraceHooks { inject: traces::inject, execution_context: traces::execution_context },
-        idle_timeout: config.upstream.max_idle,
+        idle_timeout: config.upstream.idle_timeout,
         connect_timeout: config.upstream.connect_timeout,
         protected: ProtectedHeaders::new(
             config.routes.iter().flat_map(RouteConfig::identity_headers).chain(credentials),

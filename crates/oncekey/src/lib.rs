@@ -100,7 +100,7 @@ pub use oncekey_tower::{
 /// Types for the less common options of routes.
 pub mod policy {
     pub use oncekey_core::fingerprint::Field;
-    pub use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
+    pub use oncekey_core::policy::{OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
     pub use oncekey_core::problem::{ProblemFormat, Profile};
     pub use oncekey_core::{KeyFormat, KeySource, Recipe, ScopeSource};
     #[cfg(feature = "tower")]

@@ -80,7 +80,7 @@ struct Shared {
     http: HttpVersion,
     preserve_host: bool,
     connect_timeout: Duration,
-    head_timeout: Duration,
+    header_read_timeout: Duration,
     protected: ProtectedHeaders,
     traces: TraceHooks,
     drain: Drain,
@@ -93,7 +93,7 @@ impl Upstream {
             http: options.http,
             preserve_host: options.host == HostHeader::Preserve,
             connect_timeout: options.connect_timeout,
-            head_timeout: options.head_timeout,
+            header_read_timeout: options.header_read_timeout,
             protected: options.protected.clone(),
             traces: options.traces,
             balancer: Arc::new(Balancer::new(options, clock)),
@@ -152,7 +152,7 @@ impl Shared {
             }
             response
         } else {
-            let result = tokio::time::timeout(self.head_timeout, sent).await;
+            let result = tokio::time::timeout(self.header_read_timeout, sent).await;
             result.map_err(|_| UpstreamError::interrupted("timed out waiting for the upstream response"))??
         };
         response::receive(response, upgrade, self)

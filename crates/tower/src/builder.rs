@@ -23,8 +23,8 @@ use crate::route::scope::ScopeExtractor;
 use crate::route::table::{RouteError, Routes};
 use crate::service::{EnqueueHook, operations};
 
-const DEFAULT_MAX_BUFFERED: u64 = 256 * 1024 * 1024;
-const DEFAULT_DRAIN_TIMEOUT: Duration = Duration::from_secs(70);
+const DEFAULT_MAX_BUFFER_SIZE: u64 = 256 * 1024 * 1024;
+const DEFAULT_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(70);
 
 /// A running oncekey instance. Clones share it.
 ///
@@ -55,7 +55,7 @@ const DEFAULT_DRAIN_TIMEOUT: Duration = Duration::from_secs(70);
 #[derive(Clone, Debug)]
 pub struct Oncekey {
     layer: IdempotencyLayer,
-    drain_timeout: Duration,
+    shutdown_timeout: Duration,
 }
 
 impl Oncekey {
@@ -70,8 +70,8 @@ impl Oncekey {
             auth: None,
             routes: Vec::new(),
             settings: Settings::default(),
-            max_buffered: DEFAULT_MAX_BUFFERED,
-            drain_timeout: DEFAULT_DRAIN_TIMEOUT,
+            max_buffer_size: DEFAULT_MAX_BUFFER_SIZE,
+            shutdown_timeout: DEFAULT_SHUTDOWN_TIMEOUT,
             cors: None,
             workers: Workers::Unset,
             operations_path: operations::DEFAULT_PATH.to_owned(),
@@ -114,14 +114,14 @@ impl Oncekey {
         self.layer.shared.operation_state(request, id).await
     }
 
-    /// Waits up to the [drain timeout](OncekeyBuilder::drain_timeout) for running operations, marks
+    /// Waits up to the [drain timeout](OncekeyBuilder::shutdown_timeout) for running operations, marks
     /// the rest unknown and stops all tasks. Returns the number of interrupted operations.
     ///
     /// Call this after the server stops accepting requests. Later keyed requests are rejected as
     /// `overloaded` unless an existing record can serve them. It is safe to call again, including
     /// after the future was dropped.
     pub async fn shutdown(&self) -> usize {
-        self.layer.shared.engine.shutdown(self.drain_timeout).await
+        self.layer.shared.engine.shutdown(self.shutdown_timeout).await
     }
 }
 
@@ -137,7 +137,7 @@ impl Oncekey {
 /// let oncekey = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization())
 ///     .route(Route::post("/invoices").require_key())
 ///     .route(Route::delete("/invoices/{id}"))
-///     .drain_timeout(Duration::from_secs(20))
+///     .shutdown_timeout(Duration::from_secs(20))
 ///     .build()
 ///     .await?;
 /// # Ok(()) }
@@ -149,8 +149,8 @@ pub struct OncekeyBuilder {
     auth: Option<ForwardAuth>,
     routes: Vec<Route>,
     settings: Settings,
-    max_buffered: u64,
-    drain_timeout: Duration,
+    max_buffer_size: u64,
+    shutdown_timeout: Duration,
     cors: Option<Cors>,
     workers: Workers,
     operations_path: String,
@@ -188,14 +188,14 @@ impl OncekeyBuilder {
     }
 
     /// Limits the total memory for buffered request and response bodies. Defaults to 256 MiB.
-    pub fn max_buffered(self, bytes: u64) -> Self {
-        Self { max_buffered: bytes, ..self }
+    pub fn max_buffer_size(self, bytes: u64) -> Self {
+        Self { max_buffer_size: bytes, ..self }
     }
 
     /// Limits the approximate total size of queued requests. Further ones are rejected as `overloaded`.
     /// Defaults to 1 GiB. A later call to [`settings`](Self::settings) replaces this value.
-    pub fn max_queued(mut self, bytes: u64) -> Self {
-        self.settings.max_queued = bytes;
+    pub fn max_queue_size(mut self, bytes: u64) -> Self {
+        self.settings.max_queue_size = bytes;
         self
     }
 
@@ -205,8 +205,8 @@ impl OncekeyBuilder {
     }
 
     /// Sets how long [`Oncekey::shutdown`] waits for running operations. Defaults to 70 seconds.
-    pub fn drain_timeout(self, drain_timeout: Duration) -> Self {
-        Self { drain_timeout, ..self }
+    pub fn shutdown_timeout(self, shutdown_timeout: Duration) -> Self {
+        Self { shutdown_timeout, ..self }
     }
 
     /// Executes queued requests on `service`, at most `count` at a time.
@@ -310,7 +310,7 @@ impl OncekeyBuilder {
         }
 
         let engine = Engine::start(self.store, Arc::new(SystemClock), self.settings).await?;
-        let layer = IdempotencyLayer::new(engine.clone(), self.max_buffered)
+        let layer = IdempotencyLayer::new(engine.clone(), self.max_buffer_size)
             .with_operations_path(&self.operations_path)
             .before_enqueue(self.before_enqueue)
             .with_forward_auth(self.auth)
@@ -319,7 +319,7 @@ impl OncekeyBuilder {
         if let Workers::Local { count, resume } = self.workers {
             engine.spawn_workers(count, resume(&layer));
         }
-        Ok(Oncekey { layer, drain_timeout: self.drain_timeout })
+        Ok(Oncekey { layer, shutdown_timeout: self.shutdown_timeout })
     }
 }
 

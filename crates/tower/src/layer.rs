@@ -41,7 +41,7 @@ pub struct IdempotencyLayer {
 }
 
 impl IdempotencyLayer {
-    /// Creates a layer without routes that buffers at most `max_buffered` bytes of bodies. This
+    /// Creates a layer without routes that buffers at most `max_buffer_size` bytes of bodies. This
     /// registers metrics, so install the metrics recorder first.
     ///
     /// ```
@@ -57,7 +57,7 @@ impl IdempotencyLayer {
     /// let layer = IdempotencyLayer::new(engine, 64 * 1024 * 1024).with_routes(routes)?;
     /// # Ok(()) }
     /// ```
-    pub fn new(engine: Engine<Response<ResponseBody>>, max_buffered: u64) -> Self {
+    pub fn new(engine: Engine<Response<ResponseBody>>, max_buffer_size: u64) -> Self {
         let shared = LayerState {
             namespace: engine.store().namespace().clone(),
             engine,
@@ -69,7 +69,7 @@ impl IdempotencyLayer {
             observers: Observers::default(),
             access_log: false,
             cors: None,
-            budget: MemoryBudget::new(max_buffered),
+            budget: MemoryBudget::new(max_buffer_size),
             bodies: Arc::default(),
             shadow_history: Arc::default(),
             redirects: Arc::new(RecentRedirects::new()),
@@ -217,11 +217,11 @@ impl<S> Idempotency<S> {
         let path = original_uri(&head).path();
         let span = RequestSpan::current(access);
         if let Some(query) = OperationQuery::parse(&head, &shared) {
-            shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
+            shared.unprotected_metrics.record_request(OutcomeLabel::Unmatched, &span);
             return Box::pin(async move { Ok(shared.serve_operation(head, query).await) });
         }
         let Some(route_index) = find_route(&shared.routes, &head) else {
-            shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
+            shared.unprotected_metrics.record_request(OutcomeLabel::Unmatched, &span);
             if is_keyed_write(&head, &shared.routes) {
                 shared.unmatched_keys.record(&head.method, path);
                 shared.observers.unmatched.record(&head.method, path);

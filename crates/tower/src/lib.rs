@@ -8,7 +8,7 @@
 //!
 //! The layer reads the entire request body before claiming the key, and records the response before
 //! delivering it. A partial request therefore never executes, and a retry sees the same response as
-//! the first request. [`OncekeyBuilder::max_buffered`] limits the memory used. Event streams,
+//! the first request. [`OncekeyBuilder::max_buffer_size`] limits the memory used. Event streams,
 //! oversized responses and responses on routes with `stream = true` are streamed instead.
 //!
 //! An error from the inner service leaves the outcome `unknown`. If the service can prove that
@@ -84,6 +84,6 @@ pub use route::scope::{InvalidScope, ScopeExtractor};
 pub use route::table::{RouteError, Routes};
 pub use route::{AsyncMode, ResponseOptions, Route};
 pub use telemetry::Observers;
-pub use telemetry::mismatches::ScopeMismatches;
+pub use telemetry::mismatches::ScopeKeyReuse;
 pub use telemetry::spans::ReplaySpan;
 pub use telemetry::unmatched::UnmatchedPath;

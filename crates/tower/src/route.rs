@@ -8,13 +8,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::{HeaderMap, HeaderName, Method, Uri, request};
-use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, StatusSet};
+use oncekey_core::policy::{OnUnknown, Policy, StatusSet};
 use oncekey_core::problem::ProblemFormat;
 use oncekey_core::{KeyFormat, KeySource, Recipe};
 
 use crate::route::scope::ScopeExtractor;
 
-const DEFAULT_MAX_REQUEST: u64 = 1024 * 1024;
+const DEFAULT_MAX_REQUEST_SIZE: u64 = 1024 * 1024;
 
 /// Selects requests to protect and configures how they are handled.
 ///
@@ -31,7 +31,7 @@ const DEFAULT_MAX_REQUEST: u64 = 1024 * 1024;
 /// # use oncekey_tower::Route;
 ///
 /// let payments = Route::post("/orders/{id}/pay").require_key().ttl(Duration::from_hours(24));
-/// let uploads = Route::put("/files/{*name}").max_request(8 * 1024 * 1024);
+/// let uploads = Route::put("/files/{*name}").max_request_size(8 * 1024 * 1024);
 /// let everything_else = Route::all();
 /// ```
 #[derive(Clone, Debug)]
@@ -47,7 +47,7 @@ pub struct Route {
     pub(crate) key_format: KeyFormat,
     pub(crate) scope: ScopeExtractor,
     pub(crate) recipe: Recipe,
-    pub(crate) max_request: u64,
+    pub(crate) max_request_size: u64,
     pub(crate) forward_key_as: Vec<HeaderName>,
     pub(crate) policy: Arc<Policy>,
     pub(crate) response_options: ResponseOptions,
@@ -68,7 +68,7 @@ impl Route {
             key_format: KeyFormat::Any,
             scope: ScopeExtractor::UNSET,
             recipe: Recipe::default(),
-            max_request: DEFAULT_MAX_REQUEST,
+            max_request_size: DEFAULT_MAX_REQUEST_SIZE,
             forward_key_as: Vec::new(),
             policy: Arc::default(),
             response_options: ResponseOptions::default(),
@@ -125,7 +125,7 @@ impl Route {
     /// composite key. An empty list selects the key header.
     ///
     /// If a source is in the body, every request of the route is buffered and limited by
-    /// [`max_request`](Self::max_request), whether or not it has a key.
+    /// [`max_request_size`](Self::max_request_size), whether or not it has a key.
     ///
     /// ```
     /// # use oncekey_tower::Route;
@@ -156,8 +156,8 @@ impl Route {
     }
 
     /// Limits the body of a keyed request, both as sent and decompressed. Defaults to 1 MiB.
-    pub fn max_request(self, bytes: u64) -> Self {
-        Self { max_request: bytes, ..self }
+    pub fn max_request_size(self, bytes: u64) -> Self {
+        Self { max_request_size: bytes, ..self }
     }
 
     /// Sends the inner service a key derived from the namespace, scope and key in each of these headers.
@@ -177,12 +177,12 @@ impl Route {
     }
 
     /// Sets how long a duplicate waits for a running request before it receives `in-progress`.
-    /// Defaults to the policy's `answer_timeout`, which is one minute.
+    /// Defaults to the policy's `response_timeout`, which is one minute.
     ///
     /// Most clients treat the default in-progress status, 202, as success. Shorten the wait only
     /// for clients that recognize that response, or together with another status.
-    pub fn wait(self, wait: Duration) -> Self {
-        self.policy(|policy| policy.timing.wait = Some(wait))
+    pub fn duplicate_wait(self, wait: Duration) -> Self {
+        self.policy(|policy| policy.timing.duplicate_wait = Some(wait))
     }
 
     /// Sets what a retry does if the outcome is unknown. Defaults to [`OnUnknown::Hold`], which
@@ -191,9 +191,9 @@ impl Route {
         self.policy(|policy| policy.on_unknown = on_unknown)
     }
 
-    /// Sets what happens while the store is unavailable. By default, keyed requests are rejected.
-    pub fn on_store_error(self, on_store_error: OnStoreError) -> Self {
-        self.policy(|policy| policy.on_store_error = on_store_error)
+    /// Sets whether keyed requests run unprotected while the store is unavailable. By default, they are rejected.
+    pub fn fail_open(self, fail_open: bool) -> Self {
+        self.policy(|policy| policy.fail_open = fail_open)
     }
 
     /// Adds statuses that free the key for any request, and removes them from the other status lists.
@@ -286,7 +286,7 @@ impl Route {
         let conflicts = [
             (!self.key_required, "key = \"optional\""),
             (self.shadow, "mode = \"shadow\""),
-            (self.policy.on_store_error == OnStoreError::Open, "on_store_error = \"open\""),
+            (self.policy.fail_open, "fail_open = true"),
             (self.policy.recording.stream, "stream = true"),
             (self.policy.recording.trust_outcome, "trust_outcome = true"),
         ];
@@ -324,8 +324,8 @@ impl Route {
     }
 
     /// Returns the request body limit, in bytes.
-    pub fn get_max_request(&self) -> u64 {
-        self.max_request
+    pub fn get_max_request_size(&self) -> u64 {
+        self.max_request_size
     }
 
     /// Returns the headers that carry a derived key.

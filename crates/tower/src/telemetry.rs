@@ -6,7 +6,7 @@ pub(crate) mod mismatches;
 pub(crate) mod spans;
 pub(crate) mod unmatched;
 
-use crate::telemetry::mismatches::{MismatchTracker, ScopeMismatches};
+use crate::telemetry::mismatches::{MismatchTracker, ScopeKeyReuse};
 use crate::telemetry::unmatched::{UnmatchedPath, UnmatchedTracker};
 
 /// Receivers of request outcomes, in addition to metrics. Clones share them.
@@ -18,7 +18,7 @@ pub struct Observers {
 
 impl Observers {
     /// Returns up to `limit` scopes in descending order of key mismatches.
-    pub fn top_mismatches(&self, limit: usize) -> Vec<ScopeMismatches> {
+    pub fn top_key_reuse(&self, limit: usize) -> Vec<ScopeKeyReuse> {
         self.mismatches.top(limit)
     }
 

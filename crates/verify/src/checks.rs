@@ -6,7 +6,7 @@
 mod concurrent;
 mod credentials;
 mod disconnect;
-mod mismatch;
+mod key_reused;
 mod paths;
 mod replay;
 mod scope;
@@ -38,11 +38,11 @@ pub(crate) async fn run(session: &mut Session<'_>) -> Vec<Finding> {
         let has_race = status(Check::Concurrent) == Some(Status::Fail);
         let outcome = until(deadline, async {
             match check {
-                Check::Mismatch | Check::ScopeIsolation | Check::Credentials if session.template.is_webhook() => {
+                Check::KeyReused | Check::ScopeIsolation | Check::Credentials if session.template.is_webhook() => {
                     Err(Verdict::Skipped("A webhook route compares neither bodies nor callers.".to_owned()))
                 }
                 Check::Replay => replay::check(session, &controls).await,
-                Check::Mismatch => mismatch::check(session).await,
+                Check::KeyReused => key_reused::check(session).await,
                 Check::Concurrent if !session.evidence.is_empty() => concurrent::check(session, replays).await,
                 Check::Disconnect if replays && has_race => {
                     Err(Verdict::not_run("its retry is a concurrent duplicate, and those are executed again"))

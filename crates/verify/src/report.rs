@@ -18,7 +18,7 @@ pub enum Check {
     /// Duplicates that arrive together are executed once.
     Concurrent,
     /// A key cannot be reused for a different request.
-    Mismatch,
+    KeyReused,
     /// Two callers can use the same key independently.
     ScopeIsolation,
     /// A client can retry after it disconnected during the execution.
@@ -34,7 +34,7 @@ impl Check {
     pub const ALL: [Self; 7] = [
         Self::Replay,
         Self::Concurrent,
-        Self::Mismatch,
+        Self::KeyReused,
         Self::ScopeIsolation,
         Self::Disconnect,
         Self::PathSpellings,
@@ -46,7 +46,7 @@ impl Check {
         match self {
             Self::Replay => "replay",
             Self::Concurrent => "concurrent-duplicates",
-            Self::Mismatch => "mismatch",
+            Self::KeyReused => "key-reused",
             Self::ScopeIsolation => "scope-isolation",
             Self::Disconnect => "client-disconnect",
             Self::PathSpellings => "path-spellings",

@@ -50,10 +50,10 @@ adminReadToken:
 
 # The chart derives terminationGracePeriodSeconds from these values.
 shutdown:
-  # The gateway's `drain_delay`: time for Services and load balancers to stop sending new connections.
+  # The gateway's `shutdown_delay`: time for Services and load balancers to stop sending new connections.
   delaySeconds: 10
-  # The gateway's `drain`: time for running requests to finish.
-  drainSeconds: 70
+  # The gateway's `shutdown_timeout`: time for running requests to finish.
+  timeoutSeconds: 70
 
 # The volume for a SQLite store. Use block storage, not a network file system such as NFS.
 persistence:
@@ -89,7 +89,7 @@ prometheusRule:
   parameters: {}
 
 # There is no default memory limit, because a killed gateway leaves its running operations unknown.
-# If you set one, keep it well above `config.max_buffered` (256MiB by default).
+# If you set one, keep it well above `config.max_buffer_size` (256MiB by default).
 resources:
   requests:
     cpu: 100m

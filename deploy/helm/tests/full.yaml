@@ -10,20 +10,20 @@ adminReadToken:
   value: hunter2-read-only-token
 shutdown:
   delaySeconds: 15
-  drainSeconds: 120
+  timeoutSeconds: 120
 bindAddress: "[::]"
 config:
   upstream: [http://orders-0:8000, http://orders-1:8000]
   max_inflight: 1000000
-  max_buffered: 2147483648
+  max_buffer_size: 2147483648
   auto_migrate: false
   auth:
     url: http://auth/check?a=1&b=2
   sweep:
-    batch: 500
+    batch_size: 500
   defaults:
     retry_status: [429, 5xx]
-    answer_headers:
+    error_headers:
       X-Note: 'a "quoted" \ value'
   route:
     - path: /orders/{id}

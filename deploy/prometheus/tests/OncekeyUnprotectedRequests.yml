@@ -4,7 +4,7 @@ tests:
   - name: fires when a route fails open
     interval: 1m
     input_series:
-      - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/orders", outcome="unguarded"}'
+      - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/orders", outcome="fail_open"}'
         values: '0x5 0+6x20'
     alert_rule_test:
       - eval_time: 5m
@@ -20,9 +20,9 @@ tests:
   - name: ignores requests that match no route
     interval: 1m
     input_series:
-      - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="-", outcome="unguarded"}'
+      - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="-", outcome="unmatched"}'
         values: '0+100x20'
-      - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/orders", outcome="unguarded"}'
+      - series: 'oncekey_requests_total{job="oncekey", instance="a:9464", route="/orders", outcome="fail_open"}'
         values: '0x20'
     alert_rule_test:
       - eval_time: 15m

@@ -29,7 +29,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let route = Route::post("/orders")
         .transactional()
         .ttl(Duration::from_hours(hours))
-        .wait(Duration::from_secs(1))
+        .duplicate_wait(Duration::from_secs(1))
         .async_mode(AsyncMode::Allowed);
     // A real API would take the account from its authentication middleware.
     let scope = ScopeExtractor::trusted_header("X-Account-Id");

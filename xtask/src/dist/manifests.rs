@@ -36,7 +36,11 @@ const REFUSED: [(&str, &str, &str); 17] = [
     ("postgres", "config.store=postgres://db/shop", "config.store is managed by the chart"),
     ("postgres", "config.single_node=true", "config.single_node is managed by the chart"),
     ("postgres", "config.admin.token=env:TOKEN", "config.admin.token is managed by the chart"),
-    ("postgres", "extraEnv[0].name=ONCEKEY_DRAIN", "ONCEKEY_DRAIN in extraEnv is managed by the chart"),
+    (
+        "postgres",
+        "extraEnv[0].name=ONCEKEY_SHUTDOWN_TIMEOUT",
+        "ONCEKEY_SHUTDOWN_TIMEOUT in extraEnv is managed by the chart",
+    ),
     ("postgres", "replicas=3", "'replicas' not allowed"),
     ("postgres", "config.defaults.key=requird", "/config/defaults/key"),
     ("sqlite", "replicaCount=2", "replicas cannot share a sqlite store"),
@@ -205,7 +209,7 @@ impl Checker {
             let line = effective.lines().find(|line| line.split_whitespace().next() == Some(name));
             parse_seconds(line.and_then(|line| line.split('"').nth(1)).ok_or(format!("`{name}` is missing"))?)
         };
-        let needed = seconds("drain_delay")? + seconds("drain")?;
+        let needed = seconds("shutdown_delay")? + seconds("shutdown_timeout")?;
         ensure(grace_seconds > needed, &format!("the grace period of {grace_seconds}s must exceed {needed}s"))
     }
 

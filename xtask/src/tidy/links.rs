@@ -134,8 +134,8 @@ mod tests {
 
     #[test]
     fn accepts_valid_links() {
-        let guide = "# 1. Set `max_request`\n# Again\n# Again\n\
-            [a](#1-set-max_request) [b](../guides/a.md#again-1) [c](https://example.com) `[d](code.md)`";
+        let guide = "# 1. Set `max_request_size`\n# Again\n# Again\n\
+            [a](#1-set-max_request_size) [b](../guides/a.md#again-1) [c](https://example.com) `[d](code.md)`";
         assert_eq!(check_book("[A](guides/a.md)", guide), [""; 0]);
     }
 

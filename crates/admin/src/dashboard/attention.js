@@ -26,23 +26,22 @@ const STATE_STYLES = {
 
 const hasProxy = () => !document.body.classList.contains("no-proxy");
 
-/** Renders the status bar. `status` is a response of `/api/status`, or null if the gateway did not respond. */
+/** Renders the status bar. `status` is a response of `/api/v1/status`, or null if the gateway did not respond. */
 export function renderStatus(status, metrics) {
   const setItem = (name, content) => update(byId(`status-${name}`).querySelector("dd"), [content]);
   if (!status) {
     setItem("node", badge("not responding", "error"));
-    for (const name of ["upstream", "store", "class"]) setItem(name, badge("unknown", "neutral"));
+    for (const name of ["upstream", "store", "guarantee"]) setItem(name, badge("unknown", "neutral"));
     return;
   }
-  // `class` is the API's name for the lowest guarantee level of any route.
-  for (const name of ["node", "upstream", "store", "class"]) {
+  for (const name of ["node", "upstream", "store", "guarantee"]) {
     const { state, since } = status[name];
     const { color = "warning", label = formatName(state) } = STATE_STYLES[state] ?? {};
     setItem(name, badge(label, color));
     byId(`status-${name}`).title = `For ${formatDuration(status.now - since)}`;
   }
   // Without an enforcing route, the API reports the level that the store could provide.
-  if (status.shadow.length > 0 && !metrics.routes.some((route) => route.class)) setItem("class", badge("none", "warning"));
+  if (status.shadow.length > 0 && !metrics.routes.some((route) => route.guarantee)) setItem("guarantee", badge("none", "warning"));
   setItem("role", badge(status.role === "read_token" ? "read-only" : "read-write", "neutral"));
   // The stylesheet hides write actions from read-only users. The server enforces the role.
   document.body.dataset.role = status.role;
@@ -124,7 +123,7 @@ function* recordAlerts(records) {
 }
 
 function* trafficAlerts({ status, metrics: { recent } }) {
-  const { keyed, failed_open: failedOpen, in_progress: inProgress } = recent.requests;
+  const { keyed, fail_open: failedOpen, in_progress: inProgress } = recent.requests;
   const link = (label, id) => element("a", label, { href: `#${id}`, class: "button" });
   if (failedOpen > 0) {
     yield error(`${formatCount(failedOpen, "request")} failed open`,

@@ -19,14 +19,14 @@ const EFFECTS = {
 
 export function openResolveDialog(id, onChanged) {
   openDialog({ title: "Resolve unknown outcome", actions: ["completed", "failed"] }, async (values) => {
-    await request("POST", `/api/records/${encodeURIComponent(id)}/resolve`, requestBody(values));
+    await request("POST", `/api/v1/records/${encodeURIComponent(id)}/resolve`, requestBody(values));
     onChanged();
   });
 }
 
 export function openPurgeDialog(id, onChanged) {
   openDialog({ title: "Purge record", actions: ["purge"] }, async (values) => {
-    await request("DELETE", `/api/records/${encodeURIComponent(id)}`, requestBody(values));
+    await request("DELETE", `/api/v1/records/${encodeURIComponent(id)}`, requestBody(values));
     onChanged();
   });
 }
@@ -43,11 +43,11 @@ export function openBulkDialog(searchValues, onChanged) {
   const description = `Filter: ${summary}. Resolving affects only unknown records. Purging skips processing records.`;
   const options = { title, description, actions: ["completed", "failed", "purge"], allowDryRun: true };
   openDialog(options, async (values, dryRun, progress) => {
-    const path = values.as === "purge" ? "/api/records/purge" : "/api/records/resolve";
+    const path = values.as === "purge" ? "/api/v1/records/purge" : "/api/v1/records/resolve";
     const sendBatch = () => request("POST", path, { ...requestBody(values), filter, dry_run: dryRun }, BULK_TIMEOUT_MS);
     if (dryRun) {
-      const { matched, more } = await sendBatch();
-      return `Found ${more ? "more than " : ""}${recordCount(matched)}. Nothing was changed.`;
+      const { matched, has_more: hasMore } = await sendBatch();
+      return `Found ${hasMore ? "more than " : ""}${recordCount(matched)}. Nothing was changed.`;
     }
     const message = await runBatches(sendBatch, progress);
     onChanged();
@@ -62,11 +62,11 @@ async function runBatches(sendBatch, progress) {
   let totalMatched = 0;
   let totalChanged = 0;
   for (;;) {
-    const { matched, changed, more } = await sendBatch();
+    const { matched, changed, has_more: hasMore } = await sendBatch();
     // Records that one batch skipped can match again in the next, so `matched` cannot be summed.
     totalMatched = Math.max(totalMatched, totalChanged + matched);
     totalChanged += changed;
-    if (!more) return `Changed ${formatNumber(totalChanged)} of ${recordCount(totalMatched)}.`;
+    if (!hasMore) return `Changed ${formatNumber(totalChanged)} of ${recordCount(totalMatched)}.`;
     const count = recordCount(totalChanged);
     if (progress.stopped) return `Stopped after changing ${count}. More records match.`;
     if (changed === 0) return `Stopped after changing ${count}. The rest are being modified concurrently.`;

@@ -27,7 +27,7 @@ export class Chart {
 
   /**
    * Creates a chart in the element `id`. The options are:
-   * - `series`: a list of `{ name, color, value }`. `value` maps an interval from `/api/metrics` to a
+   * - `series`: a list of `{ name, color, value }`. `value` maps an interval from `/api/v1/metrics` to a
    *   number, or to null for a gap.
    * - `format`: formats a value with its unit.
    * - `minTop`: the lowest maximum of the value axis, which keeps an idle chart from magnifying noise.
@@ -46,7 +46,7 @@ export class Chart {
     matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.#plot.redraw());
   }
 
-  /** Draws a response of `/api/metrics`. */
+  /** Draws a response of `/api/v1/metrics`. */
   render({ intervals, total }) {
     const { series } = this.#options;
     const columns = series.map(({ value }) => intervals.map((interval) => value(interval) ?? null));

@@ -7,7 +7,7 @@ import { formatDuration, formatTime } from "/dashboard/format.js";
 import { openRecord } from "/dashboard/record.js";
 import { initSearch, loadAttentionRecords, searchIfNeeded } from "/dashboard/records.js";
 import { renderStore } from "/dashboard/store.js";
-import { renderConflicts, renderTraffic, renderUnmatched } from "/dashboard/traffic.js";
+import { renderKeyReuse, renderTraffic, renderUnmatched } from "/dashboard/traffic.js";
 
 const POLL_INTERVAL_MS = 5000;
 const DEFAULT_RANGE = "15m";
@@ -22,9 +22,9 @@ let isLoadingRecords = false;
 
 async function refreshGateway() {
   const refresh = ++latestRefresh;
-  const paths = ["/api/status?samples=false", `/api/metrics?range=${ranges.value}`, "/api/unmatched", "/api/mismatches"];
+  const paths = ["/api/v1/status?samples=false", `/api/v1/metrics?range=${ranges.value}`, "/api/v1/unmatched", "/api/v1/key-reuse"];
   const result = await Promise.all(paths.map(get)).then(
-    ([status, metrics, unmatched, mismatches]) => ({ status, metrics, unmatched, mismatches }),
+    ([status, metrics, unmatched, keyReuse]) => ({ status, metrics, unmatched, keyReuse }),
     (error) => ({ error }),
   );
   if (refresh !== latestRefresh) return;
@@ -43,7 +43,7 @@ function selectLayout(hasProxy) {
   if (byId("range").parentElement !== heading) heading.append(byId("range"));
 }
 
-function renderGateway({ status, metrics, unmatched, mismatches }) {
+function renderGateway({ status, metrics, unmatched, keyReuse }) {
   const uptime = status.now - status.started;
   const rangeSeconds = Number(byId("range").querySelector(":checked").dataset.seconds);
   byId("gateway-period").textContent = uptime < rangeSeconds ? `It started ${formatDuration(uptime)} ago.` : "";
@@ -55,7 +55,7 @@ function renderGateway({ status, metrics, unmatched, mismatches }) {
   renderTraffic(metrics);
   // The list also covers the period of the alert that links to it.
   renderUnmatched(unmatched, Math.max(metrics.total.seconds, metrics.recent.seconds));
-  renderConflicts(mismatches);
+  renderKeyReuse(keyReuse);
 }
 
 async function refreshRecords() {

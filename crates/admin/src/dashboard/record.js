@@ -36,7 +36,7 @@ export async function openRecord(id, onChanged) {
   const body = byId("record-body");
   body.replaceChildren("Loading…");
   try {
-    const record = await get(`/api/records/${encodeURIComponent(id)}`);
+    const record = await get(`/api/v1/records/${encodeURIComponent(id)}`);
     const sections = [causeNotice, detailList, historySection, responseSection].map((section) => section(record));
     body.replaceChildren(...sections, actionBar(record, reload));
   } catch (error) {
@@ -78,7 +78,7 @@ function responseSection(record) {
   if (record.response_status === null) return "";
   const section = element("div");
   const load = async () => {
-    const { response } = await get(`/api/records/${encodeURIComponent(record.id)}?body=true`);
+    const { response } = await get(`/api/v1/records/${encodeURIComponent(record.id)}?body=true`);
     const headers = response.headers.map(([name, value]) => `${name}: ${escapeInvisible(value)}`);
     section.replaceChildren(element("pre", [response.status, ...headers, "", formatBody(response)].join("\n")));
   };

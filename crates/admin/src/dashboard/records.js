@@ -16,7 +16,7 @@ let onChanged = null;
 
 function listRecords(filter, limit) {
   const params = Object.entries({ ...filter, limit }).filter(([, value]) => value);
-  return get(`/api/records?${new URLSearchParams(params)}`);
+  return get(`/api/v1/records?${new URLSearchParams(params)}`);
 }
 
 /** Loads unknown outcomes and long-running operations. */

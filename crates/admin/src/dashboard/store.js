@@ -18,10 +18,10 @@ function formatCompact(count) {
   return count >= 100_000 ? count.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 3 }) : formatNumber(count);
 }
 
-/** Renders a response of `/api/metrics`. */
+/** Renders a response of `/api/v1/metrics`. */
 export function renderStore(metrics, hasProxy) {
   for (const chart of charts) chart.render(metrics);
-  const { store, swept } = metrics.total;
+  const { store, records_deleted: deleted } = metrics.total;
   // The gauges are zero until the gateway has first queried the store, which must not count as growth.
   const first = metrics.intervals.find((interval) => interval.store?.bytes > 0)?.store ?? store;
   const growth = (gauge, format) => {
@@ -31,8 +31,8 @@ export function renderStore(metrics, hasProxy) {
   };
   setHeadline("records", formatNumber(store?.records), growth("records", formatNumber));
   setHeadline("bytes", formatBytes(store?.bytes), growth("bytes", formatBytes));
-  setHeadline("sweep", formatSeconds(store?.sweep_lag_seconds), hasProxy ? `${formatNumber(swept)} swept by this gateway` : "");
-  byId("store-backlog").textContent = store?.backlog ? `${formatCount(store.backlog, "asynchronous operation")} queued or running.` : "";
+  setHeadline("sweep", formatSeconds(store?.sweep_lag_seconds), hasProxy ? `${formatNumber(deleted)} deleted by this gateway` : "");
+  byId("store-backlog").textContent = store?.queue_length ? `${formatCount(store.queue_length, "asynchronous operation")} queued or running.` : "";
 }
 
 function setHeadline(name, value, note) {

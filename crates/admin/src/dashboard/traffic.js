@@ -16,7 +16,7 @@ const perSecond = (count) => (interval) => ratio(count(interval), interval.secon
 const share = (name) => ({ requests }) => ratio(requests[name], requests.keyed);
 const meanSeconds = (name) => ({ requests }) => ratio(requests[`${name}_seconds`], requests[`${name}_count`]);
 /** Keyed requests that reached the upstream without a claim. */
-const unprotected = ({ unmatched, shadow, requests }) => unmatched + shadow + requests.failed_open;
+const unprotected = ({ unmatched, shadow, requests }) => unmatched + shadow + requests.fail_open;
 
 const charts = [
   new Chart("chart-requests", {
@@ -26,7 +26,7 @@ const charts = [
     series: [
       { name: "Executed", color: "blue", value: perSecond(({ requests }) => requests.executed) },
       { name: "Repeats", color: "green", value: perSecond(({ requests }) => requests.repeats) },
-      { name: "Errors", color: "red", value: perSecond(({ requests: r }) => r.conflicts + r.unknown + r.errors) },
+      { name: "Errors", color: "red", value: perSecond(({ requests: r }) => r.key_reused + r.unknown + r.errors) },
       { name: "Unprotected", color: "purple", value: perSecond(unprotected) },
     ],
   }),
@@ -36,7 +36,7 @@ const charts = [
     emptyText: "No protected requests in this range",
     series: [
       { name: "Repeats", color: "green", value: share("repeats") },
-      { name: "Conflicts", color: "red", value: share("conflicts") },
+      { name: "Key reuse", color: "red", value: share("key_reused") },
       { name: "In progress (202)", color: "amber", value: share("in_progress") },
     ],
   }),
@@ -62,10 +62,10 @@ const charts = [
   }),
 ];
 
-/** Renders a response of `/api/metrics`. */
+/** Renders a response of `/api/v1/metrics`. */
 export function renderTraffic(metrics) {
   const { total, node, routes } = metrics;
-  byId("gateway-activity").textContent = `${formatNumber(node.inflight)} executing and ${formatNumber(node.waiters)} waiting now.`;
+  byId("gateway-activity").textContent = `${formatNumber(node.executions_in_flight)} executing and ${formatNumber(node.waiters)} waiting now.`;
   update(byId("totals"), tiles(total));
   for (const chart of charts) chart.render(metrics);
   const busiestFirst = routes.toSorted((a, b) => b.configured - a.configured || b.requests.keyed - a.requests.keyed);
@@ -73,7 +73,7 @@ export function renderTraffic(metrics) {
 }
 
 function tiles(total) {
-  const { keyed, repeats, conflicts, in_progress: inProgress, wait_count: waits } = total.requests;
+  const { keyed, repeats, key_reused: keyReused, in_progress: inProgress, wait_count: waits } = total.requests;
   const tile = (label, value, note, help) =>
     element("div", [element("dt", label), element("dd", value), element("dd", note, { class: "note" })], { title: help });
   return [
@@ -81,7 +81,7 @@ function tiles(total) {
       "Requests with an idempotency key on protected routes."),
     tile("Repeat rate", formatPercent(share("repeats")(total)), formatCount(repeats, "repeat"),
       "Requests that got a recorded response or found their operation still running."),
-    tile("Conflicts", formatPercent(share("conflicts")(total)), formatCount(conflicts, "request"),
+    tile("Key reuse", formatPercent(share("key_reused")(total)), formatCount(keyReused, "request"),
       "Requests that were rejected because their key was already used for a different request."),
     tile("In progress (202)", formatPercent(share("in_progress")(total)), formatCount(inProgress, "response"),
       "Requests that were told to retry because their operation was still running."),
@@ -101,7 +101,7 @@ function routeRow(row) {
     element("td", protectionBadge(row)),
     numberCell(formatNumber(requests.keyed)),
     numberCell(formatPercent(share("repeats")(row))),
-    numberCell(formatPercent(share("conflicts")(row))),
+    numberCell(formatPercent(share("key_reused")(row))),
     numberCell(formatPercent(share("in_progress")(row))),
     numberCell(formatSeconds(meanSeconds("wait")(row))),
     numberCell(formatSeconds(meanSeconds("execution")(row))),
@@ -111,13 +111,13 @@ function routeRow(row) {
   ]);
 }
 
-function protectionBadge({ configured, shadow, class: level }) {
+function protectionBadge({ configured, shadow, guarantee: level }) {
   if (!configured) return badge(shadow ? "observed before reload" : "enforced before reload", "neutral");
   if (shadow) return badge("shadow mode", "warning");
   return badge(formatName(level), level === "best_effort" ? "warning" : "ok");
 }
 
-/** Renders the paths from `/api/unmatched` that had a request in the last `seconds`. */
+/** Renders the paths from `/api/v1/unmatched` that had a request in the last `seconds`. */
 export function renderUnmatched({ paths }, seconds) {
   updateTable("unmatched", paths.filter((path) => path.idle_seconds <= seconds).map((path) => element("tr", [
     element("td", requestLine(path)),
@@ -126,8 +126,8 @@ export function renderUnmatched({ paths }, seconds) {
   ])));
 }
 
-/** Renders a response of `/api/mismatches`. */
-export function renderConflicts({ scopes }) {
+/** Renders a response of `/api/v1/key-reuse`. */
+export function renderKeyReuse({ scopes }) {
   updateTable("scopes", scopes.slice(0, MAX_SCOPES).map(({ scope, count, over }) => element("tr", [
     element("td", button(clipped(scope), () => showRecords({ scope }), { class: "link" })),
     numberCell(over ? `${formatNumber(count - over)} to ${formatNumber(count)}` : formatNumber(count)),

@@ -36,7 +36,7 @@ counters! {
         /// The outcomes `replayed`, `waited` and `in_progress`.
         repeats,
         /// The outcome `key_reused`.
-        conflicts,
+        key_reused,
         /// In-progress responses, which have status 202 by default.
         in_progress,
         /// The outcome `unknown`.
@@ -46,7 +46,7 @@ counters! {
         /// Requests that matched a route but had no key.
         no_key,
         /// Keyed requests that were forwarded without a claim because the store was unavailable.
-        failed_open,
+        fail_open,
         /// The number of duplicates that waited.
         wait_count,
         /// Their total wait time.
@@ -70,7 +70,7 @@ counters! {
         /// Keyed requests on routes in shadow mode.
         shadow,
         /// Expired records that this node deleted.
-        swept,
+        records_deleted,
         /// Outcomes rejected because the writer no longer held the claim.
         fenced,
         /// Store calls that failed or timed out.
@@ -96,14 +96,14 @@ pub(crate) struct StoreGauges {
     /// Time since the oldest unswept record expired.
     pub(crate) sweep_lag_seconds: f64,
     /// Asynchronous operations that are queued or executing.
-    pub(crate) backlog: f64,
+    pub(crate) queue_length: f64,
 }
 
 /// The current state of this node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, ToSchema)]
 pub(crate) struct NodeGauges {
     /// Running executions.
-    pub(crate) inflight: f64,
+    pub(crate) executions_in_flight: f64,
     /// Duplicates that are waiting.
     pub(crate) waiters: f64,
     /// Whether the last configuration reload was rejected.
@@ -152,10 +152,10 @@ impl Reading {
                 // Most series are zero, and skipping them keeps idle routes out of the history.
                 _ if value <= 0.0 => {}
                 "oncekey_store_clock_ahead" => reading.gauges.store_clock_ahead = true,
-                "oncekey_executions_in_flight" => reading.gauges.inflight = value,
+                "oncekey_executions_in_flight" => reading.gauges.executions_in_flight = value,
                 "oncekey_waiters" => reading.gauges.waiters = value,
                 "oncekey_unmatched_keys_total" => reading.node.unmatched = value,
-                "oncekey_records_deleted_total" => reading.node.swept = value,
+                "oncekey_records_deleted_total" => reading.node.records_deleted = value,
                 "oncekey_fenced_writes_total" => reading.node.fenced = value,
                 "oncekey_store_errors_total" => reading.node.store_errors = value,
                 "oncekey_integration_errors_total" => reading.node.integration_errors = value,
@@ -163,7 +163,7 @@ impl Reading {
                 "oncekey_response_differences_total" => reading.node.response_differences = value,
                 "oncekey_store_size_bytes" => store.bytes = value,
                 "oncekey_sweep_lag_seconds" => store.sweep_lag_seconds = value,
-                "oncekey_queue_length" => store.backlog = value,
+                "oncekey_queue_length" => store.queue_length = value,
                 "oncekey_records" => {
                     store.records += value;
                     if series.label("state").as_deref() == Some("unknown") {
@@ -247,15 +247,15 @@ impl RequestCounts {
     fn add_outcome(&mut self, outcome: &str, count: f64) {
         match outcome {
             "no_key" => self.no_key += count,
-            "unguarded" => self.failed_open += count,
+            "fail_open" => self.fail_open += count,
             "executed" | "accepted" => self.executed += count,
             "replayed" | "waited" | "in_progress" => self.repeats += count,
-            "key_reused" => self.conflicts += count,
+            "key_reused" => self.key_reused += count,
             "unknown" => self.unknown += count,
             "failed" | "rejected" | "store_error" => self.errors += count,
             _ => {}
         }
-        if !matches!(outcome, "no_key" | "unguarded") {
+        if !matches!(outcome, "no_key" | "fail_open") {
             self.keyed += count;
         }
     }

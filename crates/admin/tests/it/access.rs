@@ -25,23 +25,23 @@ const ROUTES: [(Method, &str, RouteKind); 24] = [
     (Method::GET, "/", RouteKind::Dashboard),
     (Method::GET, "/dashboard/main.js", RouteKind::Dashboard),
     (Method::GET, "/dashboard/nothing.js", RouteKind::Read),
-    (Method::GET, "/api/status", RouteKind::Read),
-    (Method::GET, "/api/metrics", RouteKind::Read),
-    (Method::GET, "/api/unmatched", RouteKind::Read),
-    (Method::GET, "/api/mismatches", RouteKind::Read),
+    (Method::GET, "/api/v1/status", RouteKind::Read),
+    (Method::GET, "/api/v1/metrics", RouteKind::Read),
+    (Method::GET, "/api/v1/unmatched", RouteKind::Read),
+    (Method::GET, "/api/v1/key-reuse", RouteKind::Read),
     (Method::GET, "/nowhere", RouteKind::Read),
-    (Method::GET, "/api/records", RouteKind::Read),
-    (Method::HEAD, "/api/records", RouteKind::Read),
-    (Method::GET, "/api/stats", RouteKind::Read),
-    (Method::GET, "/api/records/{ID}", RouteKind::Read),
-    (Method::GET, "/api/records/{ID}?body=true", RouteKind::Read),
-    (Method::DELETE, "/api/records/{ID}", RouteKind::Write),
-    (Method::POST, "/api/records/{ID}/resolve", RouteKind::Write),
-    (Method::GET, "/api/audit", RouteKind::Read),
-    (Method::GET, "/api/openapi.json", RouteKind::Read),
-    (Method::POST, "/api/records/resolve", RouteKind::Write),
-    (Method::POST, "/api/records/purge", RouteKind::Write),
-    (Method::POST, "/api/sweep", RouteKind::Write),
+    (Method::GET, "/api/v1/records", RouteKind::Read),
+    (Method::HEAD, "/api/v1/records", RouteKind::Read),
+    (Method::GET, "/api/v1/stats", RouteKind::Read),
+    (Method::GET, "/api/v1/records/{ID}", RouteKind::Read),
+    (Method::GET, "/api/v1/records/{ID}?body=true", RouteKind::Read),
+    (Method::DELETE, "/api/v1/records/{ID}", RouteKind::Write),
+    (Method::POST, "/api/v1/records/{ID}/resolve", RouteKind::Write),
+    (Method::GET, "/api/v1/audit", RouteKind::Read),
+    (Method::GET, "/api/v1/openapi.json", RouteKind::Read),
+    (Method::POST, "/api/v1/records/resolve", RouteKind::Write),
+    (Method::POST, "/api/v1/records/purge", RouteKind::Write),
+    (Method::POST, "/api/v1/sweep", RouteKind::Write),
 ];
 
 /// Requests every route. `denial` returns the expected status, or `None` if access must be granted.
@@ -157,7 +157,7 @@ async fn api_requires_configured_token() {
 #[tokio::test]
 async fn unauthorized_response_has_bearer_challenge() {
     let fixture = fixture_with(read_write_access("s3cret", false)).await;
-    let response = fixture.get("/api/records").await;
+    let response = fixture.get("/api/v1/records").await;
     assert_eq!(response.status, 401);
     assert_eq!(response.headers["www-authenticate"], "Bearer realm=\"oncekey admin\"");
     assert!(response.detail().contains("Authorization: Bearer"));
@@ -172,7 +172,7 @@ async fn remote_listener_without_token_serves_only_health_and_metrics() {
         })
         .await;
     }
-    assert!(fixture.get("/api/records").await.detail().contains("admin.token"));
+    assert!(fixture.get("/api/v1/records").await.detail().contains("admin.token"));
 }
 
 #[test]

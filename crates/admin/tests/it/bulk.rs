@@ -17,7 +17,7 @@ const FAILED_MESSAGE: &str = "The next retry of the same request executes again.
 const PURGED_MESSAGE: &str = "The next request with a purged key executes as a new operation.";
 
 async fn post_bulk(fixture: &Fixture, action: &str, body: &Value) -> TestResponse {
-    fixture.send(Method::POST, &format!("/api/records/{action}"), &body.to_string()).await
+    fixture.send(Method::POST, &format!("/api/v1/records/{action}"), &body.to_string()).await
 }
 
 #[tokio::test]
@@ -26,23 +26,22 @@ async fn dry_run_reports_matches_without_changes() {
     let unknown = fixture.unknown("k-1").await;
     fixture.completed("k-2").await;
     let resolve = json!({"filter": {"scope": "acc-1"}, "as": "failed", "dry_run": true});
-    let expected =
-        json!({"matched": 1, "changed": 0, "ids": [unknown.to_string()], "more": false, "retry": FAILED_MESSAGE});
+    let expected = json!({"matched": 1, "changed": 0, "ids": [unknown.to_string()], "has_more": false, "retry_message": FAILED_MESSAGE});
     assert_eq!(post_bulk(&fixture, "resolve", &resolve).await.json(), expected);
     let completed = json!({
         "filter": {"scope": "acc-1"}, "as": "completed", "response": {"status": 201, "body": "x"}, "dry_run": true,
     });
     let retry = "The next retry gets the given response (status 201).";
-    assert_eq!(post_bulk(&fixture, "resolve", &completed).await.json()["retry"], retry);
+    assert_eq!(post_bulk(&fixture, "resolve", &completed).await.json()["retry_message"], retry);
     let purge = json!({"filter": {"scope": "acc-1"}, "dry_run": true});
     let purged = post_bulk(&fixture, "purge", &purge).await.json();
     assert_eq!(
-        (&purged["matched"], &purged["changed"], &purged["retry"]),
+        (&purged["matched"], &purged["changed"], &purged["retry_message"]),
         (&json!(2), &json!(0), &json!(PURGED_MESSAGE))
     );
     assert_eq!(fixture.state(unknown).await, Some(State::Unknown));
     assert!(fixture.invalidated.lock().is_empty());
-    assert_eq!(fixture.get("/api/audit").await.json()["audit"], json!([]), "a dry run is not audited");
+    assert_eq!(fixture.get("/api/v1/audit").await.json()["audit"], json!([]), "a dry run is not audited");
 }
 
 #[tokio::test]
@@ -59,7 +58,7 @@ async fn resolve_affects_only_unknown_records() {
     assert_eq!((&response["matched"], &response["changed"]), (&json!(2), &json!(2)));
     assert_eq!(response["ids"], json!([second.to_string(), first.to_string()]));
     for id in [first, second] {
-        let record = fixture.get(&format!("/api/records/{id}?body=true")).await.json();
+        let record = fixture.get(&format!("/api/v1/records/{id}?body=true")).await.json();
         assert_eq!((&record["state"], &record["response"]["body"]), (&json!("completed"), &json!("settled")));
         assert!(fixture.invalidated.lock().contains(&id), "the cache entry is invalidated");
     }
@@ -80,7 +79,7 @@ async fn purge_skips_running_operations() {
     let failed = fixture.finished("k-2", Event::Fail, None).await;
     let response = post_bulk(&fixture, "purge", &json!({"filter": {"scope": "acc-1"}})).await.json();
     let expected = json!({"matched": 1, "changed": 1, "skipped": 1, "ids": [failed.to_string()],
-            "more": false, "retry": PURGED_MESSAGE});
+            "has_more": false, "retry_message": PURGED_MESSAGE});
     assert_eq!(response, expected);
     assert_eq!((fixture.state(failed).await, fixture.state(running).await), (None, Some(State::Processing)));
 }
@@ -115,7 +114,7 @@ async fn validates_filter_and_requires_explicit_all() {
             assert!(response.detail().contains(hint), "{action} {body}: {}", response.detail());
         }
     }
-    assert_eq!(fixture.get("/api/audit").await.json()["audit"], json!([]));
+    assert_eq!(fixture.get("/api/v1/audit").await.json()["audit"], json!([]));
     let purged = post_bulk(&fixture, "purge", &json!({"all": true})).await.json();
     assert_eq!(purged["changed"], 1);
 }
@@ -150,10 +149,13 @@ async fn stops_at_record_limit_and_resumes() {
     }
     let purge = json!({"filter": {"state": "unknown"}});
     let first = post_bulk(&fixture, "purge", &purge).await.json();
-    assert_eq!((&first["matched"], &first["changed"], &first["more"]), (&json!(10_000), &json!(10_000), &json!(true)));
+    assert_eq!(
+        (&first["matched"], &first["changed"], &first["has_more"]),
+        (&json!(10_000), &json!(10_000), &json!(true))
+    );
     assert_eq!(first["ids"].as_array().unwrap().len(), 100);
     let second = post_bulk(&fixture, "purge", &purge).await.json();
-    assert_eq!((&second["matched"], &second["changed"], &second["more"]), (&json!(1), &json!(1), &json!(false)));
+    assert_eq!((&second["matched"], &second["changed"], &second["has_more"]), (&json!(1), &json!(1), &json!(false)));
 }
 
 #[tokio::test]
@@ -192,7 +194,7 @@ async fn store_failure_reports_progress_and_can_be_retried() {
     assert!(failed.detail().contains("100 of 150 records were changed"), "{}", failed.detail());
     let rest = post_bulk(&fixture, "purge", &purge).await.json();
     assert_eq!(rest["changed"], 0, "the unacknowledged batch was applied");
-    let entries = fixture.get("/api/audit?limit=1000").await.json();
+    let entries = fixture.get("/api/v1/audit?limit=1000").await.json();
     assert_eq!(entries["audit"].as_array().unwrap().len(), 150, "one audit entry per record");
 }
 

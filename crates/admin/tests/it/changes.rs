@@ -31,7 +31,7 @@ async fn next_claim_finds_resolved_response() {
     });
     let reply = fixture.resolve(id, &resolution.to_string()).await;
     let retry = "The next retry gets the given response (status 201).";
-    let expected = json!({"id": id.to_string(), "state": "completed", "retry": retry});
+    let expected = json!({"id": id.to_string(), "state": "completed", "retry_message": retry});
     assert_eq!((reply.status, reply.json()), (200, expected));
 
     let ClaimResult::Exists(existing) = fixture.store.claim(claim("acc-1", "k-1")).await.unwrap() else {
@@ -61,7 +61,7 @@ async fn resolving_as_failed_allows_reclaim() {
     let id = fixture.unknown("k-1").await;
     let response = fixture.resolve(id, r#"{"as":"failed"}"#).await;
     let retry = "The next retry of the same request executes again.";
-    assert_eq!(response.json(), json!({"id": id.to_string(), "state": "failed", "retry": retry}));
+    assert_eq!(response.json(), json!({"id": id.to_string(), "state": "failed", "retry_message": retry}));
 
     let record = snapshot(&fixture, id).await.record;
     assert_eq!(record.state, State::Failed);
@@ -123,7 +123,7 @@ async fn accepts_and_returns_trailers() {
         json!([["grpc-status", "0"], ["Content-Length", "7"], ["Oncekey-Outcome", "failed"], ["x-sum", "1"]]);
     let resolution = json!({"as": "completed", "response": {"status": 200, "body": "x", "trailers": trailers}});
     assert_eq!(fixture.resolve(id, &resolution.to_string()).await.status, 200);
-    let record = fixture.get(&format!("/api/records/{id}?body=true")).await.json();
+    let record = fixture.get(&format!("/api/v1/records/{id}?body=true")).await.json();
     let retained = json!([["grpc-status", "0"], ["x-sum", "1"]]);
     assert_eq!(record["response"], json!({"status": 200, "headers": [], "body": "x", "trailers": retained}));
 }
@@ -211,7 +211,7 @@ async fn shown_response_round_trips_through_resolve() {
     let fixture = fixture().await;
     let completed = fixture.completed("k-1").await;
     let unknown = fixture.unknown("k-2").await;
-    let record = fixture.get(&format!("/api/records/{completed}?body=true")).await.json();
+    let record = fixture.get(&format!("/api/v1/records/{completed}?body=true")).await.json();
     let resolution = json!({"as": "completed", "response": record["response"]});
     assert_eq!(fixture.resolve(unknown, &resolution.to_string()).await.status, 200);
     assert_eq!(snapshot(&fixture, unknown).await.response, snapshot(&fixture, completed).await.response);
@@ -229,7 +229,7 @@ async fn purge_deletes_finished_but_not_running_records() {
     for id in ended {
         let response = fixture.purge(id, "").await;
         let retry = "The next request with a purged key executes as a new operation.";
-        let expected = json!({"id": id.to_string(), "state": null, "retry": retry});
+        let expected = json!({"id": id.to_string(), "state": null, "retry_message": retry});
         assert_eq!((response.status, response.json()), (200, expected));
         assert!(fixture.store.get(id).await.unwrap().is_none());
         assert_eq!(fixture.purge(id, "").await.status, 404);
@@ -246,7 +246,7 @@ async fn purge_deletes_finished_but_not_running_records() {
 async fn changing_missing_record_returns_404() {
     let fixture = fixture().await;
     for id in ["00000000-0000-8000-8000-000000000000", "17"] {
-        let path = format!("/api/records/{id}");
+        let path = format!("/api/v1/records/{id}");
         assert_eq!(fixture.send(Method::DELETE, &path, "").await.status, 404);
         assert_eq!(fixture.send(Method::POST, &format!("{path}/resolve"), r#"{"as":"failed"}"#).await.status, 404);
     }

@@ -24,15 +24,15 @@ const ID: &str = "00000000-0000-8000-8000-000000000000";
 /// Returns the method, path and body of API requests that need the store.
 fn calls() -> [(Method, String, &'static str); 9] {
     [
-        (Method::GET, "/api/records".to_owned(), ""),
-        (Method::GET, "/api/stats".to_owned(), ""),
-        (Method::GET, format!("/api/records/{ID}"), ""),
-        (Method::DELETE, format!("/api/records/{ID}"), ""),
-        (Method::POST, format!("/api/records/{ID}/resolve"), r#"{"as":"failed"}"#),
-        (Method::POST, "/api/sweep".to_owned(), ""),
-        (Method::GET, "/api/audit".to_owned(), ""),
-        (Method::POST, "/api/records/resolve".to_owned(), r#"{"all":true,"as":"failed"}"#),
-        (Method::POST, "/api/records/purge".to_owned(), r#"{"all":true}"#),
+        (Method::GET, "/api/v1/records".to_owned(), ""),
+        (Method::GET, "/api/v1/stats".to_owned(), ""),
+        (Method::GET, format!("/api/v1/records/{ID}"), ""),
+        (Method::DELETE, format!("/api/v1/records/{ID}"), ""),
+        (Method::POST, format!("/api/v1/records/{ID}/resolve"), r#"{"as":"failed"}"#),
+        (Method::POST, "/api/v1/sweep".to_owned(), ""),
+        (Method::GET, "/api/v1/audit".to_owned(), ""),
+        (Method::POST, "/api/v1/records/resolve".to_owned(), r#"{"all":true,"as":"failed"}"#),
+        (Method::POST, "/api/v1/records/purge".to_owned(), r#"{"all":true}"#),
     ]
 }
 
@@ -89,7 +89,7 @@ async fn unacknowledged_change_invalidates_cache() {
 async fn saturated_api_does_not_block_health_check() {
     let fixture = fixture().await;
     fixture.store.fail_always(Op::Stats, Fault::HeldBefore(Gate::default()));
-    let mut calls: FuturesUnordered<_> = (0..200).map(|_| fixture.get("/api/stats")).collect();
+    let mut calls: FuturesUnordered<_> = (0..200).map(|_| fixture.get("/api/v1/stats")).collect();
     assert!(timeout(Duration::from_secs(1), calls.next()).await.is_err());
     // The API runs 16 requests at a time. The others wait.
     assert_eq!(fixture.store.calls(Op::Stats), 16);
@@ -102,7 +102,7 @@ async fn saturated_api_does_not_block_health_check() {
 async fn stalled_body_times_out() {
     let router = fixture().await.router;
     let endless = Body::from_stream(futures_util::stream::pending::<std::io::Result<String>>());
-    let request = Request::post(format!("/api/records/{ID}/resolve")).header("host", "localhost");
+    let request = Request::post(format!("/api/v1/records/{ID}/resolve")).header("host", "localhost");
     let request = request.header("content-type", "application/json").body(endless).unwrap();
     assert_eq!(send_request(&router, request).await.status, 503);
 }

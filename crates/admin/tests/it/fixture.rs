@@ -11,7 +11,7 @@ use bytes::Bytes;
 use http::{HeaderMap, Method, Request, StatusCode, header};
 use http_body_util::BodyExt;
 use metrics_exporter_prometheus::PrometheusBuilder;
-use oncekey_admin::view::{Guarantees, ScopeMismatches, UnmatchedPath};
+use oncekey_admin::view::{Guarantees, ScopeKeyReuse, UnmatchedPath};
 use oncekey_admin::{Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, router};
 use oncekey_core::record::{Lifetimes, Origin};
 use oncekey_core::response::RecordedBody;
@@ -81,8 +81,8 @@ fn node_hooks(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBo
             Box::new(move |_| trusts_clock.load(Ordering::Relaxed))
         },
         trusts_clock: Box::new(move || trusts_clock.load(Ordering::Relaxed)),
-        mismatches: Box::new(|limit| {
-            let entry = ScopeMismatches { scope: "acc-1".to_owned(), count: 3, max_overcount: 1 };
+        key_reuse: Box::new(|limit| {
+            let entry = ScopeKeyReuse { scope: "acc-1".to_owned(), count: 3, max_overcount: 1 };
             std::iter::repeat_n(entry, limit.min(1)).collect()
         }),
         unmatched: Box::new(|| {
@@ -153,11 +153,11 @@ impl Fixture {
     }
 
     pub(crate) async fn resolve(&self, id: RecordId, body: &str) -> TestResponse {
-        self.send(Method::POST, &format!("/api/records/{id}/resolve"), body).await
+        self.send(Method::POST, &format!("/api/v1/records/{id}/resolve"), body).await
     }
 
     pub(crate) async fn purge(&self, id: RecordId, body: &str) -> TestResponse {
-        self.send(Method::DELETE, &format!("/api/records/{id}"), body).await
+        self.send(Method::DELETE, &format!("/api/v1/records/{id}"), body).await
     }
 
     /// Sends a request as a local program would.

@@ -26,7 +26,9 @@ async fn node_state_affects_readiness_but_not_liveness() {
 #[tokio::test]
 async fn responses_have_security_headers() {
     let fixture = fixture().await;
-    for path in ["/healthz", "/readyz", "/metrics", "/api/records", "/api/stats", "/", "/nowhere", "/api/records/17"] {
+    for path in
+        ["/healthz", "/readyz", "/metrics", "/api/v1/records", "/api/v1/stats", "/", "/nowhere", "/api/v1/records/17"]
+    {
         let headers = fixture.get(path).await.headers;
         assert_eq!(headers["cache-control"], "no-store", "{path}");
         assert_eq!(headers["x-content-type-options"], "nosniff", "{path}");
@@ -64,22 +66,22 @@ fn recorder_renders_values_and_help() {
 #[tokio::test]
 async fn not_found_lists_available_paths() {
     let fixture = fixture().await;
-    for path in ["/index.html", "/api", "/api/records/", "/api/records/resolve/x", "/healthz/"] {
+    for path in ["/index.html", "/api", "/api/v1/records/", "/api/v1/records/resolve/x", "/healthz/"] {
         let response = fixture.get(path).await;
         assert_eq!(response.status, 404, "{path}");
         response.detail();
     }
-    assert!(fixture.get("/nothing").await.detail().contains("/api/records"));
+    assert!(fixture.get("/nothing").await.detail().contains("/api/v1/records"));
 }
 
 #[tokio::test]
 async fn wrong_method_returns_allow_header() {
     let fixture = fixture().await;
     for (method, path, allowed) in [
-        (Method::PUT, "/api/records/17", "GET,HEAD,DELETE"),
-        (Method::GET, "/api/sweep", "POST"),
+        (Method::PUT, "/api/v1/records/17", "GET,HEAD,DELETE"),
+        (Method::GET, "/api/v1/sweep", "POST"),
         (Method::POST, "/healthz", "GET,HEAD"),
-        (Method::OPTIONS, "/api/records", "GET,HEAD"),
+        (Method::OPTIONS, "/api/v1/records", "GET,HEAD"),
     ] {
         let response = fixture.send(method, path, "").await;
         assert_eq!(response.status, 405, "{path}");
@@ -109,11 +111,11 @@ async fn dashboard_allows_only_same_origin_scripts() {
 #[tokio::test]
 async fn status_reports_component_states() {
     let fixture = fixture().await;
-    let status = fixture.get("/api/status").await.json();
+    let status = fixture.get("/api/v1/status").await.json();
     assert_eq!(status["node"]["state"], "ready");
-    // `class` is the lowest guarantee level of any route. The fixture's `/refunds` route is
+    // `guarantee` is the lowest guarantee level of any route. The fixture's `/refunds` route is
     // `best_effort`.
-    assert_eq!(status["class"]["state"], "best_effort", "lowest effective level");
+    assert_eq!(status["guarantee"]["state"], "best_effort", "lowest effective level");
     assert_eq!(status["upstream"]["state"], "unseen");
     assert_eq!(status["role"], "local");
     assert_eq!(status["namespace"], "default");
@@ -123,10 +125,10 @@ async fn status_reports_component_states() {
 async fn invalid_metrics_parameters_name_the_allowed_values() {
     let fixture = fixture().await;
     for (path, allowed) in [
-        ("/api/metrics?range=59s", "from 1m to 24h"),
-        ("/api/metrics?range=soon", "from 1m to 24h"),
-        ("/api/metrics?rnage=5m", "allowed: range"),
-        ("/api/status?samples=no", "true, false"),
+        ("/api/v1/metrics?range=59s", "from 1m to 24h"),
+        ("/api/v1/metrics?range=soon", "from 1m to 24h"),
+        ("/api/v1/metrics?rnage=5m", "allowed: range"),
+        ("/api/v1/status?samples=no", "true, false"),
     ] {
         let response = fixture.get(path).await;
         assert_eq!(response.status, 400, "{path}");
@@ -139,6 +141,6 @@ async fn mismatches_list_scopes_that_reused_keys() {
     let fixture = fixture().await;
     // The fixture reports one scope that reused a key. `over` is the most by which `count` may be too
     // high.
-    let scopes = fixture.get("/api/mismatches").await.json();
-    assert_eq!(scopes, serde_json::json!({"scopes":[{"scope":"acc-1","count":3,"over":1}]}));
+    let scopes = fixture.get("/api/v1/key-reuse").await.json();
+    assert_eq!(scopes, serde_json::json!({"scopes":[{"scope":"acc-1","count":3,"max_overcount":1}]}));
 }

@@ -21,7 +21,7 @@ struct Entry {
 }
 
 async fn history(fixture: &Fixture, id: RecordId) -> Vec<Entry> {
-    let record = fixture.get(&format!("/api/records/{id}")).await.json();
+    let record = fixture.get(&format!("/api/v1/records/{id}")).await.json();
     Vec::deserialize(&record["history"]).unwrap()
 }
 

@@ -7,9 +7,6 @@
 //! The manual clock starts at 2025-11-30T10:53:20Z. Advancing the clock by `LEASE` expires running
 //! claims. Completed records expire after 48 hours and unknown ones after 30 days. Clearing
 //! `trusts_clock` simulates a store clock that jumped ahead, which suspends expiry.
-//!
-//! In the JSON, `class` is a guarantee level and `lapsed` counts the expired claims that a sweep marked
-//! unknown.
 
 use std::time::Duration;
 
@@ -47,7 +44,7 @@ fn expected_record(id: &str, state: &str) -> Value {
 }
 
 async fn get_record(fixture: &Fixture, id: &str) -> Value {
-    let response = fixture.get(&format!("/api/records/{id}")).await;
+    let response = fixture.get(&format!("/api/v1/records/{id}")).await;
     assert_eq!(response.status, 200);
     assert_eq!(response.headers["content-type"], "application/json");
     let mut record = response.json();
@@ -104,18 +101,18 @@ async fn expired_record_is_hidden_while_clock_is_trusted() {
     let fixture = fixture().await;
     let id = fixture.completed("k-1").await;
     fixture.clock.advance(Duration::from_hours(48));
-    assert_eq!(fixture.get(&format!("/api/records/{id}")).await.status, 404);
-    assert_eq!(fixture.get("/api/records").await.json(), json!({"records": [], "next": null}));
+    assert_eq!(fixture.get(&format!("/api/v1/records/{id}")).await.status, 404);
+    assert_eq!(fixture.get("/api/v1/records").await.json(), json!({"records": [], "next": null}));
 
     fixture.trusts_clock.store(false, std::sync::atomic::Ordering::Relaxed);
-    assert_eq!(fixture.get(&format!("/api/records/{id}")).await.status, 200);
+    assert_eq!(fixture.get(&format!("/api/v1/records/{id}")).await.status, 200);
 }
 
 #[tokio::test]
 async fn list_and_show_use_same_format() {
     let fixture = fixture().await;
     let id = fixture.completed("k-1").await.to_string();
-    let listed = fixture.get("/api/records").await.json();
+    let listed = fixture.get("/api/v1/records").await.json();
     assert_eq!(listed, json!({"records": [get_record(&fixture, &id).await], "next": null}));
 }
 
@@ -123,12 +120,14 @@ async fn list_and_show_use_same_format() {
 async fn response_is_included_only_on_request() {
     let fixture = fixture().await;
     let id = fixture.completed("k-1").await;
-    for path in [format!("/api/records/{id}"), format!("/api/records/{id}?body=false"), "/api/records".to_owned()] {
+    for path in
+        [format!("/api/v1/records/{id}"), format!("/api/v1/records/{id}?body=false"), "/api/v1/records".to_owned()]
+    {
         let response = fixture.get(&path).await;
         assert!(!response.text().contains("order_id"), "{path}");
         assert!(response.json().get("response").is_none(), "{path}");
     }
-    let response = fixture.get(&format!("/api/records/{id}?body=true")).await.json();
+    let response = fixture.get(&format!("/api/v1/records/{id}?body=true")).await.json();
     assert_eq!(response["state"], "completed");
     assert_eq!(
         response["response"],
@@ -152,7 +151,7 @@ async fn represents_binary_and_unstored_bodies() {
     ];
     for (key, event, response, expected) in cases {
         let id = fixture.finished(key, event, response).await;
-        assert_eq!(fixture.get(&format!("/api/records/{id}?body=true")).await.json()["response"], expected, "{key}");
+        assert_eq!(fixture.get(&format!("/api/v1/records/{id}?body=true")).await.json()["response"], expected, "{key}");
     }
 }
 
@@ -161,7 +160,7 @@ async fn show_rejects_invalid_parameters() {
     let fixture = fixture().await;
     let id = fixture.completed("k-1").await;
     for query in ["body=yes", "body=", "bodies=true", "body=true&body=true"] {
-        let response = fixture.get(&format!("/api/records/{id}?{query}")).await;
+        let response = fixture.get(&format!("/api/v1/records/{id}?{query}")).await;
         assert_eq!(response.status, 400, "{query}");
         assert!(response.detail().contains("true, false"), "{query}");
     }
@@ -171,7 +170,7 @@ async fn show_rejects_invalid_parameters() {
 async fn missing_or_malformed_id_returns_404() {
     let fixture = fixture().await;
     for id in ["00000000-0000-8000-8000-000000000000", "17", "%ff", "a%2Fb"] {
-        for path in [format!("/api/records/{id}"), format!("/api/records/{id}?body=true")] {
+        for path in [format!("/api/v1/records/{id}"), format!("/api/v1/records/{id}?body=true")] {
             assert_eq!(fixture.get(&path).await.status, 404, "{path}");
         }
     }
@@ -182,7 +181,7 @@ async fn stats_report_counts_and_guarantees() {
     let fixture = fixture().await;
     fixture.completed("k-1").await;
     fixture.unknown("k-2").await;
-    let mut stats = fixture.get("/api/stats").await.json();
+    let mut stats = fixture.get("/api/v1/stats").await.json();
     assert!(stats["bytes"].as_u64().unwrap() > 0);
     stats["bytes"] = json!(0);
     assert_eq!(
@@ -190,8 +189,8 @@ async fn stats_report_counts_and_guarantees() {
         json!({
             "records": {"processing": 0, "completed": 1, "failed": 0, "unknown": 1},
             "bytes": 0,
-            "class": "best_effort",
-            "classes": {"/orders": "at_most_once", "/refunds": "best_effort"},
+            "guarantee": "best_effort",
+            "route_guarantees": {"/orders": "at_most_once", "/refunds": "best_effort"},
             "store": "memory",
             "version": "1.2.3",
         })
@@ -203,7 +202,7 @@ async fn hostile_scope_is_returned_as_data() {
     let fixture = fixture().await;
     let scope = "<script>alert(1)</script>\u{202e}é\"\\";
     let id = fixture.processing(scope, "k-1").await;
-    let response = fixture.get(&format!("/api/records/{id}")).await;
+    let response = fixture.get(&format!("/api/v1/records/{id}")).await;
     assert_eq!(response.json()["scope"], scope);
     assert_eq!(response.headers["x-content-type-options"], "nosniff");
 }
@@ -214,15 +213,21 @@ async fn sweep_reports_counts() {
     fixture.completed("k-1").await;
     fixture.clock.advance(Duration::from_hours(48));
     fixture.processing("acc-1", "k-2").await;
-    let swept = fixture.send(Method::POST, "/api/sweep", "").await;
-    assert_eq!(swept.json(), json!({"deleted": 1, "lapsed": 1}));
-    assert_eq!(fixture.send(Method::POST, "/api/sweep", "{}").await.json(), json!({"deleted": 0, "lapsed": 0}));
+    let swept = fixture.send(Method::POST, "/api/v1/sweep", "").await;
+    assert_eq!(swept.json(), json!({"deleted": 1, "marked_unknown": 1}));
+    assert_eq!(
+        fixture.send(Method::POST, "/api/v1/sweep", "{}").await.json(),
+        json!({"deleted": 0, "marked_unknown": 0})
+    );
 }
 
 #[tokio::test]
 async fn sweep_of_empty_store_reports_zero() {
     let fixture = fixture().await;
-    assert_eq!(fixture.send(Method::POST, "/api/sweep", "").await.json(), json!({"deleted": 0, "lapsed": 0}));
+    assert_eq!(
+        fixture.send(Method::POST, "/api/v1/sweep", "").await.json(),
+        json!({"deleted": 0, "marked_unknown": 0})
+    );
 }
 
 #[tokio::test]
@@ -231,6 +236,6 @@ async fn untrusted_clock_prevents_sweep() {
     fixture.completed("k-1").await;
     fixture.clock.advance(Duration::from_hours(48));
     fixture.trusts_clock.store(false, std::sync::atomic::Ordering::Relaxed);
-    assert_eq!(fixture.send(Method::POST, "/api/sweep", "").await.status, 503);
-    assert_eq!(fixture.get("/api/records").await.json()["records"].as_array().unwrap().len(), 1);
+    assert_eq!(fixture.send(Method::POST, "/api/v1/sweep", "").await.status, 503);
+    assert_eq!(fixture.get("/api/v1/records").await.json()["records"].as_array().unwrap().len(), 1);
 }

@@ -1,4 +1,4 @@
-//! Filtering and pagination of `GET /api/records`.
+//! Filtering and pagination of `GET /api/v1/records`.
 //!
 //! `fixture.completed(key)` and `fixture.unknown(key)` create a record in that state, in the scope
 //! `acc-1` on the route `/orders`. `fixture.processing(scope, key)` creates a running one. Lists are
@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::fixture::{Fixture, fixture};
 
 async fn keys(fixture: &Fixture, query: &str) -> Vec<String> {
-    let response = fixture.get(&format!("/api/records?{query}")).await;
+    let response = fixture.get(&format!("/api/v1/records?{query}")).await;
     assert_eq!(response.status, 200, "{query}: {}", response.text());
     let json = response.json();
     let records = json["records"].as_array().unwrap();
@@ -83,7 +83,7 @@ async fn invalid_query_reports_allowed_values() {
         ("limit=99999999999999999999", "1 to 1000"),
     ];
     for (query, hint) in cases {
-        let response = fixture.get(&format!("/api/records?{query}")).await;
+        let response = fixture.get(&format!("/api/v1/records?{query}")).await;
         assert_eq!(response.status, 400, "{query}");
         let detail = response.detail();
         assert!(detail.contains(hint), "{query}: {detail}");
@@ -125,7 +125,7 @@ async fn new_records_do_not_shift_pages() {
     let mut seen = Vec::new();
     let mut query = "limit=2".to_owned();
     loop {
-        let page = fixture.get(&format!("/api/records?{query}")).await.json();
+        let page = fixture.get(&format!("/api/v1/records?{query}")).await.json();
         seen.extend(
             page["records"].as_array().unwrap().iter().map(|record| record["key"].as_str().unwrap().to_owned()),
         );
@@ -144,9 +144,9 @@ async fn audit_and_record_cursors_are_not_interchangeable() {
         fixture.purge(id, "").await;
         fixture.completed(&format!("kept-{number}")).await;
     }
-    let audit_cursor = fixture.get("/api/audit?limit=1").await.json()["next"].as_str().unwrap().to_owned();
-    let record_cursor = fixture.get("/api/records?limit=1").await.json()["next"].as_str().unwrap().to_owned();
-    for path in [format!("/api/records?cursor={audit_cursor}"), format!("/api/audit?cursor={record_cursor}")] {
+    let audit_cursor = fixture.get("/api/v1/audit?limit=1").await.json()["next"].as_str().unwrap().to_owned();
+    let record_cursor = fixture.get("/api/v1/records?limit=1").await.json()["next"].as_str().unwrap().to_owned();
+    for path in [format!("/api/v1/records?cursor={audit_cursor}"), format!("/api/v1/audit?cursor={record_cursor}")] {
         assert_eq!(fixture.get(&path).await.status, 400, "{path}");
     }
 }

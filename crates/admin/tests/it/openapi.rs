@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use crate::fixture::{Fixture, fixture};
 
 async fn document(fixture: &Fixture) -> Value {
-    let response = fixture.get("/api/openapi.json").await;
+    let response = fixture.get("/api/v1/openapi.json").await;
     assert_eq!((response.status, response.headers["content-type"].to_str().unwrap()), (200, "application/json"));
     response.json()
 }
@@ -55,38 +55,44 @@ async fn responses_match_schemas() {
     let document = document(&fixture).await;
     let (completed, unknown) = (fixture.completed("k-1").await, fixture.unknown("k-2").await);
     fixture.processing("acc-2", "k-3").await;
-    let record_path = format!("/api/records/{completed}");
+    let record_path = format!("/api/v1/records/{completed}");
     let with_body = format!("{record_path}?body=true");
-    let resolve = format!("/api/records/{unknown}/resolve");
+    let resolve = format!("/api/v1/records/{unknown}/resolve");
     let with_response =
         r#"{"all":true,"as":"completed","response":{"status":201,"headers":{"a":"1"},"trailers":[["b","2"]]}}"#;
     // Method, path in the document, requested URI, request body and expected status.
     let calls: [(Method, &str, &str, &str, u16); 25] = [
-        (Method::GET, "/api/records", "/api/records", "", 200),
-        (Method::GET, "/api/records", "/api/records?limit=0", "", 400),
-        (Method::GET, "/api/records/{id}", &record_path, "", 200),
-        (Method::GET, "/api/records/{id}", &with_body, "", 200),
-        (Method::GET, "/api/records/{id}", "/api/records/17", "", 404),
-        (Method::POST, "/api/records/{id}/resolve", &resolve, r#"{"as":"failed","reason":"x"}"#, 200),
-        (Method::POST, "/api/records/{id}/resolve", &resolve, r#"{"as":"failed"}"#, 409),
-        (Method::POST, "/api/records/{id}/resolve", &resolve, "{}", 400),
-        (Method::POST, "/api/records/resolve", "/api/records/resolve", r#"{"all":true,"as":"failed"}"#, 200),
-        (Method::POST, "/api/records/resolve", "/api/records/resolve", r#"{"as":"failed"}"#, 400),
-        (Method::POST, "/api/records/purge", "/api/records/purge", r#"{"filter":{"key":"k-2"},"dry_run":true}"#, 200),
-        (Method::POST, "/api/records/purge", "/api/records/purge", "{}", 400),
-        (Method::DELETE, "/api/records/{id}", &record_path, r#"{"reason":"x"}"#, 200),
-        (Method::DELETE, "/api/records/{id}", &record_path, "", 404),
-        (Method::POST, "/api/sweep", "/api/sweep", "", 200),
-        (Method::GET, "/api/audit", "/api/audit", "", 200),
-        (Method::GET, "/api/audit", "/api/audit?limit=1", "", 200),
-        (Method::GET, "/api/status", "/api/status", "", 200),
-        (Method::GET, "/api/metrics", "/api/metrics?range=1h", "", 200),
-        (Method::GET, "/api/metrics", "/api/metrics?range=25h", "", 400),
-        (Method::GET, "/api/unmatched", "/api/unmatched", "", 200),
-        (Method::GET, "/api/mismatches", "/api/mismatches", "", 200),
-        (Method::POST, "/api/records/resolve", "/api/records/resolve", with_response, 200),
-        (Method::GET, "/api/stats", "/api/stats", "", 200),
-        (Method::GET, "/api/openapi.json", "/api/openapi.json", "", 200),
+        (Method::GET, "/api/v1/records", "/api/v1/records", "", 200),
+        (Method::GET, "/api/v1/records", "/api/v1/records?limit=0", "", 400),
+        (Method::GET, "/api/v1/records/{id}", &record_path, "", 200),
+        (Method::GET, "/api/v1/records/{id}", &with_body, "", 200),
+        (Method::GET, "/api/v1/records/{id}", "/api/v1/records/17", "", 404),
+        (Method::POST, "/api/v1/records/{id}/resolve", &resolve, r#"{"as":"failed","reason":"x"}"#, 200),
+        (Method::POST, "/api/v1/records/{id}/resolve", &resolve, r#"{"as":"failed"}"#, 409),
+        (Method::POST, "/api/v1/records/{id}/resolve", &resolve, "{}", 400),
+        (Method::POST, "/api/v1/records/resolve", "/api/v1/records/resolve", r#"{"all":true,"as":"failed"}"#, 200),
+        (Method::POST, "/api/v1/records/resolve", "/api/v1/records/resolve", r#"{"as":"failed"}"#, 400),
+        (
+            Method::POST,
+            "/api/v1/records/purge",
+            "/api/v1/records/purge",
+            r#"{"filter":{"key":"k-2"},"dry_run":true}"#,
+            200,
+        ),
+        (Method::POST, "/api/v1/records/purge", "/api/v1/records/purge", "{}", 400),
+        (Method::DELETE, "/api/v1/records/{id}", &record_path, r#"{"reason":"x"}"#, 200),
+        (Method::DELETE, "/api/v1/records/{id}", &record_path, "", 404),
+        (Method::POST, "/api/v1/sweep", "/api/v1/sweep", "", 200),
+        (Method::GET, "/api/v1/audit", "/api/v1/audit", "", 200),
+        (Method::GET, "/api/v1/audit", "/api/v1/audit?limit=1", "", 200),
+        (Method::GET, "/api/v1/status", "/api/v1/status", "", 200),
+        (Method::GET, "/api/v1/metrics", "/api/v1/metrics?range=1h", "", 200),
+        (Method::GET, "/api/v1/metrics", "/api/v1/metrics?range=25h", "", 400),
+        (Method::GET, "/api/v1/unmatched", "/api/v1/unmatched", "", 200),
+        (Method::GET, "/api/v1/key-reuse", "/api/v1/key-reuse", "", 200),
+        (Method::POST, "/api/v1/records/resolve", "/api/v1/records/resolve", with_response, 200),
+        (Method::GET, "/api/v1/stats", "/api/v1/stats", "", 200),
+        (Method::GET, "/api/v1/openapi.json", "/api/v1/openapi.json", "", 200),
     ];
     for (method, path, uri, body, status) in calls {
         let response = fixture.send(method.clone(), uri, body).await;
@@ -211,9 +217,10 @@ fn validate_members(document: &Value, schema: &Value, members: &Map<String, Valu
 async fn validator_detects_schema_violations() {
     let document = document(&fixture().await).await;
     let schema = json!({"$ref": "#/components/schemas/BulkResult"});
-    let valid = json!({"matched": 1, "changed": 1, "ids": ["a"], "more": false, "retry": "x"});
+    let valid = json!({"matched": 1, "changed": 1, "ids": ["a"], "has_more": false, "retry_message": "x"});
     assert_eq!(validate(&document, &schema, &valid), Ok(()));
-    for (name, value) in [("matched", json!("1")), ("ids", json!([1])), ("more", Value::Null), ("extra", json!(1))] {
+    for (name, value) in [("matched", json!("1")), ("ids", json!([1])), ("has_more", Value::Null), ("extra", json!(1))]
+    {
         let mut invalid = valid.clone();
         invalid[name] = value;
         assert!(validate(&document, &schema, &invalid).is_err(), "{invalid}");

@@ -30,7 +30,7 @@ pub(crate) async fn run(program: &Path, sample_size: u64, max_records: u64) -> R
     let database = Database::Postgres(PostgresServer::start_with(Release::V15, &settings, &[])?);
     let upstream = Server::upstream(Payload::Order).await?;
     // Only `oncekey sweep` may delete records. The second gateway creates records that expire at once.
-    let no_sweeps = ("ONCEKEY_SWEEP_EVERY", "1d");
+    let no_sweeps = ("ONCEKEY_SWEEP_INTERVAL", "1d");
     let server = Server::gateway(program, upstream.address, &database.url(), &[no_sweeps]).await?;
     let expiring =
         Server::gateway(program, upstream.address, &database.url(), &[no_sweeps, ("ONCEKEY_TTL", "1s")]).await?;

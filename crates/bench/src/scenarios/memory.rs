@@ -41,8 +41,8 @@ static BODY: [u8; 1024 * 1024] = [b'x'; 1024 * 1024];
 
 /// The memory limit of an idle gateway, in bytes.
 const IDLE_LIMIT: u64 = 30_000_000;
-/// The default of `max_buffered`, the gateway's memory budget for buffered bodies.
-const MAX_BUFFERED: u64 = 256 * MIB;
+/// The default of `max_buffer_size`, the gateway's memory budget for buffered bodies.
+const MAX_BUFFER_SIZE: u64 = 256 * MIB;
 /// The additional bytes allowed per connection.
 const PER_CONNECTION_LIMIT: u64 = 64 * 1024;
 
@@ -178,7 +178,7 @@ async fn place_order(address: SocketAddr, client_index: usize, connection: Conne
 
 fn report(config: &Config, measured: &Measurement) -> Report {
     let Measurement { idle, loaded, retries: Retries { deferred, broken }, elapsed } = measured;
-    let limit = IDLE_LIMIT + MAX_BUFFERED + PER_CONNECTION_LIMIT * config.clients as u64;
+    let limit = IDLE_LIMIT + MAX_BUFFER_SIZE + PER_CONNECTION_LIMIT * config.clients as u64;
     let row = |resident: u64, limit: u64| format!("{} | {}", bytes(resident as f64), bytes(limit as f64));
     let markdown = format!(
         "All requests executed once within {:.0} s. The clients were asked to retry {} times, and {broken} \

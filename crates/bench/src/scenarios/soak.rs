@@ -63,7 +63,7 @@ pub(crate) async fn run(gateway: &Path, duration: Duration) -> Result<Report> {
     // The run lasts 60 TTLs, and there are six sweeps per TTL.
     let ttl = Duration::from_secs((duration.as_secs() / 60).max(1));
     let (ttl_setting, sweep_setting) = (format!("{}s", ttl.as_secs()), format!("{}ms", (ttl / 6).as_millis()));
-    let settings = [("ONCEKEY_TTL", ttl_setting.as_str()), ("ONCEKEY_SWEEP_EVERY", sweep_setting.as_str())];
+    let settings = [("ONCEKEY_TTL", ttl_setting.as_str()), ("ONCEKEY_SWEEP_INTERVAL", sweep_setting.as_str())];
     let upstream = Server::upstream(Payload::Order).await?;
     let mut subjects = Vec::new();
     for store in Store::ALL {

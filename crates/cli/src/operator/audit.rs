@@ -39,7 +39,8 @@ pub(crate) async fn audit(
 /// `BEFORE` and `AFTER` are record states. `CALL` is an ID shared by all entries of one command or API
 /// call, `VIA` is `cli` or `api`, and `FROM` is the caller's address.
 fn render_table(entries: &[AuditView]) -> String {
-    let header = ["AT", "ACTION", "ID", "BEFORE", "AFTER", "CALL", "VIA", "WHO", "FROM", "REASON"].map(str::to_owned);
+    let header =
+        ["AT", "ACTION", "ID", "BEFORE", "AFTER", "CALL", "VIA", "OPERATOR", "ADDRESS", "REASON"].map(str::to_owned);
     let or_dash = |text: Option<&str>| text.map_or_else(|| "-".to_owned(), escape);
     let rows = entries.iter().map(|entry| {
         let swept = entry.deleted.zip(entry.marked_unknown);

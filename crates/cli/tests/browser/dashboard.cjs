@@ -115,7 +115,7 @@ async function resolvesInBulkAfterDryRun(page) {
 async function repeatsBulkCallUntilDoneOrStopped(page) {
   let responses = [];
   let lastResponseGate = null;
-  await page.route("**/api/records/resolve", async (route) => {
+  await page.route("**/api/v1/records/resolve", async (route) => {
     if (responses.length === 1 && lastResponseGate) await lastResponseGate;
     await route.fulfill({ json: { ...responses.shift(), ids: [], retry: "" } });
   });
@@ -147,7 +147,7 @@ async function repeatsBulkCallUntilDoneOrStopped(page) {
   release();
   await page.locator("#change-result", { hasText: "Stopped after changing 20,000 records." }).waitFor();
   await page.locator("#change-cancel").click();
-  await page.unroute("**/api/records/resolve");
+  await page.unroute("**/api/v1/records/resolve");
 }
 
 async function hidesActionsFromReadOnlyUsers(page) {

@@ -64,13 +64,13 @@ async function showsFigures(page) {
 
   const tile = (label) => visibleText(page.locator("#totals > div", { hasText: label }));
   assert.equal(await tile("Repeat rate"), "Repeat rate 20% 2 repeats");
-  assert.equal(await tile("Conflicts"), "Conflicts 10% 1 request");
+  assert.equal(await tile("Key reuse"), "Key reuse 10% 1 request");
   assert.equal(await tile("Unprotected"), "Unprotected 2 keyed requests");
   const route = (name) => visibleText(page.locator("#routes tbody tr", { hasText: name }));
   assert.match(await route("/orders"), /^\/orders at most once 9 22.2% 11.1% 0% – [\d.]+ m?s 3 0 0$/);
   assert.equal(await route("/idle"), "/idle at most once 0 – – – – – 0 0 0");
   assert.match(await visibleText(page.locator("#unmatched tbody")), /^POST \/carts\/\{id\}\/'&amp;x+ 2 .* ago$/);
-  assert.equal(await visibleText(page.locator("#scopes tbody")), "acc-mismatch 1");
+  assert.equal(await visibleText(page.locator("#scopes tbody")), "acc-reuse 1");
   assert.equal(await visibleText(page.locator("#namespace")), "shop");
   await page.getByText("No duplicate waited in this range").waitFor();
 }
@@ -92,7 +92,7 @@ function useSteadyHour(metrics) {
     ...total,
     end: total.end - 60 * (59 - index),
     seconds: 60,
-    requests: { ...total.requests, keyed: 600, executed: 420, repeats: 150, conflicts: 30, in_progress: 12, wait_count: 4, wait_seconds: 1 },
+    requests: { ...total.requests, keyed: 600, executed: 420, repeats: 150, key_reused: 30, in_progress: 12, wait_count: 4, wait_seconds: 1 },
     wait_p95_seconds: 0.9,
     store: { ...total.store, records: 1000 + 10 * index, bytes: 2e6 + 1e4 * index, sweep_lag_seconds: 30 },
   }));
@@ -100,8 +100,8 @@ function useSteadyHour(metrics) {
 }
 
 async function drawsCharts(page, screenshots) {
-  await changeResponses(page, "/api/metrics", useSteadyHour);
-  await Promise.all([page.waitForRequest(/\/api\/metrics\?range=1h$/), page.getByLabel("1 h").check()]);
+  await changeResponses(page, "/api/v1/metrics", useSteadyHour);
+  await Promise.all([page.waitForRequest(/\/api\/v1\/metrics\?range=1h$/), page.getByLabel("1 h").check()]);
   assert.match(page.url(), /\?range=1h$/);
   assert.equal(await visibleText(page.locator("#store-records-note", { hasText: "+590" })), "+590 in this range");
   for (const [id, unit, color] of [
@@ -120,7 +120,7 @@ async function drawsCharts(page, screenshots) {
   await page.getByRole("img", { name: "Records: latest 1,590, lowest 1,000, highest 1,590." }).waitFor();
 
   for (const [id, values] of [
-    ["chart-shares", "Repeats 25% Conflicts 5% In progress (202) 2%"],
+    ["chart-shares", "Repeats 25% Key reuse 5% In progress (202) 2%"],
     ["chart-wait", "Mean 250 ms 95th percentile (estimate) 900 ms"],
   ]) {
     await page.locator(`#${id} .u-over`).hover();
@@ -150,12 +150,12 @@ async function drawsCharts(page, screenshots) {
 }
 
 async function reportsShadowModeAndOutages(page) {
-  await changeResponses(page, "/api/status", (status) => {
+  await changeResponses(page, "/api/v1/status", (status) => {
     status.shadow = ["/idle"];
     status.store.state = "failing";
   });
-  await changeResponses(page, "/api/metrics", (metrics) => {
-    Object.assign(metrics.routes.find(({ route }) => route === "/idle"), { shadow: true, class: null });
+  await changeResponses(page, "/api/v1/metrics", (metrics) => {
+    Object.assign(metrics.routes.find(({ route }) => route === "/idle"), { shadow: true, guarantee: null });
     metrics.total.store = null;
   });
   await refresh(page);
@@ -166,7 +166,7 @@ async function reportsShadowModeAndOutages(page) {
   await restoreResponses(page);
 
   const opacity = () => page.locator(".live").first().evaluate((section) => Number(getComputedStyle(section).opacity));
-  await page.route("**/api/status*", (route) => route.fulfill({ status: 503, body: "starting" }));
+  await page.route("**/api/v1/status*", (route) => route.fulfill({ status: 503, body: "starting" }));
   await refresh(page);
   await alert(page, "This gateway is not responding").waitFor();
   assert.equal(await visibleText(page.locator("#status-node")), "Gateway not responding");
@@ -179,7 +179,7 @@ async function reportsShadowModeAndOutages(page) {
 
 /** Runs after every unknown outcome has been resolved. */
 async function reportsThatAllIsWell(page) {
-  await changeResponses(page, "/api/metrics", (metrics) => { metrics.recent.unmatched = 0; });
+  await changeResponses(page, "/api/v1/metrics", (metrics) => { metrics.recent.unmatched = 0; });
   await refresh(page);
   await alert(page, "Nothing needs action").waitFor();
   assert.ok(await page.locator("#attention").isHidden());

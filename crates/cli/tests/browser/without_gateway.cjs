@@ -19,7 +19,7 @@ async function check(page) {
   const row = page.locator("#records tbody tr", { hasText: "order-1" });
   assert.match(await visibleText(row), /^completed .*\/orders 201 acc-1 order-1 .* – –$/);
   assert.doesNotMatch(await visibleText(page.locator("body")), /gateway|upstream|routes|other-namespace/i);
-  await Promise.all([page.waitForRequest(/\/api\/metrics\?range=1h$/), page.getByLabel("1 h").check()]);
+  await Promise.all([page.waitForRequest(/\/api\/v1\/metrics\?range=1h$/), page.getByLabel("1 h").check()]);
   await page.screenshot({ path: screenshot, fullPage: true });
 
   await row.getByRole("button").click();

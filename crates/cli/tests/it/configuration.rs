@@ -49,11 +49,12 @@ fn check_config_output_round_trips() {
     let directory = tempfile::tempdir().expect("create temp dir");
     let file =
         write_file(directory.path(), "oncekey.toml", "listen = \"0.0.0.0:8080\"\n[[route]]\npath = \"/orders\"\n");
-    let first = run_with_env(&["check-config", &file], &[("ONCEKEY_WAIT", "3s"), ("ONCEKEY_SCOPE", "header:X-A")]);
+    let first =
+        run_with_env(&["check-config", &file], &[("ONCEKEY_DUPLICATE_WAIT", "3s"), ("ONCEKEY_SCOPE", "header:X-A")]);
     assert_eq!(first.status.code(), Some(0), "{}", stderr(&first));
     assert!(stderr(&first).starts_with("warning: environment ONCEKEY_SCOPE: defaults.scope: "), "{}", stderr(&first));
     assert!(stdout(&first).contains(&format!("# file {file}:1\n")), "{}", stdout(&first));
-    assert!(stdout(&first).contains("# environment ONCEKEY_WAIT\n"));
+    assert!(stdout(&first).contains("# environment ONCEKEY_DUPLICATE_WAIT\n"));
 
     let printed = write_file(directory.path(), "printed.toml", stdout(&first));
     let second = run(&["check-config", &printed]);

@@ -16,7 +16,7 @@ fn transactional_route_rejects_settings_that_bypass_the_commit() {
         ("store = 'memory:'", "requires a postgres:// store"),
         ("store = 'redis://cache'", "requires a postgres:// store"),
         ("encryption.keys = ['env:KEY']", "`[encryption]`"),
-        ("defaults.on_store_error = 'open'", "`on_store_error = \"open\"`"),
+        ("defaults.fail_open = true", "`fail_open = true`"),
         ("defaults.mode = 'shadow'", "`mode = \"shadow\"`"),
         ("defaults.stream = true", "`stream = true`"),
         ("defaults.trust_outcome = true", "`trust_outcome = true`"),
@@ -47,8 +47,8 @@ fn invalid_combinations_are_rejected() {
             "default: route.scope: the key header cannot also be a scope source",
         ),
         (
-            "[defaults]\nanswer_headers = { X-Key = \"k\" }\n[[route]]\nkey_header = \"X-Key\"",
-            "oncekey.toml:2:18: defaults.answer_headers: must not include the key header, which every response echoes",
+            "[defaults]\nerror_headers = { X-Key = \"k\" }\n[[route]]\nkey_header = \"X-Key\"",
+            "oncekey.toml:2:18: defaults.error_headers: must not include the key header, which every response echoes",
         ),
         (
             "[[route]]\nscope = [\"jwt:sub\"]",
@@ -63,24 +63,24 @@ fn invalid_combinations_are_rejected() {
             "oncekey.toml:3:18: route.forward_key_as: must not include the scope header, which is forwarded unchanged",
         ),
         (
-            "[defaults]\nrequire = \"at_most_once\"\n[[route]]\non_unknown = \"retry\"",
-            "oncekey.toml:2:11: defaults.require: cannot require at_most_once: on_unknown = \"retry\" limits \
+            "[defaults]\nmin_guarantee = \"at_most_once\"\n[[route]]\non_unknown = \"retry\"",
+            "oncekey.toml:2:11: defaults.min_guarantee: cannot require at_most_once: on_unknown = \"retry\" limits \
              the guarantee to best_effort",
         ),
         (
-            "[defaults]\nrequire = \"at_most_once_until_failover\"\non_store_error = \"open\"",
-            "oncekey.toml:2:11: defaults.require: cannot require at_most_once_until_failover: on_store_error \
+            "[defaults]\nmin_guarantee = \"at_most_once_until_failover\"\nfail_open = true",
+            "oncekey.toml:2:11: defaults.min_guarantee: cannot require at_most_once_until_failover: fail_open \
              = \"open\" limits the guarantee to best_effort",
         ),
         ("[tls]\ncert = \"a.pem\"", "oncekey.toml:2:8: tls.cert: requires `tls.key`"),
         ("[tls]\nkey = \"a.key\"", "oncekey.toml:2:7: tls.key: requires `tls.cert`"),
         (
-            "[client_cert]\nca = \"ca.pem\"",
-            "oncekey.toml:2:6: client_cert.ca: client certificates require TLS; set `tls.cert` and `tls.key`",
+            "[tls]\nclient_ca = \"ca.pem\"",
+            "oncekey.toml:2:13: tls.client_ca: client certificates require TLS; set `tls.cert` and `tls.key`",
         ),
         (
             "[tls]\ncert = \"a.pem\"\nkey = \"a.key\"\n[defaults]\nscope = [\"client-cert\"]",
-            "oncekey.toml:5:9: defaults.scope: `client-cert` requires `client_cert.ca`, `tls.cert` and `tls.key`",
+            "oncekey.toml:5:9: defaults.scope: `client-cert` requires `tls.client_ca`, `tls.cert` and `tls.key`",
         ),
         (
             "upstream = \"https://api\"\n[upstream_tls]\ncert = \"a.pem\"",
@@ -138,8 +138,8 @@ fn risky_settings_produce_warnings() {
             "oncekey.toml:2:7: route.ttl: over 72h: longer retention increases the store's size",
         ),
         (
-            "drain = \"59s\"",
-            "oncekey.toml:1:9: drain: shorter than `answer_timeout`: shutdown may disconnect waiting clients",
+            "shutdown_timeout = \"59s\"",
+            "oncekey.toml:1:9: shutdown_timeout: shorter than `response_timeout`: shutdown may disconnect waiting clients",
         ),
         (
             "listen = \"0.0.0.0:8080\"\n[defaults]\nscope = ['header:X-Account-Id']",
@@ -147,8 +147,8 @@ fn risky_settings_produce_warnings() {
              address; a trusted proxy must set or strip the header",
         ),
         (
-            "[[route]]\non_store_error = \"open\"",
-            "oncekey.toml:2:18: route.on_store_error: with `open`, requests are executed without a record \
+            "[[route]]\nfail_open = true",
+            "oncekey.toml:2:18: route.fail_open: requests are executed without a record \
              while the store is unavailable, so every retry executes again",
         ),
         (
@@ -189,18 +189,18 @@ fn risky_settings_produce_warnings() {
              metrics only",
         ),
         (
-            "max_buffered = \"1MiB\"\n[[route]]\nmax_request = \"2MiB\"",
-            "oncekey.toml:3:15: route.max_request: larger than `max_buffered`: a single body can exceed \
+            "max_buffer_size = \"1MiB\"\n[[route]]\nmax_request_size = \"2MiB\"",
+            "oncekey.toml:3:15: route.max_request_size: larger than `max_buffer_size`: a single body can exceed \
              that memory limit",
         ),
         (
-            "[tls]\ncert = \"a.pem\"\nkey = \"a.key\"\n[client_cert]\nca = \"ca.pem\"",
-            "oncekey.toml:5:6: client_cert.ca: client certificates are requested, but no route has \
+            "[tls]\ncert = \"a.pem\"\nkey = \"a.key\"\nclient_ca = \"ca.pem\"",
+            "oncekey.toml:4:13: tls.client_ca: client certificates are requested, but no route has \
              `client-cert` in its `scope`",
         ),
         (
-            "[defaults]\nwait = \"2m\"",
-            "oncekey.toml:2:8: defaults.wait: longer than `answer_timeout`: duplicates wait longer than the first request",
+            "[defaults]\nduplicate_wait = \"2m\"",
+            "oncekey.toml:2:8: defaults.duplicate_wait: longer than `response_timeout`: duplicates wait longer than the first request",
         ),
         (
             "[defaults]\non_unknown = \"retry\"\nmax_attempts = 1",
@@ -260,7 +260,7 @@ fn route_inherits_and_overrides_defaults() {
         [defaults]
         key = "required"
         key_format = "uuid4"
-        require = "at_most_once"
+        min_guarantee = "at_most_once"
 
         [[route]]
         path = "/orders/{id}"
@@ -276,7 +276,7 @@ fn route_inherits_and_overrides_defaults() {
         // The text form of the fingerprint settings: a format version, then sorted and escaped lists.
         .fingerprint("v3 headers=x-a,x-b ignore=/a%20b,/b".parse().unwrap());
     assert_eq!(format!("{:?}", route_config.route), format!("{expected:?}"));
-    assert_eq!(route_config.require, Some(oncekey_core::GuaranteeLevel::AtMostOnce));
+    assert_eq!(route_config.min_guarantee, Some(oncekey_core::GuaranteeLevel::AtMostOnce));
 }
 
 #[test]
@@ -286,7 +286,7 @@ fn response_options_follow_profile_unless_overridden() {
         problem_type_base = "https://top.example/"
 
         [defaults]
-        answer_headers = { Vary = "Origin" }
+        error_headers = { Vary = "Origin" }
 
         [[route]]
         path = "/a"
@@ -295,7 +295,7 @@ fn response_options_follow_profile_unless_overridden() {
         path = "/b"
         in_progress_status = 202
         problem_type_base = "/problems/"
-        answer_headers = ["Vary: A", "vary: B"]
+        error_headers = ["Vary: A", "vary: B"]
     "#;
     let config = load_file(text).expect("valid config").config;
     let summarize = |options: &oncekey_tower::ResponseOptions| {
@@ -325,7 +325,7 @@ fn environment_overrides_defaults_and_top_level() {
 #[test]
 fn header_variable_accepts_line_list_or_table() {
     for text in ["Vary: Origin, Accept", "[\"Vary: Origin, Accept\"]", "{ Vary = \"Origin, Accept\" }"] {
-        let loaded = load_with("", Environment::from([("ONCEKEY_ANSWER_HEADERS", text)]), Vec::new()).expect(text);
+        let loaded = load_with("", Environment::from([("ONCEKEY_ERROR_HEADERS", text)]), Vec::new()).expect(text);
         assert_eq!(loaded.config.response_options.headers()["vary"], "Origin, Accept", "{text}");
     }
 }

@@ -7,15 +7,21 @@ use crate::Environment;
 /// An error reads `LINE:COLUMN: SETTING: MESSAGE`.
 const CASES: &[(&str, &str)] = &[
     ("listn = 1", "1:1: listn: no such setting; did you mean `listen`?"),
-    ("\n  upstream-idle = \"1s\"", "2:3: upstream-idle: no such setting; did you mean `upstream_idle`?"),
+    (
+        "\n  upstream-idle-timeout = \"1s\"",
+        "2:3: upstream-idle-timeout: no such setting; did you mean `upstream_idle_timeout`?",
+    ),
     ("[admin]\nport = 1", "2:1: admin.port: no such setting; allowed here: listen, token, read_token"),
-    ("[swep]\nevery = \"1s\"", "1:2: swep: no such setting; did you mean `sweep`?"),
+    ("[swep]\ninterval = \"1s\"", "1:2: swep: no such setting; did you mean `sweep`?"),
     ("[[routes]]\npath = \"/\"", "1:3: routes: no such setting; did you mean `route`?"),
     (
         "[admin]\nnamespace = \"x\"",
         "2:1: admin.namespace: no such setting here; `namespace` belongs at the top of the file, before any [section]",
     ),
-    ("wait = \"1s\"", "1:1: wait: no such setting here; `wait` belongs in [defaults] or a [[route]]"),
+    (
+        "duplicate_wait = \"1s\"",
+        "1:1: duplicate_wait: no such setting here; `duplicate_wait` belongs in [defaults] or a [[route]]",
+    ),
     ("[defaults]\npath = \"/\"", "2:1: defaults.path: no such setting here; `path` belongs in a [[route]]"),
     ("[route]\npath = \"/\"", "1:2: route: expected an array of tables: [[route]]"),
     ("route = [1]", "1:10: route: expected a table: [[route]]"),
@@ -23,7 +29,7 @@ const CASES: &[(&str, &str)] = &[
     ("admin = \"127.0.0.1:1\"", "1:9: admin: expected a table; allowed in it: listen, token, read_token"),
     ("[tls]\nkeys = 1", "2:1: tls.keys: no such setting; did you mean `key`?"),
     ("[encryption]\nkeys = []", "2:8: encryption.keys: the list is empty; allowed: a list of env:NAME, file:PATH"),
-    ("[client_cert]\ndurability = \"always\"", "2:1: client_cert.durability: no such setting; allowed here: ca"),
+    ("[tls]\ndurability = \"always\"", "2:1: tls.durability: no such setting; allowed here: cert, key, client_ca"),
     (
         "[encryption]\nunencrypted = \"sync\"",
         "2:15: encryption.unencrypted: `sync` is not a valid value; allowed: read, refuse",
@@ -72,8 +78,8 @@ const CASES: &[(&str, &str)] = &[
     ("[[route]]\npath = \"/a\"\n[[route]]\npath = \"/A/\"", "4:8: route: POST /A/ is protected by two routes"),
     ("[[route]]\nfingerprint.header = []", "2:13: route.fingerprint.header: no such setting; did you mean `headers`?"),
     (
-        "max_buffered = \"1MB/s\"",
-        "1:16: max_buffered: `1MB/s` is not a whole number of B, KB, MB, GB, KiB, MiB or GiB; allowed: a size from 64KiB to 1024GiB",
+        "max_buffer_size = \"1MB/s\"",
+        "1:16: max_buffer_size: `1MB/s` is not a whole number of B, KB, MB, GB, KiB, MiB or GiB; allowed: a size from 64KiB to 1024GiB",
     ),
     ("max_inflight = 99999999999999999999", "1:16: max_inflight: the number is too large"),
     ("auto_migrate = \"true\"", "1:16: auto_migrate: expected true or false, not a string; allowed: true, false"),
@@ -141,10 +147,13 @@ const CASES: &[(&str, &str)] = &[
         "1:19: operations_path: `/jobs/` is not a valid path prefix; allowed: a path with a leading `/` and no trailing `/`",
     ),
     (
-        "[defaults]\nrequire = \"once\"",
-        "2:11: defaults.require: `once` is not a valid value; allowed: best_effort, at_most_once_until_failover, at_most_once, exactly_once",
+        "[defaults]\nmin_guarantee = \"once\"",
+        "2:11: defaults.min_guarantee: `once` is not a valid value; allowed: best_effort, at_most_once_until_failover, at_most_once, exactly_once",
     ),
-    ("[defaults]\nwait = \"ü\"", "2:8: defaults.wait: `ü` is not a valid duration; allowed: a duration from 0s to 1h"),
+    (
+        "[defaults]\nduplicate_wait = \"ü\"",
+        "2:8: defaults.duplicate_wait: `ü` is not a valid duration; allowed: a duration from 0s to 1h",
+    ),
 ];
 
 #[test]
@@ -238,22 +247,19 @@ fn invalid_store_urls_are_explained() {
 fn invalid_response_headers_are_explained() {
     let cases = [
         (
-            "[defaults]\nanswer_headers = { \"Content-Length\" = \"0\" }",
-            "2:18: defaults.answer_headers: `Content-Length` is a reserved header",
+            "[defaults]\nerror_headers = { \"Content-Length\" = \"0\" }",
+            "2:18: defaults.error_headers: `Content-Length` is a reserved header",
         ),
         (
-            "[[route]]\nanswer_headers = [\"X-A: 1\", \"Oncekey-Problem: none\"]",
-            "2:29: route.answer_headers: `Oncekey-Problem` is a reserved header",
+            "[[route]]\nerror_headers = [\"X-A: 1\", \"Oncekey-Problem: none\"]",
+            "2:29: route.error_headers: `Oncekey-Problem` is a reserved header",
         ),
-        ("[[route]]\nanswer_headers = [\"X-A\"]", "2:19: route.answer_headers: `X-A` has no colon"),
+        ("[[route]]\nerror_headers = [\"X-A\"]", "2:19: route.error_headers: `X-A` has no colon"),
         (
-            "[[route]]\nanswer_headers = { X-A = \"a\\r\\nX-B: b\" }",
-            "2:18: route.answer_headers: `X-A` needs a value of visible ASCII characters",
+            "[[route]]\nerror_headers = { X-A = \"a\\r\\nX-B: b\" }",
+            "2:18: route.error_headers: `X-A` needs a value of visible ASCII characters",
         ),
-        (
-            "[[route]]\nanswer_headers = { X-A = 1 }",
-            "2:18: route.answer_headers: `X-A`: expected a string, not a number",
-        ),
+        ("[[route]]\nerror_headers = { X-A = 1 }", "2:18: route.error_headers: `X-A`: expected a string, not a number"),
     ];
     assert_errors(
         &cases,
@@ -299,7 +305,7 @@ fn all_errors_are_reported_in_file_order() {
     let expected = [
         "oncekey.toml:1:9 lease",
         "oncekey.toml:3:1 defaults.foo",
-        "oncekey.toml:5:8 route.wait",
+        "oncekey.toml:5:8 route.duplicate_wait",
         "oncekey.toml:6:9 route.async",
         "environment ONCEKEY_TTL ttl",
     ];
@@ -328,8 +334,8 @@ fn syntax_errors_are_limited() {
 #[test]
 fn columns_count_characters() {
     assert!(load_error("namespace = \"ü\" # ü\n").starts_with("oncekey.toml:1:13:"));
-    assert!(load_error("sweep = { every = \"1s\", ü = 1 }").starts_with("oncekey.toml:1:25: invalid TOML"));
-    assert!(load_error("sweep = { every = \"1s\", \"ü\" = 1, \"x\" = 2 }").contains("oncekey.toml:1:34: sweep.x:"));
+    assert!(load_error("sweep = { interval = \"1s\", ü = 1 }").starts_with("oncekey.toml:1:25: invalid TOML"));
+    assert!(load_error("sweep = { interval = \"1s\", \"ü\" = 1, \"x\" = 2 }").contains("oncekey.toml:1:34: sweep.x:"));
 }
 
 #[test]

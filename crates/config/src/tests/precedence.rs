@@ -40,8 +40,9 @@ fn sources_apply_in_order_and_report_origin() {
 
 #[test]
 fn environment_does_not_override_route_values() {
-    let file = "[defaults]\nwait = \"2s\"\n[[route]]\npath = \"/a\"\n[[route]]\npath = \"/b\"\nwait = \"3s\"\n";
-    let loaded = load_with(file, Environment::from([("ONCEKEY_WAIT", "4s")]), Vec::new()).expect("valid config");
+    let file = "[defaults]\nduplicate_wait = \"2s\"\n[[route]]\npath = \"/a\"\n[[route]]\npath = \"/b\"\nduplicate_wait = \"3s\"\n";
+    let loaded =
+        load_with(file, Environment::from([("ONCEKEY_DUPLICATE_WAIT", "4s")]), Vec::new()).expect("valid config");
     let waits: Vec<_> = loaded
         .config
         .routes

@@ -12,9 +12,9 @@ const CUSTOMIZED: &str = r#"
 listen = "[::1]:18080"
 store = 'sqlite:C:\data "x".db'
 lease = "1m30s"
-max_buffered = 1000000000
+max_buffer_size = 1000000000
 single_node = true
-sweep = { every = "90s", batch = 5 }
+sweep = { interval = "90s", batch_size = 5 }
 admin.token = "file:/run/secrets/token"
 upstream = "https://api.internal"
 
@@ -31,9 +31,7 @@ leeway = "5s"
 [tls]
 cert = "server.pem"
 key = "server.key"
-
-[client_cert]
-ca = "clients.pem"
+client_ca = "clients.pem"
 
 [upstream_tls]
 ca = "upstream.pem"

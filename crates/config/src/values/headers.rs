@@ -98,7 +98,7 @@ pub(crate) fn fingerprinted<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<Head
     })
 }
 
-/// Parses `answer_headers`, which are added to the responses that oncekey generates. Accepts a table,
+/// Parses `error_headers`, which are added to the responses that oncekey generates. Accepts a table,
 /// or a list of `"NAME: VALUE"` lines in which names may repeat.
 pub(crate) fn response<'de, D: Deserializer<'de>>(de: D) -> Result<HeaderMap, D::Error> {
     let parse =

@@ -3,7 +3,7 @@
 
 use http::StatusCode;
 
-use super::{OnStoreError, Policy, ResponseClass};
+use super::{Policy, ResponseClass};
 use crate::{GuaranteeLevel, Record, State};
 
 /// How a route handles unknown outcomes.
@@ -63,8 +63,8 @@ impl Policy {
         if self.on_unknown == OnUnknown::Retry {
             add(GuaranteeLevel::BestEffort, "on_unknown = \"retry\"");
         }
-        if self.on_store_error == OnStoreError::Open {
-            add(GuaranteeLevel::BestEffort, "on_store_error = \"open\"");
+        if self.fail_open {
+            add(GuaranteeLevel::BestEffort, "fail_open = true");
         }
         let is_listed_as = |class, code: u16| {
             StatusCode::from_u16(code).is_ok_and(|status| self.recording.listed_class(status) == Some(class))

@@ -25,7 +25,7 @@ pub enum Code {
     KeyReused,
     /// The first request with this key is still running.
     InProgress,
-    /// The request body exceeds `max_request`.
+    /// The request body exceeds `max_request_size`.
     BodyTooLarge,
     /// The operation completed, but its response body was not stored.
     ResponseNotStored,

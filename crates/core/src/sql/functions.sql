@@ -220,7 +220,7 @@ CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_ke
 -- Returns the operation ID of a claim, which has one of two forms:
 --
 -- - `sql:ID`, from `claim`. It needs no secret, because only its own transaction can see the record.
--- - `ID:MAX_RESPONSE:DROPPED_HEADERS:PROOF`, from a gateway. The proof is the SHA-256 hash of the
+-- - `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`, from a gateway. The proof is the SHA-256 hash of the
 --   fencing token followed by everything before the proof.
 CREATE FUNCTION oncekey._claimed_id(claim text) RETURNS uuid LANGUAGE plpgsql AS $$
 BEGIN
@@ -258,7 +258,7 @@ BEGIN
     ELSIF NOT is_from_gateway THEN
         head := oncekey._encode_head(status, headers, '{set-cookie}');
     ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
-        PERFORM oncekey._reject('body', 'at most ' || split_part(claim, ':', 2) || ' bytes, the route''s max_response');
+        PERFORM oncekey._reject('body', 'at most ' || split_part(claim, ':', 2) || ' bytes, the route''s max_response_size');
     ELSIF NOT allow_empty AND pg_current_xact_id_if_assigned() IS NULL THEN
         RAISE invalid_transaction_state USING MESSAGE = 'oncekey: this transaction has written nothing',
             HINT = 'Call oncekey.complete in the same transaction as your writes, with autocommit off. '

@@ -7,7 +7,7 @@
 
 use http::{HeaderMap, StatusCode};
 use oncekey_core::policy::{
-    InvalidOutcomeHeader, OnStoreError, OnUnknown, Policy, RecordingPolicy, RecoveryAction, ResponseClass, StatusSet,
+    InvalidOutcomeHeader, OnUnknown, Policy, RecordingPolicy, RecoveryAction, ResponseClass, StatusSet,
 };
 use oncekey_core::{Cause, GuaranteeLevel, Record, State};
 
@@ -61,7 +61,7 @@ fn reexecution_policies_limit_guarantee() {
     let level = |on_unknown| policy_with(on_unknown).guarantee_limits().first().map(|limit| limit.level);
     assert_eq!(level(OnUnknown::Hold), None);
     assert_eq!(level(OnUnknown::Retry), Some(GuaranteeLevel::BestEffort));
-    let open = Policy { on_store_error: OnStoreError::Open, ..policy_with(OnUnknown::Retry) };
+    let open = Policy { fail_open: true, ..policy_with(OnUnknown::Retry) };
     let levels: Vec<_> = open.guarantee_limits().iter().map(|limit| limit.level).collect();
     assert_eq!(levels, [GuaranteeLevel::BestEffort; 2]);
 }

@@ -23,7 +23,7 @@ pub(super) async fn run_if_allowed<A>(cx: &Context<A>, call: &Call<A>) -> Replie
         return SharedOutcome::StoreUnavailable.into();
     };
     // A fail-open response is not recorded, so it is lost if the caller stops waiting. In this phase,
-    // `Dispatcher::lead` keeps waiting past `answer_timeout`. Set it before the check below, or the
+    // `Dispatcher::lead` keeps waiting past `response_timeout`. Set it before the check below, or the
     // caller could time out between the check and the execution.
     cx.guard.flight.set_phase(Phase::FailOpen);
     if !cx.caller.is_listening() {

@@ -19,7 +19,7 @@ use crate::upstream::Behavior;
 const TTL: Duration = Duration::from_hours(48);
 
 fn without_sweeps() -> Settings {
-    Settings { sweep_every: Duration::from_hours(24 * 365), ..settings() }
+    Settings { sweep_interval: Duration::from_hours(24 * 365), ..settings() }
 }
 
 #[tokio::test(start_paused = true)]
@@ -73,7 +73,7 @@ async fn delayed_store_response_does_not_disable_expiry() {
 
 #[tokio::test(start_paused = true)]
 async fn sweep_runs_in_batches_and_resumes_after_failure() {
-    let (fixture, upstream, engine) = setup_with(Settings { sweep_batch: 2, ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(Settings { sweep_batch_size: 2, ..settings() }).await;
     for key in ["a", "b", "c", "d", "e"] {
         engine.run(upstream.call(key)).await;
     }

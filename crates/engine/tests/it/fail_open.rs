@@ -131,7 +131,7 @@ async fn cancelled_call_does_not_fail_open() {
 
 /// The response is not recorded, so asking the caller to retry would execute it again.
 #[tokio::test(start_paused = true)]
-async fn fail_open_ignores_answer_timeout() {
+async fn fail_open_ignores_response_timeout() {
     let (fixture, upstream, engine) = setup().await;
     fixture.store.fail_always(Op::Claim, Fault::NotApplied);
     let gate = Gate::default();

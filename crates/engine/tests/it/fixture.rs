@@ -79,12 +79,12 @@ impl Fixture {
 
 /// The built-in settings without the replay cache.
 pub(crate) fn settings() -> Settings {
-    Settings { cache_for: Duration::ZERO, ..Settings::default() }
+    Settings { replay_cache_ttl: Duration::ZERO, ..Settings::default() }
 }
 
 /// A policy whose waiters outlast `upstream_timeout`.
 pub(crate) fn long_wait_policy() -> Policy {
-    let timing = Timing { wait: Some(Duration::from_mins(30)), ..Timing::default() };
+    let timing = Timing { duplicate_wait: Some(Duration::from_mins(30)), ..Timing::default() };
     Policy { timing, ..Policy::default() }
 }
 
@@ -158,7 +158,7 @@ fn describe_shared(outcome: &SharedOutcome) -> String {
         SharedOutcome::InProgress => "in progress".to_owned(),
         SharedOutcome::Accepted { newly_queued: true } => "accepted".to_owned(),
         SharedOutcome::Accepted { newly_queued: false } => "already accepted".to_owned(),
-        SharedOutcome::Mismatch => "mismatch".to_owned(),
+        SharedOutcome::KeyReused => "mismatch".to_owned(),
         SharedOutcome::Unknown { recoverable: false } => "unknown".to_owned(),
         SharedOutcome::Unknown { recoverable: true } => "unknown, recoverable".to_owned(),
         SharedOutcome::NotExecuted => "not executed".to_owned(),

@@ -16,7 +16,7 @@ const SCOPE: &str = "scope-canary";
 async fn logs_contain_no_keys_or_scopes() {
     let (log, _guard) = Log::capture();
     let (fixture, upstream, engine) =
-        setup_with(Settings { record_retry: Duration::from_secs(1), ..Settings::default() }).await;
+        setup_with(Settings { record_retry_timeout: Duration::from_secs(1), ..Settings::default() }).await;
     let call = |suffix: &str| {
         let mut call = upstream.call(&format!("{KEY}-{suffix}"));
         call.identity = samples::identity(SCOPE, &format!("{KEY}-{suffix}"));

@@ -59,8 +59,8 @@ async fn different_request_executes_after_failed_claim() {
 async fn mismatch_is_rejected_in_every_state() {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
-    for cache_for in [std::time::Duration::ZERO, Settings::default().cache_for] {
-        let engine = fixture.node_with(Settings { cache_for, ..Settings::default() }).await;
+    for replay_cache_ttl in [std::time::Duration::ZERO, Settings::default().replay_cache_ttl] {
+        let engine = fixture.node_with(Settings { replay_cache_ttl, ..Settings::default() }).await;
         let cases = [
             ("completed", Behavior::COMPLETE),
             ("failed", Behavior::FAIL),
@@ -68,7 +68,7 @@ async fn mismatch_is_rejected_in_every_state() {
             ("unknown", Behavior::Disconnect),
         ];
         for (state, behavior) in cases {
-            let key = format!("{state}-{}", cache_for.as_secs());
+            let key = format!("{state}-{}", replay_cache_ttl.as_secs());
             upstream.push(behavior);
             engine.run(upstream.call(&key)).await;
             let runs = upstream.runs();

@@ -21,7 +21,7 @@ use crate::upstream::{Behavior, Upstream};
 async fn five_hundred_duplicates_execute_once() {
     let (_, upstream, engine) = setup().await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
-    let policy = Policy { max_waiters: 500, ..Policy::default() };
+    let policy = Policy { max_waiters_per_key: 500, ..Policy::default() };
     let calls = (0..500).map(|_| spawn(&engine, upstream.call_with_policy("k", policy.clone()))).collect();
     gate.reached().await;
     run_until_idle().await;

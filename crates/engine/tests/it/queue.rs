@@ -398,7 +398,7 @@ fn enqueue_in_scope(upstream: &Arc<Upstream>, scope: &str, key: &str) -> Call<u3
 /// Each request has two bytes, so the queue holds eight. One scope may fill seven eighths of it.
 #[tokio::test(start_paused = true)]
 async fn backlog_is_bounded_and_leaves_room_for_other_scopes() {
-    let settings = Settings { max_queued: 16, ..settings() };
+    let settings = Settings { max_queue_size: 16, ..settings() };
     let (fixture, upstream, engine) = setup_with(settings).await;
     // Pause the write of `k0`, to check that a request uses queue space before it is stored.
     let gate = fixture.store.hold_before(Op::Enqueue);
@@ -477,14 +477,14 @@ async fn node_that_was_paused_during_a_copy_accepts_nothing() {
 #[tokio::test(start_paused = true)]
 async fn unconfirmed_requeue_does_not_cancel_the_operation() {
     for fault in [Fault::ReplyLost, Fault::RequestLost] {
-        let record_retry = Duration::from_secs(1);
+        let record_retry_timeout = Duration::from_secs(1);
         let (fixture, upstream, engine) =
-            setup_with(Settings { record_retry, store_timeout: record_retry, ..settings() }).await;
+            setup_with(Settings { record_retry_timeout, store_timeout: record_retry_timeout, ..settings() }).await;
         upstream.push(Behavior::Refuse);
         fixture.store.fail_always(Op::Reschedule, fault.clone());
         assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted");
         spawn_workers(&engine, &upstream, Policy::default());
-        advance_time(2 * record_retry).await;
+        advance_time(2 * record_retry_timeout).await;
         assert!(fixture.store.calls(Op::Reschedule) > 1);
         fixture.store.heal(Op::Reschedule);
         advance_time(settings().lease).await;

@@ -40,7 +40,7 @@ async fn uncached_replay_queries_store() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn purge_reaches_other_nodes_within_cache_for() {
+async fn purge_reaches_other_nodes_within_replay_cache_ttl() {
     let (fixture, upstream, local) = setup_with(Settings::default()).await;
     let remote = fixture.node_with(Settings::default()).await;
     local.run(upstream.call("k")).await;
@@ -56,7 +56,7 @@ async fn purge_reaches_other_nodes_within_cache_for() {
 
 #[tokio::test(start_paused = true)]
 async fn cached_record_is_not_replayed_after_expiry() {
-    let settings = Settings { cache_for: Duration::from_mins(1), ..Settings::default() };
+    let settings = Settings { replay_cache_ttl: Duration::from_mins(1), ..Settings::default() };
     let (fixture, upstream, engine) = setup_with(settings).await;
     engine.run(upstream.call("k")).await;
     // Cache the record two seconds before its default lifetime of 48 hours ends.

@@ -28,7 +28,7 @@ async fn shutdown_drains_running_executions() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn drain_timeout_marks_executions_unknown() {
+async fn shutdown_timeout_marks_executions_unknown() {
     let (fixture, upstream, engine) = setup().await;
     let other = fixture.node().await;
     upstream.push(Behavior::Hang);
@@ -62,7 +62,7 @@ async fn released_lease_leaves_unrecorded_outcome_unknown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn drain_timeout_rejects_calls_awaiting_permit() {
+async fn shutdown_timeout_rejects_calls_awaiting_permit() {
     let (fixture, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
     upstream.push(Behavior::Hang);
     let hanging = spawn(&engine, upstream.call("a"));

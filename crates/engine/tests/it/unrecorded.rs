@@ -100,13 +100,14 @@ async fn retry_without_body_preserves_already_written_body() {
 
 #[tokio::test(start_paused = true)]
 async fn abandoned_outcome_becomes_unknown() {
-    let (fixture, upstream, engine) = setup_with(Settings { record_retry: Duration::from_mins(1), ..settings() }).await;
+    let (fixture, upstream, engine) =
+        setup_with(Settings { record_retry_timeout: Duration::from_mins(1), ..settings() }).await;
     fixture.store.fail_always(Op::RecordOutcome, Fault::NotApplied);
     assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     advance_time(Duration::from_secs(70)).await;
     let tries = fixture.store.calls(Op::RecordOutcome);
     advance_time(Duration::from_secs(70)).await;
-    assert_eq!(fixture.store.calls(Op::RecordOutcome), tries, "retries must stop after record_retry");
+    assert_eq!(fixture.store.calls(Op::RecordOutcome), tries, "retries must stop after record_retry_timeout");
     assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
     fixture.clock.advance(PAST_DEADLINE);
     assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
@@ -156,7 +157,7 @@ async fn late_outcome_is_recorded_without_takeover() {
 
 #[tokio::test(start_paused = true)]
 async fn first_write_finishes_when_retries_are_disabled() {
-    let (fixture, upstream, engine) = setup_with(Settings { record_retry: Duration::ZERO, ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(Settings { record_retry_timeout: Duration::ZERO, ..settings() }).await;
     let recording = fixture.store.hold_before(Op::RecordOutcome);
     let first = spawn(&engine, upstream.call("k"));
     recording.reached().await;

@@ -93,9 +93,9 @@ impl Upstream {
         self.call_with_policy(key, Policy::default())
     }
 
-    /// Unless `policy` sets `wait`, a duplicate gives up after one second, long before the original.
+    /// Unless `policy` sets `duplicate_wait`, a duplicate gives up after one second, long before the original.
     pub(crate) fn call_with_policy(self: &Arc<Self>, key: &str, mut policy: Policy) -> Call<u32> {
-        policy.timing.wait.get_or_insert(Duration::from_secs(1));
+        policy.timing.duplicate_wait.get_or_insert(Duration::from_secs(1));
         Call {
             identity: samples::identity("acc-1", key),
             fingerprint: fingerprint(1),

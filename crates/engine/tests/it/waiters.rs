@@ -32,7 +32,7 @@ async fn duplicate_times_out_after_wait() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn execution_continues_after_answer_timeout() {
+async fn execution_continues_after_response_timeout() {
     let (_, upstream, engine) = setup().await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
     assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
@@ -46,7 +46,7 @@ async fn execution_continues_after_answer_timeout() {
 async fn per_key_waiter_limit_is_enforced() {
     let (_, upstream, engine) = setup().await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
-    let policy = Policy { max_waiters: 3, ..Policy::default() };
+    let policy = Policy { max_waiters_per_key: 3, ..Policy::default() };
     let call = || spawn(&engine, upstream.call_with_policy("k", policy.clone()));
     let first = call();
     gate.reached().await;
@@ -61,7 +61,7 @@ async fn per_key_waiter_limit_is_enforced() {
 
 #[tokio::test(start_paused = true)]
 async fn global_waiter_limit_excludes_cancelled_waiters() {
-    let (_, upstream, engine) = setup_with(Settings { max_waiters_all: 2, ..settings() }).await;
+    let (_, upstream, engine) = setup_with(Settings { max_waiters_total: 2, ..settings() }).await;
     let gates = ["a", "b"].map(|_| upstream.push_gated(Behavior::COMPLETE));
     let firsts = vec![spawn(&engine, upstream.call("a")), spawn(&engine, upstream.call("b"))];
     run_until_idle().await;
@@ -115,7 +115,7 @@ async fn leader_drops_its_request_before_recording() {
 async fn call_without_permit_is_overloaded() {
     let (fixture, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
     let (running, gate) = start_gated(&engine, &upstream, upstream.call("a"), Behavior::COMPLETE).await;
-    let timing = Timing { answer_timeout: Duration::from_secs(3), ..Timing::default() };
+    let timing = Timing { response_timeout: Duration::from_secs(3), ..Timing::default() };
     let policy = Policy { timing, ..Policy::default() };
     assert_eq!(send(&engine, upstream.call_with_policy("b", policy)).await, "overloaded");
     assert!(fixture.snapshot("b").await.is_none());
@@ -126,7 +126,7 @@ async fn call_without_permit_is_overloaded() {
 
 #[tokio::test(start_paused = true)]
 async fn limits_can_change_during_execution() {
-    let narrow = Settings { max_inflight: 1, max_waiters_all: 0, ..settings() };
+    let narrow = Settings { max_inflight: 1, max_waiters_total: 0, ..settings() };
     let (fixture, upstream, engine) = setup_with(narrow).await;
     let gates = ["a", "b"].map(|_| upstream.push_gated(Behavior::COMPLETE));
     let a = spawn(&engine, upstream.call("a"));
@@ -136,7 +136,7 @@ async fn limits_can_change_during_execution() {
     run_until_idle().await;
     assert!(fixture.snapshot("b").await.is_none(), "there is only one permit");
 
-    engine.reconfigure(&Settings { max_inflight: 2, max_waiters_all: 1, ..narrow });
+    engine.reconfigure(&Settings { max_inflight: 2, max_waiters_total: 1, ..narrow });
     gates[1].reached().await;
     let waiter = spawn(&engine, upstream.call("a"));
     run_until_idle().await;
@@ -156,7 +156,7 @@ async fn limits_can_change_during_execution() {
 
 #[tokio::test(start_paused = true)]
 async fn new_sweep_interval_applies_immediately() {
-    let slow = Settings { sweep_every: Duration::from_hours(24), ..settings() };
+    let slow = Settings { sweep_interval: Duration::from_hours(24), ..settings() };
     let (fixture, upstream, engine) = setup_with(slow).await;
     run_until_idle().await;
     let timing = Timing { ttl: Duration::from_secs(1), ..Timing::default() };
@@ -165,7 +165,7 @@ async fn new_sweep_interval_applies_immediately() {
     fixture.clock.advance(Duration::from_secs(2));
     advance_time(Duration::from_mins(10)).await;
     assert!(fixture.snapshot("a").await.is_some(), "no sweep has run");
-    engine.reconfigure(&Settings { sweep_every: Duration::from_secs(1), ..slow });
+    engine.reconfigure(&Settings { sweep_interval: Duration::from_secs(1), ..slow });
     advance_time(Duration::from_secs(2)).await;
     assert!(fixture.snapshot("a").await.is_none());
 }
@@ -222,7 +222,7 @@ async fn one_scope_cannot_take_all_permits() {
 
 #[tokio::test(start_paused = true)]
 async fn one_scope_cannot_take_all_waiter_slots() {
-    let (_, upstream, engine) = setup_with(Settings { max_waiters_all: 4, ..settings() }).await;
+    let (_, upstream, engine) = setup_with(Settings { max_waiters_total: 4, ..settings() }).await;
     let gates = ["acc-1", "acc-2"].map(|_| upstream.push_gated(Behavior::COMPLETE));
     // Each scope sends one call that executes and four duplicates. The first scope gets three of
     // the four waiter slots.

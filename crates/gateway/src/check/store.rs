@@ -2,7 +2,7 @@
 //!
 //! The checks first test the backend and the optional `redis_lock` server. They then open
 //! the store without migrating it, and compare the protection that it offers against a second execution
-//! with each route's `require` setting (see `docs/concepts/guarantees.md`).
+//! with each route's `min_guarantee` setting (see `docs/concepts/guarantees.md`).
 
 use std::io;
 use std::path::Path;
@@ -21,8 +21,8 @@ use crate::guarantees::{check_requirements, guarantee_levels};
 use crate::store_factory;
 
 // The identifiers of two checks in the output of `oncekey check --json`.
-const PERMISSIONS_CHECK: &str = "store rights";
-const GUARANTEE_CHECK: &str = "promise";
+const PERMISSIONS_CHECK: &str = "permissions";
+const GUARANTEE_CHECK: &str = "guarantee";
 
 /// Clock skew between this machine and the store above which `check` warns.
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
@@ -30,7 +30,7 @@ const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
 /// Runs all checks on the configured store.
 ///
 /// Each backend's check returns the guarantee to expect, or `None` if the store is unusable. That
-/// lets `require` be checked before the first start, when the store cannot be opened yet.
+/// lets `min_guarantee` be checked before the first start, when the store cannot be opened yet.
 pub(super) async fn check(config: &Config, report: &mut Report) {
     let expected = match &config.store.url {
         StoreUrl::Memory => {
@@ -279,7 +279,7 @@ async fn check_sql_functions(config: &StoreConfig, report: &mut Report) {
     }
 }
 
-/// Reports the guarantee levels of the store and routes, and checks them against `require`.
+/// Reports the guarantee levels of the store and routes, and checks them against `min_guarantee`.
 fn check_guarantee(result: Result<Guarantee, StoreError>, config: &Config, report: &mut Report) {
     let guarantee = match result {
         Ok(guarantee) => guarantee.assume(config.store.assume_guarantee),
@@ -291,7 +291,7 @@ fn check_guarantee(result: Result<Guarantee, StoreError>, config: &Config, repor
         report.warn(GUARANTEE_CHECK, limit, None);
     }
     if let Err(error) = check_requirements(&config.routes, &guarantee) {
-        report.fail(GUARANTEE_CHECK, ErrorKind::Config, error, "change the limiting setting, or lower `require`");
+        report.fail(GUARANTEE_CHECK, ErrorKind::Config, error, "change the limiting setting, or lower `min_guarantee`");
     }
 }
 

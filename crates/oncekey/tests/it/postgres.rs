@@ -58,8 +58,10 @@ async fn waiting_duplicates_do_not_block_other_requests() {
     let pool = PgPoolOptions::new().max_connections(POOL_SIZE).connect(&server.url(&database)).await.unwrap();
 
     // The duplicates must not time out.
-    let route =
-        Route::post("/orders").transactional().wait(TEST_TIMEOUT).policy(|policy| policy.max_waiters = usize::MAX);
+    let route = Route::post("/orders")
+        .transactional()
+        .duplicate_wait(TEST_TIMEOUT)
+        .policy(|policy| policy.max_waiters_per_key = usize::MAX);
     let oncekey =
         Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id")).route(route).build().await.unwrap();
     let signals =

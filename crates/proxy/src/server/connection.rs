@@ -59,9 +59,9 @@ pub struct ServerOptions {
     /// Maximum number of headers per request.
     pub max_headers: usize,
     /// Timeout for reading a request head, measured from its first byte.
-    pub head_timeout: Duration,
+    pub header_read_timeout: Duration,
     /// Maximum time between two chunks of a request body.
-    pub body_timeout: Duration,
+    pub body_read_timeout: Duration,
     /// Maximum time that writing a response may stall.
     pub write_timeout: Duration,
     /// Maximum time a connection stays open without a request.
@@ -125,7 +125,7 @@ impl<S: HttpService> Server<S> {
             Protocol::Http2 => true,
             Protocol::Detect => {
                 // No request has started, so there is nothing to shut down gracefully or to wait for.
-                let signals = self.close_signals(Some(self.options.head_timeout), Duration::ZERO);
+                let signals = self.close_signals(Some(self.options.header_read_timeout), Duration::ZERO);
                 match drive(pin!(socket.begins_with_preface()), |_| {}, &activity, signals).await {
                     Some(Ok(has_preface)) => has_preface,
                     Some(Err(_)) | None => return,
@@ -173,7 +173,7 @@ impl<S: HttpService> Server<S> {
             http.max_headers(self.options.max_headers);
         }
         let mut http = Box::pin(http.serve_connection(TokioIo::new(socket), service).with_upgrades());
-        let signals = self.close_signals(Some(self.options.head_timeout), SHUTDOWN_TIMEOUT);
+        let signals = self.close_signals(Some(self.options.header_read_timeout), SHUTDOWN_TIMEOUT);
         // Ignore client errors such as a malformed head or a disconnect. hyper has already
         // responded where possible.
         let shutdown = http1::UpgradeableConnection::graceful_shutdown;
@@ -220,8 +220,8 @@ impl<S: HttpService> Server<S> {
     }
 
     fn dispatcher(&self, extensions: Extensions) -> Arc<Dispatcher<S>> {
-        let ServerOptions { body_timeout, max_headers, .. } = self.options;
-        Arc::new(Dispatcher { handler: self.handler.clone(), extensions, body_timeout, max_headers })
+        let ServerOptions { body_read_timeout, max_headers, .. } = self.options;
+        Arc::new(Dispatcher { handler: self.handler.clone(), extensions, body_read_timeout, max_headers })
     }
 
     fn close_signals(&self, head: Option<Duration>, shutdown: Duration) -> CloseSignals<'_> {

@@ -30,7 +30,7 @@ use super::validate;
 const MAX_DRAIN_BYTES: u64 = 64 * 1024;
 
 /// Maximum time that draining may delay the response.
-const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Dispatches the requests of one connection. Each request is boxed so that it does not enlarge the
 /// futures that it passes through.
@@ -39,7 +39,7 @@ pub(super) struct Dispatcher<S> {
     /// Client information added to every request.
     pub(super) extensions: Extensions,
     /// Maximum time between two chunks of a request body.
-    pub(super) body_timeout: Duration,
+    pub(super) body_read_timeout: Duration,
     pub(super) max_headers: usize,
 }
 
@@ -132,7 +132,8 @@ impl<S: HttpService> Dispatcher<S> {
         let upgrade = request.extensions().get::<OnUpgrade>().cloned();
         request.extensions_mut().extend(self.extensions.clone());
         let errors = handler.errors.for_request(&request);
-        let request = Box::new(request.map(|incoming| ClientBody::new(incoming, version, state, self.body_timeout)));
+        let request =
+            Box::new(request.map(|incoming| ClientBody::new(incoming, version, state, self.body_read_timeout)));
         let output = call_when_ready(handler.service.clone(), request).await;
         let body_failed = has_body && state.has_body_failed();
         let response =
@@ -196,7 +197,7 @@ async fn drain_body(unread: Option<UnreadBody>, awaits_continue: bool) -> bool {
         }
         true
     };
-    Box::pin(tokio::time::timeout(DRAIN_TIMEOUT, drain)).await.unwrap_or(false)
+    Box::pin(tokio::time::timeout(SHUTDOWN_TIMEOUT, drain)).await.unwrap_or(false)
 }
 
 /// Converts a service error to a problem response. This only applies to requests without a key,

@@ -126,8 +126,8 @@ fn options() -> ServerOptions {
         max_streams: 100,
         max_header_bytes: 16 * 1024,
         max_headers: 100,
-        head_timeout: Duration::from_mins(1),
-        body_timeout: Duration::from_mins(1),
+        header_read_timeout: Duration::from_mins(1),
+        body_read_timeout: Duration::from_mins(1),
         write_timeout: Duration::from_mins(1),
         idle_timeout: Duration::from_mins(1),
     }

@@ -43,7 +43,7 @@ impl ListenerTls {
         let sources = Sources {
             cert: Some(Source::new("tls.cert", &config.cert)),
             key: Some(Source::new("tls.key", &config.key)),
-            ca: config.client_ca.as_deref().map(|path| Source::new("client_cert.ca", path)),
+            ca: config.client_ca.as_deref().map(|path| Source::new("tls.client_ca", path)),
         };
         let (reloadable, warnings) = Reloadable::load(sources, server_config)?;
         Ok((Self(reloadable), warnings))

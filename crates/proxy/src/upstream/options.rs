@@ -30,7 +30,7 @@ pub struct UpstreamOptions {
     /// Response head timeout for unprotected requests. A client's EOF does not cancel a request, so
     /// nothing else would end the wait for a hung upstream. For keyed requests, the caller enforces
     /// the route's timeout.
-    pub head_timeout: Duration,
+    pub header_read_timeout: Duration,
     /// Maximum number of idle HTTP/1.1 connections per address.
     pub max_idle: usize,
     /// Maximum number of HTTP/2 connections per address, counted separately for keyed and unprotected
@@ -54,7 +54,7 @@ impl UpstreamOptions {
             http: HttpVersion::Auto,
             idle_timeout: Duration::from_secs(1),
             connect_timeout: Duration::from_secs(5),
-            head_timeout: Duration::from_mins(10),
+            header_read_timeout: Duration::from_mins(10),
             max_idle: 512,
             max_connections: 512,
             // By default, gRPC servers allow one PING every five minutes.

@@ -49,7 +49,11 @@ async fn grant_transactional(store: &PostgresStore, key: &str) -> Claim {
 }
 
 fn policy() -> RecordingPolicy {
-    RecordingPolicy { max_response: 8, drop_headers: vec![HeaderName::from_static("x-secret")], ..Default::default() }
+    RecordingPolicy {
+        max_response_size: 8,
+        drop_headers: vec![HeaderName::from_static("x-secret")],
+        ..Default::default()
+    }
 }
 
 /// Returns the claim's header value as an SQL literal.
@@ -151,7 +155,7 @@ async fn invalid_calls_are_rejected() {
             "{arguments}"
         );
     }
-    // The claim contains `max_response`. Raising it from 8 to 9 bytes invalidates the claim's hash.
+    // The claim contains `max_response_size`. Raising it from 8 to 9 bytes invalidates the claim's hash.
     let altered = claim_literal(&claim).replace(":8:", ":9:");
     assert_eq!(call(&db, &format!("{altered}, 201, '{{}}', 'too large', true")).await.unwrap_err(), STALE_CLAIM);
 

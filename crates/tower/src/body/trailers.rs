@@ -27,7 +27,7 @@ where
     })
 }
 
-/// Returns the size in bytes that counts toward `max_response`.
+/// Returns the size in bytes that counts toward `max_response_size`.
 pub(crate) fn len(trailers: &HeaderMap) -> u64 {
     trailers.iter().map(|(name, value)| (name.as_str().len() + value.len()) as u64).sum()
 }

@@ -81,7 +81,7 @@ pub(crate) fn read_body_key(
     body: &[u8],
     route: &Route,
 ) -> Result<Option<(Key, SentKey)>, Problem> {
-    let max = route.max_request;
+    let max = route.max_request_size;
     if body.len() as u64 > max {
         return Err(Problem::body_too_large(max));
     }

@@ -136,14 +136,14 @@ impl<S: InnerService> Executor<S> {
         FailOpenResult::Responded(original_response(head, ResponseBody::streaming(body)))
     }
 
-    /// Buffers a response body until it ends, fails, or exceeds `max_response` or the memory budget.
+    /// Buffers a response body until it ends, fails, or exceeds `max_response_size` or the memory budget.
     async fn buffer_body(
         &self,
         response_head: &ResponseHead,
         body: &mut (impl InnerBody + Unpin),
         deadline: Instant,
     ) -> Buffered {
-        let max = response_head.context.policy.recording.max_response;
+        let max = response_head.context.policy.recording.max_response_size;
         let exact = body.size_hint().exact();
         let mut permit = None;
         if let Some(exact) = exact
@@ -217,10 +217,10 @@ impl<S: InnerService> Executor<S> {
     }
 }
 
-/// Waits up to `answer_timeout` for the service to be ready. The service has not been called yet,
+/// Waits up to `response_timeout` for the service to be ready. The service has not been called yet,
 /// so a failure proves that nothing executed.
 async fn wait_ready(service: &mut impl InnerService, timing: &Timing) -> Result<(), NotExecuted> {
-    match timeout(timing.answer_timeout, service.ready()).await {
+    match timeout(timing.response_timeout, service.ready()).await {
         Ok(Ok(_)) => Ok(()),
         Ok(Err(error)) => {
             let error = error.into();
@@ -246,7 +246,7 @@ pub(crate) fn should_stream(recording: &RecordingPolicy, headers: &HeaderMap, bo
     let media_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let is_event_stream =
         media_type.split(';').next().is_some_and(|name| name.trim().eq_ignore_ascii_case("text/event-stream"));
-    recording.stream || body.size_hint().lower() > recording.max_response || is_event_stream
+    recording.stream || body.size_hint().lower() > recording.max_response_size || is_event_stream
 }
 
 /// Returns whether a response head shows that the request had no effect, even if the body is truncated
@@ -378,14 +378,14 @@ impl ResponseHead {
         }
     }
 
-    /// Streams the response, and records its body if it ends within `max_response`.
+    /// Streams the response, and records its body if it ends within `max_response_size`.
     fn into_captured_stream(
         self,
         body: impl InnerBody,
         pool: MemoryPool,
         deadline: Instant,
     ) -> ExecutionResult<Response<ResponseBody>> {
-        let max = self.context.policy.recording.max_response;
+        let max = self.context.policy.recording.max_response_size;
         if body.size_hint().lower() > max {
             return self.into_streaming(BufferedPrefix::default(), body, deadline);
         }

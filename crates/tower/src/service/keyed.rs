@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use http::{Request, Response, request};
 use oncekey_core::fingerprint::decode_buffer_size;
-use oncekey_core::policy::{OnStoreError, ResponseClass};
+use oncekey_core::policy::ResponseClass;
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Fingerprint, Identity, Key, RecordId, RecordedResponse, Scope};
@@ -185,8 +185,8 @@ impl RequestContext {
         scope: ScopeId,
     ) -> Result<BufferedRequest, Problem> {
         let route = self.route();
-        let read_timeout = route.policy.timing.answer_timeout;
-        let max = route.max_request;
+        let read_timeout = route.policy.timing.response_timeout;
+        let max = route.max_request_size;
         let limits = BodyLimits { max, decoding: decode_buffer_size(&head.headers, max) };
         let new_permit = || self.shared.budget.requests.for_scope(scope).empty_permit();
         let (body, decode_permit) = buffer::read(body, limits, new_permit, read_timeout).await?;
@@ -203,7 +203,7 @@ impl RequestContext {
     ) -> Response<ResponseBody> {
         let BufferedRequest { head, body, decode_bytes, decode_permit } = request;
         let route = self.route();
-        let max = route.max_request;
+        let max = route.max_request_size;
         if self.is_grpc
             && let Some(problem) = grpc::check_single_message(&body.bytes)
         {
@@ -272,7 +272,7 @@ impl RequestContext {
             CallOutcome::Executed { original, class: ResponseClass::Released } => {
                 self.shared.redirects.remember(request_id, path, original, &route.policy.recording);
             }
-            CallOutcome::Shared(SharedOutcome::Mismatch) => {
+            CallOutcome::Shared(SharedOutcome::KeyReused) => {
                 if let Some(response) = self.shared.redirects.get(request_id) {
                     result = CallOutcome::Shared(SharedOutcome::Replayed { response, waited: false, retryable: false });
                 }
@@ -329,7 +329,7 @@ impl RequestContext {
             request,
             timer: execution_timer,
         });
-        let fail_open = (policy.on_store_error == OnStoreError::Open).then(|| -> FailOpenHandler<_> {
+        let fail_open = policy.fail_open.then(|| -> FailOpenHandler<_> {
             let executor = Arc::clone(&executor);
             Arc::new(move || Box::pin(Arc::clone(&executor).execute_fail_open()))
         });
@@ -381,12 +381,12 @@ impl RequestContext {
                 return (outcome, response);
             }
             CallOutcome::FailOpen(result) => {
-                return (OutcomeLabel::Unguarded, self.fail_open_response(result, sent_key));
+                return (OutcomeLabel::FailOpen, self.fail_open_response(result, sent_key));
             }
             CallOutcome::Shared(SharedOutcome::InProgress | SharedOutcome::Accepted { .. }) => {
                 (OutcomeLabel::InProgress, Problem::new(Code::InProgress))
             }
-            CallOutcome::Shared(SharedOutcome::Mismatch) => (OutcomeLabel::Mismatch, Problem::new(Code::KeyReused)),
+            CallOutcome::Shared(SharedOutcome::KeyReused) => (OutcomeLabel::Mismatch, Problem::new(Code::KeyReused)),
             CallOutcome::Shared(SharedOutcome::Unknown { recoverable: true }) => {
                 (OutcomeLabel::Unknown, Problem::recoverable_unknown())
             }
@@ -500,7 +500,7 @@ pub(crate) fn resume(
     let route = shared.routes.get(route_index);
     let forwarded = forwarded_key_headers(&route.forward_key_as, &record.identity);
     let body = BufferedBody { bytes: body, permit: None };
-    let request = Arc::new(KeyedRequest { head: Box::new(head), body, max_decoded: route.max_request, forwarded });
+    let request = Arc::new(KeyedRequest { head: Box::new(head), body, max_decoded: route.max_request_size, forwarded });
     let context = RequestContext { shared: Arc::clone(shared), route_index, is_grpc: false, span: RequestSpan::none() };
     let timers = context.metrics().stopwatches();
     Ok(context.build_call(inner, request, record.identity.clone(), record.fingerprint.clone(), timers))

@@ -289,10 +289,10 @@ fn extract_scopes<'a>(
     }
 }
 
-/// Returns the `Prefer: wait` duration (RFC 7240), capped at `answer_timeout`.
+/// Returns the `Prefer: wait` duration (RFC 7240), capped at `response_timeout`.
 fn preferred_wait(headers: &HeaderMap, route: &Route) -> Option<Duration> {
     let seconds = preference(headers, "wait")?.parse().ok()?;
-    Some(Duration::from_secs(seconds).min(route.policy.timing.answer_timeout))
+    Some(Duration::from_secs(seconds).min(route.policy.timing.response_timeout))
 }
 
 /// Builds the 404 response. It is also used for another scope's operation, which must be

@@ -185,7 +185,7 @@ impl RequestCopy {
         head.method = request.method.clone();
         head.uri = original_uri(request).clone();
         head.headers = request.headers.clone();
-        let buffer = BodyBuffer::new(None, context.route().max_request);
+        let buffer = BodyBuffer::new(None, context.route().max_request_size);
         Self { context, key, head, buffer, permit: None, exact: size.exact(), min: size.lower() }
     }
 
@@ -194,7 +194,7 @@ impl RequestCopy {
     }
 
     fn push(&mut self, chunk: &[u8]) -> Result<(), Skipped> {
-        let max = self.context.route().max_request;
+        let max = self.context.route().max_request_size;
         let len = self.buffer.len() + chunk.len() as u64;
         if len.max(self.min) > max {
             return Err(Skipped::Rejected(Code::BodyTooLarge));
@@ -233,7 +233,7 @@ impl RequestCopy {
         // A large request may wait for its turn to be fingerprinted. Charge its headers too, or a
         // backlog of requests with large headers could exceed the budget.
         let header_bytes: usize = head.headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
-        let decode_bytes = decode_buffer_size(&head.headers, route.max_request);
+        let decode_bytes = decode_buffer_size(&head.headers, route.max_request_size);
         let decode_permit = context.reserve(decode_bytes + header_bytes as u64)?;
         let identity = match key {
             ObservedKey::Known(identity) => identity,
@@ -245,7 +245,7 @@ impl RequestCopy {
         let request = Arc::new(KeyedRequest {
             head: Box::new(head),
             body: BufferedBody { bytes, permit },
-            max_decoded: route.max_request,
+            max_decoded: route.max_request_size,
             forwarded: Vec::new(),
         });
         let fingerprint =

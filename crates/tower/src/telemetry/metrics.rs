@@ -35,8 +35,10 @@ pub(crate) enum OutcomeLabel {
     Rejected,
     /// The request matched a route but had no key.
     NoKey,
-    /// The request matched no route, or failed open because the store was unavailable.
-    Unguarded,
+    /// The request matched no route. Only counted for the route `-`.
+    Unmatched,
+    /// The request was forwarded without a claim because the store was unavailable.
+    FailOpen,
     /// The store failed.
     StoreError,
 }
@@ -53,7 +55,7 @@ impl OutcomeLabel {
         Self::Failed,
         Self::Rejected,
         Self::NoKey,
-        Self::Unguarded,
+        Self::FailOpen,
         Self::StoreError,
     ];
 
@@ -69,7 +71,8 @@ impl OutcomeLabel {
             Self::Failed => "failed",
             Self::Rejected => "rejected",
             Self::NoKey => "no_key",
-            Self::Unguarded => "unguarded",
+            Self::Unmatched => "unmatched",
+            Self::FailOpen => "fail_open",
             Self::StoreError => "store_error",
         }
     }
@@ -137,7 +140,7 @@ impl RouteMetrics {
     pub(crate) fn unprotected() -> Self {
         Self {
             route: "-".to_owned(),
-            requests: vec![(OutcomeLabel::Unguarded, request_counter("-", OutcomeLabel::Unguarded.label()))],
+            requests: vec![(OutcomeLabel::Unmatched, request_counter("-", OutcomeLabel::Unmatched.label()))],
             shadow: Vec::new(),
             problems: Vec::new(),
             wait: Histogram::noop(),

@@ -23,11 +23,11 @@ struct Count {
 /// The estimated mismatch count of one scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct ScopeMismatches {
+pub struct ScopeKeyReuse {
     /// The scope.
     pub scope: Scope,
     /// An upper bound. The actual count is lower by at most `max_overcount`.
-    pub mismatches: u64,
+    pub count: u64,
     /// The part of the count that was inherited from an evicted scope.
     pub max_overcount: u64,
 }
@@ -53,17 +53,17 @@ impl MismatchTracker {
     }
 
     /// Returns up to `limit` scopes in descending order of mismatches.
-    pub(crate) fn top(&self, limit: usize) -> Vec<ScopeMismatches> {
+    pub(crate) fn top(&self, limit: usize) -> Vec<ScopeKeyReuse> {
         let counts = self.0.lock().clone();
         let mut scopes: Vec<_> = counts
             .into_iter()
-            .map(|(scope, Count { mismatches, inherited })| ScopeMismatches {
+            .map(|(scope, Count { mismatches, inherited })| ScopeKeyReuse {
                 scope,
-                mismatches,
+                count: mismatches,
                 max_overcount: inherited,
             })
             .collect();
-        scopes.sort_by(|a, b| b.mismatches.cmp(&a.mismatches).then_with(|| a.scope.value().cmp(b.scope.value())));
+        scopes.sort_by(|a, b| b.count.cmp(&a.count).then_with(|| a.scope.value().cmp(b.scope.value())));
         scopes.truncate(limit);
         scopes
     }
@@ -91,10 +91,7 @@ mod tests {
         let heaviest = &top[0];
         assert_eq!(heaviest.scope, scope(7));
         let actual = 1001;
-        assert!(
-            heaviest.mismatches >= actual && heaviest.mismatches - heaviest.max_overcount <= actual,
-            "{heaviest:?}"
-        );
+        assert!(heaviest.count >= actual && heaviest.count - heaviest.max_overcount <= actual, "{heaviest:?}");
     }
 
     #[test]
@@ -103,7 +100,7 @@ mod tests {
         for number in [1, 2, 2, 3, 3, 3] {
             mismatches.record(&scope(number));
         }
-        let top: Vec<_> = mismatches.top(2).into_iter().map(|entry| (entry.scope, entry.mismatches)).collect();
+        let top: Vec<_> = mismatches.top(2).into_iter().map(|entry| (entry.scope, entry.count)).collect();
         assert_eq!(top, [(scope(3), 3), (scope(2), 2)]);
     }
 }

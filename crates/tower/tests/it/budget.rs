@@ -105,7 +105,7 @@ async fn stalled_body_times_out_and_releases_memory() {
 
 #[tokio::test(start_paused = true)]
 async fn oversized_chunked_body_is_rejected_early() {
-    let harness = Setup::with_route(orders().max_request(5)).start(Upstream::counting()).await;
+    let harness = Setup::with_route(orders().max_request_size(5)).start(Upstream::counting()).await;
     assert_eq!(harness.send(post("five").body(chunked([b"ab", b"cde"])).unwrap()).await.status(), 201);
     let oversized = from_chunks([Ok("abc".into()), Ok("def".into()), Err("must not be read")]);
     assert_eq!(problem(&harness.send(post("k").body(oversized).unwrap()).await), Some("body-too-large"));
@@ -159,8 +159,8 @@ async fn response_without_memory_is_delivered_unstored() {
             Response::builder().status(201).body(body).unwrap()
         };
         // The response waits for memory for five minutes, half of `upstream_timeout`. With a shorter
-        // `answer_timeout`, the client would get `in-progress` instead of the response.
-        let setup = Setup::with_policy(|policy| policy.timing.answer_timeout = 6 * MINUTE);
+        // `response_timeout`, the client would get `in-progress` instead of the response.
+        let setup = Setup::with_policy(|policy| policy.timing.response_timeout = 6 * MINUTE);
         let harness = Setup { budget: SMALL_BUDGET, ..setup }.start(Upstream::respond_with(respond)).await;
         let stuck = harness.head(order("stuck")).await;
         let response = harness.send(order("k")).await;
@@ -212,8 +212,9 @@ async fn replays_of_same_body_share_permit() {
 #[tokio::test(start_paused = true)]
 async fn buffered_prefix_holds_memory_until_sent() {
     // Responses get 200 KiB. The first response has no declared length, so its first chunk reserves all
-    // of `max_response`. Its second chunk exceeds that limit and forces the switch to streaming.
-    let setup = Setup { budget: 600 * 1024, ..Setup::with_policy(|policy| policy.recording.max_response = 150 * 1024) };
+    // of `max_response_size`. Its second chunk exceeds that limit and forces the switch to streaming.
+    let setup =
+        Setup { budget: 600 * 1024, ..Setup::with_policy(|policy| policy.recording.max_response_size = 150 * 1024) };
     let chunks = || Response::new(from_chunks([100, 100].map(|kib| Ok(Bytes::from(vec![7; kib * KIB])))));
     let upstream =
         Upstream::new(

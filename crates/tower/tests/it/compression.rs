@@ -1,6 +1,6 @@
 //! Compressed requests are fingerprinted after decoding and forwarded unchanged.
 //!
-//! Until it is fingerprinted, a compressed request also reserves `max_request` bytes for decoding.
+//! Until it is fingerprinted, a compressed request also reserves `max_request_size` bytes for decoding.
 //! Requests get two thirds of the memory budget, and one scope may use three quarters of that. Bodies
 //! of up to 64 KiB are not charged.
 
@@ -55,7 +55,7 @@ async fn undecodable_body_is_fingerprinted_raw() {
 async fn oversized_decoded_body_is_rejected_without_claim() {
     // The larger limit makes the layer decode the body on the blocking thread pool.
     for max in [100 * KIB, 1000 * KIB] {
-        let harness = Setup::with_route(orders().max_request(max as u64)).start(Upstream::counting()).await;
+        let harness = Setup::with_route(orders().max_request_size(max as u64)).start(Upstream::counting()).await;
         let body_decoding_to = |size: usize| gzip(vec![b' '; size], 6);
         let response = harness.send(json_request("k", "gzip", body_decoding_to(max + 1))).await;
         assert_eq!((response.status().as_u16(), problem(&response)), (413, Some("body-too-large")), "{max}");
@@ -67,9 +67,9 @@ async fn oversized_decoded_body_is_rejected_without_claim() {
     }
 }
 
-/// Allows `kib` KiB of buffered requests, with a `max_request` of 150 KiB.
+/// Allows `kib` KiB of buffered requests, with a `max_request_size` of 150 KiB.
 async fn with_request_budget(kib: usize, upstream: Upstream) -> Harness {
-    let setup = Setup::with_route(orders().max_request(150 * KIB as u64));
+    let setup = Setup::with_route(orders().max_request_size(150 * KIB as u64));
     Setup { budget: (kib * KIB / 2 * 3) as u64, ..setup }.start(upstream).await
 }
 

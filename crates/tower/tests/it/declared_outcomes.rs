@@ -130,7 +130,7 @@ async fn truncation_without_definite_outcome_is_unknown() {
 async fn streamed_503_declared_completed_is_not_in_progress() {
     let streaming = |policy: &mut Policy| {
         trust_outcome(policy);
-        policy.recording.max_response = 1;
+        policy.recording.max_response_size = 1;
     };
     let upstream = Upstream::respond_with(|| response_with_outcome(503, &["completed"], full("upstream")));
     let harness = Setup::with_policy(streaming).start(upstream).await;

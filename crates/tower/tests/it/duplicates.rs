@@ -33,7 +33,7 @@ async fn concurrent_duplicates_execute_once() {
 #[tokio::test(start_paused = true)]
 async fn duplicate_waits_as_long_as_the_original_by_default() {
     let (gate, upstream) = gated(|_| Ok(created("late")));
-    let harness = Setup::with_policy(|policy| policy.timing.answer_timeout = 2 * MINUTE).start(upstream).await;
+    let harness = Setup::with_policy(|policy| policy.timing.response_timeout = 2 * MINUTE).start(upstream).await;
     let _first = harness.spawn(order("k"));
     run_pending_tasks().await;
     let start = Instant::now();
@@ -49,7 +49,8 @@ async fn duplicate_waits_as_long_as_the_original_by_default() {
 #[tokio::test(start_paused = true)]
 async fn duplicate_and_original_have_separate_timeouts() {
     let (gate, upstream) = gated(|_| Ok(created("late")));
-    let harness = Setup::with_policy(|policy| policy.timing.wait = Some(Duration::from_secs(3))).start(upstream).await;
+    let harness =
+        Setup::with_policy(|policy| policy.timing.duplicate_wait = Some(Duration::from_secs(3))).start(upstream).await;
     let start = Instant::now();
     let first = harness.spawn(order("k"));
     run_pending_tasks().await;
@@ -63,9 +64,9 @@ async fn duplicate_and_original_have_separate_timeouts() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn duplicate_over_max_waiters_returns_immediately() {
+async fn duplicate_over_max_waiters_per_key_returns_immediately() {
     let (gate, upstream) = gated(|_| Ok(created("once")));
-    let harness = Setup::with_policy(|policy| policy.max_waiters = 1).start(upstream).await;
+    let harness = Setup::with_policy(|policy| policy.max_waiters_per_key = 1).start(upstream).await;
     let (first, waiter) = (harness.spawn(order("k")), harness.spawn(order("k")));
     run_pending_tasks().await;
     let start = Instant::now();
@@ -143,8 +144,10 @@ fn large_request() -> http::Request<TestBody> {
 async fn waiter_holds_no_body() {
     let (gate, upstream) = gated(|_| Ok(created("once")));
     // The budget fits two bodies: the first request's and one being read.
-    let setup =
-        Setup { budget: 4 * 1024 * 1024 + 4096, ..Setup::with_policy(|policy| policy.timing.wait = Some(MINUTE)) };
+    let setup = Setup {
+        budget: 4 * 1024 * 1024 + 4096,
+        ..Setup::with_policy(|policy| policy.timing.duplicate_wait = Some(MINUTE))
+    };
     let harness = setup.start(upstream).await;
     let clients: Vec<_> = (0..20).map(|_| harness.spawn(large_request())).collect();
     run_pending_tasks().await;

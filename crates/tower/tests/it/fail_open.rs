@@ -1,10 +1,9 @@
-//! Requests with `on_store_error = "open"` while the store is unavailable.
+//! Requests with `fail_open = true` while the store is unavailable.
 //!
 //! Such a request *fails open*: it is forwarded without a claim or a record. Its response has
 //! the `Oncekey-Unguarded` header.
 
 use http::{HeaderName, Request, Response};
-use oncekey_core::policy::OnStoreError;
 use oncekey_engine::{Attempt, NotExecuted};
 use oncekey_store_test::{Fault, Op};
 
@@ -12,8 +11,7 @@ use crate::bodies::full;
 use crate::harness::*;
 
 async fn with_store_down(upstream: Upstream) -> Harness {
-    let route =
-        orders().on_store_error(OnStoreError::Open).forward_key_as([HeaderName::from_static("idempotence-key")]);
+    let route = orders().fail_open(true).forward_key_as([HeaderName::from_static("idempotence-key")]);
     let harness = Setup::with_route(route).start(upstream).await;
     harness.store.fail_always(Op::Claim, Fault::NotApplied);
     harness
@@ -34,7 +32,7 @@ async fn fails_open_until_store_recovers() {
         assert!(!replayed(&response));
         assert!(header_values(&response, "Oncekey-Operation-Id").is_empty(), "no record, no id");
     }
-    assert_eq!(harness.take_counts(), (orders_counts([("unguarded", 2)]), Counts::new()));
+    assert_eq!(harness.take_counts(), (orders_counts([("fail_open", 2)]), Counts::new()));
     harness.store.heal(Op::Claim);
     let response = harness.send(order("\"k\"")).await;
     assert_eq!((response.body().as_ref(), unguarded_header(&response)), (&b"run 3"[..], vec![]));
@@ -97,7 +95,7 @@ async fn upstream_error_returns_problem_with_unguarded_header() {
         assert_eq!((problem(&response), unguarded_header(&response)), (Some(code), vec!["store-unavailable"]));
         assert_eq!(header_values(&response, "Idempotency-Key"), ["k"]);
         let (requests, problems) = harness.take_counts();
-        assert_eq!(requests, orders_counts([("unguarded", 1)]));
+        assert_eq!(requests, orders_counts([("fail_open", 1)]));
         assert_eq!(problems, orders_counts([(code, 1)]));
     }
     assert_eq!(harness.runs(), 2);

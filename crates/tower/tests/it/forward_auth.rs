@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use http::{HeaderMap, Request, Response, request};
 use http_body_util::BodyExt;
-use oncekey_core::policy::OnStoreError;
 use oncekey_core::problem::Profile;
 use oncekey_tower::{AsyncMode, BuildError, ForwardAuth, RequestBody, Route, ScopeExtractor};
 use parking_lot::Mutex;
@@ -69,7 +68,7 @@ async fn scope_survives_token_refresh_and_cannot_be_forged() {
 
 #[tokio::test(start_paused = true)]
 async fn unauthenticated_request_neither_replays_nor_executes() {
-    let (harness, _) = start(orders().on_store_error(OnStoreError::Open)).await;
+    let (harness, _) = start(orders().fail_open(true)).await;
     harness.send(with_token(post("used"), "ann.1")).await;
     for (token, status, code) in [
         ("401", 401, None),

@@ -30,8 +30,11 @@ impl Harness {
 
     async fn with_route(route: Route, handler: Handler) -> Self {
         let store = Arc::new(MemoryStore::default());
-        let oncekey =
-            Oncekey::builder(store.clone(), account_scope()).route(route.wait(Duration::ZERO)).build().await.unwrap();
+        let oncekey = Oncekey::builder(store.clone(), account_scope())
+            .route(route.duplicate_wait(Duration::ZERO))
+            .build()
+            .await
+            .unwrap();
         let shop = Shop::new(handler);
         let client = shop.clone().serve(oncekey.layer()).await;
         Self { client, shop, store, oncekey }
@@ -176,7 +179,7 @@ async fn ambiguous_statuses_leave_outcome_unknown() {
 
 #[tokio::test]
 async fn problems_become_statuses_with_metadata() {
-    let route = Route::all().require_key().max_request(64);
+    let route = Route::all().require_key().max_request_size(64);
     let harness = Harness::with_route(route, counting_handler()).await;
     harness.place("k", "tea").await.unwrap();
     let mut scopeless = keyed("k", "tea");

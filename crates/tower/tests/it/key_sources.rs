@@ -45,7 +45,7 @@ async fn key_in_query_executes_once() {
 
 #[tokio::test(start_paused = true)]
 async fn body_is_keyless_only_if_fully_read_and_without_key() {
-    let harness = Setup::with_route(keyed_by("json:/id").max_request(100)).start(Upstream::counting()).await;
+    let harness = Setup::with_route(keyed_by("json:/id").max_request_size(100)).start(Upstream::counting()).await;
     // An oversized body might contain a key, so it is rejected instead of being forwarded.
     let large = " ".repeat(101);
     let chunked = json_post().body(from_chunks([Ok(large.clone().into())])).unwrap();

@@ -63,9 +63,10 @@ async fn shutdown_drains_then_rejects_new_operations() {
 }
 
 #[tokio::test]
-async fn shutdown_interrupts_operations_after_drain_timeout() {
+async fn shutdown_interrupts_operations_after_shutdown_timeout() {
     let store = StoreHandle::from(MemoryStore::default());
-    let oncekey = Oncekey::builder(store.clone(), account_scope()).drain_timeout(Duration::ZERO).build().await.unwrap();
+    let oncekey =
+        Oncekey::builder(store.clone(), account_scope()).shutdown_timeout(Duration::ZERO).build().await.unwrap();
     let (_gate, upstream) = gated(|_| Ok(created("done")));
     let service = oncekey.layer().layer(upstream.clone());
     let first = spawn(service.clone().oneshot(order("k")));

@@ -33,7 +33,7 @@ fn assert_clean(location: &str, text: &str) {
 #[tokio::test(start_paused = true)]
 async fn logs_problems_and_labels_contain_no_secrets() {
     let (log, _log_guard) = Log::capture();
-    let harness = Setup::with_policy(|policy| policy.recording.max_response = 20)
+    let harness = Setup::with_policy(|policy| policy.recording.max_response_size = 20)
         .start(Upstream::new(|number| async move {
             let response =
                 |text: &'static str| Response::builder().header("Set-Cookie", "COOKIE-CANARY").body(full(text));

@@ -122,7 +122,7 @@ async fn key_reused_response() {
 
 #[tokio::test(start_paused = true)]
 async fn response_not_stored_includes_original_status() {
-    let harness = Setup::with_policy(|policy| policy.recording.max_response = 3).start(Upstream::counting()).await;
+    let harness = Setup::with_policy(|policy| policy.recording.max_response_size = 3).start(Upstream::counting()).await;
     harness.send(keyed()).await;
     let retry = harness.send(keyed()).await;
     let (_, original) =

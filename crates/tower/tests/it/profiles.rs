@@ -28,8 +28,8 @@ fn respond(status: u16) -> Response<TestBody> {
 
 #[tokio::test(start_paused = true)]
 async fn webhook_success_is_replayed_without_its_body() {
-    for max_response in [0, 1024] {
-        let route = webhook().policy(|policy| policy.recording.max_response = max_response);
+    for max_response_size in [0, 1024] {
+        let route = webhook().policy(|policy| policy.recording.max_response_size = max_response_size);
         let harness = Setup::with_route(route).start(Upstream::respond_with(|| respond(200))).await;
         assert_eq!(harness.send(event()).await.body(), "private");
         let replay = harness.send(delivery("/Hooks/a/?attempt=2", "changed")).await;

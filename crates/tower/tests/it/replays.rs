@@ -182,7 +182,7 @@ async fn other_node_replays_response() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn max_response_is_inclusive() {
+async fn max_response_size_is_inclusive() {
     for (len, stored) in [(999, true), (1000, true), (1001, false)] {
         for chunk_size in [1001, 300] {
             let response = move || {
@@ -194,7 +194,7 @@ async fn max_response_is_inclusive() {
                 let body = http_body_util::StreamBody::new(futures_util::stream::iter(chunks));
                 Response::new(http_body_util::BodyExt::boxed_unsync(body))
             };
-            let limit = |policy: &mut Policy| policy.recording.max_response = 1000;
+            let limit = |policy: &mut Policy| policy.recording.max_response_size = 1000;
             let harness = Setup::with_policy(limit).start(Upstream::respond_with(response)).await;
             assert_eq!(harness.send(order("k")).await.body().len(), len, "the first client receives the full body");
             let replay = harness.send(order("k")).await;

@@ -23,7 +23,7 @@ const OUTCOMES: [&str; 17] = [
     "failed",
     "rejected",
     "no_key",
-    "unguarded",
+    "fail_open",
     "store_error",
     "accepted",
     // Shadow outcomes.
@@ -48,7 +48,7 @@ async fn counters_start_at_zero() {
     assert_eq!(snapshot.remove("oncekey_problems_total").unwrap(), zero_counts(&codes));
     let mut outcomes = zero_counts(&OUTCOMES);
     // Requests that match no route are counted under the route `-`.
-    outcomes.insert(("-".to_owned(), "unguarded".to_owned()), 0);
+    outcomes.insert(("-".to_owned(), "unmatched".to_owned()), 0);
     assert_eq!(snapshot.remove("oncekey_requests_total").unwrap(), outcomes);
     assert!(snapshot.is_empty());
 }
@@ -73,7 +73,7 @@ where
     harness.take_request_counts();
     harness.send(request).await;
     let (requests, problems) = harness.take_counts();
-    let route = if outcome == "unguarded" { "-" } else { "/orders" };
+    let route = if outcome == "unmatched" { "-" } else { "/orders" };
     let one = |label: &str| BTreeMap::from([((route.to_owned(), label.to_owned()), 1)]);
     assert_eq!(requests, one(outcome));
     assert_eq!(problems, code.map(one).unwrap_or_default(), "{outcome}");
@@ -81,7 +81,7 @@ where
 
 #[tokio::test(start_paused = true)]
 async fn each_request_counts_under_one_outcome() {
-    let harness = Setup::with_route(orders().max_request(100))
+    let harness = Setup::with_route(orders().max_request_size(100))
         .start(Upstream::new(|number| async move {
             let status = match number {
                 0 => 201,
@@ -105,8 +105,8 @@ async fn each_request_counts_under_one_outcome() {
     assert_counts(&harness, post("k").body(UnreadBody(101)).unwrap(), "rejected", Some("body-too-large")).await;
     assert_counts(&harness, post("a b").body(full("")).unwrap(), "rejected", Some("key-invalid")).await;
     assert_counts(&harness, Request::post("/orders").body(full("")).unwrap(), "no_key", None).await;
-    assert_counts(&harness, post("k").method("GET").body(full("")).unwrap(), "unguarded", None).await;
-    assert_counts(&harness, post("k").uri("/else").body(full("")).unwrap(), "unguarded", None).await;
+    assert_counts(&harness, post("k").method("GET").body(full("")).unwrap(), "unmatched", None).await;
+    assert_counts(&harness, post("k").uri("/else").body(full("")).unwrap(), "unmatched", None).await;
     harness.store.fail_next(Op::Claim, Fault::NotApplied);
     assert_counts(&harness, order("store"), "store_error", Some("store-unavailable")).await;
     harness.store.fail_next(Op::Claim, Fault::Corrupt);
@@ -133,7 +133,7 @@ async fn keys_scopes_and_paths_create_no_series() {
 
 #[tokio::test(start_paused = true)]
 async fn overhead_excludes_execution_and_wait() {
-    let setup = Setup::with_policy(|policy| policy.timing.wait = Some(Duration::from_secs(1)));
+    let setup = Setup::with_policy(|policy| policy.timing.duplicate_wait = Some(Duration::from_secs(1)));
     let harness = setup
         .start(Upstream::new(|_| async {
             advance_time(MINUTE / 2).await;
@@ -174,7 +174,7 @@ async fn disconnected_clients_count_once() {
 #[tokio::test(start_paused = true)]
 async fn duplicates_count_as_waited_or_in_progress() {
     let (gate, upstream) = gated(|_| Ok(created("")));
-    let harness = Setup::with_policy(|policy| policy.max_waiters = 2).start(upstream).await;
+    let harness = Setup::with_policy(|policy| policy.max_waiters_per_key = 2).start(upstream).await;
     let clients: Vec<_> = (0..4).map(|_| harness.spawn(order("k"))).collect();
     run_pending_tasks().await;
     gate.notify_one();

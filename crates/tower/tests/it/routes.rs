@@ -18,7 +18,7 @@ async fn matched_route(routes: &[Route], method: Method, path: &str) -> Option<S
     let counts = harness.take_request_counts();
     assert_eq!(counts.len(), 1, "{counts:?}");
     let ((route, outcome), _) = counts.into_iter().next().unwrap();
-    (outcome != "unguarded").then_some(route)
+    (outcome != "unmatched").then_some(route)
 }
 
 #[tokio::test(start_paused = true)]

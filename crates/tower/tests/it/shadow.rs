@@ -36,7 +36,7 @@ async fn requests_pass_through_and_repeats_are_counted() {
             .body(full(format!("{call_index}")))
             .unwrap())
     });
-    let harness = Setup::with_route(orders().shadow().max_request(100)).start(upstream).await;
+    let harness = Setup::with_route(orders().shadow().max_request_size(100)).start(upstream).await;
     let large = || post("k").body(full("x".repeat(101))).unwrap();
     // Every request is forwarded, so each row gets the upstream's next result.
     for (request, outcome) in [

@@ -76,7 +76,7 @@ async fn stream_option_streams_any_response() {
 
 #[tokio::test(start_paused = true)]
 async fn declared_oversized_response_is_streamed() {
-    // One byte more than the default `max_response`.
+    // One byte more than the default `max_response_size`.
     let large = Bytes::from(vec![7; 1024 * 1024 + 1]);
     let payload = large.clone();
     let harness = Harness::new(Upstream::respond_with(move || {
@@ -93,7 +93,7 @@ async fn declared_oversized_response_is_streamed() {
 #[tokio::test(start_paused = true)]
 async fn response_switches_to_streaming_at_limit() {
     let (sender, upstream) = streaming_upstream(Response::builder);
-    let harness = Setup::with_policy(|policy| policy.recording.max_response = 5).start(upstream).await;
+    let harness = Setup::with_policy(|policy| policy.recording.max_response_size = 5).start(upstream).await;
     let client = harness.spawn_head(order("k"));
     sender.send(Ok("abc".into())).unwrap();
     run_pending_tasks().await;
@@ -156,7 +156,7 @@ async fn slow_client_applies_backpressure_and_receives_all_frames() {
     });
     // A stream that is being recorded is read regardless of the client. A limit of 0 ends the recording
     // at the first frame, so the client sets the pace.
-    let harness = Setup::with_policy(|policy| policy.recording.max_response = 0).start(upstream).await;
+    let harness = Setup::with_policy(|policy| policy.recording.max_response_size = 0).start(upstream).await;
     let mut body = harness.head(order("k")).await.into_body();
     run_pending_tasks().await;
     assert_eq!(FRAMES_READ.load(Ordering::Relaxed), 3, "two frames are buffered and one waits to be sent");
@@ -179,7 +179,7 @@ async fn stream_error_reaches_client_and_record_stays_completed() {
     assert_not_stored(&harness, 200).await;
 }
 
-/// The upstream takes two minutes, which is longer than the client's `answer_timeout` of one minute.
+/// The upstream takes two minutes, which is longer than the client's `response_timeout` of one minute.
 #[tokio::test(start_paused = true)]
 async fn stream_completes_after_client_times_out() {
     let harness = Harness::new(Upstream::new(|_| async {
@@ -240,7 +240,7 @@ async fn end_of_stream_is_held_until_it_is_recorded() {
 async fn stream_is_recorded_up_to_limit_although_client_does_not_read() {
     for len in [10, 11] {
         let (sender, upstream) = streaming_upstream(event_stream);
-        let harness = Setup::with_policy(|policy| policy.recording.max_response = 10).start(upstream).await;
+        let harness = Setup::with_policy(|policy| policy.recording.max_response_size = 10).start(upstream).await;
         let unread = harness.head(order("k")).await;
         let text = &"abcdefghijk"[..len];
         for byte in text.bytes() {

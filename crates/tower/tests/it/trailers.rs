@@ -114,11 +114,11 @@ async fn streamed_response_keeps_trailers_and_announcement() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn trailers_count_toward_max_response() {
+async fn trailers_count_toward_max_response_size() {
     // The body (4 bytes), the trailer's name (1) and a value of 95 bytes just fit the limit of 100.
     for (value, stored) in [(95, true), (96, false)] {
         let response = move || Response::new(with_trailer_map("body", header_map(&[("x", &"v".repeat(value))])));
-        let limit = |policy: &mut oncekey_core::policy::Policy| policy.recording.max_response = 100;
+        let limit = |policy: &mut oncekey_core::policy::Policy| policy.recording.max_response_size = 100;
         let harness = Setup::with_policy(limit).start(Upstream::respond_with(response)).await;
         let (_, first) = send_and_collect(&harness, order("k")).await;
         assert_eq!(first.trailers().unwrap()["x"].len(), value, "the first client receives the full trailer");

@@ -70,8 +70,8 @@ async fn each_fault_fails_only_its_own_check() {
         (Fault::RejectsRetries, Check::Replay, "got 400 instead of the original"),
         (Fault::EmptyReplays, Check::Replay, "without the content"),
         (Fault::NoLock, Check::Concurrent, "more than once"),
-        (Fault::IgnoresBody, Check::Mismatch, "got the first request's response"),
-        (Fault::BodyInKey, Check::Mismatch, "was executed"),
+        (Fault::IgnoresBody, Check::KeyReused, "got the first request's response"),
+        (Fault::BodyInKey, Check::KeyReused, "was executed"),
         (Fault::GlobalKeys, Check::ScopeIsolation, "got the first caller's response"),
         (Fault::CallerInFingerprint, Check::ScopeIsolation, "only the first caller had used"),
         (Fault::DisconnectReleasesKey, Check::Disconnect, "skipped a number"),
@@ -103,7 +103,7 @@ async fn unprotected_server_passes_nothing_whatever_it_returns() {
     join_all(cases.map(async |(style, replay)| {
         let server = Api::start(style, Fault::Unprotected).await;
         let report = run(with_two_callers(&server)).await;
-        let statuses = [Check::Replay, Check::Concurrent, Check::Mismatch].map(|check| finding(&report, check).status);
+        let statuses = [Check::Replay, Check::Concurrent, Check::KeyReused].map(|check| finding(&report, check).status);
         assert_eq!((statuses, report.count(Pass)), ([replay, replay, Fail], 0), "{style:?}\n{report}");
     }))
     .await;
@@ -113,7 +113,7 @@ async fn unprotected_server_passes_nothing_whatever_it_returns() {
 async fn identical_responses_are_inconclusive() {
     let server = Api::start(Style::Constant, Fault::None).await;
     let report = run(with_two_callers(&server)).await;
-    assert_eq!((with_status(&report, Pass), report.count(Fail)), (vec![Check::Mismatch], 0), "{report}");
+    assert_eq!((with_status(&report, Pass), report.count(Fail)), (vec![Check::KeyReused], 0), "{report}");
     assert!(report.to_string().ends_with("This run does not show that the API is protected.\n"));
 }
 
@@ -177,7 +177,7 @@ async fn profile_requires_its_mismatch_status() {
     join_all([(Profile::Ietf, Pass), (Profile::Stripe, Fail)].map(async |(profile, status)| {
         let server = Api::start(Style::Plain, Fault::None).await;
         let report = run(with_two_callers(&server).profile(profile)).await;
-        assert_eq!(finding(&report, Check::Mismatch).status, status, "{report}");
+        assert_eq!(finding(&report, Check::KeyReused).status, status, "{report}");
     }))
     .await;
 }
@@ -186,7 +186,7 @@ async fn profile_requires_its_mismatch_status() {
 async fn validation_error_is_not_taken_for_a_mismatch() {
     let server = Api::start(Style::FixedAmount, Fault::IgnoresBody).await;
     let report = run(with_two_callers(&server)).await;
-    assert_eq!(finding(&report, Check::Mismatch).status, Inconclusive, "{report}");
+    assert_eq!(finding(&report, Check::KeyReused).status, Inconclusive, "{report}");
 }
 
 #[tokio::test]
@@ -268,13 +268,13 @@ async fn reports_agree_and_contain_no_credentials() {
         assert!(!output.contains("hunter2") && !output.contains("Bearer ann"), "{output}");
     }
     assert_eq!([&json["passed"], &json["failed"], &json["inconclusive"]], [5, 1, 1], "{report}");
-    assert_eq!([&json["checks"][2]["name"], &json["checks"][2]["status"]], ["mismatch", "fail"]);
+    assert_eq!([&json["checks"][2]["name"], &json["checks"][2]["status"]], ["key-reused", "fail"]);
 
     let xml = roxmltree::Document::parse(&xml).unwrap();
     let suite = xml.root_element().first_element_child().unwrap();
     let counts = ["tests", "failures", "errors", "skipped"].map(|name| suite.attribute(name).unwrap());
     assert_eq!(counts, ["7", "1", "0", "1"]);
     let failure = xml.descendants().find(|node| node.has_tag_name("failure")).unwrap();
-    assert_eq!(failure.parent().unwrap().attribute("name"), Some("mismatch"));
+    assert_eq!(failure.parent().unwrap().attribute("name"), Some("key-reused"));
     assert!(failure.text().unwrap().contains("\nRisk: "));
 }

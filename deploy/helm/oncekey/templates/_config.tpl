@@ -4,8 +4,8 @@ Renders oncekey.toml. Helm reads every number in a values file as a float, and `
 */}}
 {{- define "oncekey.config" -}}
 {{- $top := omit .Values.config "defaults" "route" -}}
-{{- $_ := set $top "drain_delay" (printf "%ds" (int .Values.shutdown.delaySeconds)) -}}
-{{- $_ = set $top "drain" (printf "%ds" (int .Values.shutdown.drainSeconds)) -}}
+{{- $_ := set $top "shutdown_delay" (printf "%ds" (int .Values.shutdown.delaySeconds)) -}}
+{{- $_ = set $top "shutdown_timeout" (printf "%ds" (int .Values.shutdown.timeoutSeconds)) -}}
 {{- if include "oncekey.embeddedStore" . }}{{ $_ = set $top "single_node" true }}{{ end -}}
 {{- include "oncekey.tomlTable" $top | trim }}
 {{- with .Values.config.defaults }}

@@ -24,8 +24,8 @@
   "admin.listen" "bindAddress"
   "admin.token" "adminToken"
   "admin.read_token" "adminReadToken"
-  "drain" "shutdown.drainSeconds"
-  "drain_delay" "shutdown.delaySeconds"
+  "shutdown_timeout" "shutdown.timeoutSeconds"
+  "shutdown_delay" "shutdown.delaySeconds"
 -}}
 {{- $settings := keys .Values.config -}}
 {{- range keys (.Values.config.admin | default dict) -}}

@@ -32,7 +32,7 @@ spec:
         {{- end }}
     spec:
       # After draining, the gateway needs time to record unfinished operations and to export traces.
-      terminationGracePeriodSeconds: {{ add .Values.shutdown.delaySeconds .Values.shutdown.drainSeconds 20 }}
+      terminationGracePeriodSeconds: {{ add .Values.shutdown.delaySeconds .Values.shutdown.timeoutSeconds 20 }}
       # Service links would set variables such as ONCEKEY_ADMIN_PORT, which the gateway reports as unknown settings.
       enableServiceLinks: false
       automountServiceAccountToken: false

@@ -22,7 +22,7 @@ fn response_file(body: &str) -> NamedTempFile {
 
 /// The JSON output for a change that matched one record.
 fn expected_json(changed: u32, id: RecordId, retry: &str) -> Value {
-    json!({"matched": 1, "changed": changed, "ids": [id.to_string()], "more": false, "retry": retry})
+    json!({"matched": 1, "changed": changed, "ids": [id.to_string()], "has_more": false, "retry_message": retry})
 }
 
 #[tokio::test]

@@ -1,6 +1,4 @@
 //! `sweep`, `stats`, and exit statuses for store errors.
-//!
-//! In JSON output, `lapsed` counts the claims marked unknown and `class` is the guarantee level.
 
 use std::time::Duration;
 
@@ -49,7 +47,7 @@ async fn sweep_processes_all_batches() {
     assert_eq!(output.stdout, "deleted         2500\nmarked unknown  1\n");
     let output =
         JSON.run(async |console| sweep(fixture.admin(), &samples::operator("c"), console).await).await.success();
-    assert_eq!(output.json(), json!({"deleted": 0, "lapsed": 0}));
+    assert_eq!(output.json(), json!({"deleted": 0, "marked_unknown": 0}));
 }
 
 #[tokio::test]
@@ -61,8 +59,8 @@ async fn stats_match_admin_api_format() {
     let expected = json!({
         "records": {"processing": 0, "completed": 1, "failed": 0, "unknown": 0},
         "bytes": bytes,
-        "class": "best_effort",
-        "classes": {},
+        "guarantee": "best_effort",
+        "route_guarantees": {},
         "store": "memory",
         "version": env!("CARGO_PKG_VERSION"),
     });

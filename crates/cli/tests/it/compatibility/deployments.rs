@@ -114,7 +114,7 @@ async fn early_rejection_of_an_upload_is_delivered_over_tcp_and_unix_sockets() {
     // The body is large so that the server responds while the gateway is still sending it.
     let body = Bytes::from(vec![7; 8_000_000]);
     for upstream in [UPSTREAM_FROM_SETTINGS, &url] {
-        let gateway = Gateway::start(upstream, &format!("{settings}max_request = '16MiB'\n")).await;
+        let gateway = Gateway::start(upstream, &format!("{settings}max_request_size = '16MiB'\n")).await;
         let upload = |number: u32| keyed(&number.to_string()).header("authorization", "key").body(body.clone());
         for number in 0..by_tier(5, 30) {
             let rejection = gateway.send(&upload(number)).await;
@@ -139,7 +139,7 @@ async fn secret_header_is_stored_only_as_a_digest() {
         gateway.send(&order("k").header("x-api-key", api_key)).await;
     }
     assert_eq!(upstream.total(), 2);
-    let records = gateway.admin_get("/api/records").await.json().to_string();
+    let records = gateway.admin_get("/api/v1/records").await.json().to_string();
     assert!(records.contains(&Scope::digest(b"sk_live_1")) && !records.contains("sk_live"), "{records}");
 }
 

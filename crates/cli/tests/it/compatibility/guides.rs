@@ -2,8 +2,7 @@
 //!
 //! `example(guide, heading, language)` returns a code block from `docs/guides`.
 //!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them. The
-//! admin API calls a guarantee level a `class`.
+//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
 
 use oncekey_testkit::{TestRequest, free_address};
 use serde_json::json;
@@ -40,8 +39,8 @@ async fn webhooks_execute_until_one_delivery_succeeds() {
     let routes = ["Stripe", "GitHub", "YooKassa"].map(|heading| example("webhooks", heading, "toml"));
     let url = format!("http://{address}");
     let gateway = Gateway::start(&url, &routes.concat()).await;
-    let peer = gateway.start_peer(&url, &format!("defaults.wait = '0s'\n{}", routes.concat())).await;
-    assert_eq!(gateway.stats().await["class"], "best_effort");
+    let peer = gateway.start_peer(&url, &format!("defaults.duplicate_wait = '0s'\n{}", routes.concat())).await;
+    assert_eq!(gateway.stats().await["guarantee"], "best_effort");
 
     for sender in ["stripe", "github", "yookassa"] {
         // The application logs webhook executions under this name, and blocks them until `finish`.

@@ -125,7 +125,7 @@ async fn leaves_the_operations_of_a_dead_gateway_unchanged() {
 #[tokio::test]
 async fn keeps_the_access_rules_of_the_admin_listener() {
     let store = migrated(postgres_url().await);
-    let records = || TestRequest::get("/api/records");
+    let records = || TestRequest::get("/api/v1/records");
     let local = Dashboard::start(&store, "127.0.0.1", &[]).await;
     assert_eq!(local.send(records()).await.status, 200);
     assert_eq!(local.send(records().header("host", "attacker.example")).await.status, 403);

@@ -52,8 +52,8 @@ async fn one_command_starts_the_orders_api_behind_a_gateway() {
     with_script(&["--gateway"], async |client, admin| {
         check_endpoints(client).await;
         check_queued_order(client).await;
-        let stats = admin.call(&TestRequest::get("/api/stats")).await.expect("response");
-        assert_eq!(stats.json()["class"], "exactly_once");
+        let stats = admin.call(&TestRequest::get("/api/v1/stats")).await.expect("response");
+        assert_eq!(stats.json()["guarantee"], "exactly_once");
     })
     .await;
 }

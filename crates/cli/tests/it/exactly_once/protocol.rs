@@ -84,7 +84,7 @@ impl Fixture {
     /// Asserts the value of a counter, both in `/metrics` and in the figures behind the dashboard.
     async fn assert_count(&self, name: &str, count: u32) {
         self.gateway.wait_for_metric(&format!("oncekey_{name}_total {count}")).await;
-        let recent = async || self.gateway.admin_get("/api/metrics").await.json()["recent"][name].as_f64();
+        let recent = async || self.gateway.admin_get("/api/v1/metrics").await.json()["recent"][name].as_f64();
         wait_until(name, async || (recent().await == Some(count.into())).then_some(())).await;
     }
 }
@@ -196,7 +196,7 @@ async fn repeated_failures_of_a_queued_operation_are_logged_and_counted() {
 #[tokio::test]
 async fn duplicates_get_the_commit_of_an_application_that_has_not_responded() {
     for wait in ["0s", "1h"] {
-        let fixture = Fixture::start(&format!("{ROUTE}{LONG_RECORD_TIMEOUT}wait = \"{wait}\"\n")).await;
+        let fixture = Fixture::start(&format!("{ROUTE}{LONG_RECORD_TIMEOUT}duplicate_wait = \"{wait}\"\n")).await;
         let first = fixture.gateway.send_in_background(&echo("k").header("x-test-gate", "k"));
         assert!(fixture.try_complete("k", 1).await);
         let replay = async || Some(fixture.gateway.send(&echo("k")).await).filter(TestResponse::is_replay);
@@ -277,7 +277,7 @@ async fn webhook_is_redelivered_after_failure_but_held_after_success_without_com
 
 #[tokio::test]
 async fn open_transaction_keeps_its_key_in_progress_even_after_the_gateway_dies() {
-    let settings = format!("lease = \"3s\"\n{ROUTE}wait = \"100ms\"\nrecord_timeout = \"1s\"\n");
+    let settings = format!("lease = \"3s\"\n{ROUTE}duplicate_wait = \"100ms\"\nrecord_timeout = \"1s\"\n");
     let mut fixture = Fixture::start(&settings).await;
     fixture.sql.execute("BEGIN").await;
     let unconfirmed = fixture.send_and_commit(echo("k").header("x-test-status", "500"), "k", 1).await;
@@ -287,7 +287,7 @@ async fn open_transaction_keeps_its_key_in_progress_even_after_the_gateway_dies(
 
     let peer = fixture
         .gateway
-        .start_peer(&fixture.upstream.url(), &format!("{ROUTE}{LONG_RECORD_TIMEOUT}wait = \"100ms\"\n"))
+        .start_peer(&fixture.upstream.url(), &format!("{ROUTE}{LONG_RECORD_TIMEOUT}duplicate_wait = \"100ms\"\n"))
         .await;
     assert_problem(&peer.send(&echo("k")).await, 202, "in-progress");
     assert_eq!(peer.send(&echo("other").header("x-test-status", "422")).await.status, 422);

@@ -97,7 +97,7 @@ impl Fixture {
         Self::with_upstream(upstream, "1.1")
     }
 
-    /// Configures a gateway with a one-second lease, a `wait` long enough to see claims expire, and
+    /// Configures a gateway with a one-second lease, a `duplicate_wait` long enough to see claims expire, and
     /// no background sweeps during the test.
     pub(super) fn gateway(&self) -> GatewayBuilder {
         let builder = GatewayBuilder { environment: BTreeMap::new(), shell: None };
@@ -110,8 +110,8 @@ impl Fixture {
             .set("upstream", &self.upstream.url())
             .set("upstream_http", self.http_version)
             .set("lease", "1s")
-            .set("wait", "20s")
-            .set("sweep_every", "1d")
+            .set("duplicate_wait", "20s")
+            .set("sweep_interval", "1d")
     }
 
     fn database_file(&self) -> PathBuf {
@@ -272,21 +272,21 @@ impl Gateway {
 
     /// Reads the records through the admin API.
     pub(super) async fn records(&self) -> Records {
-        let response = self.admin(&TestRequest::get("/api/records?limit=1000")).await;
+        let response = self.admin(&TestRequest::get("/api/v1/records?limit=1000")).await;
         assert_eq!(response.status, 200);
         Records::parse(&response.json())
     }
 
     /// Runs a sweep, which marks expired claims unknown.
     pub(super) async fn sweep(&self) {
-        let response = self.admin(&TestRequest::post("/api/sweep").json("")).await;
+        let response = self.admin(&TestRequest::post("/api/v1/sweep").json("")).await;
         assert_eq!(response.status, 200, "{:?}", response.body);
     }
 
     /// Resolves the key's record as failed through the admin API.
     pub(super) async fn resolve_failed(&self, key: &str) {
         let id = self.records().await.by_key[key].id.clone();
-        let request = TestRequest::post(format!("/api/records/{id}/resolve")).json(r#"{"as":"failed"}"#);
+        let request = TestRequest::post(format!("/api/v1/records/{id}/resolve")).json(r#"{"as":"failed"}"#);
         assert_eq!(self.admin(&request).await.status, 200);
     }
 }

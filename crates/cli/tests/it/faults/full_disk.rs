@@ -35,7 +35,7 @@ impl Gateway {
 /// Starts a gateway that ignores SIGXFSZ, so a write past the limit fails instead of killing it.
 async fn start_gateway(fixture: &Fixture, broken_rules: &str) -> Gateway {
     // The gateway responds without having recorded the outcome once `record_timeout` has passed.
-    let builder = fixture.gateway().set("record_timeout", "300ms").set("wait", "5s");
+    let builder = fixture.gateway().set("record_timeout", "300ms").set("duplicate_wait", "5s");
     builder.break_rules(broken_rules).shell_setup("trap '' XFSZ").start().await
 }
 

@@ -57,7 +57,7 @@ async fn enqueue_under_kills(fixture: &Fixture, on_unknown: &str, broken_rules: 
     let builder = fixture.gateway().set("async", "allowed").set("on_unknown", on_unknown).break_rules(broken_rules);
     // Frequent sweeps mark a killed gateway's claims unknown without waiting for a client's retry.
     // `max_attempts` is high so that an operation interrupted by several kills is not given up.
-    let builder = builder.set("sweep_every", "1s").set("async_workers", "8").set("max_attempts", "100");
+    let builder = builder.set("sweep_interval", "1s").set("async_workers", "8").set("max_attempts", "100");
     let mut gateways = [builder.start().await, builder.start().await];
     let addresses = [gateways[0].address, gateways[1].address];
     let keys: Vec<_> = (0..operation_count()).map(|number| format!("k-{number}")).collect();

@@ -136,7 +136,7 @@ async fn executions_after_fault(settings: &'static str, fault: fn(&RedisServer) 
     let server = start_redis(settings).await;
     let fixture = Fixture::on_store(server.url()).await;
     // Disable the in-memory replay cache, which could serve the retry and hide a lost record.
-    let gateway = fixture.gateway().set("record_timeout", "1s").set("cache_for", "0s").start().await;
+    let gateway = fixture.gateway().set("record_timeout", "1s").set("replay_cache_ttl", "0s").start().await;
     // The upstream holds this request until the gate opens, so the fault happens during execution.
     let first = fixture.send(gateway.address, "k", &[("x-test-gate", "response")]);
     let inject = async {

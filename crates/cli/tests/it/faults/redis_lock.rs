@@ -83,9 +83,9 @@ async fn cluster_failover_and_resharding_cause_no_duplicates() {
 async fn executions_after_fault(fault: fn(&RedisServer) -> io::Result<()>) -> u32 {
     let server = start_redis("").await;
     let fixture = Fixture::on_postgres().await.with_redis_lock(server.url());
-    // With `wait` at zero, retries return at once, so the test can go on to open the gate. With
-    // `cache_for` at zero, no replay from the gateway's memory can hide a lost record.
-    let builder = fixture.gateway().set("lease", "1m").set("wait", "0s").set("cache_for", "0s");
+    // With `duplicate_wait` at zero, retries return at once, so the test can go on to open the gate. With
+    // `replay_cache_ttl` at zero, no replay from the gateway's memory can hide a lost record.
+    let builder = fixture.gateway().set("lease", "1m").set("duplicate_wait", "0s").set("replay_cache_ttl", "0s");
     let [owner, peer] = [builder.start().await, builder.start().await];
     let first = fixture.send(owner.address, "k", &[("x-test-gate", "response")]);
     let inject = async {
@@ -143,7 +143,7 @@ async fn count_statements(duplicates: i64, redis: Option<&RedisServer>) -> i64 {
     let database = postgres.database().await.expect("create database");
     let mut fixture = Fixture::on_store(postgres.url(&database)).await;
     fixture.lock_url = redis.map(|redis| redis.url());
-    let builder = fixture.gateway().set("wait", "1s").set("lease", "5m");
+    let builder = fixture.gateway().set("duplicate_wait", "1s").set("lease", "5m");
     let [owner, peer] = [builder.start().await, builder.start().await];
     postgres.execute(&database, "CREATE EXTENSION pg_stat_statements").await.expect("create extension");
     let first = fixture.send(owner.address, "k", &[("x-test-gate", "response")]);

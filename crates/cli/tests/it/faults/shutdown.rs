@@ -20,7 +20,7 @@ const KEYS: [&str; 4] = ["one", "two", "three", "four"];
 
 /// The lease outlasts the test, so a record is unknown only if it was explicitly marked.
 fn configure(fixture: &Fixture, broken_rules: &str) -> GatewayBuilder {
-    fixture.gateway().break_rules(broken_rules).set("lease", "1h").set("wait", "100ms")
+    fixture.gateway().break_rules(broken_rules).set("lease", "1h").set("duplicate_wait", "100ms")
 }
 
 async fn wait_for_listener_close(gateway: &Gateway) {
@@ -81,9 +81,9 @@ async fn control_exiting_without_drain() {
 }
 
 /// Sends SIGTERM while requests are running that never finish.
-async fn exceed_drain_timeout(broken_rules: &str) -> Result<Stats, String> {
+async fn exceed_shutdown_timeout(broken_rules: &str) -> Result<Stats, String> {
     let fixture = Fixture::new().await;
-    let mut gateway = configure(&fixture, broken_rules).set("drain", "1s").start().await;
+    let mut gateway = configure(&fixture, broken_rules).set("shutdown_timeout", "1s").start().await;
     let address = gateway.address;
     let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "never")]));
     let shutdown = async {
@@ -106,8 +106,8 @@ fn check_all_unknown(records: &Records) -> Result<(), String> {
 }
 
 #[tokio::test]
-async fn drain_timeout_marks_running_operations_unknown() {
-    let stats = exceed_drain_timeout(NO_BROKEN_RULES).await.expect("history should be consistent");
+async fn shutdown_timeout_marks_running_operations_unknown() {
+    let stats = exceed_shutdown_timeout(NO_BROKEN_RULES).await.expect("history should be consistent");
     // Clients get a response before their connections close.
     assert_eq!(stats.executions, 4);
     assert_eq!(stats.unknown, 4);
@@ -116,7 +116,7 @@ async fn drain_timeout_marks_running_operations_unknown() {
 
 #[tokio::test]
 async fn control_leaving_claims_on_exit() {
-    assert_caught(exceed_drain_timeout("no_drain").await, "is processing after shutdown");
+    assert_caught(exceed_shutdown_timeout("no_drain").await, "is processing after shutdown");
 }
 
 #[tokio::test]
@@ -145,9 +145,9 @@ async fn second_sigterm_exits_immediately() {
 }
 
 #[tokio::test]
-async fn accepts_connections_during_drain_delay() {
+async fn accepts_connections_during_shutdown_delay() {
     let fixture = Fixture::new().await;
-    let mut gateway = configure(&fixture, NO_BROKEN_RULES).set("drain_delay", "3s").start().await;
+    let mut gateway = configure(&fixture, NO_BROKEN_RULES).set("shutdown_delay", "3s").start().await;
     gateway.process.terminate().expect("signal process");
     gateway.wait_for_status("/readyz", 503).await;
     let response = fixture.send(gateway.address, KEYS[0], &[]).await.expect("a new connection is served");

@@ -37,7 +37,7 @@ async fn cli_and_api_report_the_same_records() {
     // Replay counts are saved in the background and may change between the two listings.
     let listing = wait_until("the API and CLI to agree", async || {
         let listing = stdout_json(&gateway.run_cli(&["records", "list", "--json"]));
-        (gateway.admin_get("/api/records").await.json() == listing).then_some(listing)
+        (gateway.admin_get("/api/v1/records").await.json() == listing).then_some(listing)
     })
     .await;
     assert_eq!(listing["records"].as_array().expect("records").len(), 2);
@@ -46,7 +46,7 @@ async fn cli_and_api_report_the_same_records() {
     assert_eq!(lost["records"][0]["id"], *id);
 
     let mut shown = stdout_json(&gateway.run_cli(&["records", "show", &id, "--json"]));
-    assert_eq!(gateway.admin_get(&format!("/api/records/{id}")).await.json(), shown);
+    assert_eq!(gateway.admin_get(&format!("/api/v1/records/{id}")).await.json(), shown);
 
     // Apart from its history, the record is shown as it is listed.
     let history = shown.as_object_mut().expect("object").remove("history").expect("record history");
@@ -76,13 +76,13 @@ async fn cli_and_api_report_the_same_records() {
     let table = gateway.run_cli(&["records", "list"]);
     assert!(stdout(&table).starts_with("ID "));
 
-    // The CLI and the API report the same counts and guarantee level (`class`).
+    // The CLI and the API report the same counts and guarantee level.
     let stats = stdout_json(&gateway.run_cli(&["stats", "--json"]));
     assert_eq!(stats["records"]["completed"], 1);
     assert_eq!(stats["records"]["unknown"], 1);
-    let class = stats["class"].as_str().expect("guarantee level");
+    let level = stats["guarantee"].as_str().expect("guarantee level");
     let api = gateway.stats().await;
-    assert_eq!((api["class"].as_str(), api["classes"]["*"].as_str()), (Some(class), Some(class)));
+    assert_eq!((api["guarantee"].as_str(), api["route_guarantees"]["*"].as_str()), (Some(level), Some(level)));
     assert_eq!(api["records"], stats["records"]);
     gateway.stop().await;
 }
@@ -106,12 +106,14 @@ async fn resolving_as_completed_replays_given_response() {
         ["records", "resolve", &id, "--as", "completed", "--response", file.to_str().expect("path should be valid")];
     let dry_run = gateway.run_cli(&[&resolve[..], &["--dry-run", "--json"]].concat());
     let retry_message = "The next retry gets the given response (status 201).";
-    let expected = json!({ "matched": 1, "changed": 0, "ids": [id], "more": false, "retry": retry_message });
+    let expected =
+        json!({ "matched": 1, "changed": 0, "ids": [id], "has_more": false, "retry_message": retry_message });
     assert_eq!(stdout_json(&dry_run), expected);
     assert_eq!(gateway.send(&order("lost")).await.status, 504);
 
     let applied = gateway.run_cli(&[&resolve[..], &["--reason", "found in the ledger", "--json"]].concat());
-    let expected = json!({ "matched": 1, "changed": 1, "ids": [id], "more": false, "retry": retry_message });
+    let expected =
+        json!({ "matched": 1, "changed": 1, "ids": [id], "has_more": false, "retry_message": retry_message });
     assert_eq!(stdout_json(&applied), expected);
     for replay in [gateway.send(&order("lost")).await, peer.send(&order("lost")).await] {
         assert_eq!(replay.status, 201);
@@ -179,7 +181,7 @@ async fn purged_key_executes_again() {
 
     // A purge through a gateway's admin API clears its cache immediately.
     let id = second.header("oncekey-operation-id").expect("operation ID");
-    let purge = TestRequest::new(Method::DELETE, format!("/api/records/{id}")).json("");
+    let purge = TestRequest::new(Method::DELETE, format!("/api/v1/records/{id}")).json("");
     let purged = gateway.admin_send(&purge).await;
     assert!(purged.status.is_success(), "{purged:?}");
     let third = gateway.send(&order("k")).await;
@@ -200,7 +202,7 @@ async fn running_operation_cannot_be_purged_or_resolved() {
         let output = gateway.run_cli(arguments);
         assert_eq!(output.status.code(), Some(1), "{arguments:?}");
     }
-    let purge = TestRequest::new(Method::DELETE, format!("/api/records/{id}")).json("");
+    let purge = TestRequest::new(Method::DELETE, format!("/api/v1/records/{id}")).json("");
     assert_eq!(gateway.admin_send(&purge).await.status, 409);
     upstream.open_gate("g");
     assert_eq!(running.await.status, 201);
@@ -220,7 +222,7 @@ async fn sweep_deletes_only_expired_records() {
     })
     .await;
     let swept = stdout_json(&gateway.run_cli(&["sweep", "--json"]));
-    assert_eq!(swept, json!({ "deleted": 1, "lapsed": 0 }));
+    assert_eq!(swept, json!({ "deleted": 1, "marked_unknown": 0 }));
     assert!(gateway.send(&TestRequest::post("/kept").scope("acc-1").key("long")).await.is_replay());
     let retry = gateway.send(&order("short")).await;
     assert!(!retry.is_replay());
@@ -258,12 +260,12 @@ async fn token_protects_api_but_not_health_or_metrics() {
         ("/readyz", None, 200),
         ("/readyz?store", None, 200),
         ("/metrics", None, 200),
-        ("/api/records", None, 401),
-        ("/api/stats", None, 401),
-        ("/api/records", Some("Bearer wrong"), 401),
-        ("/api/records", Some("Basic t0ken"), 401),
-        ("/api/records", Some("Bearer t0ken"), 200),
-        ("/api/stats", Some("Bearer t0ken"), 200),
+        ("/api/v1/records", None, 401),
+        ("/api/v1/stats", None, 401),
+        ("/api/v1/records", Some("Bearer wrong"), 401),
+        ("/api/v1/records", Some("Basic t0ken"), 401),
+        ("/api/v1/records", Some("Bearer t0ken"), 200),
+        ("/api/v1/stats", Some("Bearer t0ken"), 200),
     ] {
         let request = TestRequest::get(path);
         let request =
@@ -278,13 +280,13 @@ async fn cross_site_requests_are_rejected_without_token() {
     let (_upstream, gateway) = setup("").await;
     let admin = Client::new(gateway.admin);
     for (request, expected) in [
-        (TestRequest::get("/api/stats"), 200),
-        (TestRequest::get("/api/stats").header("host", "rebound.example"), 403),
-        (TestRequest::get("/api/stats").header("origin", "https://shop.example"), 403),
+        (TestRequest::get("/api/v1/stats"), 200),
+        (TestRequest::get("/api/v1/stats").header("host", "rebound.example"), 403),
+        (TestRequest::get("/api/v1/stats").header("origin", "https://shop.example"), 403),
         (TestRequest::get("/metrics").header("host", "rebound.example"), 403),
         (TestRequest::get("/healthz").header("host", "rebound.example"), 200),
-        (TestRequest::post("/api/sweep"), 415),
-        (TestRequest::post("/api/sweep").json("{}"), 200),
+        (TestRequest::post("/api/v1/sweep"), 415),
+        (TestRequest::post("/api/v1/sweep").json("{}"), 200),
     ] {
         assert_eq!(admin.call(&request).await.expect("response").status, expected, "{request:?}");
     }
@@ -298,7 +300,7 @@ async fn api_and_cli_share_audit_log() {
         create_unknown(&gateway, key).await;
     }
     let by_api =
-        TestRequest::post("/api/records/resolve").json(r#"{"filter":{"key":"a"},"as":"failed","reason":"checked"}"#);
+        TestRequest::post("/api/v1/records/resolve").json(r#"{"filter":{"key":"a"},"as":"failed","reason":"checked"}"#);
     let response = gateway.admin_send(&by_api).await;
     assert_eq!(response.status, 200);
     assert_eq!(response.json()["changed"], 1);
@@ -311,14 +313,14 @@ async fn api_and_cli_share_audit_log() {
     stdout_json(&gateway.run_cli(&["sweep", "--reason", "disk", "--json"]));
 
     let audit_log = stdout_json(&gateway.run_cli(&["records", "audit", "--json"]));
-    assert_eq!(gateway.admin_get("/api/audit").await.json(), audit_log);
+    assert_eq!(gateway.admin_get("/api/v1/audit").await.json(), audit_log);
     let entries = audit_log["audit"].as_array().expect("lines");
     let actual: Vec<_> = entries.iter().map(|entry| [&entry["action"], &entry["via"], &entry["reason"]]).collect();
     let purge = ["purge", "cli", "test data"];
     assert_eq!(actual, [["sweep", "cli", "disk"], purge, purge, purge, ["resolve", "api", "checked"]]);
-    assert!(entries[0]["who"].as_str().expect("user").contains("uid "), "{audit_log}");
-    assert_eq!(entries[4]["who"], "local");
-    assert_eq!(entries[4]["from"], "127.0.0.1");
+    assert!(entries[0]["operator"].as_str().expect("user").contains("uid "), "{audit_log}");
+    assert_eq!(entries[4]["operator"], "local");
+    assert_eq!(entries[4]["address"], "127.0.0.1");
     let text = gateway.run_cli(&["records", "audit", "--key", "a", "--limit", "1"]);
     assert_eq!(stdout(&text).lines().count(), 2);
     gateway.stop().await;
@@ -341,7 +343,7 @@ async fn read_token_is_read_only_and_reloadable() {
         let request = request.header("authorization", &format!("Bearer {token}"));
         admin.call(&request).await.expect("response").status.as_u16()
     };
-    let (read, write) = (|| TestRequest::get("/api/records"), || TestRequest::post("/api/sweep").json("{}"));
+    let (read, write) = (|| TestRequest::get("/api/v1/records"), || TestRequest::post("/api/v1/sweep").json("{}"));
     for (token, read_status, write_status) in [("r3ad", 200, 403), ("t0ken", 200, 200), ("other", 401, 401)] {
         assert_eq!(status_of(read(), token).await, read_status, "{token}");
         assert_eq!(status_of(write(), token).await, write_status, "{token}");

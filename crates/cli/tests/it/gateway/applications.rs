@@ -98,7 +98,7 @@ async fn stale_connection_is_not_reused() {
     let (response, control) = tokio::join!(
         send_after_delayed_close(&application, "", "new"),
         // Negative control: reusing the stale connection loses the request.
-        send_after_delayed_close(&application, "upstream_idle = \"1h\"\n", "old"),
+        send_after_delayed_close(&application, "upstream_idle_timeout = \"1h\"\n", "old"),
     );
     assert_eq!((response.status.as_u16(), response.problem()), (201, None), "{response:?}");
     assert_eq!(application.count("new").await.expect("count"), 1);

@@ -187,7 +187,7 @@ async fn queued_operations_can_be_listed_and_purged() {
     gateway.send(&async_order("running").header("x-test-gate", "response")).await;
     upstream.wait_for_requests(1).await;
     gateway.send(&async_order("queued")).await;
-    let records = gateway.admin_get("/api/records?state=processing").await.json();
+    let records = gateway.admin_get("/api/v1/records?state=processing").await.json();
     let find_record = |key: &str| {
         let records = records["records"].as_array().expect("records");
         records.iter().find(|record| record["key"] == key).expect(key).clone()
@@ -223,7 +223,7 @@ async fn purge_racing_with_worker_cancels_or_fails() {
     let mut cancelled = Vec::new();
     for key in (0..by_tier(20, 300)).map(|number: u32| number.to_string()) {
         assert_eq!(gateway.send(&async_order(&key).header("x-test-gate", "response")).await.status, 202);
-        let purge = TestRequest::post("/api/records/purge").json(json!({"filter": {"key": key}}).to_string());
+        let purge = TestRequest::post("/api/v1/records/purge").json(json!({"filter": {"key": key}}).to_string());
         if gateway.admin_send(&purge).await.json()["changed"] == 1 {
             cancelled.push(key);
         }
@@ -311,10 +311,10 @@ async fn operation_with_method_override_can_be_polled() {
 }
 
 #[tokio::test]
-async fn invented_credentials_cannot_exceed_max_queued() {
-    let settings = format!("max_queued = \"50KB\"\n{SETTINGS}scope = [\"authorization\"]\n");
+async fn invented_credentials_cannot_exceed_max_queue_size() {
+    let settings = format!("max_queue_size = \"50KB\"\n{SETTINGS}scope = [\"authorization\"]\n");
     let (upstream, mut gateway) = setup(&format!("async_workers = 0\n{settings}")).await;
-    // Each token is a new scope, which evades per-scope limits. Five 10 KB bodies fill `max_queued`.
+    // Each token is a new scope, which evades per-scope limits. Five 10 KB bodies fill `max_queue_size`.
     let body = json!("x".repeat(10_000)).to_string();
     let request = |token: u32| async_order("k").header("authorization", &format!("Bearer {token}")).json(body.clone());
     for token in 0..5 {
@@ -416,7 +416,7 @@ async fn resolved_response_does_not_carry_a_copied_key_header() {
     let lost = gateway.send(&request).await;
     let id = lost.header("oncekey-operation-id").expect("operation ID");
     let resolution = r#"{"as":"completed","response":{"status":200,"headers":{"X-Key":"another"}}}"#;
-    gateway.admin_send(&TestRequest::post(format!("/api/records/{id}/resolve")).json(resolution)).await;
+    gateway.admin_send(&TestRequest::post(format!("/api/v1/records/{id}/resolve")).json(resolution)).await;
     for (request, key) in [(request, Some("k")), (get(&format!("/oncekey/operations/{id}/response")), None)] {
         let response = gateway.send(&request).await;
         assert_eq!((response.status.as_u16(), response.header("x-key")), (200, key));

@@ -1,7 +1,4 @@
 //! Results and exit codes of `oncekey check`, which must have no side effects.
-//!
-//! In the JSON report, the check `promise` covers the guarantee level and `store rights` covers
-//! permissions.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -86,7 +83,7 @@ async fn valid_setup_passes_without_modifying_store() {
     let output = check(&["--json", "--upstream", &upstream.url(), "--store", &url], &token).await;
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     let report = Report::parse(&output);
-    for name in ["configuration", "admin token", "store rights", "store", "promise", "upstream"] {
+    for name in ["configuration", "admin token", "permissions", "store", "guarantee", "upstream"] {
         assert_eq!(report.get(name).result.as_str(), "ok", "{name}: {report:?}");
     }
     assert!(!String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).contains("secret-marker"));
@@ -175,7 +172,7 @@ async fn checks_postgres_privileges_clock_and_schema() {
     let restricted = run(&url.replacen("postgres@", &format!("{role}@"), 1), &[]).await;
     assert_eq!(restricted.status.code(), Some(EXIT_USAGE), "{restricted:?}");
     let report = Report::parse(&restricted);
-    let Check { result, found: detail, .. } = report.get("store rights");
+    let Check { result, found: detail, .. } = report.get("permissions");
     assert_eq!(result, "failed");
     assert!(detail.contains("DELETE on idempotency_keys") && !detail.contains("INSERT"), "{detail}");
     let drop_role = format!("DROP OWNED BY {role}; DROP ROLE {role}");
@@ -197,14 +194,18 @@ async fn assert_check_and_serve_fail(arguments: &[&str], environment: &[(&str, &
 
 #[tokio::test]
 async fn fails_when_serve_would_before_the_first_start() {
-    let require = ("ONCEKEY_REQUIRE", "at_most_once");
-    assert_check_and_serve_fail(&["--store", "memory:"], &[require], "require").await;
+    let require = ("ONCEKEY_MIN_GUARANTEE", "at_most_once");
+    assert_check_and_serve_fail(&["--store", "memory:"], &[require], "min_guarantee").await;
     assert_check_and_serve_fail(&["--store", "memory:", "--admin", "192.0.2.1:9"], &[], "cannot listen").await;
     assert_check_and_serve_fail(&["--store", "memory:"], &[("OTEL_EXPORTER_OTLP_ENDPOINT", "not a URL")], "OTEL_")
         .await;
     let url = POSTGRES_15.url(&server::database().await);
-    assert_check_and_serve_fail(&["--store", &url], &[require, ("ONCEKEY_ASSUME_GUARANTEE", "best_effort")], "require")
-        .await;
+    assert_check_and_serve_fail(
+        &["--store", &url],
+        &[require, ("ONCEKEY_ASSUME_GUARANTEE", "best_effort")],
+        "min_guarantee",
+    )
+    .await;
     assert_check_and_serve_fail(
         &["--store", &url, "--redis-lock", "rediss://cache?tls_ca=/absent.pem"],
         &[],

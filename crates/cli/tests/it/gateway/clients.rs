@@ -24,7 +24,7 @@ const HEADER_ARGS: [&str; 4] = ["-H", "X-Account-Id: acc-1", "-H", "Content-Type
 
 #[tokio::test]
 async fn curl_gets_replay_and_mismatch() {
-    let (upstream, gateway) = setup("[defaults]\nmax_request = \"8KiB\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nmax_request_size = \"8KiB\"\n").await;
     let url = format!("http://{}/orders", gateway.address);
     let long = "x".repeat(20_000);
     let curl = async |body: &str| {
@@ -45,7 +45,7 @@ async fn curl_gets_replay_and_mismatch() {
 /// Sends 50 requests for each of eight keys, over two connections with ten streams each.
 #[tokio::test]
 async fn h2load_executes_each_key_once() {
-    let (upstream, gateway) = setup("[defaults]\nwait = \"50s\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nduplicate_wait = \"50s\"\n").await;
     let directory = oncekey_testkit::scratch_dir().expect("create directory");
     let body = directory.path().join("order.json");
     std::fs::write(&body, "{\"amount\":1200}").expect("write file");
@@ -69,7 +69,7 @@ async fn h2load_executes_each_key_once() {
 
 #[tokio::test]
 async fn httpx_concurrent_and_cancelled_streams_execute_once() {
-    let (upstream, gateway) = setup("[defaults]\nwait = \"50s\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nduplicate_wait = \"50s\"\n").await;
     let url = format!("http://{}", gateway.address);
     let output = run_python("http2_client.py", &[&*url]).await.expect("run program");
     let report: Value = serde_json::from_str(&output).expect("JSON");

@@ -17,7 +17,7 @@ const PIPELINED: &[u8] = b"GET /after HTTP/1.1\r\nHost: a\r\n\r\n";
 
 #[tokio::test]
 async fn pipelining_works_after_generated_response() {
-    let (_upstream, gateway) = setup("[defaults]\nmax_request = \"8KiB\"\n").await;
+    let (_upstream, gateway) = setup("[defaults]\nmax_request_size = \"8KiB\"\n").await;
     gateway.send(&order("k")).await;
     let head = "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: k\r\n";
     let long = "x".repeat(20_000);

@@ -48,8 +48,8 @@ async fn dashboard_shows_traffic_and_changes_records() {
     for cart in [1, 2] {
         gateway.send(&TestRequest::post(format!("/carts/{cart}/'&amp;{}", "x".repeat(500))).key("u")).await;
     }
-    assert_eq!(send(&gateway, "acc-mismatch", "x", 201).await.status, 201);
-    let other = TestRequest::post("/orders").scope("acc-mismatch").key("x").json("{\"other\":1}");
+    assert_eq!(send(&gateway, "acc-reuse", "x", 201).await.status, 201);
+    let other = TestRequest::post("/orders").scope("acc-reuse").key("x").json("{\"other\":1}");
     assert_eq!(gateway.send(&other).await.status, 409);
     let note = format!("X-Note: {HOSTILE_NOTE}");
     let hostile = TestRequest::post(format!("/notes/'&amp;{}", "x".repeat(500))).scope(HOSTILE_SCOPE).key("<b>k");
@@ -87,8 +87,8 @@ async fn every_store_reports_method_path_and_cause() {
         gateway.send(&request).await;
 
         // This is the query behind the dashboard's list of unknown outcomes.
-        let listed = gateway.admin_get("/api/records?state=unknown").await.json()["records"][0].take();
-        let shown = gateway.admin_get(&format!("/api/records/{}", listed["id"].as_str().expect("ID"))).await.json();
+        let listed = gateway.admin_get("/api/v1/records?state=unknown").await.json()["records"][0].take();
+        let shown = gateway.admin_get(&format!("/api/v1/records/{}", listed["id"].as_str().expect("ID"))).await.json();
         for record in [listed, shown] {
             let actual = json!([record["method"], record["path"], record["route"], record["cause"]]);
             assert_eq!(actual, json!(["POST", "/orders/7", "/orders/{id}", "upstream status 504"]), "{store}");

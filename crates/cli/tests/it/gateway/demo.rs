@@ -161,11 +161,11 @@ async fn traffic_shows_every_kind_of_request_and_stops_on_ctrl_c() {
     let (mut demo, banner) = start_demo(&mut oncekey(), &options, directory.path()).await;
     let admin = Client::new(address_of(&banner, "dashboard"));
     let get = async |path: &str| admin.call(&TestRequest::get(path)).await.expect("response").json();
-    for name in ["executed", "repeats", "conflicts", "in_progress", "unknown", "errors", "wait_count"] {
-        let is_counted = async || get("/api/metrics").await["total"]["requests"][name].as_f64() > Some(0.0);
+    for name in ["executed", "repeats", "key_reused", "in_progress", "unknown", "errors", "wait_count"] {
+        let is_counted = async || get("/api/v1/metrics").await["total"]["requests"][name].as_f64() > Some(0.0);
         wait_until(name, async || is_counted().await.then_some(())).await;
     }
-    let unmatched = async || get("/api/unmatched").await["paths"][0]["path"].as_str().map(str::to_owned);
+    let unmatched = async || get("/api/v1/unmatched").await["paths"][0]["path"].as_str().map(str::to_owned);
     assert_eq!(wait_until("an unmatched path", unmatched).await, "/orders/{id}/cancel");
     let order = run_curl(&curl_commands(&banner)[0], directory.path());
     assert!(order.head.starts_with("http/1.1 201"), "{}", order.head);

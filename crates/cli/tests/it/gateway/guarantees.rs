@@ -10,7 +10,7 @@ use super::harness::{Gateway, order, serve_to_exit};
 use crate::command::{EXIT_USAGE, assert_failure, stdout};
 use crate::server::start_postgres;
 
-const REQUIRED: &str = "[defaults]\nrequire = \"at_most_once\"\n";
+const REQUIRED: &str = "[defaults]\nmin_guarantee = \"at_most_once\"\n";
 
 /// Changes a server setting without a restart.
 async fn reconfigure(server: &PostgresServer, sql: &str) {

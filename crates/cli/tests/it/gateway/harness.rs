@@ -174,7 +174,7 @@ impl Gateway {
     }
 
     pub(crate) async fn stats(&self) -> Value {
-        self.admin_get("/api/stats").await.json()
+        self.admin_get("/api/v1/stats").await.json()
     }
 
     pub(crate) async fn metrics(&self) -> String {
@@ -188,7 +188,7 @@ impl Gateway {
 
     /// Waits until the effective guarantee level is `level`.
     pub(crate) async fn wait_for_guarantee(&self, level: &str) {
-        wait_until(level, async || (self.stats().await["class"] == level).then_some(())).await;
+        wait_until(level, async || (self.stats().await["guarantee"] == level).then_some(())).await;
         self.wait_for_metric(&format!("oncekey_guarantee_level{{level=\"{level}\"}} 1")).await;
     }
 

@@ -87,7 +87,7 @@ async fn disconnect_during_body_creates_no_claim() {
 /// The reset tells the client to stop sending the body. The connection stays usable.
 #[tokio::test]
 async fn early_response_resets_stream_with_no_error() {
-    let (upstream, gateway) = setup("[defaults]\nmax_request = \"8KiB\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nmax_request_size = \"8KiB\"\n").await;
     let mut client = gateway.frame_client().await;
     for (stream, key, length, status) in
         [(1, "long", Some("20000"), 413), (3, "chunks", None, 413), (5, "not a key", Some("15"), 400)]
@@ -177,7 +177,7 @@ async fn read_goaway(client: &mut FrameClient) -> u32 {
 /// A client that ignores pings must not use up the whole drain timeout.
 #[tokio::test]
 async fn unresponsive_client_does_not_delay_shutdown() {
-    let (_upstream, mut gateway) = setup("drain = \"1h\"\n").await;
+    let (_upstream, mut gateway) = setup("shutdown_timeout = \"1h\"\n").await;
     let mut silent = gateway.frame_client().await;
     assert_eq!(silent.read().await.expect("frames").expect("settings").kind, kind::SETTINGS);
     // This second client stalls in the middle of the HTTP/2 preface.

@@ -41,7 +41,8 @@ async fn replay_matches_with_any_framing() {
 #[tokio::test]
 async fn concurrent_keys_execute_once_each() {
     let upstream = CountingUpstream::start_http2().await;
-    let gateway = Gateway::start(&upstream.url(), &format!("{HTTP2_CONFIG}[defaults]\nwait = \"50s\"\n")).await;
+    let gateway =
+        Gateway::start(&upstream.url(), &format!("{HTTP2_CONFIG}[defaults]\nduplicate_wait = \"50s\"\n")).await;
     let requests: Vec<TestRequest> = (0..200).map(|number| order(&format!("k-{number}"))).collect();
     let send_twice = async |request| tokio::join!(gateway.send(request), gateway.send(request));
     for (first, duplicate) in join_all(requests.iter().map(send_twice)).await {

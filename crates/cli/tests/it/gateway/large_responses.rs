@@ -1,4 +1,4 @@
-//! Responses up to `max_response` are stored. Larger ones are streamed in full and recorded without
+//! Responses up to `max_response_size` are stored. Larger ones are streamed in full and recorded without
 //! their body.
 //!
 //! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
@@ -13,7 +13,7 @@ const TEN_MEGABYTES: u64 = 10 * 1024 * 1024;
 
 #[tokio::test]
 async fn response_within_limit_is_replayed() {
-    let (upstream, gateway) = setup("[defaults]\nmax_response = \"16MiB\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nmax_response_size = \"16MiB\"\n").await;
     let request = raw_order("k", &[&format!("X-Test-Body-Bytes: {TEN_MEGABYTES}")]);
     let (first, replay) = (gateway.exchange(&request).await, gateway.exchange(&request).await);
     assert_eq!((first.status, replay.status), (201, 201));
@@ -45,8 +45,8 @@ async fn oversized_response_is_streamed_and_never_rerun() {
 }
 
 #[tokio::test]
-async fn max_response_is_inclusive() {
-    let (_upstream, gateway) = setup("[defaults]\nmax_response = \"100KiB\"\n").await;
+async fn max_response_size_is_inclusive() {
+    let (_upstream, gateway) = setup("[defaults]\nmax_response_size = \"100KiB\"\n").await;
     for framing in ["length", "chunked"] {
         for (bytes, expected) in [(100 * 1024, 201), (100 * 1024 + 1, 409)] {
             let size_header = format!("X-Test-Body-Bytes: {bytes}");

@@ -27,7 +27,7 @@ async fn oversized_head_is_rejected() {
 
 #[tokio::test]
 async fn head_timeout_closes_connection() {
-    let (upstream, gateway) = setup("head_timeout = \"100ms\"\n").await;
+    let (upstream, gateway) = setup("header_read_timeout = \"100ms\"\n").await;
     // The middle two could begin the HTTP/2 preface, so they stall while the protocol is being
     // detected.
     for partial in ["G", "P", "PRI * HTTP/2.0\r\n\r\nS", "GET / HTTP/1.1\r\nHost: a\r\nX-Slow: "] {
@@ -66,8 +66,8 @@ async fn idle_timeout_closes_only_idle_connections() {
 }
 
 #[tokio::test]
-async fn body_timeout_rejects_without_claiming() {
-    let (upstream, gateway) = setup("body_timeout = \"100ms\"\n").await;
+async fn body_read_timeout_rejects_without_claiming() {
+    let (upstream, gateway) = setup("body_read_timeout = \"100ms\"\n").await;
     let request = raw_order("k", &[]);
     let partial = &request[..request.len() - 5];
     let chunks = b"POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: k\r\n\
@@ -87,8 +87,8 @@ async fn body_timeout_rejects_without_claiming() {
 }
 
 #[tokio::test]
-async fn body_timeout_applies_to_unprotected_requests() {
-    let (upstream, gateway) = setup("body_timeout = \"100ms\"\n").await;
+async fn body_read_timeout_applies_to_unprotected_requests() {
+    let (upstream, gateway) = setup("body_read_timeout = \"100ms\"\n").await;
     let mut client = gateway.raw().await;
     client.write("PUT /f HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nabc").await.expect("send");
     upstream.wait_for_requests(1).await;
@@ -154,7 +154,7 @@ async fn connection_limit_waits_when_none_is_idle() {
 
 #[tokio::test]
 async fn announced_bodies_take_no_buffer_space() {
-    let (_upstream, gateway) = setup("max_buffered = '4MiB'\nbody_timeout = '1h'").await;
+    let (_upstream, gateway) = setup("max_buffer_size = '4MiB'\nbody_read_timeout = '1h'").await;
     let mut stalled = Vec::new();
     // Announce 10 MiB and send none of it. If that reserved space, the last request would find none
     // left.
@@ -172,8 +172,8 @@ async fn announced_bodies_take_no_buffer_space() {
 }
 
 #[tokio::test]
-async fn request_without_permit_is_rejected_before_answer_timeout() {
-    let (upstream, gateway) = setup("max_inflight = 1\n[defaults]\nanswer_timeout = '1h'").await;
+async fn request_without_permit_is_rejected_before_response_timeout() {
+    let (upstream, gateway) = setup("max_inflight = 1\n[defaults]\nresponse_timeout = '1h'").await;
     let running = gateway.send_in_background(&order("slow").header("x-test-gate", "slow"));
     upstream.wait_for_requests(1).await;
     assert_problem(&gateway.send(&order("k")).await, 503, "overloaded");

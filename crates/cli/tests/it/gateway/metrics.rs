@@ -25,7 +25,7 @@ const OUTCOMES: [&str; 17] = [
     "failed",
     "rejected",
     "no_key",
-    "unguarded",
+    "fail_open",
     "store_error",
     // Asynchronous routes.
     "accepted",
@@ -85,15 +85,14 @@ async fn route_counters_start_at_zero() {
             assert_eq!(find_counter(&problems, route, code), Some(0), "{route} {code}");
         }
     }
-    assert_eq!(find_counter(&requests, "-", "unguarded"), Some(0));
+    assert_eq!(find_counter(&requests, "-", "unmatched"), Some(0));
     assert_eq!(requests.len(), 2 * OUTCOMES.len() + 1, "{requests:?}");
     gateway.stop().await;
 }
 
 #[tokio::test]
 async fn counters_match_client_outcomes() {
-    let settings =
-        "[defaults]\nwait = \"50s\"\nmax_waiters = 3\nmax_request = \"1KiB\"\n[[route]]\npath = \"/orders\"\n";
+    let settings = "[defaults]\nduplicate_wait = \"50s\"\nmax_waiters_per_key = 3\nmax_request_size = \"1KiB\"\n[[route]]\npath = \"/orders\"\n";
     let (upstream, gateway) = setup(settings).await;
     let mut expected: BTreeMap<&str, u64> = BTreeMap::new();
     let mut problems: BTreeMap<&str, u64> = BTreeMap::new();
@@ -115,8 +114,8 @@ async fn counters_match_client_outcomes() {
         ("executed", None, keyed("g").header("x-test-body-bytes", "2000000")),
         ("replayed", Some("response-not-stored"), keyed("g")),
         ("no_key", None, keyless()),
-        ("unguarded", None, TestRequest::get("/orders").key("a").scope("acc-1")),
-        ("unguarded", None, TestRequest::post("/elsewhere").key("a").scope("acc-1")),
+        ("unmatched", None, TestRequest::get("/orders").key("a").scope("acc-1")),
+        ("unmatched", None, TestRequest::post("/elsewhere").key("a").scope("acc-1")),
     ];
     for (outcome, problem, request) in cases {
         let response = gateway.send(&request).await;
@@ -126,7 +125,7 @@ async fn counters_match_client_outcomes() {
             *problems.entry(code).or_default() += 1;
         }
     }
-    // Of five concurrent requests, one executes, three wait and one exceeds `max_waiters`.
+    // Of five concurrent requests, one executes, three wait and one exceeds `max_waiters_per_key`.
     let before = upstream.total();
     let mut clients = JoinSet::new();
     for number in 0..5 {
@@ -146,11 +145,10 @@ async fn counters_match_client_outcomes() {
 
     let requests = counters(&gateway, "oncekey_requests_total").await;
     for outcome in OUTCOMES {
-        // Unprotected requests count under the route `-`, and no request failed open.
-        let count = if outcome == "unguarded" { 0 } else { expected.get(outcome).copied().unwrap_or(0) };
+        let count = expected.get(outcome).copied().unwrap_or(0);
         assert_eq!(find_counter(&requests, "/orders", outcome), Some(count), "{outcome}");
     }
-    assert_eq!(find_counter(&requests, "-", "unguarded"), Some(2));
+    assert_eq!(find_counter(&requests, "-", "unmatched"), Some(2));
     // The 18 cases and the five concurrent requests.
     assert_eq!(requests.values().sum::<u64>(), 18 + 5, "each request counts once");
     let problem_counts = counters(&gateway, "oncekey_problems_total").await;
@@ -180,11 +178,10 @@ async fn exposes_version_and_guarantee_level() {
     let (_upstream, gateway) = setup("").await;
     let build = counters(&gateway, "oncekey_build_info").await;
     assert_eq!(build.keys().collect::<Vec<_>>(), [&format!("version=\"{}\"", env!("CARGO_PKG_VERSION"))]);
-    let class = gateway.stats().await["class"].as_str().expect("guarantee level").to_owned();
-    let classes = counters(&gateway, "oncekey_guarantee_level").await;
-    let effective: Vec<_> =
-        classes.iter().filter(|(_, value)| **value == 1).map(|(labels, _)| labels.clone()).collect();
-    assert_eq!(effective, [format!("level=\"{class}\"")]);
+    let level = gateway.stats().await["guarantee"].as_str().expect("guarantee level").to_owned();
+    let levels = counters(&gateway, "oncekey_guarantee_level").await;
+    let effective: Vec<_> = levels.iter().filter(|(_, value)| **value == 1).map(|(labels, _)| labels.clone()).collect();
+    assert_eq!(effective, [format!("level=\"{level}\"")]);
     gateway.stop().await;
 }
 
@@ -221,7 +218,7 @@ async fn assert_gauges(gateway: &Gateway, upstream: &CountingUpstream) {
 
 #[tokio::test]
 async fn gauges_match_sqlite_store() {
-    let (upstream, gateway) = setup("[defaults]\nwait = \"50s\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nduplicate_wait = \"50s\"\n").await;
     assert_gauges(&gateway, &upstream).await;
     gateway.stop().await;
 }
@@ -230,7 +227,7 @@ async fn gauges_match_sqlite_store() {
 async fn gauges_match_postgres_store() {
     let upstream = CountingUpstream::start().await;
     let store = postgres_url().await;
-    let gateway = Gateway::on_store(&store, &upstream.url(), "[defaults]\nwait = \"50s\"\n").await;
+    let gateway = Gateway::on_store(&store, &upstream.url(), "[defaults]\nduplicate_wait = \"50s\"\n").await;
     assert_gauges(&gateway, &upstream).await;
     gateway.stop().await;
 }

@@ -22,11 +22,11 @@ async fn assert_namespaces_are_isolated(store: &str) {
     // Staging can neither read nor purge the production record.
     let poll = TestRequest::get(format!("/oncekey/operations/{id}")).scope("acc-1");
     for (gateway, status) in [(&production, 200), (&staging, 404)] {
-        assert_eq!(gateway.admin_get(&format!("/api/records/{id}")).await.status, status);
+        assert_eq!(gateway.admin_get(&format!("/api/v1/records/{id}")).await.status, status);
         assert_eq!(gateway.send(&poll).await.status, status);
     }
     assert!(!staging.run_cli_with_env(&[], &["records", "purge", id, "--yes"]).status.success());
-    let purge = TestRequest::post("/api/records/purge").json(r#"{"all":true}"#);
+    let purge = TestRequest::post("/api/v1/records/purge").json(r#"{"all":true}"#);
     assert_eq!(staging.admin_send(&purge).await.status, 200);
     for (arguments, completed) in [(&["stats", "--json"][..], 0), (&["stats", "--json", "--namespace", "prod"], 1)] {
         let stats: Value = serde_json::from_slice(&staging.run_cli_with_env(&[], arguments).stdout).expect("JSON");

@@ -34,7 +34,7 @@ async fn unauthenticated_requests_occupy_no_keys() {
     for key in ["a", "b", "c"] {
         assert_eq!(gateway.send(&keyed(key).header("x-test-status", "401")).await.status, 401);
     }
-    assert_eq!(gateway.admin_get("/api/records").await.json()["records"], serde_json::json!([]));
+    assert_eq!(gateway.admin_get("/api/v1/records").await.json()["records"], serde_json::json!([]));
     assert_eq!(gateway.send(&order("a")).await.status, 201);
     gateway.stop().await;
 }
@@ -51,7 +51,7 @@ async fn rejected_retry_keeps_unknown_record_and_its_cause() {
         let rejected = gateway.send(&order(fault).header("x-test-status", "401")).await;
         assert_eq!(rejected.status, 401);
         let id = rejected.header("oncekey-operation-id").expect("operation ID");
-        let record = gateway.admin_get(&format!("/api/records/{id}")).await.json();
+        let record = gateway.admin_get(&format!("/api/v1/records/{id}")).await.json();
         assert_eq!([&record["state"], &record["cause"]], ["unknown", cause]);
         assert!(stdout(&gateway.run_cli(&["records", "show", id])).contains(cause));
         assert_problem(&gateway.send(&keyed(fault)).await, 409, "key-reused");
@@ -70,7 +70,7 @@ async fn retrying_gateway_errors_lowers_guarantee() {
     gateway.send(&order("k")).await;
     assert_eq!(upstream.total(), 2);
     gateway.stop().await;
-    let required = format!("{settings}require = \"at_most_once\"\n");
+    let required = format!("{settings}min_guarantee = \"at_most_once\"\n");
     assert_failure(&serve_to_exit("memory:", &required), EXIT_USAGE, &["retry_status"]);
 }
 

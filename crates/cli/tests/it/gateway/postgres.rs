@@ -11,7 +11,7 @@ use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, run,
 use crate::server;
 use crate::server::{blocking, postgres_url, start_postgres};
 
-const SETTINGS: &str = "[defaults]\nwait = \"50s\"\n";
+const SETTINGS: &str = "[defaults]\nduplicate_wait = \"50s\"\n";
 
 #[tokio::test]
 async fn killed_node_leaves_outcome_unknown() {

@@ -1,4 +1,4 @@
-//! The effect of `profile`, `problem_type_base` and `answer_headers` on generated responses.
+//! The effect of `profile`, `problem_type_base` and `error_headers` on generated responses.
 //!
 //! A profile makes the gateway follow an existing API convention, such as Stripe's. Keys are quoted
 //! here, as the IETF draft specifies.
@@ -19,7 +19,8 @@ async fn profile_selects_statuses() {
     for (profile, reused_status, in_progress_status) in
         [("default", 409, 202), ("ietf", 422, 409), ("stripe", 400, 409)]
     {
-        let settings = format!("profile = \"{profile}\"\n[defaults]\nscope = ['header:X-Account-Id']\nwait = \"0s\"\n");
+        let settings =
+            format!("profile = \"{profile}\"\n[defaults]\nscope = ['header:X-Account-Id']\nduplicate_wait = \"0s\"\n");
         let gateway = Gateway::start(&upstream.url(), &settings).await;
         gateway.send(&order("\"used\"")).await;
         let other = keyed("\"used\"").json("{}");
@@ -48,8 +49,8 @@ async fn profile_selects_statuses() {
 async fn unrouted_errors_use_default_settings() {
     let closed_port = oncekey_testkit::free_address().expect("allocate port");
     let settings = "profile = \"ietf\"\nproblem_type_base = \"https://errors.example/\"\n[defaults]\nretry_after = \"7s\"\n\
-                    answer_headers = { Access-Control-Allow-Origin = \"https://shop.example\" }\n\
-                    [[route]]\npath = \"/orders\"\nproblem_type_base = \"/own/\"\nretry_after = \"9s\"\nanswer_headers = []\n";
+                    error_headers = { Access-Control-Allow-Origin = \"https://shop.example\" }\n\
+                    [[route]]\npath = \"/orders\"\nproblem_type_base = \"/own/\"\nretry_after = \"9s\"\nerror_headers = []\n";
     let gateway = Gateway::start(&format!("http://{closed_port}"), settings).await;
 
     let unprotected = gateway.send(&TestRequest::get("/anything")).await;

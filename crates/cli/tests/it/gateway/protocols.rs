@@ -179,7 +179,7 @@ async fn failed_http2_negotiation_sends_nothing() {
         let response = gateway.send(&order("k")).await;
         assert_problem(&response, 502, "upstream-unreachable");
         assert_eq!(backend.upstream.total(), 0);
-        let record = &gateway.admin_get("/api/records").await.json()["records"][0];
+        let record = &gateway.admin_get("/api/v1/records").await.json()["records"][0];
         assert_eq!(record["state"], "failed");
         gateway.stop().await;
     }

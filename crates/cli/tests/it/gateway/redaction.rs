@@ -29,8 +29,8 @@ fn settings(issuer: &Issuer) -> String {
          [[route]]\npath = \"/cookie\"\nscope = [\"cookie:session\"]\n
          [[route]]\npath = \"/authorized\"\nscope = [\"authorization\"]\nforward_key_as = [\"Provider-Key\"]\n
          [[route]]\npath = \"/retried\"\non_unknown = \"retry\"\n
-         [[route]]\npath = \"/small\"\nmax_request = \"64\"\nmax_response = \"64\"\n
-         [[route]]\npath = \"/open\"\non_store_error = \"open\"\n",
+         [[route]]\npath = \"/small\"\nmax_request_size = \"64\"\nmax_response_size = \"64\"\n
+         [[route]]\npath = \"/open\"\nfail_open = true\n",
         jwt = issuer.jwt_config(),
     )
 }
@@ -70,7 +70,7 @@ async fn exercise_routes(gateway: &Gateway, issuer: &Issuer) {
         ("x-test-header", "Content-Encoding: canary"),
         ("x-test-framing", "chunked"),
     ];
-    for path in ["/orders", "/cookie", "/authorized", "/retried", "/small", "/open", "/unguarded"] {
+    for path in ["/orders", "/cookie", "/authorized", "/retried", "/small", "/open", "/unmatched"] {
         // Execution, replay and mismatch.
         send(canary_request(path, "a")).await;
         send(canary_request(path, "a")).await;
@@ -181,25 +181,25 @@ async fn admin_call(gateway: &Gateway, request: TestRequest, token: &str) -> Tes
 /// for leaks. Scopes and keys must appear, because operators search by them.
 async fn exercise_admin_api(gateway: &Gateway) {
     let listed =
-        admin_call(gateway, TestRequest::get("/api/records?state=unknown&limit=1000"), READ_TOKEN).await.json();
+        admin_call(gateway, TestRequest::get("/api/v1/records?state=unknown&limit=1000"), READ_TOKEN).await.json();
     let id = listed["records"][0]["id"].as_str().expect("unknown record should exist").to_owned();
     let resolve = |path: String| {
         let response = r#"{"status":201,"headers":{"location":"/canary-location"},"body":"canary-body"}"#;
         TestRequest::post(path).json(format!(r#"{{"as":"completed","reason":"canary-reason","response":{response}}}"#))
     };
-    let resolve_one = || resolve(format!("/api/records/{id}/resolve"));
+    let resolve_one = || resolve(format!("/api/v1/records/{id}/resolve"));
     assert_eq!(admin_call(gateway, resolve_one(), "canary-wrong").await.status, 401);
     assert_eq!(admin_call(gateway, resolve_one(), READ_TOKEN).await.status, 403);
     assert_eq!(admin_call(gateway, resolve_one(), WRITE_TOKEN).await.status, 200);
     let bulk = r#"{"filter":{"scope":"canary-scope","state":"unknown"},"as":"failed","reason":"canary-reason"}"#;
     assert_eq!(
-        admin_call(gateway, TestRequest::post("/api/records/resolve").json(bulk), WRITE_TOKEN).await.status,
+        admin_call(gateway, TestRequest::post("/api/v1/records/resolve").json(bulk), WRITE_TOKEN).await.status,
         200
     );
-    let malformed = TestRequest::post("/api/records/purge").json(r#"{"filter":{"canary-name":"canary"}}"#);
+    let malformed = TestRequest::post("/api/v1/records/purge").json(r#"{"filter":{"canary-name":"canary"}}"#);
     assert_eq!(admin_call(gateway, malformed, WRITE_TOKEN).await.status, 400);
 
-    let audit_log = admin_call(gateway, TestRequest::get("/api/audit?limit=1000"), READ_TOKEN).await;
+    let audit_log = admin_call(gateway, TestRequest::get("/api/v1/audit?limit=1000"), READ_TOKEN).await;
     let audit_log = String::from_utf8(audit_log.body.to_vec()).expect("string");
     assert!(
         audit_log.contains("canary-scope") && audit_log.contains("canary-reason") && audit_log.contains("canary-key-"),
@@ -222,7 +222,7 @@ async fn no_leaks_on_sqlite() {
     // Stop the upstream, so that connection errors are logged and searched too.
     drop(upstream);
     gateway.send(&canary_request("/orders", "unreachable")).await;
-    gateway.send(&canary_request("/unguarded", "unreachable")).await;
+    gateway.send(&canary_request("/unmatched", "unreachable")).await;
     // Admin commands print record data to stdout but must not log it.
     let listed = gateway.run_cli(&["records", "list", "--json", "--log-level", "trace"]);
     assert!(stdout(&listed).contains("canary-key-orders-a"), "listing should show keys");

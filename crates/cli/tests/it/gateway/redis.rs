@@ -10,7 +10,7 @@ use super::harness::{Gateway, order, serve_to_exit};
 use crate::command::{EXIT_USAGE, assert_failure, oncekey, stderr};
 use crate::server::{blocking, start_redis};
 
-const REQUIRED: &str = "[defaults]\nrequire = \"at_most_once_until_failover\"\n";
+const REQUIRED: &str = "[defaults]\nmin_guarantee = \"at_most_once_until_failover\"\n";
 
 #[tokio::test]
 async fn weak_durability_fails_required_guarantee() {
@@ -24,7 +24,7 @@ async fn weak_durability_fails_required_guarantee() {
     }
     let server = start_redis("appendonly yes\nappendfsync always").await;
     assert_failure(
-        &serve_to_exit(&server.url(), "[defaults]\nrequire = \"at_most_once\"\n"),
+        &serve_to_exit(&server.url(), "[defaults]\nmin_guarantee = \"at_most_once\"\n"),
         EXIT_USAGE,
         &["asynchronously"],
     );

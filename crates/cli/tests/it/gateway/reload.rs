@@ -4,8 +4,7 @@
 //! The tests recognize the active `profile` by the status of a mismatch: 409 by default, 422 for `ietf`
 //! and 400 for `stripe`. Keys are quoted, as the IETF draft specifies.
 //!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate. The admin API calls
-//! a guarantee level a `class`.
+//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -48,8 +47,8 @@ async fn reload_applies_to_open_connections() {
         let counter = format!("oncekey_requests_total{{route=\"{route}\",outcome=\"executed\"}}");
         assert_eq!(metric(&gateway, &counter).await.as_deref(), Some("0"), "{route}");
     }
-    let classes = gateway.stats().await["classes"].clone();
-    assert_eq!(classes, serde_json::json!({"/orders": "at_most_once", "/refunds": "at_most_once"}));
+    let levels = gateway.stats().await["route_guarantees"].clone();
+    assert_eq!(levels, serde_json::json!({"/orders": "at_most_once", "/refunds": "at_most_once"}));
 
     assert_eq!(client.call(&mismatch).await.expect("response").status, 422);
     assert!(client.call(&used).await.expect("response").is_replay());
@@ -68,11 +67,14 @@ async fn reload_applies_to_open_connections() {
 #[tokio::test]
 async fn invalid_config_is_rejected_with_all_errors() {
     let (_upstream, mut gateway) = setup("").await;
-    let invalid = "profile = \"ietf\"\n[defaults]\nwait = 3\nkey = \"required\"\n[[route]]\npath = \"orders\"\n";
+    let invalid =
+        "profile = \"ietf\"\n[defaults]\nduplicate_wait = 3\nkey = \"required\"\n[[route]]\npath = \"orders\"\n";
     let (reloaded, log) = gateway.try_reload(invalid).await;
     let log = log.join("\n");
     assert!(!reloaded, "{log}");
-    for diagnostic in ["oncekey.toml:3:8: defaults.wait: 3 needs a unit", "oncekey.toml:6:8: route.path: `orders`"] {
+    for diagnostic in
+        ["oncekey.toml:3:8: defaults.duplicate_wait: 3 needs a unit", "oncekey.toml:6:8: route.path: `orders`"]
+    {
         assert!(log.contains(diagnostic), "{log}");
     }
     assert_eq!(metric(&gateway, LAST_RELOAD_OK).await.as_deref(), Some("0"));
@@ -104,10 +106,10 @@ async fn restart_only_settings_are_reported_and_ignored() {
 #[tokio::test]
 async fn unmet_guarantee_rejects_reload() {
     let (_upstream, mut gateway) = setup("").await;
-    let settings = "[[route]]\npath = \"/orders\"\nkey = \"required\"\nrequire = \"exactly_once\"\n";
+    let settings = "[[route]]\npath = \"/orders\"\nkey = \"required\"\nmin_guarantee = \"exactly_once\"\n";
     let (reloaded, log) = gateway.try_reload(settings).await;
     let log = log.join("\n");
-    assert!(!reloaded && log.contains("route /orders: require = "), "{log}");
+    assert!(!reloaded && log.contains("route /orders: min_guarantee = "), "{log}");
     assert_eq!(metric(&gateway, LAST_RELOAD_OK).await.as_deref(), Some("0"));
     assert_eq!(
         gateway.send(&TestRequest::post("/orders").json("{}")).await.status,
@@ -125,8 +127,8 @@ async fn unmet_guarantee_rejects_reload() {
 async fn record_keeps_recipe_across_reloads() {
     let upstream = CountingUpstream::start().await;
     // Disable the cache so that each retry is compared with the stored record.
-    let without_header = "cache_for = \"0s\"\n";
-    let with_header = "cache_for = \"0s\"\n[defaults]\nfingerprint.headers = [\"X-Trace\"]\n";
+    let without_header = "replay_cache_ttl = \"0s\"\n";
+    let with_header = "replay_cache_ttl = \"0s\"\n[defaults]\nfingerprint.headers = [\"X-Trace\"]\n";
     let mut gateway = Gateway::start(&upstream.url(), without_header).await;
     assert_eq!(gateway.send(&order_with_trace("\"old\"", "1")).await.status, 201);
     gateway.reload(with_header).await;
@@ -190,7 +192,7 @@ async fn admin_token_is_reloaded_and_validated() {
     let (_upstream, mut gateway) = setup(&settings).await;
     let client = Client::new(gateway.admin);
     let status_with = async |token: &str| {
-        let request = TestRequest::get("/api/stats").header("authorization", &format!("Bearer {token}"));
+        let request = TestRequest::get("/api/v1/stats").header("authorization", &format!("Bearer {token}"));
         client.call(&request).await.expect("response").status.as_u16()
     };
     assert_eq!((status_with("first").await, status_with("second").await), (200, 401));
@@ -225,7 +227,7 @@ impl TestConfig {
         format!(
             "profile = \"{profile}\"\nproblem_type_base = \"/{profile}/\"\n[defaults]\nfingerprint.headers = [{headers}]\n\
              scope = ['header:X-Account-Id']\n\
-             answer_headers = {{ X-Profile = \"{profile}\" }}\n[[route]]\npath = \"/{profile}\"\n[[route]]\npath = \"/orders\"\n"
+             error_headers = {{ X-Profile = \"{profile}\" }}\n[[route]]\npath = \"/{profile}\"\n[[route]]\npath = \"/orders\"\n"
         )
     }
 

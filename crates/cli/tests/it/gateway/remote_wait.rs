@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::harness::{Gateway, order};
 use crate::server::{blocking, database};
 
-const SETTINGS: &str = "[defaults]\nwait = \"50s\"\n";
+const SETTINGS: &str = "[defaults]\nduplicate_wait = \"50s\"\n";
 
 /// `by_tier` picks the larger number under `cargo xtask test --full`.
 fn wake_up_count() -> u32 {

@@ -111,7 +111,7 @@ async fn jwt_scope_survives_token_renewal() {
         let response = gateway.send(&request).await;
         assert_eq!(response.problem(), Some("scope-invalid"), "should not fall back to the header");
         assert!(response.json()["detail"].as_str().expect("detail should exist").contains(expected));
-        assert_eq!(response.json()["retry"], "same-key", "client should retry with the same key");
+        assert_eq!(response.json()["retry_message"], "same-key", "client should retry with the same key");
     }
     assert!(!gateway.send(&order("k")).await.is_replay(), "header scope should be separate");
     assert_eq!(upstream.total(), 3);
@@ -158,7 +158,7 @@ async fn reload_keeps_jwks_until_replacement_loads() {
     let settings = issuer.settings();
     let new_issuer = Issuer::start().await;
     drop(issuer);
-    let (reloaded, log) = gateway.try_reload(&format!("{settings}wait = \"3s\"\n")).await;
+    let (reloaded, log) = gateway.try_reload(&format!("{settings}duplicate_wait = \"3s\"\n")).await;
     assert!(reloaded, "issuer outage should not block the reload: {log:?}");
     assert!(gateway.send(&bearer_order(&token, "k")).await.is_replay());
     gateway.reload(&new_issuer.settings()).await;
@@ -214,7 +214,7 @@ async fn derived_key_cannot_be_forged_or_stripped() {
 
 #[tokio::test]
 async fn only_fail_open_route_serves_during_store_outage() {
-    let routes = "[[route]]\npath = \"/orders\"\non_store_error = \"open\"\n[[route]]\npath = \"/payments\"\n";
+    let routes = "[[route]]\npath = \"/orders\"\nfail_open = true\n[[route]]\npath = \"/payments\"\n";
     let (upstream, gateway) = setup(&format!("store_timeout = \"100ms\"\n{routes}")).await;
     // Requests that must reach the store use this peer, which has the default `store_timeout`. On a
     // busy machine, a healthy store can take over 100 ms, and the first gateway would fail open.
@@ -232,7 +232,7 @@ async fn only_fail_open_route_serves_during_store_outage() {
         assert_eq!(upstream.executions("acc-1", "k"), executions);
     }
     assert!(upstream.requests().last().expect("last request").headers.get("oncekey-attempt").is_none());
-    gateway.wait_for_metric("oncekey_requests_total{route=\"/orders\",outcome=\"unguarded\"} 2").await;
+    gateway.wait_for_metric("oncekey_requests_total{route=\"/orders\",outcome=\"fail_open\"} 2").await;
     database.execute_batch("ROLLBACK").expect("unlock database");
     wait_until("the store to recover", async || {
         let response = gateway.send(&order("after")).await;

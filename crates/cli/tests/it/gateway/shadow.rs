@@ -13,7 +13,7 @@ use serde_json::json;
 use super::harness::{Gateway, keyed, order, raw_order, setup};
 use crate::command::{oncekey, stdout};
 
-const SHADOW: &str = "[defaults]\nmode = \"shadow\"\nmax_request = \"1KiB\"\n\
+const SHADOW: &str = "[defaults]\nmode = \"shadow\"\nmax_request_size = \"1KiB\"\n\
     [[route]]\npath = \"/orders\"\n[[route]]\npath = \"/payments\"\nkey = \"required\"\n";
 
 const ENFORCE: &str = "[[route]]\npath = \"/orders\"\n";
@@ -119,14 +119,14 @@ async fn repeats_are_counted_and_logged_by_each_node() {
 
 #[tokio::test]
 async fn shadow_route_is_reported_without_guarantee() {
-    let settings = "[[route]]\npath = \"/orders\"\nmode = \"shadow\"\nrequire = \"exactly_once\"\n[[route]]\npath = \"/refunds\"\n";
+    let settings = "[[route]]\npath = \"/orders\"\nmode = \"shadow\"\nmin_guarantee = \"exactly_once\"\n[[route]]\npath = \"/refunds\"\n";
     let (_upstream, gateway) = setup(settings).await;
     gateway.wait_for_log("shadow mode: requests are observed but not protected").await;
     let stats = gateway.stats().await;
-    // `classes` lists the guarantee level of each route, and must leave out the shadow route.
-    assert_eq!(stats["classes"], json!({"/refunds": "at_most_once"}));
+    // `route_guarantees` lists the guarantee level of each route, and must leave out the shadow route.
+    assert_eq!(stats["route_guarantees"], json!({"/refunds": "at_most_once"}));
     assert_eq!(stats["shadow"], json!(["/orders"]));
-    assert_eq!(gateway.admin_get("/api/status").await.json()["shadow"], json!(["/orders"]));
+    assert_eq!(gateway.admin_get("/api/v1/status").await.json()["shadow"], json!(["/orders"]));
     let output = oncekey().args(["check-config", gateway.config_file()]).output().expect("run command");
     assert!(output.status.success(), "{output:?}");
     assert!(stdout(&output).contains("mode = \"shadow\""), "{output:?}");

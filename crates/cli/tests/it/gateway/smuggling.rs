@@ -16,7 +16,7 @@ use super::harness::{Gateway, order, raw_order};
 /// The request that an attacker tries to smuggle.
 const POISON: &str = "GET /poison HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
 
-const SETTINGS: &str = "[defaults]\nmax_request = \"8KiB\"\nwait = \"0s\"\n";
+const SETTINGS: &str = "[defaults]\nmax_request_size = \"8KiB\"\nduplicate_wait = \"0s\"\n";
 
 /// The exchange that precedes a case on its connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +35,7 @@ impl Prelude {
     /// Returns the request bytes and the expected status.
     fn request(self) -> (Vec<u8>, Option<u16>) {
         // If the gateway left this body unread and parsed it as HTTP, `/poison` would reach the
-        // upstream. The whole body exceeds `max_request`, while the half that `Reused` sends does not.
+        // upstream. The whole body exceeds `max_request_size`, while the half that `Reused` sends does not.
         let body = POISON.repeat(200);
         let head = "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key";
         match self {

@@ -10,23 +10,27 @@ use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, stde
 #[test]
 fn rejects_store_below_required_guarantee() {
     let directory = scratch_dir().expect("create directory");
-    let settings = "[[route]]\npath = \"/orders\"\nrequire = \"at_most_once\"\n";
+    let settings = "[[route]]\npath = \"/orders\"\nmin_guarantee = \"at_most_once\"\n";
     let output = serve_in(directory.path(), settings, &["--store", "memory:"], &[]);
-    assert_failure(&output, EXIT_USAGE, &["route /orders", "require = \"at_most_once\"", "best_effort", "memory"]);
+    assert_failure(
+        &output,
+        EXIT_USAGE,
+        &["route /orders", "min_guarantee = \"at_most_once\"", "best_effort", "memory"],
+    );
 }
 
 #[test]
 fn rejects_policy_below_required_guarantee() {
     let directory = scratch_dir().expect("create directory");
     for (policy, required) in
-        [("on_unknown = \"retry\"", "at_most_once_until_failover"), ("on_store_error = \"open\"", "at_most_once")]
+        [("on_unknown = \"retry\"", "at_most_once_until_failover"), ("fail_open = true", "at_most_once")]
     {
-        let settings = format!("[[route]]\npath = \"/orders\"\n{policy}\nrequire = \"{required}\"\n");
+        let settings = format!("[[route]]\npath = \"/orders\"\n{policy}\nmin_guarantee = \"{required}\"\n");
         let output = serve_in(directory.path(), &settings, &["--store", "sqlite:oncekey.db"], &[]);
         assert_failure(
             &output,
             EXIT_USAGE,
-            &["oncekey.toml", "route.require", required, policy.lines().next().expect("line")],
+            &["oncekey.toml", "route.min_guarantee", required, policy.lines().next().expect("line")],
         );
     }
 }

@@ -23,12 +23,12 @@ async fn systemd_learns_of_startup_reloads_and_the_drain_time() {
     let systemd = UnixDatagram::bind(&socket).expect("bind socket");
     let upstream = CountingUpstream::start().await;
     let environment = [("NOTIFY_SOCKET", socket.to_str().expect("UTF-8"))];
-    let mut gateway = Gateway::start_with_env(&environment, &upstream.url(), "drain = \"2m\"\n").await;
+    let mut gateway = Gateway::start_with_env(&environment, &upstream.url(), "shutdown_timeout = \"2m\"\n").await;
     assert_eq!(next_notification(&systemd).await, "READY=1\nSTATUS=Serving requests\n");
 
     gateway.try_reload("no_such_setting = 1\n").await;
     assert!(next_notification(&systemd).await.contains("the last reload failed"));
-    gateway.reload("drain = \"2m\"\n").await;
+    gateway.reload("shutdown_timeout = \"2m\"\n").await;
     assert_eq!(next_notification(&systemd).await, "STATUS=Serving requests\n");
 
     gateway.stop().await;
@@ -57,7 +57,7 @@ fn health(admin: impl std::fmt::Display) -> Output {
 
 #[tokio::test]
 async fn health_passes_until_the_gateway_drains() {
-    let (_upstream, mut gateway) = setup("drain_delay = \"1m\"\n").await;
+    let (_upstream, mut gateway) = setup("shutdown_delay = \"1m\"\n").await;
     // The container image sets a wildcard address, and its environment may name a proxy.
     let wildcard = format!("0.0.0.0:{}", gateway.admin.port());
     let output =

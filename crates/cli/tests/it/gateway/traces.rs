@@ -139,7 +139,7 @@ async fn replay_span_links_to_remote_execution() {
 
 #[tokio::test]
 async fn waiter_span_links_to_execution() {
-    let settings = "[defaults]\nwait = \"60s\"\nmax_waiters = 1\n";
+    let settings = "[defaults]\nduplicate_wait = \"60s\"\nmax_waiters_per_key = 1\n";
     let (upstream, collector, gateway) = setup_traced(settings).await;
     let traced = |traceparent: &str| order("k").header("x-test-gate", "g").header("traceparent", traceparent);
     let (slow, duplicate) = (traced(FIRST_TRACEPARENT), traced(SECOND_TRACEPARENT));
@@ -222,7 +222,7 @@ async fn keyless_and_unprotected_requests_are_traced() {
     gateway.stop().await;
     let spans = collector.spans();
     let arrivals = upstream.requests();
-    let expected = [(FIRST_TRACEPARENT, "POST", "/orders", "no_key"), (SECOND_TRACEPARENT, "GET", "-", "unguarded")];
+    let expected = [(FIRST_TRACEPARENT, "POST", "/orders", "no_key"), (SECOND_TRACEPARENT, "GET", "-", "unmatched")];
     for (index, (traceparent, method, route, outcome)) in expected.into_iter().enumerate() {
         let (trace, parent) = parse_traceparent(traceparent);
         let request = single_span(&spans, method, trace);

@@ -1,5 +1,4 @@
 //! The `on_unknown` and `trust_outcome` settings and their effect on guarantee levels.
-//! Statistics, logs and metrics report the guarantee level as `class`.
 //!
 //! After an unknown outcome, `retry` executes again (a *takeover*), and
 //! the default, `hold`, keeps reporting it as unknown.
@@ -21,16 +20,16 @@ async fn route_policy_lowers_guarantee_level() {
     let (upstream, gateway) = setup(ROUTES).await;
     let baseline = Gateway::start(&upstream.url(), "[[route]]\npath = \"/held\"\n").await;
     // The store's own guarantee level depends on the test machine's file system.
-    let store_level = baseline.stats().await["class"].as_str().expect("guarantee level").to_owned();
+    let store_level = baseline.stats().await["guarantee"].as_str().expect("guarantee level").to_owned();
     let stats = gateway.stats().await;
-    assert_eq!(stats["classes"], serde_json::json!({"/orders": "best_effort", "/held": store_level}));
-    assert_eq!(stats["class"], "best_effort");
-    for (route, class) in stats["classes"].as_object().expect("classes") {
-        let line = format!("\"message\":\"guarantee level\",\"route\":\"{route}\",\"class\":{class}");
+    assert_eq!(stats["route_guarantees"], serde_json::json!({"/orders": "best_effort", "/held": store_level}));
+    assert_eq!(stats["guarantee"], "best_effort");
+    for (route, level) in stats["route_guarantees"].as_object().expect("levels") {
+        let line = format!("\"message\":\"guarantee level\",\"route\":\"{route}\",\"guarantee\":{level}");
         gateway.wait_for_log(&line).await;
     }
     let output = stdout_json(&gateway.run_cli(&["stats", "--json", "--config", gateway.config_file()]));
-    assert_eq!((&output["class"], &output["classes"]), (&stats["class"], &stats["classes"]));
+    assert_eq!((&output["guarantee"], &output["route_guarantees"]), (&stats["guarantee"], &stats["route_guarantees"]));
     let metrics = gateway.metrics().await;
     assert!(metrics.contains("oncekey_guarantee_level{level=\"best_effort\"} 1"), "{metrics}");
     assert!(metrics.contains("oncekey_takeovers_total 0"), "{metrics}");

@@ -40,7 +40,7 @@ async fn release_and_check(clients: JoinSet<TestResponse>, upstream: &CountingUp
 
 #[tokio::test]
 async fn default_waiter_limit_is_64() {
-    let (upstream, gateway) = setup("[defaults]\nwait = \"50s\"\n").await;
+    let (upstream, gateway) = setup("[defaults]\nduplicate_wait = \"50s\"\n").await;
     let clients = fill_waiters(&gateway, &upstream, 64).await;
     assert_eq!(clients.len(), 65);
     release_and_check(clients, &upstream).await;
@@ -50,7 +50,7 @@ async fn default_waiter_limit_is_64() {
 #[tokio::test]
 async fn waiters_do_not_block_other_keys() {
     raise_open_files().expect("raise open file limit");
-    let settings = "[defaults]\nmax_waiters = 500\nwait = \"50s\"\n";
+    let settings = "[defaults]\nmax_waiters_per_key = 500\nduplicate_wait = \"50s\"\n";
     let (upstream, gateway) = setup(settings).await;
     let clients = fill_waiters(&gateway, &upstream, 500).await;
     assert_eq!(clients.len(), 501);
@@ -69,7 +69,8 @@ async fn waiters_do_not_block_other_keys() {
 
 #[tokio::test]
 async fn disconnected_waiters_free_their_slots() {
-    let (upstream, gateway) = setup("[defaults]\nmax_waiters = 3\nwait = '10m'\nanswer_timeout = '10m'").await;
+    let (upstream, gateway) =
+        setup("[defaults]\nmax_waiters_per_key = 3\nduplicate_wait = '10m'\nresponse_timeout = '10m'").await;
     let first = gateway.send_in_background(&order("k").header("x-test-gate", "k"));
     upstream.wait_for_requests(1).await;
     let mut clients = [gateway.raw().await, gateway.raw().await, gateway.raw().await];

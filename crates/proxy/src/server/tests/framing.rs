@@ -184,8 +184,11 @@ async fn rejects_oversized_head() {
 
 #[tokio::test]
 async fn head_and_idle_timeouts_close_connection() {
-    let options =
-        ServerOptions { head_timeout: Duration::from_secs(2), idle_timeout: Duration::from_secs(2), ..options() };
+    let options = ServerOptions {
+        header_read_timeout: Duration::from_secs(2),
+        idle_timeout: Duration::from_secs(2),
+        ..options()
+    };
     let service = tower::service_fn(|_| async { Ok::<_, BodyError>(Response::new(ResponseBody::whole(Bytes::new()))) });
     let gateway = Gateway::with_options(service, options, Drain::new()).await;
     let mut slow = gateway.send("GET / HTTP/1.1\r\nHo").await;

@@ -32,17 +32,17 @@ async fn http1_trailers_require_te_header() {
 }
 
 #[tokio::test]
-async fn body_timeout_stops_after_response_starts() {
+async fn body_read_timeout_stops_after_response_starts() {
     let echo = tower::service_fn(|request: Request<ClientBody>| async move {
         Ok::<_, BodyError>(Response::new(ResponseBody::streaming(request.into_body())))
     });
-    let options = ServerOptions { body_timeout: Duration::from_millis(20), ..options() };
+    let options = ServerOptions { body_read_timeout: Duration::from_millis(20), ..options() };
     let gateway = Gateway::with_options(echo, options, Drain::new()).await;
     let client = Http2Client::connect(gateway.address).await.unwrap();
     let (response, mut body) = client.open(&TestRequest::post("/"), false).await.unwrap();
     let mut response = with_timeout(response).await.unwrap();
     for chunk in ["one", "two"] {
-        // Jump far past `body_timeout` before each chunk.
+        // Jump far past `body_read_timeout` before each chunk.
         tokio::time::pause();
         tokio::time::advance(Duration::from_secs(1)).await;
         tokio::time::resume();

@@ -51,7 +51,7 @@ async fn drain_finishes_requests_and_closes_idle_connections() {
 }
 
 #[tokio::test]
-async fn drain_timeout_aborts_streams_and_tunnels() {
+async fn shutdown_timeout_aborts_streams_and_tunnels() {
     let gateway = Gateway::proxy_to_script(|mut peer| async move {
         let request = peer.read_message().await;
         if request.header("upgrade").is_some() {
@@ -95,7 +95,7 @@ async fn http2_client_is_not_reset_after_goaway() {
 }
 
 #[tokio::test]
-async fn accepts_during_drain_delay() {
+async fn accepts_during_shutdown_delay() {
     let (gateway, _received) = Gateway::echo().await;
     let drained = spawn_drain(&gateway.drain, LONG_WAIT, LONG_WAIT);
     tokio::task::yield_now().await;

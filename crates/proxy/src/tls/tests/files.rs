@@ -113,5 +113,5 @@ fn rejects_empty_ca_file() {
     assert!(with_ca().unwrap_err().starts_with("upstream_tls.ca: ca.pem: no certificate found"));
     let client_ca = ListenerTlsOptions { client_ca: Some(files.path("ca.pem")), ..files.listener() };
     let diagnostic = ListenerTls::load(&client_ca).unwrap_err();
-    assert!(files.without_directory(&diagnostic).starts_with("client_cert.ca: ca.pem: no certificate found"));
+    assert!(files.without_directory(&diagnostic).starts_with("tls.client_ca: ca.pem: no certificate found"));
 }

@@ -81,7 +81,7 @@ async fn close_without_response_is_unknown() {
 async fn unprotected_request_times_out() {
     let address = spawn_upstream(|mut peer| async move { drop(peer.read_to_end().await) }).await;
     let fixture =
-        Fixture::with_options(&address.to_string(), |options| options.head_timeout = Duration::from_millis(50));
+        Fixture::with_options(&address.to_string(), |options| options.header_read_timeout = Duration::from_millis(50));
     assert!(is_interrupted(fixture.send(bodyless_request(Method::GET)).await));
 }
 

@@ -43,7 +43,7 @@ async fn jump_clock(release: Release, sweeper: Sweeper) -> Result<Stats, String>
     let url = server.url(&server.database().await.expect("create database"));
     let fixture = Fixture::on_store(url.clone()).await;
     // Disable the in-memory replay cache, which could serve retries and hide a deleted record.
-    let builder = fixture.gateway().set("lease", "1m").set("sweep_every", "100ms").set("cache_for", "0s");
+    let builder = fixture.gateway().set("lease", "1m").set("sweep_interval", "100ms").set("replay_cache_ttl", "0s");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let keys: Vec<_> = (0..KEYS).map(|number| format!("key-{number}")).collect();
     for key in &keys {
@@ -56,7 +56,7 @@ async fn jump_clock(release: Release, sweeper: Sweeper) -> Result<Stats, String>
         // While the clock is ahead, every record looks expired, so the sweep must refuse to run.
         // Request it at once, to show that it does not depend on a heartbeat having noticed the jump.
         let rejected = offset > 0;
-        let sweep = TestRequest::post("/api/sweep").json("");
+        let sweep = TestRequest::post("/api/v1/sweep").json("");
         for gateway in [&gateway_a, &gateway_b] {
             let response = gateway.admin(&sweep).await;
             assert_eq!(response.status.as_u16(), if rejected { 503 } else { 200 }, "{offset}: {response:?}");

@@ -44,7 +44,7 @@ async fn crashes_under_load_preserve_outcomes() {
     let fixture = new_fixture(&server).await;
     // `lease` and `record_timeout` outlast a restart. Otherwise, a claim could expire or a response
     // could be sent unrecorded, and a correct gateway could fail the check.
-    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m").set("require", "at_most_once");
+    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m").set("min_guarantee", "at_most_once");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let crashes = async {
         for _ in 0..crash_count() {
@@ -66,7 +66,7 @@ const ASYNC_COMMIT: &str = "synchronous_commit = off\nwal_writer_delay = 10s\nwa
 async fn async_commit_fails_required_guarantee() {
     let server = start_server(ASYNC_COMMIT).await;
     let fixture = new_fixture(&server).await;
-    let output = serve_to_exit(&fixture.store(), "[defaults]\nrequire = \"at_most_once\"\n");
+    let output = serve_to_exit(&fixture.store(), "[defaults]\nmin_guarantee = \"at_most_once\"\n");
     assert_failure(&output, EXIT_USAGE, &["`synchronous_commit` is off"]);
 }
 

@@ -33,12 +33,12 @@ const CONTROL_CUTS: u32 = 8;
 async fn cut_under_load(statements: &[&'static str], at: CutPoint, broken_rules: &str) -> Result<Stats, String> {
     let proxy = CommitFaultProxy::start(POSTGRES_15.address()).await;
     let fixture = Fixture::on_store(proxy.url(&database().await)).await;
-    let mut builder = fixture.gateway().set("lease", "30s").set("sweep_every", "100ms").break_rules(broken_rules);
+    let mut builder = fixture.gateway().set("lease", "30s").set("sweep_interval", "100ms").break_rules(broken_rules);
     let mut cuts = cut_count();
     if !broken_rules.is_empty() {
         // A broken gateway leaves claims that never get an outcome. Retries get no final response until
         // those claims expire, so shorten the timeouts.
-        builder = builder.set("lease", "5s").set("upstream_timeout", "2s").set("wait", "1s");
+        builder = builder.set("lease", "5s").set("upstream_timeout", "2s").set("duplicate_wait", "1s");
         cuts = CONTROL_CUTS;
     }
     // Start the gateways sequentially, before any cuts are enabled.
@@ -87,7 +87,7 @@ async fn control_sweeping_live_records() {
     let database = database().await;
     let fixture = Fixture::on_store(POSTGRES_15.url(&database)).await;
     // Disable the in-memory replay cache, which could serve retries and hide the deletion.
-    let builder = fixture.gateway().set("lease", "30s").set("cache_for", "0s");
+    let builder = fixture.gateway().set("lease", "30s").set("replay_cache_ttl", "0s");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     let sweep = async {
         fixture.upstream.wait_for_requests(40).await;

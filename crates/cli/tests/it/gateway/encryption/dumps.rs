@@ -41,7 +41,7 @@ async fn populate(gateway: &Gateway) {
     let lost = gateway.send(&canary_request("lost").header("x-test-cut", "fin")).await;
     let id = lost.header("oncekey-operation-id").expect("operation ID");
     let resolution = r#"{"as":"completed","response":{"status":200,"body":"canary-resolution"}}"#;
-    let resolve = TestRequest::post(format!("/api/records/{id}/resolve")).json(resolution);
+    let resolve = TestRequest::post(format!("/api/v1/records/{id}/resolve")).json(resolution);
     let resolved = gateway.admin_send(&resolve).await;
     assert_eq!(resolved.status, 200, "{resolved:?}");
     for (key, expected) in [("done", "canary-body"), ("lost", "canary-resolution")] {

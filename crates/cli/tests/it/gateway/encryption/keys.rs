@@ -27,13 +27,13 @@ async fn record_without_key_is_unreadable_and_never_rerun() {
             for _ in 0..2 {
                 let response = node.send(&order(key)).await;
                 assert_problem(&response, 500, "record-unreadable");
-                assert_eq!(response.json()["retry"], "never");
+                assert_eq!(response.json()["retry_message"], "never");
             }
         }
-        let records = node.admin_get("/api/records").await.json();
+        let records = node.admin_get("/api/v1/records").await.json();
         assert_eq!(records["records"].as_array().expect("records").len(), 2);
         let id = records["records"][1]["id"].as_str().expect("operation ID");
-        let shown = node.admin_get(&format!("/api/records/{id}?body=true")).await.json();
+        let shown = node.admin_get(&format!("/api/v1/records/{id}?body=true")).await.json();
         assert_eq!(shown["response"], json!({ "status": 201, "headers": [], "body_readable": false }), "{shown}");
         assert_eq!(shown["fingerprint"], "encrypted");
         let metrics = node.metrics().await;
@@ -44,7 +44,7 @@ async fn record_without_key_is_unreadable_and_never_rerun() {
     // A gateway without keys must not store a plaintext response, because gateways with keys could
     // not distinguish it from a forgery.
     let resolution = r#"{"as":"completed","response":{"status":200,"body":"x"}}"#;
-    let resolve = TestRequest::post(format!("/api/records/{lost_id}/resolve")).json(resolution);
+    let resolve = TestRequest::post(format!("/api/v1/records/{lost_id}/resolve")).json(resolution);
     let rejected = no_key.admin_send(&resolve).await;
     assert_eq!(rejected.status, 409, "{rejected:?}");
     assert_eq!(upstream.total(), 2, "no operation should run again");

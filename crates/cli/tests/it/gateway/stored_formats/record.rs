@@ -19,7 +19,7 @@ const NAMESPACES: [&str; 2] =
 const ROUTES: &str = "
 [defaults]
 scope = ['header:X-Account-Id', 'authorization', 'cookie:session', 'secret-header:X-Api-Key']
-max_response = '1KiB'
+max_response_size = '1KiB'
 
 [[route]]
 path = '/orders'

@@ -9,8 +9,8 @@ use crate::gateway::harness::{assert_problem, setup};
 impl TlsFixture {
     /// Returns settings that request client certificates and take the scope from `sources`.
     fn client_cert_config(&self, sources: &str) -> String {
-        let ca = self.path_setting("ca", "ca.pem");
-        format!("{}[client_cert]\n{ca}[defaults]\nscope = {sources}\n", self.listener_settings())
+        let ca = self.path_setting("client_ca", "ca.pem");
+        format!("{}{ca}[defaults]\nscope = {sources}\n", self.listener_settings())
     }
 
     /// Issues a client certificate and returns a connector that presents it.
@@ -52,7 +52,7 @@ async fn certificate_scope_separates_clients_and_survives_renewal() {
     assert!(http2.call(&order("k")).await.expect("response").is_replay());
     assert_eq!(upstream.total(), 2);
 
-    let records = gateway.admin_get("/api/records").await.json();
+    let records = gateway.admin_get("/api/v1/records").await.json();
     let mut scopes: Vec<_> = records["records"]
         .as_array()
         .expect("array")

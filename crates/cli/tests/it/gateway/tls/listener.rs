@@ -109,7 +109,7 @@ async fn half_closed_client_gets_response_and_close_notify() {
 #[tokio::test]
 async fn rejected_body_after_pipelining_closes_cleanly() {
     let certs = TlsFixture::new();
-    let settings = format!("{}[defaults]\nmax_request = \"8KiB\"\n", certs.listener_settings());
+    let settings = format!("{}[defaults]\nmax_request_size = \"8KiB\"\n", certs.listener_settings());
     let (_upstream, gateway) = setup(&settings).await;
     let mut client = raw_tls_client(&gateway, &certs.connector()).await;
     client.write([raw_order("a", &[]), raw_order("b", &[])].concat()).await.expect("send");

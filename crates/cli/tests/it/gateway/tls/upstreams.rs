@@ -28,7 +28,7 @@ impl Fixture {
 }
 
 async fn record_states(gateway: &Gateway) -> Vec<String> {
-    let records = gateway.admin_get("/api/records").await.json();
+    let records = gateway.admin_get("/api/v1/records").await.json();
     let records = records["records"].as_array().expect("array").clone();
     records.iter().map(|record| record["state"].as_str().expect("state should exist").to_owned()).collect()
 }
