@@ -24,7 +24,7 @@ if [[ -z ${PYTHON:-} ]]; then
     PYTHON=.venv/bin/python
 fi
 if $has_gateway && [[ -z ${GATEWAY:-} ]] && ! GATEWAY=$(command -v oncekey); then
-    cargo build --package oncekey-cli
+    cargo build --package oncekey-gateway
     GATEWAY=${CARGO_TARGET_DIR:-../../target}/debug/oncekey
 fi
 

@@ -11,10 +11,10 @@ use crate::sample::neighbor;
 // These encodings are private, and their crates depend on an async runtime or a TLS library. Compiling
 // only the two files keeps the instrumented build small.
 #[allow(dead_code, reason = "only the encoding is used")]
-#[path = "../../crates/tower/src/request/queue.rs"]
+#[path = "../../crates/oncekey/src/request/queue.rs"]
 mod queue;
 #[allow(dead_code, reason = "only the encoding is used")]
-#[path = "../../crates/store-redis/src/schema/record.rs"]
+#[path = "../../crates/redis/src/schema/record.rs"]
 mod redis;
 
 /// Replacements for the few items that the included files import from their crates.

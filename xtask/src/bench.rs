@@ -20,7 +20,7 @@ pub(crate) fn run(args: &[&str]) -> Result {
     // One invocation compiles the shared dependencies only once. It enables no test-only feature,
     // because `oncekey-bench` depends on none of the gateway's crates.
     if needs_gateway(args) {
-        build.args(["--package", "oncekey-cli"]);
+        build.args(["--package", "oncekey-gateway"]);
     }
     workspace::run(&mut build)?;
     let metadata = workspace::metadata()?;

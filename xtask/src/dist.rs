@@ -41,7 +41,7 @@ pub(crate) fn build() -> Result<Packages> {
     let output = empty_dir(root().join("target/packages"))?;
 
     // The wheel's metadata can only refer to license files next to `pyproject.toml`.
-    fs::write(root().join(licenses::THIRD_PARTY_FILE), licenses::third_party_notices("oncekey-cli")?)?;
+    fs::write(root().join(licenses::THIRD_PARTY_FILE), licenses::third_party_notices("oncekey-gateway")?)?;
     let cli_wheel = build_wheel(&maturin, root(), "oncekey_cli", &output)?;
     let binary = extract_binary(&cli_wheel)?;
     let archive = archive::build(&binary, &output)?;

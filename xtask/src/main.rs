@@ -43,7 +43,7 @@ Options of `test`:
 
 Other arguments are passed to `cargo nextest run` and imply `--only tests`:
   cargo xtask test gateway::demo
-  cargo xtask test -E 'package(oncekey-store-redis)'";
+  cargo xtask test -E 'package(oncekey-redis)'";
 
 /// `EX_USAGE` from sysexits.h.
 const EXIT_USAGE: u8 = 64;

@@ -228,7 +228,7 @@ fn doc() -> Result {
 /// Checks the feature sets that users build: the gateway without test features, and the library
 /// with no feature and with each feature alone.
 fn features() -> Result {
-    workspace::run(cargo().args(["check", "--package", "oncekey-cli"]))?;
+    workspace::run(cargo().args(["check", "--package", "oncekey-gateway"]))?;
     let metadata = workspace::metadata()?;
     for feature in std::iter::once("").chain(library_features(&metadata)) {
         workspace::run(cargo().args([
@@ -303,8 +303,8 @@ mod tests {
 
     #[test]
     fn every_library_feature_is_found() {
-        let other = json!({ "name": "oncekey-cli", "features": { "fault-points": [] } });
-        let library = json!({ "name": "oncekey", "features": { "default": ["tower"], "sqlite": [], "tower": [] } });
-        assert_eq!(library_features(&json!({ "packages": [other, library] })), ["sqlite", "tower"]);
+        let other = json!({ "name": "oncekey-gateway", "features": { "fault-points": [] } });
+        let library = json!({ "name": "oncekey", "features": { "default": ["axum"], "axum": [], "sqlite": [] } });
+        assert_eq!(library_features(&json!({ "packages": [other, library] })), ["axum", "sqlite"]);
     }
 }

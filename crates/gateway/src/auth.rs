@@ -6,12 +6,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::config::AuthConfig;
 use bytes::{Bytes, BytesMut};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http::{HeaderMap, Response, StatusCode};
-use oncekey_config::AuthConfig;
+use oncekey::{BodyError, ForwardAuth};
 use oncekey_proxy::tls;
-use oncekey_tower::{BodyError, ForwardAuth};
 use reqwest::{Client, Url, redirect};
 use tokio::sync::Semaphore;
 

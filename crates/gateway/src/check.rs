@@ -10,13 +10,13 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use oncekey_admin::Tokens;
-use oncekey_config::{ConfigError, Environment, LoadedConfig, Sources, load};
+use crate::admin::Tokens;
+use crate::config::{ConfigError, Environment, LoadedConfig, Sources, load};
 use oncekey_proxy::tls::Tls;
 use tokio::net::TcpSocket;
 use tokio::runtime::Handle;
 
-use crate::admin::admin_access;
+use crate::admin_server::admin_access;
 use crate::error::{ErrorKind, GatewayError};
 use crate::files::{FileError, check_jwks_file, load_tls};
 use crate::traces::Traces;

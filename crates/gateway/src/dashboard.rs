@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_admin::{Access, Readiness};
-use oncekey_config::{Sources, StoreConfig, StoreUrl};
-use oncekey_engine::{Engine, Settings};
+use crate::admin::{Access, Readiness};
+use crate::config::{Sources, StoreConfig, StoreUrl};
+use oncekey::Observers;
+use oncekey::engine::{Engine, Settings};
 use oncekey_store::{Clock, SystemClock};
-use oncekey_tower::Observers;
 
-use crate::admin::{AdminServer, VERSION};
+use crate::admin_server::{AdminServer, VERSION};
 use crate::error::GatewayError;
 use crate::guarantees::GuaranteeMonitor;
 use crate::lifecycle::bind;
@@ -24,7 +24,7 @@ use crate::{store_factory, systemd};
 /// Returns an error only if startup fails. Call it once per process, because it installs the global
 /// metrics recorder.
 pub async fn serve_dashboard(sources: Sources) -> Result<(), GatewayError> {
-    let mut loaded = oncekey_config::load(&sources)?;
+    let mut loaded = crate::config::load(&sources)?;
     loaded.read_encryption_keys(&sources.environment)?;
     let config = &loaded.config;
     if !matches!(config.store.url, StoreUrl::Postgres(_)) {

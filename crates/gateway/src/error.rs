@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use oncekey_config::ConfigError;
+use crate::config::ConfigError;
 use oncekey_store::StoreError;
 
 /// A failure with a message for the operator. The message may have several lines.
@@ -67,6 +67,6 @@ impl From<StoreError> for GatewayError {
 /// Returns whether `error` reports a missing or outdated schema.
 pub(crate) fn needs_migration(error: &StoreError) -> bool {
     let StoreError::Misconfigured(cause) = error else { return false };
-    matches!(cause.downcast_ref(), Some(oncekey_store_sqlite::SchemaError::Older { .. }))
-        || matches!(cause.downcast_ref(), Some(oncekey_store_postgres::SchemaError::Older { .. }))
+    matches!(cause.downcast_ref(), Some(oncekey_sqlite::SchemaError::Older { .. }))
+        || matches!(cause.downcast_ref(), Some(oncekey_postgres::SchemaError::Older { .. }))
 }

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use oncekey_admin::Tokens;
-use oncekey_config::{ConfigError, Diagnostic, Environment, Jwks, LoadedConfig, TlsConfig, UpstreamTlsConfig};
+use crate::admin::Tokens;
+use crate::config::{ConfigError, Diagnostic, Environment, Jwks, LoadedConfig, TlsConfig, UpstreamTlsConfig};
 use oncekey_proxy::tls::{ListenerTls, ListenerTlsOptions, Tls, TlsDiagnostic, UpstreamTls, UpstreamTlsOptions};
 
 use crate::jwt;

@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_admin::view::Guarantees;
-use oncekey_admin::{publish_assumed, publish_guarantee};
-use oncekey_config::{Config, RouteConfig};
+use crate::admin::view::Guarantees;
+use crate::admin::{publish_assumed, publish_guarantee};
+use crate::config::{Config, RouteConfig};
 use oncekey_core::GuaranteeLevel;
 use oncekey_core::policy::GuaranteeLimit;
 use oncekey_store::{Guarantee, StoreHandle};

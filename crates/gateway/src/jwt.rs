@@ -13,7 +13,7 @@ mod verify;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_config::{Jwks, JwtConfig};
+use crate::config::{Jwks, JwtConfig};
 use oncekey_store::{Clock, SystemClock};
 use tokio::time::{Instant, sleep};
 

@@ -17,7 +17,7 @@
 //! # Example
 //!
 //! ```no_run
-//! use oncekey_config::{Environment, Sources};
+//! use oncekey_gateway::config::{Environment, Sources};
 //!
 //! # async fn example() -> Result<(), oncekey_gateway::GatewayError> {
 //! let sources = Sources {
@@ -29,9 +29,12 @@
 //! # }
 //! ```
 
-mod admin;
+pub mod admin;
+mod admin_server;
 mod auth;
 pub mod check;
+pub mod cli;
+pub mod config;
 mod dashboard;
 mod error;
 mod files;

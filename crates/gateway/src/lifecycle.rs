@@ -4,21 +4,21 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::admin::{Readiness, publish_reload};
+use crate::config::{Config, ConfigError, LoadedConfig, ReloadedConfig, RouteConfig, Sources};
 use http::Response;
-use oncekey_admin::{Readiness, publish_reload};
-use oncekey_config::{Config, ConfigError, LoadedConfig, ReloadedConfig, RouteConfig, Sources};
-use oncekey_engine::{Engine, fault};
+use oncekey::engine::{Engine, fault};
+use oncekey::{Observers, ResponseBody};
 use oncekey_proxy::server::SharedHandler;
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::{Drain, server, tls};
 use oncekey_store::{Clock, Store, SystemClock};
-use oncekey_tower::{Observers, ResponseBody};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
-use crate::admin::{AdminServer, VERSION, admin_access};
+use crate::admin_server::{AdminServer, VERSION, admin_access};
 use crate::error::GatewayError;
 use crate::files::Credentials;
 use crate::guarantees::GuaranteeMonitor;
@@ -61,7 +61,7 @@ pub(crate) async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListen
 /// Returns an error only if startup fails. Call it once per process, because it installs the global
 /// metrics recorder. Dropping the future does not stop the gateway's tasks.
 pub async fn serve(sources: Sources) -> Result<(), GatewayError> {
-    let (loaded, credentials) = load_credentials(oncekey_config::load(&sources)?, &sources)?;
+    let (loaded, credentials) = load_credentials(crate::config::load(&sources)?, &sources)?;
     let listeners = Listeners::bind(&loaded.config).await?;
     run(&sources, loaded, credentials, listeners, Signals::listen()?.with_reload()?).await
 }
@@ -70,7 +70,7 @@ pub async fn serve(sources: Sources) -> Result<(), GatewayError> {
 /// The text `toml` takes the place of a configuration file.
 pub async fn serve_on(toml: &str, sources: Sources, listeners: Listeners) -> Result<(), GatewayError> {
     let signals = Signals::listen()?;
-    let (loaded, credentials) = load_credentials(oncekey_config::load_str(toml, &sources)?, &sources)?;
+    let (loaded, credentials) = load_credentials(crate::config::load_str(toml, &sources)?, &sources)?;
     run(&sources, loaded, credentials, listeners, signals).await
 }
 
@@ -174,7 +174,7 @@ impl Gateway {
     async fn reload(&mut self, sources: Sources) -> Result<(), GatewayError> {
         let running = self.loaded.clone();
         let read_files = spawn_blocking(move || {
-            let reloaded = oncekey_config::reload(&sources, &running)?;
+            let reloaded = crate::config::reload(&sources, &running)?;
             Credentials::load(&reloaded.loaded, &sources.environment).map(|credentials| (reloaded, credentials))
         });
         let (ReloadedConfig { loaded, needs_restart }, credentials) =

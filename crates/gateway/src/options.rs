@@ -1,7 +1,7 @@
 //! Derives the options of the server and the engine from the configuration.
 
-use oncekey_config::Config;
-use oncekey_engine::Settings;
+use crate::config::Config;
+use oncekey::engine::Settings;
 use oncekey_proxy::server::ServerOptions;
 
 /// The `max_buffered` memory limit is split into this many equal shares.

@@ -3,8 +3,8 @@
 //! Routes are compared by *endpoint*, which is a route paired with one of its methods. A route's name
 //! is its path pattern, or `*` if it matches every path.
 
+use crate::config::{Config, RouteConfig};
 use http::Method;
-use oncekey_config::{Config, RouteConfig};
 use oncekey_core::{KeyFormat, State};
 use oncekey_store::{Filter, StoreAdmin, StoreError};
 use tokio::time::timeout;

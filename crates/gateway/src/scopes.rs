@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
+use crate::config::{RouteConfig, ScopeConfig};
 use http::request;
-use oncekey_config::{RouteConfig, ScopeConfig};
+use oncekey::{InvalidScope, Route, ScopeExtractor};
 use oncekey_proxy::server::TlsInfo;
-use oncekey_tower::{InvalidScope, Route, ScopeExtractor};
 
 use crate::jwt::JwtVerifier;
 

@@ -3,10 +3,11 @@
 
 use std::sync::{Arc, Once};
 
+use crate::config::{Config, RouteConfig, UpstreamHost, UpstreamHttp, UpstreamUrl};
 use http::Response;
 use http::header::COOKIE;
-use oncekey_config::{Config, RouteConfig, UpstreamHost, UpstreamHttp, UpstreamUrl};
-use oncekey_engine::{Engine, NotExecuted};
+use oncekey::engine::{Engine, NotExecuted};
+use oncekey::{Idempotency, IdempotencyLayer, Observers, ResponseBody, Routes};
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{
@@ -14,7 +15,6 @@ use oncekey_proxy::upstream::{
 };
 use oncekey_proxy::{Drain, upstream};
 use oncekey_store::{Clock, SystemClock};
-use oncekey_tower::{Idempotency, IdempotencyLayer, Observers, ResponseBody, Routes};
 use tower::Layer;
 
 use crate::error::GatewayError;

@@ -4,13 +4,13 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
+use crate::config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
+use oncekey_postgres::{PostgresOptions, PostgresStore};
+use oncekey_redis::{RedisLocks, RedisOptions, RedisStore};
+use oncekey_sqlite::{SqliteOptions, SqliteStore};
+use oncekey_store::encryption::{EncryptedStore, Keys};
 use oncekey_store::transfer::StoreTransfer;
 use oncekey_store::{Clock, MemoryStore, StoreAdmin, StoreError, StoreHandle, SystemClock};
-use oncekey_store_postgres::{PostgresOptions, PostgresStore};
-use oncekey_store_redis::{RedisLocks, RedisOptions, RedisStore};
-use oncekey_store_sealed::{EncryptedStore, Keys};
-use oncekey_store_sqlite::{SqliteOptions, SqliteStore};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
@@ -110,16 +110,16 @@ pub async fn migrate(config: &StoreConfig) -> Result<(u32, u32), GatewayError> {
         StoreUrl::Memory => Err(memory_store_error()),
         StoreUrl::Sqlite(path) => {
             let options = SqliteOptions::new(path);
-            let task = spawn_blocking(move || oncekey_store_sqlite::migrate(&options));
+            let task = spawn_blocking(move || oncekey_sqlite::migrate(&options));
             let migrated = task.await.map_err(GatewayError::other)??;
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Postgres(url) => {
-            let migrated = oncekey_store_postgres::migrate(&postgres_options(url, config)?).await?;
+            let migrated = oncekey_postgres::migrate(&postgres_options(url, config)?).await?;
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Redis(url) => {
-            let migrated = oncekey_store_redis::migrate(redis_options(url, config)?).await?;
+            let migrated = oncekey_redis::migrate(redis_options(url, config)?).await?;
             Ok((migrated.from, migrated.to))
         }
     }
@@ -128,7 +128,7 @@ pub async fn migrate(config: &StoreConfig) -> Result<(u32, u32), GatewayError> {
 /// Returns the schema SQL for running the migration manually.
 pub fn migration_sql(config: &StoreConfig) -> Result<String, GatewayError> {
     match &config.url {
-        StoreUrl::Postgres(url) => Ok(oncekey_store_postgres::migration_sql(&postgres_options(url, config)?)),
+        StoreUrl::Postgres(url) => Ok(oncekey_postgres::migration_sql(&postgres_options(url, config)?)),
         StoreUrl::Sqlite(_) | StoreUrl::Redis(_) | StoreUrl::Memory => Err(GatewayError::config(format_args!(
             "--print-sql requires a postgres:// store, but the store is {}.",
             config.url
@@ -162,7 +162,7 @@ pub(crate) fn redis_options(url: &RedisUrl, config: &StoreConfig) -> Result<Redi
 
 async fn open_redis(options: RedisOptions, migrate: bool) -> Result<Arc<RedisStore>, StoreError> {
     if migrate {
-        oncekey_store_redis::migrate(options.clone()).await?;
+        oncekey_redis::migrate(options.clone()).await?;
     }
     Ok(Arc::new(RedisStore::open(options).await?))
 }
@@ -172,7 +172,7 @@ async fn open_postgres(url: &PostgresUrl, config: &StoreConfig, migrate: bool) -
     // Reject invalid Redis options before changing or waiting for the database.
     let redis = config.redis_lock.as_ref().map(|url| redis_options(url, config)).transpose()?;
     if migrate {
-        oncekey_store_postgres::migrate(&options).await?;
+        oncekey_postgres::migrate(&options).await?;
     }
     let store = PostgresStore::open(options).await?;
     let Some(redis) = redis else { return Ok(StoreHandle::from(store)) };
@@ -186,7 +186,7 @@ async fn open_postgres(url: &PostgresUrl, config: &StoreConfig, migrate: bool) -
 async fn open_sqlite(options: SqliteOptions, migrate: bool, clock: Arc<dyn Clock>) -> Result<StoreHandle, StoreError> {
     let opened = spawn_blocking(move || {
         if migrate {
-            oncekey_store_sqlite::migrate(&options)?;
+            oncekey_sqlite::migrate(&options)?;
         }
         SqliteStore::open(options, clock)
     });

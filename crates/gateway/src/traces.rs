@@ -13,7 +13,7 @@ mod variables;
 
 use std::time::Duration;
 
-use oncekey_config::Environment;
+use crate::config::Environment;
 use opentelemetry::trace::TracerProvider as _;
 use opentelemetry_sdk::trace::SdkTracerProvider;
 use tokio::runtime::Handle;
@@ -91,5 +91,5 @@ impl Traces {
 
 /// Whether this is one of oncekey's spans.
 pub fn is_span(metadata: &Metadata<'_>) -> bool {
-    metadata.target() == oncekey_engine::SPAN_TARGET
+    metadata.target() == oncekey::engine::SPAN_TARGET
 }

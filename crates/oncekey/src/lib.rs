@@ -5,8 +5,7 @@
 //! attempt. The first request executes and retries receive the recorded response, even after a
 //! crash, disconnect or timeout.
 //!
-#![cfg_attr(feature = "tower", doc = "```no_run")]
-#![cfg_attr(not(feature = "tower"), doc = "```ignore")]
+//! ```no_run
 //! use std::time::Duration;
 //!
 //! use axum::{Router, routing::post};
@@ -74,43 +73,72 @@
 //!   chain contains [`NotExecuted`].
 //! - oncekey does not authenticate the scope. A client that can choose its scope can read other
 //!   clients' responses.
+//! - The trailers of keyed requests are dropped. Response trailers are recorded.
+//! - A keyed gRPC call must send exactly one message. Its status is classified like the closest HTTP status.
+//!
+//! # Tracing
+//!
+//! The layer emits `tracing` spans with the target [`SPAN_TARGET`](engine::SPAN_TARGET) as
+//! children of the current span. It also fills in `oncekey.route`, `oncekey.outcome` and
+//! `oncekey.operation_id` if the current span declares them. Use [`ReplaySpan`] to link a replay to
+//! the original execution.
 //!
 //! # Features
 //!
-//! - `axum` (default): the HTTP layer, with support for nested axum routers.
-//! - `tower`: the HTTP layer without a dependency on axum.
+//! - `axum` (default): extractors, and the full path inside nested axum routers. Without it, the
+//!   layer matches and fingerprints only the path after the router's prefix.
 //! - `sqlite`: the embedded store.
 //! - `postgres`: a store shared by multiple nodes.
 //! - `sqlx`: claims in sqlx transactions.
 //! - `redis`: the Redis store, which has a weaker guarantee, and Redis locks in front of PostgreSQL.
 //! - `encryption`: encrypts recorded responses and fingerprints in any store.
 //!
-//! All features except `axum` and `tower` compile C code (SQLite or cryptography). The memory
+//! All features except `axum` compile C code (SQLite or cryptography). The memory
 //! store is always available.
 
+// Each module imports only the modules before it in this order:
+// engine, body, route, telemetry, response, request, service, layer, builder.
+mod body;
+mod builder;
+pub mod engine;
+mod layer;
+mod request;
+mod response;
+mod route;
+mod service;
+mod telemetry;
+
+pub use body::{BodyError, RequestBody, ResponseBody};
+pub use builder::{BuildError, Oncekey, OncekeyBuilder};
+pub use engine::{Attempt, NotExecuted, Settings};
+pub use layer::{Idempotency, IdempotencyLayer};
 pub use oncekey_core::{Namespace, RecordId, State};
-pub use oncekey_engine::{Attempt, NotExecuted, Settings};
 pub use oncekey_store::{MemoryStore, StoreError, StoreHandle, SystemClock};
-#[cfg(feature = "tower")]
-pub use oncekey_tower::{
-    AsyncMode, BuildError, ForwardAuth, Idempotency, IdempotencyLayer, InvalidScope, Oncekey, OncekeyBuilder,
-    RequestBody, ResponseBody, Route, RouteError, ScopeExtractor,
-};
+pub use request::auth::ForwardAuth;
+pub use request::key::Inspection;
+pub use response::cors::{AllowedOrigin, Cors, InvalidOriginError};
+pub use response::problem_response;
+pub use route::scope::{InvalidScope, ScopeExtractor};
+pub use route::table::{RouteError, Routes};
+pub use route::{AsyncMode, ResponseOptions, Route};
+pub use telemetry::Observers;
+pub use telemetry::mismatches::ScopeMismatches;
+pub use telemetry::spans::ReplaySpan;
+pub use telemetry::unmatched::UnmatchedPath;
 
 /// Types for the less common options of routes.
 pub mod policy {
+    pub use crate::{AllowedOrigin, Cors, InvalidOriginError, ResponseOptions};
     pub use oncekey_core::fingerprint::Field;
     pub use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
     pub use oncekey_core::problem::{ProblemFormat, Profile};
     pub use oncekey_core::{KeyFormat, KeySource, Recipe, ScopeSource};
-    #[cfg(feature = "tower")]
-    pub use oncekey_tower::{AllowedOrigin, Cors, InvalidOriginError, ResponseOptions};
 }
 
-/// Encryption at rest for any store. See `oncekey-store-sealed` for what is encrypted.
+/// Encryption at rest for any store. See [`oncekey_store::encryption`] for what is encrypted.
 #[cfg(feature = "encryption")]
 pub mod encryption {
-    pub use oncekey_store_sealed::{EncryptedStore, Keys, KeysError, PlaintextPolicy};
+    pub use oncekey_store::encryption::{EncryptedStore, Keys, KeysError, PlaintextPolicy};
 }
 
 #[cfg(feature = "postgres")]

@@ -1,4 +1,4 @@
-//! The PostgreSQL store. See `oncekey-store-postgres` for its guarantees.
+//! The PostgreSQL store. See `oncekey-postgres` for its guarantees.
 //!
 //! # Exactly once
 //!
@@ -21,10 +21,10 @@ pub use claim::Claim;
 pub use driver::Transaction;
 pub use error::Error;
 pub use oncekey_core::sql::Schema;
-use oncekey_store::StoreError;
-pub use oncekey_store_postgres::{
+pub use oncekey_postgres::{
     MigrationReport, PostgresOptions, PostgresStore, SchemaError, UrlError, migrate, migration_sql,
 };
+use oncekey_store::StoreError;
 pub use operation::{ClaimResult, Operation, sweep};
 
 /// Creates or migrates the tables and opens the store.

@@ -1,9 +1,9 @@
-//! The Redis and Valkey store. See `oncekey-store-redis` for its guarantees and limitations.
+//! The Redis and Valkey store. See `oncekey-redis` for its guarantees and limitations.
 
 use std::sync::Arc;
 
+pub use oncekey_redis::{MigrationReport, RedisLocks, RedisOptions, RedisStore, migrate};
 use oncekey_store::StoreError;
-pub use oncekey_store_redis::{MigrationReport, RedisLocks, RedisOptions, RedisStore, migrate};
 
 /// Opens the store at `url`. Requires a Tokio runtime to drive the connections.
 ///
@@ -17,7 +17,7 @@ pub use oncekey_store_redis::{MigrationReport, RedisLocks, RedisOptions, RedisSt
 /// ```
 pub async fn open(url: &str) -> Result<Arc<RedisStore>, StoreError> {
     let options = RedisOptions::from_url(url).map_err(|error| StoreError::Misconfigured(error.into()))?;
-    oncekey_store_redis::migrate(options.clone()).await?;
+    oncekey_redis::migrate(options.clone()).await?;
     Ok(Arc::new(RedisStore::open(options).await?))
 }
 

@@ -1,10 +1,10 @@
-//! The embedded SQLite store. See `oncekey-store-sqlite` for its guarantees.
+//! The embedded SQLite store. See `oncekey-sqlite` for its guarantees.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
+pub use oncekey_sqlite::{MigrationReport, SchemaError, SqliteOptions, SqliteStore, migrate};
 use oncekey_store::{StoreError, SystemClock};
-pub use oncekey_store_sqlite::{MigrationReport, SchemaError, SqliteOptions, SqliteStore, migrate};
 
 /// Creates or migrates the database at `path` and opens it.
 ///

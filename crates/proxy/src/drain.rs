@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use oncekey_engine::ShutdownSignal;
+use oncekey::engine::ShutdownSignal;
 use tokio_util::task::TaskTracker;
 
 /// A handle for shutting down all client connections. Clones share the same state.

@@ -20,7 +20,7 @@
 //! use oncekey_store::SystemClock;
 //! use tower::ServiceExt;
 //!
-//! # async fn forward(request: http::Request<oncekey_tower::RequestBody>) -> Result<(), http::Error> {
+//! # async fn forward(request: http::Request<oncekey::RequestBody>) -> Result<(), http::Error> {
 //! let options = UpstreamOptions::new(vec![Endpoint::http("127.0.0.1:3000".parse()?)]);
 //! let upstream = Upstream::new(options, Arc::new(SystemClock), Drain::new());
 //! match upstream.oneshot(request).await {
@@ -55,9 +55,9 @@ use std::time::Duration;
 use http::header::HOST;
 use http::{Request, Response};
 use hyper::ext::ReasonPhrase;
-use oncekey_engine::{Attempt, NotExecuted};
+use oncekey::RequestBody;
+use oncekey::engine::{Attempt, NotExecuted};
 use oncekey_store::Clock;
-use oncekey_tower::RequestBody;
 use tokio::time::Instant;
 
 use self::balancer::Balancer;

@@ -2,7 +2,7 @@
 //!
 //! A [`Store`] inserts records, compares tokens and reports what it finds. It has no policy logic:
 //! `oncekey-core` evaluates fingerprints, states and expiry, using the store's clock. This keeps
-//! stores small and lets one conformance suite (`oncekey-store-test`) test all of them.
+//! stores small and lets one conformance suite (`oncekey_testkit::store`) test all of them.
 //!
 //! | Trait | Needed for |
 //! |---|---|
@@ -19,9 +19,13 @@
 //! [`Clock`] abstraction.
 
 pub mod change;
+#[cfg(feature = "encryption")]
+pub mod encryption;
 pub mod fault;
 pub mod queue;
 pub mod stored;
+#[cfg(feature = "tls")]
+pub mod tls;
 pub mod transfer;
 
 mod admin;

@@ -10,6 +10,7 @@
 //! - [`PythonHttp2Upstream`], [`NodeHttp2Upstream`]: the same API over HTTP/2.
 //! - [`PostgresServer`], [`Pooler`]: PostgreSQL 15 and 18, and PgBouncer.
 //! - [`RedisServer`], [`RedisSentinels`], [`RedisCluster`]: Redis 7.0 and Valkey 9.
+//! - `store` (feature): the store conformance suite and store faults.
 //! - [`shared`]: the PostgreSQL and Redis servers that all tests of a run share.
 //!
 //! Servers listen on an ephemeral loopback port and stop when dropped. Waits fail after
@@ -26,6 +27,8 @@ mod proxy;
 mod raw_client;
 mod redis;
 pub mod shared;
+#[cfg(feature = "store")]
+pub mod store;
 mod tier;
 #[cfg(feature = "tls")]
 pub mod tls;

@@ -8,10 +8,10 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use oncekey_config::{Config, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
+use crate::config::{Config, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
 use oncekey_core::Timestamp;
+use oncekey_postgres::{FunctionStatus, inspect_functions};
 use oncekey_store::{Clock as _, Guarantee, MemoryStore, Store, StoreError, StoreHandle, SystemClock};
-use oncekey_store_postgres::{FunctionStatus, inspect_functions};
 use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
@@ -87,14 +87,14 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> Optio
         }
     }
     report.ok(PERMISSIONS_CHECK, "the file and its directory are writable");
-    Some(oncekey_store_sqlite::expected_guarantee(path))
+    Some(oncekey_sqlite::expected_guarantee(path))
 }
 
 /// Checks connectivity, privileges and clock skew.
 async fn check_postgres(url: &PostgresUrl, config: &Config, report: &mut Report) -> Option<Guarantee> {
     let store = &config.store;
     let sent_at = SystemClock.now();
-    let preflight = async { oncekey_store_postgres::preflight(&store_factory::postgres_options(url, store)?).await };
+    let preflight = async { oncekey_postgres::preflight(&store_factory::postgres_options(url, store)?).await };
     let hint = "start the server, or correct the URL and the role";
     let info = match with_timeout(store, preflight).await {
         Ok(info) => info,
@@ -138,11 +138,8 @@ async fn check_postgres(url: &PostgresUrl, config: &Config, report: &mut Report)
 const REDIS_CONNECTION_HINT: &str = "start the servers, or correct the URL and the user";
 const REDIS_PERMISSION_HINT: &str = "grant them to the user (ACL SETUSER)";
 
-async fn redis_preflight(
-    url: &RedisUrl,
-    config: &StoreConfig,
-) -> Result<oncekey_store_redis::PreflightReport, StoreError> {
-    oncekey_store_redis::preflight(store_factory::redis_options(url, config)?).await
+async fn redis_preflight(url: &RedisUrl, config: &StoreConfig) -> Result<oncekey_redis::PreflightReport, StoreError> {
+    oncekey_redis::preflight(store_factory::redis_options(url, config)?).await
 }
 
 /// Checks connectivity, ACL permissions and clock skew.
@@ -189,7 +186,7 @@ async fn check_redis_lock(config: &StoreConfig, report: &mut Report) -> bool {
 
 fn is_invalid_tls_file(error: &StoreError) -> bool {
     let StoreError::Misconfigured(cause) = error else { return false };
-    matches!(cause.downcast_ref(), Some(oncekey_store_redis::Error::Tls(_)))
+    matches!(cause.downcast_ref(), Some(oncekey_redis::Error::Tls(_)))
 }
 
 /// Warns about skew, ignoring any difference that the round-trip time could explain. Leases and

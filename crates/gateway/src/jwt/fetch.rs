@@ -4,7 +4,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use oncekey_config::Jwks;
+use crate::config::Jwks;
 use oncekey_proxy::tls;
 use reqwest::{Client, Url, redirect};
 use tokio::task::spawn_blocking;

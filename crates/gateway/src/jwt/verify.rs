@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::config::JwtConfig;
 use arc_swap::ArcSwap;
 use http::header::AUTHORIZATION;
 use http::request;
 use jsonwebtoken::{Header, Validation};
-use oncekey_config::JwtConfig;
+use oncekey::{InvalidScope, ScopeExtractor};
 use oncekey_store::Clock;
-use oncekey_tower::{InvalidScope, ScopeExtractor};
 use serde_json::{Map, Value};
 use tokio::sync::Notify;
 

@@ -4,8 +4,8 @@ use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
 use http::{Method, Request, Response};
-use oncekey_engine::SPAN_TARGET;
-use oncekey_tower::{ReplaySpan, ResponseBody};
+use oncekey::engine::SPAN_TARGET;
+use oncekey::{ReplaySpan, ResponseBody};
 use tower::Service;
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};

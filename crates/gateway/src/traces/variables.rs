@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use oncekey_config::Environment;
+use crate::config::Environment;
 
 /// OpenTelemetry's default for `OTEL_EXPORTER_OTLP_TIMEOUT`.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);

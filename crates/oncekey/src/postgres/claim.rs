@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use crate::engine::Attempt;
 use bytes::Bytes;
 use http::{Extensions, HeaderMap, Response};
 use http_body::Body;
 use http_body_util::BodyExt as _;
 use oncekey_core::RecordId;
 use oncekey_core::sql::Schema;
-use oncekey_engine::Attempt;
 
 use super::driver::{Param, Transaction};
 use super::error::{BoxError, Error};

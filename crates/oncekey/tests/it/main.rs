@@ -1,11 +1,15 @@
-//! Tests for opening stores and using transactions through the facade.
+//! Tests of the library.
 
-#![cfg_attr(all(feature = "axum", feature = "sqlx"), expect(clippy::unwrap_used, reason = "test helpers may panic"))]
+#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
+mod engine;
+mod layer;
+#[cfg(all(feature = "encryption", feature = "postgres", feature = "redis", feature = "sqlite"))]
+mod model;
 #[cfg(all(feature = "axum", feature = "sqlx"))]
 mod postgres;
 
-#[cfg(all(feature = "sqlite", feature = "tower"))]
+#[cfg(feature = "sqlite")]
 mod sqlite {
     use axum::body::Body;
     use axum::http::Request;

@@ -10,7 +10,7 @@ use hyper::body::Incoming;
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use oncekey_engine::fault;
+use oncekey::engine::fault;
 
 use super::activity::ActivityTracker;
 use super::dispatch::Dispatcher;

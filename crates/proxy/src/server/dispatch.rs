@@ -16,8 +16,8 @@ use http_body::Body;
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::upgrade::OnUpgrade;
-use oncekey_engine::NotExecuted;
-use oncekey_tower::ResponseBody;
+use oncekey::ResponseBody;
+use oncekey::engine::NotExecuted;
 use tower::ServiceExt;
 
 use super::body::ClientBody;

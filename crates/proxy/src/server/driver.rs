@@ -7,7 +7,7 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use oncekey_engine::ShutdownSignal;
+use oncekey::engine::ShutdownSignal;
 use tokio::sync::futures::Notified;
 use tokio::time::{Instant, Sleep};
 

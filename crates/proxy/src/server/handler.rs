@@ -6,8 +6,8 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use http::header::ORIGIN;
 use http::{HeaderValue, Request, Response};
+use oncekey::{BodyError, Cors, ResponseBody, ResponseOptions, Route, Routes, problem_response};
 use oncekey_core::problem::{Code, Problem};
-use oncekey_tower::{BodyError, Cors, ResponseBody, ResponseOptions, Route, Routes, problem_response};
 use tower::Service;
 
 use super::body::ClientBody;

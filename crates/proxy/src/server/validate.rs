@@ -9,7 +9,7 @@ use bytes::Bytes;
 use http::header::{CONTENT_LENGTH, COOKIE, HOST, HeaderValue, TRANSFER_ENCODING};
 use http::uri::PathAndQuery;
 use http::{Method, Request, Uri, Version};
-use oncekey_engine::fault;
+use oncekey::engine::fault;
 
 /// Validates an HTTP/1 request and converts its target to origin form. The authority of an absolute
 /// target replaces `Host` (RFC 9112, section 3.2.2). The error is a message for the client.

@@ -4,8 +4,8 @@ use http::header::{CONNECTION, CONTENT_LENGTH, EXPECT, HeaderValue, TE, TRANSFER
 use http::{Extensions, Method, Request, Version, request};
 use http_body::Body;
 use hyper::upgrade::OnUpgrade;
-use oncekey_engine::Attempt;
-use oncekey_tower::RequestBody;
+use oncekey::RequestBody;
+use oncekey::engine::Attempt;
 
 use crate::client_info::{ClientAddress, TlsInfo};
 use crate::headers::{self, ProtectedHeaders};

@@ -25,13 +25,13 @@ use futures_util::future::BoxFuture;
 use http::{Method, Request, Response};
 use http_body::Frame;
 use http_body_util::BodyExt;
+use oncekey::RequestBody;
+use oncekey::engine::{Attempt, Call, Engine, ExecutionMode, Settings};
 use oncekey_core::policy::Policy;
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Key, Namespace, Recipe, Scope, Timestamp};
-use oncekey_engine::{Attempt, Call, Engine, ExecutionMode, Settings};
 use oncekey_store::{ManualClock, MemoryStore, StoreAdmin};
 use oncekey_testkit::TEST_TIMEOUT;
-use oncekey_tower::RequestBody;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use tower::ServiceExt;
 

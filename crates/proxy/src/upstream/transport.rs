@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use http::{Extensions, HeaderValue, Request, Response};
 use hyper::body::Incoming;
-use oncekey_engine::{Attempt, NotExecuted};
+use oncekey::RequestBody;
+use oncekey::engine::{Attempt, NotExecuted};
 use oncekey_store::Clock;
-use oncekey_tower::RequestBody;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;

@@ -6,6 +6,8 @@ mod apps;
 mod client;
 mod process;
 mod proxy;
+#[cfg(feature = "store")]
+mod store;
 #[cfg(feature = "tls")]
 mod tls;
 mod upstream_counts;

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use axum::Router;
 use axum::routing::get;
 use http::StatusCode;
-use oncekey_store_test::advance_time;
+use oncekey_testkit::store::advance_time;
 use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;

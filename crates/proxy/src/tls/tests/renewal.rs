@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use oncekey_store_test::advance_time;
+use oncekey_testkit::store::advance_time;
 use tokio::sync::watch;
 
 use super::*;

@@ -4,7 +4,7 @@
 //! under a claim. `is_not_sent` means that the request was provably not executed. `is_interrupted`
 //! means that the outcome is unknown. `free_address` returns an address that refuses connections.
 
-use oncekey_engine::NotExecuted;
+use oncekey::engine::NotExecuted;
 use oncekey_testkit::free_address;
 use tokio::net::{TcpSocket, TcpStream};
 

@@ -5,7 +5,7 @@
 //! means that the outcome is unknown.
 
 use h2::Reason;
-use oncekey_engine::NotExecuted;
+use oncekey::engine::NotExecuted;
 use oncekey_testkit::CloseMode;
 
 use super::*;

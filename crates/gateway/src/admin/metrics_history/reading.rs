@@ -1,0 +1,262 @@
+//! The values that the dashboard needs from one rendering of `/metrics`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::admin::exposition::{self, Series};
+use crate::admin::metrics::WAIT_BUCKETS;
+
+/// Defines a struct of counters with a method that subtracts an earlier value from each.
+macro_rules! counters {
+    ($(#[$meta:meta])* struct $name:ident { $($(#[$field_meta:meta])* $field:ident,)* }) => {
+        $(#[$meta])*
+        #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, ToSchema)]
+        pub(crate) struct $name {
+            $($(#[$field_meta])* pub(crate) $field: f64,)*
+        }
+
+        impl $name {
+            pub(super) fn since(&self, earlier: &Self) -> Self {
+                Self { $($field: (self.$field - earlier.$field).max(0.0),)* }
+            }
+        }
+    };
+}
+
+counters! {
+    /// Request counts and durations. The definitions match the Prometheus recording rules.
+    struct RequestCounts {
+        /// Requests that matched a route and were subject to its key rules.
+        keyed,
+        /// The outcomes `executed` and `accepted`.
+        executed,
+        /// The outcomes `replayed`, `waited` and `in_progress`.
+        repeats,
+        /// The outcome `key_reused`.
+        conflicts,
+        /// In-progress responses, which have status 202 by default.
+        in_progress,
+        /// The outcome `unknown`.
+        unknown,
+        /// The outcomes `failed`, `rejected` and `store_error`.
+        errors,
+        /// Requests that matched a route but had no key.
+        no_key,
+        /// Keyed requests that were forwarded without a claim because the store was unavailable.
+        failed_open,
+        /// The number of duplicates that waited.
+        wait_count,
+        /// Their total wait time.
+        wait_seconds,
+        /// The number of executions.
+        execution_count,
+        /// Their total duration.
+        execution_seconds,
+        /// The number of requests whose overhead was measured.
+        overhead_count,
+        /// The total latency that oncekey added to them.
+        overhead_seconds,
+    }
+}
+
+counters! {
+    /// Counts that do not belong to an enforcing route.
+    struct NodeCounts {
+        /// Keyed writes that matched no route.
+        unmatched,
+        /// Keyed requests on routes in shadow mode.
+        shadow,
+        /// Expired records that this node deleted.
+        swept,
+        /// Outcomes rejected because the writer no longer held the claim.
+        fenced,
+        /// Store calls that failed or timed out.
+        store_errors,
+        /// Success responses on transactional routes without a committed record.
+        integration_errors,
+        /// Retries on transactional routes that got a 5xx or no response, and no commit.
+        repeated_failures,
+        /// Responses on transactional routes that differed from the committed one.
+        response_differences,
+    }
+}
+
+/// The contents of the store, which all nodes in the namespace share.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, ToSchema)]
+pub(crate) struct StoreGauges {
+    /// Records in all states. Estimated for large stores.
+    pub(crate) records: f64,
+    /// Records whose outcome is unknown.
+    pub(crate) unknown: f64,
+    /// The size of the store.
+    pub(crate) bytes: f64,
+    /// Time since the oldest unswept record expired.
+    pub(crate) sweep_lag_seconds: f64,
+    /// Asynchronous operations that are queued or executing.
+    pub(crate) backlog: f64,
+}
+
+/// The current state of this node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, ToSchema)]
+pub(crate) struct NodeGauges {
+    /// Running executions.
+    pub(crate) inflight: f64,
+    /// Duplicates that are waiting.
+    pub(crate) waiters: f64,
+    /// Whether the last configuration reload was rejected.
+    pub(crate) reload_failed: bool,
+    /// Whether expiry is suspended because the store's clock is ahead.
+    pub(crate) store_clock_ahead: bool,
+}
+
+/// A route's name and whether it is in shadow mode. The two modes are counted separately, so that a
+/// reload never presents observed requests as protected ones.
+pub(super) type RouteKey = (String, bool);
+
+/// Counters since startup and gauges, at one point in time.
+#[derive(Debug, Default)]
+pub(super) struct Reading {
+    /// The value of [`oncekey_store::Clock::elapsed`].
+    pub(super) at: Duration,
+    /// The sum over all enforcing routes.
+    pub(super) requests: RequestCounts,
+    pub(super) node: NodeCounts,
+    /// For each bucket, the number of waits that did not exceed its bound.
+    wait_buckets: [f64; WAIT_BUCKETS.len()],
+    /// Only the routes that have had traffic, in sorted order.
+    pub(super) routes: Box<[(RouteKey, RequestCounts)]>,
+    /// `None` while the store is unavailable, because its gauges then keep outdated values.
+    pub(super) store: Option<StoreGauges>,
+    pub(super) gauges: NodeGauges,
+}
+
+impl Reading {
+    /// Returns the reading of a node that has just started.
+    pub(super) fn initial(at: Duration) -> Self {
+        Self { at, ..Self::default() }
+    }
+
+    pub(super) fn parse(at: Duration, text: &str) -> Self {
+        let mut reading = Self::initial(at);
+        let mut routes = BTreeMap::new();
+        let mut store = StoreGauges::default();
+        let mut is_store_up = true;
+        for series in exposition::parse(text) {
+            let Series { name, value, .. } = series;
+            match name {
+                "oncekey_store_up" => is_store_up = value > 0.0,
+                "oncekey_config_last_reload_successful" => reading.gauges.reload_failed = value < 1.0,
+                // Most series are zero, and skipping them keeps idle routes out of the history.
+                _ if value <= 0.0 => {}
+                "oncekey_store_clock_ahead" => reading.gauges.store_clock_ahead = true,
+                "oncekey_executions_in_flight" => reading.gauges.inflight = value,
+                "oncekey_waiters" => reading.gauges.waiters = value,
+                "oncekey_unmatched_keys_total" => reading.node.unmatched = value,
+                "oncekey_records_deleted_total" => reading.node.swept = value,
+                "oncekey_fenced_writes_total" => reading.node.fenced = value,
+                "oncekey_store_errors_total" => reading.node.store_errors = value,
+                "oncekey_integration_errors_total" => reading.node.integration_errors = value,
+                "oncekey_repeated_failures_total" => reading.node.repeated_failures = value,
+                "oncekey_response_differences_total" => reading.node.response_differences = value,
+                "oncekey_store_size_bytes" => store.bytes = value,
+                "oncekey_sweep_lag_seconds" => store.sweep_lag_seconds = value,
+                "oncekey_queue_length" => store.backlog = value,
+                "oncekey_records" => {
+                    store.records += value;
+                    if series.label("state").as_deref() == Some("unknown") {
+                        store.unknown = value;
+                    }
+                }
+                "oncekey_wait_duration_seconds_bucket" => reading.add_wait_bucket(&series),
+                _ if name.ends_with("_bucket") => {}
+                _ => reading.add_route_series(&series, &mut routes),
+            }
+        }
+        Self { routes: routes.into_iter().collect(), store: is_store_up.then_some(store), ..reading }
+    }
+
+    fn add_wait_bucket(&mut self, series: &Series<'_>) {
+        let Some(bound) = series.label("le").and_then(|bound| bound.parse::<f64>().ok()) else { return };
+        if let Some(index) = WAIT_BUCKETS.iter().position(|candidate| *candidate >= bound) {
+            self.wait_buckets[index] += series.value;
+        }
+    }
+
+    fn add_route_series(&mut self, series: &Series<'_>, routes: &mut BTreeMap<RouteKey, RequestCounts>) {
+        // `-` stands for requests that match no route.
+        let Some(route) = series.label("route").filter(|route| route != "-") else { return };
+        let outcome = series.label("outcome").unwrap_or_default();
+        if let Some(outcome) = outcome.strip_prefix("shadow_") {
+            self.node.shadow += series.value;
+            routes.entry((route, true)).or_default().add(series, outcome);
+            return;
+        }
+        // Both modes report requests without a key under the same outcome.
+        if outcome == "no_key" {
+            routes.entry((route.clone(), true)).or_default().add(series, &outcome);
+        }
+        routes.entry((route, false)).or_default().add(series, &outcome);
+        self.requests.add(series, &outcome);
+    }
+
+    pub(super) fn route(&self, key: &RouteKey) -> RequestCounts {
+        let index = self.routes.binary_search_by(|(candidate, _)| candidate.cmp(key));
+        index.map(|index| self.routes[index].1).unwrap_or_default()
+    }
+
+    /// Estimates the 95th percentile of the waits since `earlier` in seconds, as Prometheus's
+    /// `histogram_quantile` does. Returns `None` if no duplicate waited.
+    pub(super) fn wait_p95_since(&self, earlier: &Self) -> Option<f64> {
+        let rank = 0.95 * (self.requests.wait_count - earlier.requests.wait_count);
+        if rank <= 0.0 {
+            return None;
+        }
+        let (mut lower_bound, mut below) = (0.0, 0.0);
+        for (index, bound) in WAIT_BUCKETS.into_iter().enumerate() {
+            let count = self.wait_buckets[index] - earlier.wait_buckets[index];
+            if count >= rank {
+                return Some(lower_bound + (bound - lower_bound) * (rank - below) / (count - below));
+            }
+            (lower_bound, below) = (bound, count);
+        }
+        Some(lower_bound)
+    }
+}
+
+impl RequestCounts {
+    fn add(&mut self, series: &Series<'_>, outcome: &str) {
+        let value = series.value;
+        match series.name {
+            "oncekey_requests_total" => self.add_outcome(outcome, value),
+            "oncekey_problems_total" if series.label("code").as_deref() == Some("in-progress") => {
+                self.in_progress += value;
+            }
+            "oncekey_wait_duration_seconds_count" => self.wait_count += value,
+            "oncekey_wait_duration_seconds_sum" => self.wait_seconds += value,
+            "oncekey_execution_duration_seconds_count" => self.execution_count += value,
+            "oncekey_execution_duration_seconds_sum" => self.execution_seconds += value,
+            "oncekey_overhead_duration_seconds_count" => self.overhead_count += value,
+            "oncekey_overhead_duration_seconds_sum" => self.overhead_seconds += value,
+            _ => {}
+        }
+    }
+
+    fn add_outcome(&mut self, outcome: &str, count: f64) {
+        match outcome {
+            "no_key" => self.no_key += count,
+            "unguarded" => self.failed_open += count,
+            "executed" | "accepted" => self.executed += count,
+            "replayed" | "waited" | "in_progress" => self.repeats += count,
+            "key_reused" => self.conflicts += count,
+            "unknown" => self.unknown += count,
+            "failed" | "rejected" | "store_error" => self.errors += count,
+            _ => {}
+        }
+        if !matches!(outcome, "no_key" | "unguarded") {
+            self.keyed += count;
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Generates the OpenAPI document. Doc comments on handlers and JSON types become its descriptions.
+
+use axum::Json;
+use utoipa::openapi::path::Operation;
+use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
+use utoipa::openapi::{Content, Ref, RefOr, ResponseBuilder};
+use utoipa::{Modify, OpenApi, ToSchema};
+
+use crate::admin::response::{ErrorBody, PROBLEM_JSON};
+use crate::admin::{audit, bulk, health, maintenance, metrics, metrics_history, records, status};
+
+#[derive(OpenApi)]
+#[openapi(
+    info(
+        title = "oncekey admin API",
+        version = "1",
+        description = "Inspect and manage idempotency records. If no token is configured, only local programs \
+                       have access, and changes require `Content-Type: application/json`.",
+    ),
+    paths(
+        health::live, health::ready, metrics::render,
+        records::list, records::show, records::resolve, records::purge, bulk::resolve, bulk::purge,
+        audit::list, maintenance::sweep, maintenance::stats, status::status, metrics_history::show,
+        status::mismatches, status::unmatched, document,
+    ),
+    components(schemas(ErrorBody)),
+    security(("token" = [])),
+    modifiers(&SharedDefinitions),
+)]
+struct ApiDoc;
+
+/// Returns the OpenAPI document.
+#[utoipa::path(
+    get, path = "/api/openapi.json", operation_id = "openapi",
+    responses((status = 200, description = "This document.", body = Object)),
+)]
+pub(crate) async fn document() -> Json<utoipa::openapi::OpenApi> {
+    Json(ApiDoc::openapi())
+}
+
+/// Adds authentication and the common error responses, so that handlers need not repeat them.
+struct SharedDefinitions;
+
+impl Modify for SharedDefinitions {
+    fn modify(&self, document: &mut utoipa::openapi::OpenApi) {
+        let bearer = HttpBuilder::new()
+            .scheme(HttpAuthScheme::Bearer)
+            .description(Some("`admin.token` grants read-write access, and `admin.read_token` read-only access."));
+        document.components.get_or_insert_default().add_security_scheme("token", SecurityScheme::Http(bearer.build()));
+        for (path, item) in &mut document.paths.paths {
+            for operation in [&mut item.get, &mut item.post, &mut item.delete].into_iter().flatten() {
+                if path.starts_with("/api/") {
+                    add_common_errors(operation);
+                }
+                add_error_bodies(operation);
+            }
+        }
+    }
+}
+
+fn add_common_errors(operation: &mut Operation) {
+    let mut add = |status: &str, description: &str| {
+        let response = ResponseBuilder::new().description(description);
+        operation.responses.responses.entry(status.to_owned()).or_insert(response.into());
+    };
+    add("401", "The token is missing or invalid.");
+    add("403", "The token is read-only, or the request is not allowed without a token.");
+    add("503", "The store is unavailable or the call timed out.");
+    if operation.parameters.is_some() || operation.request_body.is_some() {
+        add("400", "A parameter or the request body is invalid.");
+    }
+    if operation.request_body.is_some() {
+        add("413", "The request body is too large.");
+        add("415", "`Content-Type: application/json` is required.");
+    }
+}
+
+/// Gives the problem schema to every response that was declared without a body. All such responses
+/// are errors.
+fn add_error_bodies(operation: &mut Operation) {
+    for response in operation.responses.responses.values_mut() {
+        if let RefOr::T(response) = response
+            && response.content.is_empty()
+        {
+            let content = Content::new(Some(Ref::from_schema_name(ErrorBody::name())));
+            response.content.insert(PROBLEM_JSON.to_owned(), RefOr::T(content));
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! The command line: parses arguments, sets up logging and tracing, and runs a command.
+
+mod arguments;
+mod check;
+mod commands;
+mod console;
+mod demo;
+mod exit;
+mod explain;
+mod logging;
+mod manual;
+mod operator;
+mod verify;
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use crate::config::Environment;
+use crate::traces::Traces;
+
+use arguments::Arguments;
+use exit::{CliError, ExitStatus};
+
+/// How long an abandoned blocking read may delay process exit.
+const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Runs the command in the process's arguments.
+pub fn main() -> ExitCode {
+    let arguments = match Arguments::parse_args(std::env::args_os()) {
+        Ok(arguments) => arguments,
+        Err(error) => return print_clap_error(&error).into(),
+    };
+    match run(arguments) {
+        Ok(()) => ExitStatus::Success.into(),
+        Err(error) => {
+            eprintln!("{error}");
+            error.exit_status().into()
+        }
+    }
+}
+
+/// Prints a clap error. `--help` and `--version` succeed; anything else is a usage error.
+fn print_clap_error(error: &clap::Error) -> ExitStatus {
+    let is_usage_error = error.use_stderr();
+    // There is nowhere to report a failure to print.
+    let _ = error.print();
+    if is_usage_error { ExitStatus::Usage } else { ExitStatus::Success }
+}
+
+fn run(arguments: Arguments) -> Result<(), CliError> {
+    let environment = Environment::from_process();
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build()
+        .map_err(|error| CliError::failed(format_args!("cannot start the async runtime: {error}")))?;
+    let traces = if arguments.command.is_server() {
+        Traces::start(&environment, runtime.handle()).map_err(CliError::usage)?
+    } else {
+        Traces::disabled()
+    };
+    logging::init(arguments.logging, &environment, &traces)?;
+    let result = runtime.block_on(commands::run(arguments.command, environment));
+    traces.shutdown();
+    // Dropping the runtime would wait for every blocking task, so a stuck file read could keep the
+    // process alive after the command has finished.
+    runtime.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
+    result
+}

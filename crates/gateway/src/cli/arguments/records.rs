@@ -1,0 +1,263 @@
+//! The arguments of `oncekey records`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use crate::config::{Environment, Sources};
+use clap::builder::{PossibleValuesParser, TypedValueParser as _};
+use clap::{ArgGroup, Args, Subcommand, ValueEnum};
+use oncekey_core::{RecordId, State};
+
+use super::StoreArguments;
+
+/// Subcommands of `records`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum RecordsCommand {
+    /// List records, newest first
+    List {
+        #[command(flatten)]
+        filter: RecordFilter,
+        #[command(flatten)]
+        output: RecordsOutput,
+    },
+    /// Show one record
+    Show {
+        #[command(flatten)]
+        record: RecordSelector,
+        /// Show the recorded response too
+        #[arg(long)]
+        body: bool,
+        #[command(flatten)]
+        output: RecordsOutput,
+    },
+    /// Resolve records whose outcome is unknown
+    ///
+    /// First check in the upstream system whether the operation took effect. If it did, use
+    /// `--as completed` with the response that retries should receive. If it did not, use `--as failed`,
+    /// and the next retry executes it.
+    Resolve {
+        #[command(flatten)]
+        selection: Selection,
+        /// The actual outcome of the operation
+        #[arg(long = "as", value_enum)]
+        outcome: ResolveAs,
+        /// Response to replay, for `--as completed` (JSON: status, headers, body)
+        #[arg(long, value_name = "FILE")]
+        response: Option<PathBuf>,
+        #[command(flatten)]
+        change: ChangeArguments,
+        #[command(flatten)]
+        output: RecordsOutput,
+    },
+    /// Delete records
+    ///
+    /// The next request with a purged key is executed again. Queued operations are cancelled, and
+    /// running ones are skipped.
+    Purge {
+        #[command(flatten)]
+        selection: Selection,
+        #[command(flatten)]
+        change: ChangeArguments,
+        #[command(flatten)]
+        output: RecordsOutput,
+    },
+    /// Show the audit log, newest first
+    Audit {
+        #[command(flatten)]
+        query: AuditArguments,
+        #[command(flatten)]
+        output: RecordsOutput,
+    },
+}
+
+/// Store selection and output format.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct RecordsOutput {
+    #[command(flatten)]
+    store: StoreArguments,
+    /// Print JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+/// Record filter. An empty filter matches all records.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct RecordFilter {
+    /// Only records in this scope
+    #[arg(long, value_name = "SCOPE")]
+    pub(crate) scope: Option<String>,
+    /// Only records with this key
+    #[arg(long, value_name = "KEY")]
+    pub(crate) key: Option<String>,
+    /// Only records in this state
+    #[arg(long, value_parser = state_parser())]
+    pub(crate) state: Option<State>,
+    /// Only records for this route
+    #[arg(long, value_name = "PATH")]
+    pub(crate) route: Option<String>,
+    /// Only records claimed at least this long ago, such as 90s or 48h
+    #[arg(long, value_name = "DURATION", value_parser = crate::config::parse_duration)]
+    pub(crate) older_than: Option<Duration>,
+}
+
+fn state_parser() -> impl clap::builder::TypedValueParser<Value = State> {
+    PossibleValuesParser::new(State::ALL.map(State::name))
+        .map(|name| name.parse().expect("clap only accepts valid state names"))
+}
+
+/// Identifies one record, by ID or by scope and key.
+#[derive(Clone, Debug, Args)]
+#[command(group = ArgGroup::new("one").required(true).args(["id", "key"]))]
+pub(crate) struct RecordSelector {
+    /// Operation ID of the record
+    pub(crate) id: Option<RecordId>,
+    /// Scope of the record; requires --key
+    #[arg(long, value_name = "SCOPE", requires = "key", conflicts_with = "id")]
+    pub(crate) scope: Option<String>,
+    /// Key of the record; requires --scope
+    #[arg(long, value_name = "KEY", requires = "scope")]
+    pub(crate) key: Option<String>,
+}
+
+/// Selects the records to change, by ID or by filter. Selecting all of them requires `--all`.
+#[derive(Clone, Debug, Args)]
+#[command(group = ArgGroup::new("selection").required(true).multiple(true)
+    .args(["id", "scope", "key", "state", "route", "older_than", "all"]))]
+pub(crate) struct Selection {
+    /// Operation ID of the record
+    #[arg(conflicts_with_all = ["scope", "key", "state", "route", "older_than", "all"])]
+    pub(crate) id: Option<RecordId>,
+    /// All records in the namespace
+    #[arg(long, conflicts_with_all = ["scope", "key", "state", "route", "older_than"])]
+    pub(crate) all: bool,
+    #[command(flatten)]
+    pub(crate) filter: RecordFilter,
+}
+
+/// Options for commands that change records.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct ChangeArguments {
+    /// Only show what would be changed
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Do not ask for confirmation before changing records that match a filter
+    #[arg(long)]
+    pub(crate) yes: bool,
+    /// Reason to record in the audit log
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) reason: Option<String>,
+}
+
+/// Audit log filter. An empty filter matches all entries.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct AuditArguments {
+    /// Only entries for this operation ID
+    pub(crate) id: Option<RecordId>,
+    /// Only entries for records in this scope
+    #[arg(long, value_name = "SCOPE")]
+    pub(crate) scope: Option<String>,
+    /// Only entries for records with this key
+    #[arg(long, value_name = "KEY")]
+    pub(crate) key: Option<String>,
+    /// Maximum number of entries
+    #[arg(long, value_name = "N", default_value_t = 100)]
+    pub(crate) limit: u32,
+}
+
+/// The state that an operator resolves a record to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ResolveAs {
+    /// The operation took effect
+    Completed,
+    /// The operation had no effect; the next retry executes it
+    Failed,
+}
+
+impl RecordsCommand {
+    /// Checks a rule that clap cannot express: a failed operation has no response to replay.
+    pub(super) fn validate(&self) -> Result<(), &'static str> {
+        match self {
+            Self::Resolve { outcome: ResolveAs::Failed, response: Some(_), .. } => {
+                Err("--response requires --as completed; a failed operation is executed again, not replayed")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) const fn output(&self) -> &RecordsOutput {
+        let (Self::List { output, .. }
+        | Self::Show { output, .. }
+        | Self::Resolve { output, .. }
+        | Self::Purge { output, .. }
+        | Self::Audit { output, .. }) = self;
+        output
+    }
+
+    /// Returns the configuration sources.
+    pub(crate) fn sources(&self, environment: Environment) -> Sources {
+        self.output().store.clone().sources(environment)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ffi::OsString;
+
+    use crate::cli::arguments::Arguments;
+
+    const ID: &str = "0f0e0d0c-0b0a-8908-8706-050403020100";
+
+    fn parses(line: &str) -> bool {
+        Arguments::parse_args(format!("oncekey records {line}").split(' ').map(OsString::from)).is_ok()
+    }
+
+    #[test]
+    fn show_requires_id_or_scope_and_key() {
+        assert!(parses(&format!("show {ID}")));
+        assert!(parses("show --scope acc-1 --key k"));
+        for invalid in
+            ["show", "show --scope acc-1", "show --key k", "show nonsense", &format!("show {ID} --key k --scope s")]
+        {
+            assert!(!parses(invalid), "{invalid}");
+        }
+    }
+
+    #[test]
+    fn changes_require_explicit_selection() {
+        for command in ["purge", "resolve --as failed"] {
+            assert!(!parses(command), "{command}");
+            assert!(!parses(&format!("{command} --yes")), "{command}");
+            assert!(parses(&format!("{command} {ID}")), "{command}");
+            assert!(parses(&format!("{command} --scope a --state unknown --older-than 2h --yes")), "{command}");
+            assert!(!parses(&format!("{command} {ID} --scope a")), "{command}");
+            assert!(parses(&format!("{command} --all --dry-run")), "{command}");
+            assert!(!parses(&format!("{command} --all --scope a")), "{command}");
+            assert!(!parses(&format!("{command} {ID} --all")), "{command}");
+        }
+    }
+
+    #[test]
+    fn audit_filters_are_optional() {
+        assert!(parses("audit"));
+        assert!(parses(&format!("audit {ID}")));
+        assert!(parses("audit --scope a --key k --limit 5 --json"));
+        assert!(!parses("audit nonsense"));
+        assert!(!parses("audit --limit -1"));
+    }
+
+    #[test]
+    fn resolve_validates_state_and_response() {
+        assert!(!parses(&format!("resolve {ID}")));
+        assert!(!parses(&format!("resolve {ID} --as unknown")));
+        assert!(parses(&format!("resolve {ID} --as completed --response r.json")));
+        assert!(!parses(&format!("resolve {ID} --as failed --response r.json")));
+    }
+
+    #[test]
+    fn filters_validate_states_and_durations() {
+        assert!(parses("list --state processing --older-than 90s --route /orders"));
+        assert!(parses("list"));
+        assert!(!parses("list --state open"));
+        assert!(!parses("list --older-than 90"));
+    }
+}

@@ -1,0 +1,50 @@
+//! Checks of the configuration and deployment: `oncekey check` and `oncekey check-config`.
+
+use crate::check::{self, CheckResult, Report, Status};
+use crate::config::{Sources, load};
+
+use crate::cli::console::{Console, escape, table};
+use crate::cli::exit::CliError;
+
+/// Prints the effective configuration to stdout and warnings to stderr. Uses no network.
+pub(crate) fn config(sources: &Sources, console: &mut Console<'_>) -> Result<(), CliError> {
+    let mut loaded = load(sources)?;
+    let mut warn = |warning: String| console.note(&format!("warning: {warning}"));
+    loaded.warnings.iter().map(ToString::to_string).for_each(&mut warn);
+    check::files(&mut loaded, &sources.environment, warn)?;
+    console.print(&loaded.to_toml()).map(drop)
+}
+
+/// Runs all checks and prints the results. Fails if `serve` could not start or work.
+pub(crate) async fn run(sources: &Sources, console: &mut Console<'_>) -> Result<(), CliError> {
+    let report = check::run(sources).await;
+    if console.json {
+        console.print_json(&report)?;
+    } else {
+        console.print(&render(&report))?;
+    }
+    Ok(report.into_result()?)
+}
+
+/// Renders one row per check, followed by its hint.
+fn render(report: &Report) -> String {
+    let mut rows = Vec::new();
+    for CheckResult { check, result, found, hint, .. } in &report.checks {
+        let result = match result {
+            Status::Ok => "ok",
+            Status::Warning => "warning",
+            Status::Failed => "FAILED",
+        };
+        // JSON output uses the check's identifier. The table shows a clearer label for these two.
+        let label = match *check {
+            "promise" => "guarantee",
+            "store rights" => "permissions",
+            other => other,
+        };
+        rows.push([result.to_owned(), label.to_owned(), escape(found)]);
+        if let Some(hint) = hint {
+            rows.push([String::new(), String::new(), format!("hint: {hint}")]);
+        }
+    }
+    table(&rows)
+}

@@ -1,0 +1,178 @@
+//! Dispatches parsed arguments to the command implementations.
+
+use std::io::{BufRead, BufReader, IsTerminal as _};
+use std::path::Path;
+use std::sync::Arc;
+
+use crate::admin::changes::{self, RecordAction};
+use crate::admin::resolution::{self, parse_response, validate_reason};
+use crate::config::{Config, Environment, Sources, StoreConfig, load};
+use crate::{GatewayError, store_factory};
+use oncekey_store::{AuditFilter, Filter, Operator, StoreAdmin};
+
+use crate::cli::arguments::{
+    AuditArguments, ChangeArguments, Command, CopyArguments, RecordFilter, RecordsCommand, ResolveAs, Selection,
+};
+use crate::cli::console::Console;
+use crate::cli::exit::CliError;
+use crate::cli::{check, demo, explain, manual, operator, verify};
+
+/// Runs the selected command on the standard streams.
+pub(crate) async fn run(command: Command, environment: Environment) -> Result<(), CliError> {
+    let mut input = std::io::stdin().is_terminal().then(|| BufReader::new(std::io::stdin()));
+    let console = &mut Console {
+        stdout: &mut std::io::stdout(),
+        stderr: &mut std::io::stderr(),
+        stdin: input.as_mut().map(|input| input as &mut dyn BufRead),
+        json: command.prints_json(),
+    };
+    match command {
+        Command::Serve(arguments) => Ok(crate::serve(arguments.sources(environment)).await?),
+        Command::Dashboard(arguments) => Ok(crate::serve_dashboard(arguments.sources(environment)).await?),
+        Command::Demo(arguments) => demo::run(&arguments, console).await,
+        Command::CheckConfig { file } => check::config(&Sources { file, environment, ..Sources::default() }, console),
+        Command::Check(arguments) => check::run(&arguments.serve.sources(environment), console).await,
+        Command::Explain(arguments) => {
+            let config = load(&arguments.sources(environment))?.config;
+            explain::run(&arguments.requests(), &config, console).await
+        }
+        Command::Verify(arguments) => verify::run(arguments, console).await,
+        Command::Migrate(arguments) => {
+            let config = load(&arguments.store.sources(environment))?.config;
+            migrate(&config.store, arguments.print_sql, console).await
+        }
+        Command::Copy(arguments) => copy(arguments, &environment, console).await,
+        Command::Records(command) => {
+            let user = operator::current_user(&environment);
+            let config = load_with_keys(&command.sources(environment))?;
+            records(command, store_factory::open_admin(&config.store), user, console).await
+        }
+        Command::Health(arguments) => {
+            let config = load(&arguments.sources(environment))?.config;
+            operator::health(config.admin.listen, console).await
+        }
+        Command::Sweep(arguments) => {
+            let operator = audit_operator(operator::current_user(&environment), arguments.reason)?;
+            let config = load_with_keys(&arguments.stats.store.sources(environment))?;
+            let store = store_factory::open_admin(&config.store).await?;
+            operator::sweep(&*store, &operator, console).await
+        }
+        Command::Stats(arguments) => {
+            let sources = arguments.store.sources(environment);
+            let config = load_with_keys(&sources)?;
+            let store = store_factory::open_admin(&config.store).await?;
+            // Without a file, `config.routes` holds only the implicit route, whose guarantee level may
+            // differ from those of the gateway's routes. With no routes, `stats` reports the store's
+            // level.
+            let routes = if sources.file.is_some() { config.routes.as_slice() } else { &[] };
+            operator::stats(&*store, routes, config.store.assume_guarantee, console).await
+        }
+        Command::Completions { shell } => manual::print_completions(shell, console),
+        Command::Man { out } => manual::write_pages(out.as_deref(), console),
+    }
+}
+
+/// Loads the configuration and reads the store's encryption keys.
+fn load_with_keys(sources: &Sources) -> Result<Config, CliError> {
+    let mut loaded = load(sources)?;
+    loaded.read_encryption_keys(&sources.environment)?;
+    Ok(loaded.config)
+}
+
+async fn migrate(config: &StoreConfig, print_sql: bool, console: &mut Console<'_>) -> Result<(), CliError> {
+    if print_sql {
+        return console.print(&store_factory::migration_sql(config)?).map(drop);
+    }
+    let (from, to) = store_factory::migrate(config).await?;
+    if from == to {
+        eprintln!("{}: schema version {to} is up to date", config.url);
+    } else if from == 0 {
+        eprintln!("{}: created schema version {to}", config.url);
+    } else {
+        eprintln!("{}: schema version {from} upgraded to {to}", config.url);
+    }
+    Ok(())
+}
+
+async fn copy(arguments: CopyArguments, environment: &Environment, console: &mut Console<'_>) -> Result<(), CliError> {
+    let store =
+        |flag, url| load(&CopyArguments::sources(flag, url, environment.clone())).map(|loaded| loaded.config.store);
+    if arguments.reactivate.is_some() {
+        return operator::reactivate(&store("--reactivate", arguments.reactivate)?, console).await;
+    }
+    Box::pin(operator::copy(&store("--from", arguments.from)?, &store("--to", arguments.to)?, console)).await
+}
+
+/// Builds the operator details for the audit log.
+fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, CliError> {
+    let reason = validate_reason(reason).map_err(|error| CliError::usage(format_args!("--reason: {error}")))?;
+    changes::operator(user, "cli", None, reason).map_err(CliError::failed)
+}
+
+/// Runs a `records` subcommand on behalf of `user`.
+/// `store` is awaited after validating the arguments, so that usage errors are reported first.
+pub(crate) async fn records(
+    command: RecordsCommand,
+    store: impl Future<Output = Result<Arc<dyn StoreAdmin>, GatewayError>>,
+    user: String,
+    console: &mut Console<'_>,
+) -> Result<(), CliError> {
+    match command {
+        RecordsCommand::List { filter, .. } => {
+            let store = store.await?;
+            operator::list(&*store, &record_filter(filter), console).await
+        }
+        RecordsCommand::Show { record, body, .. } => operator::show(&*store.await?, record, body, console).await,
+        RecordsCommand::Resolve { selection, outcome, response, change, .. } => {
+            let change = change_options(change, user)?;
+            let action = RecordAction::Resolve(read_resolution(outcome, response.as_deref())?);
+            let store = store.await?;
+            operator::change(&*store, &record_selection(selection), &action, &change, console).await
+        }
+        RecordsCommand::Purge { selection, change, .. } => {
+            let change = change_options(change, user)?;
+            let store = store.await?;
+            let selection = record_selection(selection);
+            operator::change(&*store, &selection, &RecordAction::Purge, &change, console).await
+        }
+        RecordsCommand::Audit { query, .. } => {
+            let AuditArguments { id, scope, key, limit } = query;
+            operator::audit(&*store.await?, &AuditFilter { id, scope, key }, limit, console).await
+        }
+    }
+}
+
+/// Converts the arguments to a store filter.
+fn record_filter(filter: RecordFilter) -> Filter {
+    let RecordFilter { scope, key, state, route, older_than } = filter;
+    Filter { scope, key, state, route, older_than }
+}
+
+fn record_selection(selection: Selection) -> operator::Selection {
+    let Selection { id, all: _, filter } = selection;
+    match id {
+        Some(id) => operator::Selection::Id(id),
+        None => operator::Selection::Matching(record_filter(filter)),
+    }
+}
+
+fn change_options(change: ChangeArguments, user: String) -> Result<operator::ChangeOptions, CliError> {
+    let ChangeArguments { dry_run, yes, reason } = change;
+    Ok(operator::ChangeOptions { dry_run, yes, operator: audit_operator(user, reason)? })
+}
+
+fn read_resolution(outcome: ResolveAs, response: Option<&Path>) -> Result<resolution::ResolveRequest, CliError> {
+    let response = match (outcome, response) {
+        (ResolveAs::Failed, _) => None,
+        (ResolveAs::Completed, None) => {
+            return Err(CliError::usage("--as completed requires --response FILE with the response to replay"));
+        }
+        (ResolveAs::Completed, Some(file)) => {
+            let file_error =
+                |message: &dyn std::fmt::Display| CliError::usage(format_args!("{}: {message}", file.display()));
+            let json = std::fs::read(file).map_err(|error| file_error(&error))?;
+            Some(parse_response(&json).map_err(|error| file_error(&error))?.into())
+        }
+    };
+    Ok(resolution::ResolveRequest { response })
+}

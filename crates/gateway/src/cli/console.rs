@@ -1,0 +1,108 @@
+//! Console I/O for commands: data on stdout, messages on stderr, confirmations from stdin.
+
+use std::io::{BufRead, ErrorKind, Write};
+
+use serde::Serialize;
+
+use crate::cli::exit::CliError;
+
+/// A command's standard streams and output format.
+pub(crate) struct Console<'a> {
+    /// Receives data only.
+    pub(crate) stdout: &'a mut dyn Write,
+    /// Receives messages and prompts.
+    pub(crate) stderr: &'a mut dyn Write,
+    /// `None` unless stdin is a terminal.
+    pub(crate) stdin: Option<&'a mut dyn BufRead>,
+    /// Whether data is printed as JSON.
+    pub(crate) json: bool,
+}
+
+impl Console<'_> {
+    /// Writes data to stdout. Returns `false` if the pipe is closed (`| head`), which is not an error.
+    pub(crate) fn print(&mut self, data: &str) -> Result<bool, CliError> {
+        match self.stdout.write_all(data.as_bytes()).and_then(|()| self.stdout.flush()) {
+            Ok(()) => Ok(true),
+            Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(false),
+            Err(error) => Err(CliError::failed(format_args!("cannot write to stdout: {error}"))),
+        }
+    }
+
+    /// Writes one line of JSON.
+    pub(crate) fn print_json<T: Serialize>(&mut self, value: &T) -> Result<bool, CliError> {
+        let mut text = serde_json::to_string(value).map_err(CliError::failed)?;
+        text.push('\n');
+        self.print(&text)
+    }
+
+    /// Writes a line to stderr. Write errors are ignored so that the command can continue.
+    pub(crate) fn note(&mut self, line: &str) {
+        let _ = writeln!(self.stderr, "{line}");
+    }
+
+    /// Asks a yes/no question that defaults to no. Without a terminal this is a usage error:
+    /// scripts must pass `--yes`.
+    pub(crate) fn confirm(&mut self, question: &str) -> Result<bool, CliError> {
+        let Some(stdin) = self.stdin.as_mut() else {
+            return Err(CliError::usage(format_args!(
+                "{question} Cannot prompt without a terminal; pass --yes or --dry-run."
+            )));
+        };
+        let _ = write!(self.stderr, "{question} [y/N] ");
+        let _ = self.stderr.flush();
+        let mut reply = String::new();
+        stdin
+            .read_line(&mut reply)
+            .map_err(|error| CliError::failed(format_args!("cannot read from stdin: {error}")))?;
+        Ok(matches!(reply.trim().to_ascii_lowercase().as_str(), "y" | "yes"))
+    }
+}
+
+/// Substitutes `\u{…}` for characters that could move the cursor, change colors or reorder text. Use
+/// it for all client input, such as scopes, paths and bodies.
+pub(crate) fn escape(text: &str) -> String {
+    escape_where(text, needs_escape)
+}
+
+/// Like [`escape`], but preserves newlines and tabs.
+pub(crate) fn escape_lines(text: &str) -> String {
+    escape_where(text, |character| needs_escape(character) && !matches!(character, '\n' | '\t'))
+}
+
+fn escape_where(text: &str, should_escape: impl Fn(char) -> bool) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        if should_escape(character) {
+            escaped.extend(character.escape_unicode());
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
+}
+
+/// Matches control characters and invisible formatting characters, such as joiners and
+/// bidirectional overrides.
+fn needs_escape(character: char) -> bool {
+    let is_format_char = matches!(character,
+        '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
+        | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}');
+    character.is_control() || is_format_char
+}
+
+/// Formats rows as aligned columns. The last column is not padded.
+pub(crate) fn table<const N: usize>(rows: &[[String; N]]) -> String {
+    let mut widths = [0; N];
+    for row in rows {
+        for (width, cell) in widths.iter_mut().zip(row) {
+            *width = (*width).max(cell.chars().count());
+        }
+    }
+    let mut text = String::new();
+    for row in rows {
+        let cells = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}"));
+        text.push_str(cells.collect::<Vec<_>>().join("  ").trim_end());
+        text.push('\n');
+    }
+    text
+}

@@ -1,0 +1,177 @@
+//! `oncekey demo`: runs the gateway with an embedded store in front of a non-idempotent orders API,
+//! and prints two requests to try. With `--traffic`, it also sends requests of its own.
+
+mod orders;
+mod simulation;
+mod traffic;
+
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use crate::Listeners;
+use crate::config::{Environment, Flag, Purpose, Sources};
+use tokio::net::TcpListener;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use crate::cli::arguments::DemoArguments;
+use crate::cli::console::Console;
+use crate::cli::exit::CliError;
+
+/// The demo's store, in the working directory.
+const STORE: &str = "sqlite:oncekey-demo.db";
+
+/// Runs the demo until a shutdown signal arrives. Only the store file is left behind.
+pub(crate) async fn run(arguments: &DemoArguments, console: &mut Console<'_>) -> Result<(), CliError> {
+    let proxy = listen("gateway", arguments.listen, 8080).await?;
+    let api = listen("orders API", arguments.api, 3000).await?;
+    let admin = listen("dashboard", arguments.admin, 9464).await?;
+    let addresses = Addresses { proxy: proxy.address, api: api.address, admin: admin.address };
+    // A short wait lets a duplicate of a slow order show the in-progress response.
+    let wait = ("ONCEKEY_WAIT", "1s");
+    // The gateway serves the dashboard beyond loopback only if it has a token.
+    let token = if admin.is_loopback { None } else { Some(random_token()?) };
+    let environment = match &token {
+        Some(token) => Environment::from([wait, ("ONCEKEY_ADMIN_TOKEN", token.as_str())]),
+        None => Environment::from([wait]),
+    };
+    let sources = Sources { file: None, flags: addresses.flags(), environment, purpose: Purpose::Serve };
+    console.print(&addresses.banner(&fresh_key()?, token.as_deref(), arguments.traffic))?;
+
+    let tasks = TaskTracker::new();
+    let stop = CancellationToken::new();
+    let (config, router) = if arguments.traffic {
+        let stopping = stop.child_token();
+        spawn_traffic(&tasks, addresses.proxy, stopping.clone())?;
+        (traffic::CONFIG, simulation::extend(orders::router(), stopping))
+    } else {
+        ("", orders::router())
+    };
+    let server = orders::serve(api.listener, router, stop.clone().cancelled_owned());
+    tasks.spawn(async move {
+        if let Err(error) = server.await {
+            tracing::error!(%error, "the orders API failed");
+        }
+    });
+    let listeners = Listeners { proxy: proxy.listener, admin: admin.listener };
+    let result = crate::serve_on(config, sources, listeners).await;
+    stop.cancel();
+    tasks.close();
+    tasks.wait().await;
+    Ok(result?)
+}
+
+/// Generates traffic until `stopping` is cancelled. A shutdown signal cancels it at once, so that the
+/// gateway has nothing to wait for while it drains.
+fn spawn_traffic(tasks: &TaskTracker, gateway: SocketAddr, stopping: CancellationToken) -> Result<(), CliError> {
+    let generator = traffic::Generator::new(gateway)?;
+    let mut interrupt = signal(SignalKind::interrupt()).map_err(CliError::failed)?;
+    let mut terminate = signal(SignalKind::terminate()).map_err(CliError::failed)?;
+    tasks.spawn(async move {
+        tokio::select! {
+            () = generator.run() => {}
+            () = stopping.cancelled() => {}
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+        }
+        stopping.cancel();
+    });
+    Ok(())
+}
+
+fn random_token() -> Result<String, CliError> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).map_err(CliError::failed)?;
+    Ok(format!("{:032x}", u128::from_be_bytes(bytes)))
+}
+
+/// Generates a new key for each run, because records outlive the demo but orders do not.
+fn fresh_key() -> Result<String, CliError> {
+    let suffix = getrandom::u32().map_err(CliError::failed)? & 0xffff;
+    Ok(format!("order-{suffix:04x}"))
+}
+
+struct BoundListener {
+    listener: TcpListener,
+    /// The address at which local clients reach the listener.
+    address: SocketAddr,
+    is_loopback: bool,
+}
+
+/// Listens on the requested address. Without one, it tries `default_port` and then a free port.
+async fn listen(name: &str, requested: Option<SocketAddr>, default_port: u16) -> Result<BoundListener, CliError> {
+    let address = requested.unwrap_or((Ipv4Addr::LOCALHOST, default_port).into());
+    let listener = match TcpListener::bind(address).await {
+        Ok(listener) => listener,
+        Err(error) if requested.is_some() => {
+            return Err(CliError::failed(format_args!(
+                "cannot listen on {address} for the {name}: {error}; choose another address, or port 0 for a free port"
+            )));
+        }
+        Err(error) => {
+            eprintln!("cannot bind port {default_port} for the {name} ({error}); using a free port");
+            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(CliError::failed)?
+        }
+    };
+    let bound = listener.local_addr().map_err(CliError::failed)?;
+    let ip = match bound.ip() {
+        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
+        ip => ip,
+    };
+    Ok(BoundListener { listener, address: SocketAddr::new(ip, bound.port()), is_loopback: bound.ip().is_loopback() })
+}
+
+struct Addresses {
+    proxy: SocketAddr,
+    api: SocketAddr,
+    admin: SocketAddr,
+}
+
+impl Addresses {
+    /// Returns the gateway's settings. The demo ignores configuration files and the environment so
+    /// that it always behaves the same.
+    fn flags(&self) -> Vec<Flag> {
+        let flag = |name, setting, text: String| Flag { name, setting, text };
+        vec![
+            flag("--listen", "listen", self.proxy.to_string()),
+            flag("--upstream", "upstream", format!("http://{}", self.api)),
+            flag("--scope", "scope", "header:X-Account-Id".to_owned()),
+            flag("--store", "store", STORE.to_owned()),
+            flag("--admin", "admin.listen", self.admin.to_string()),
+        ]
+    }
+
+    fn banner(&self, key: &str, token: Option<&str>, has_traffic: bool) -> String {
+        let Self { proxy, api, admin } = self;
+        let token = token.map(|token| format!("   (sign in with the token {token})")).unwrap_or_default();
+        let traffic = if has_traffic {
+            "\n  traffic         about 10 requests per second; records expire after 10 minutes"
+        } else {
+            ""
+        };
+        format!(
+            r#"oncekey demo
+  gateway         http://{proxy}
+  orders API      http://{api}   (upstream, not idempotent)
+  dashboard       http://{admin}{token}
+  store           ./oncekey-demo.db{traffic}
+
+Send this request twice. The order is created only once:
+
+  curl -i http://{proxy}/orders -H 'X-Account-Id: acc-1' -H 'Idempotency-Key: {key}' \
+    -H 'Content-Type: application/json' \
+    -d '{{"items":[{{"sku":"SKU-1","qty":2}}],"amount":1200,"currency":"RUB"}}'
+
+Reusing the key with a different amount is rejected:
+
+  curl -i http://{proxy}/orders -H 'X-Account-Id: acc-1' -H 'Idempotency-Key: {key}' \
+    -H 'Content-Type: application/json' \
+    -d '{{"items":[{{"sku":"SKU-1","qty":2}}],"amount":1201,"currency":"RUB"}}'
+
+Press Ctrl-C to stop.
+
+"#
+        )
+    }
+}

@@ -1,0 +1,289 @@
+//! The `oncekey copy` command, which copies records between stores.
+//!
+//! The command first writes a [`CopyMarker`] to both stores, which stops gateways from using them
+//! while the data moves. No position is saved: a resumed copy reads the source again and skips what
+//! the destination has. It therefore also restores anything that the destination lost in a crash
+//! between the two runs.
+//!
+//! The source's marker goes from `Retiring` to `Retired`, and the destination's from `Incomplete` to
+//! `Complete`. Only `Complete` lets gateways use a store again. Both markers hold the same random copy
+//! ID, by which a later run recognizes the copy to resume.
+
+use std::time::Duration;
+
+use crate::admin::{SweepView, store_now};
+use crate::config::{StoreConfig, StoreUrl};
+use crate::store_factory;
+use oncekey_core::{Record, State, Timestamp};
+use oncekey_store::transfer::{CopyMarker, CopyStage, ExportPage, ExportedRecord, StoreTransfer};
+use oncekey_store::{AuditFilter, StoreError, change};
+use serde::Serialize;
+use tokio::time::Instant;
+
+use crate::cli::console::{Console, table};
+use crate::cli::exit::CliError;
+
+const AUDIT_PAGE_SIZE: u32 = 500;
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The totals of a copy, including what an interrupted run had already copied.
+#[derive(Default, Serialize)]
+struct CopyView {
+    records: usize,
+    /// Records that have a queued request.
+    queued: usize,
+    audit_entries: usize,
+    /// Records of which the destination already has a different version.
+    conflicts: usize,
+}
+
+/// Copies all namespaces, retires the source and prints the totals.
+pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Console<'_>) -> Result<(), CliError> {
+    if [from, to].iter().any(|config| config.url == StoreUrl::Memory) {
+        return Err(CliError::usage("A memory: store cannot take part in a copy; use sqlite, postgres or redis."));
+    }
+    let source = store_factory::open_for_copy(from).await?;
+    store_factory::migrate(to).await?;
+    let destination = store_factory::open_for_copy(to).await?;
+    let stores = Stores { source: &*source, destination: &*destination };
+
+    let CopyStart { copy_id, already_copied } = stores.begin().await?;
+    let mut totals = CopyView::default();
+    if already_copied {
+        console.note("An earlier run has already copied all data.");
+    } else {
+        for namespace in source.namespaces().await? {
+            let [from, to] = [from, to].map(|config| StoreConfig { namespace: namespace.clone(), ..config.clone() });
+            // Redis keeps a list of its namespaces, and a migration adds only the configured one. Each
+            // namespace therefore needs its own migration.
+            store_factory::migrate(&to).await?;
+            let source = store_factory::open_for_copy(&from).await?;
+            let destination = store_factory::open_for_copy(&to).await?;
+            let stores = Stores { source: &*source, destination: &*destination };
+            stores.copy_records(&mut totals, console).await?;
+            totals.audit_entries += stores.copy_audit_log().await?;
+        }
+    }
+    print_totals(&totals, console)?;
+    if totals.conflicts > 0 {
+        return Err(CliError::failed(format_args!(
+            "The copy is incomplete, because conflicting records ({}) were left unchanged. Compare them with \
+             `oncekey records show`, purge the unwanted version of each, and run the copy again.",
+            totals.conflicts
+        )));
+    }
+    stores.finish(copy_id).await?;
+    console.note(&format!("The copy is complete, and {} is retired. Start the gateways on {}.", from.url, to.url));
+    // On Redis, a mistyped database or prefix looks like an empty store, so the copy would appear to
+    // succeed while the real records stay behind.
+    if !already_copied && totals.records == 0 {
+        console.note(
+            "Warning: the source had no records. Before you start the gateways, check that --from matches their \
+             previous `store`, including its database and prefix.",
+        );
+    }
+    Ok(())
+}
+
+/// Returns a retired or incomplete store to service.
+pub(crate) async fn reactivate(config: &StoreConfig, console: &mut Console<'_>) -> Result<(), CliError> {
+    let store = store_factory::open_for_copy(config).await?;
+    store.set_copy_marker(None).await?;
+    console.note(&format!("{} is in service. Do not start gateways on the other store of the copy.", config.url));
+    Ok(())
+}
+
+struct Stores<'a> {
+    source: &'a dyn StoreTransfer,
+    destination: &'a dyn StoreTransfer,
+}
+
+/// The copy that this run starts or resumes.
+struct CopyStart {
+    copy_id: u64,
+    /// Whether an earlier run has copied all data, so that only the markers remain to be updated.
+    already_copied: bool,
+}
+
+impl Stores<'_> {
+    /// Takes both stores out of service, or resumes the copy that did so.
+    async fn begin(&self) -> Result<CopyStart, CliError> {
+        let (source, destination) = (self.source.copy_marker().await?, self.destination.copy_marker().await?);
+        if let (Some(source), Some(destination)) = (&source, &destination)
+            && source.copy_id == destination.copy_id
+        {
+            match (source.stage, destination.stage) {
+                (CopyStage::Retiring, CopyStage::Incomplete) => {
+                    self.check_unused().await?;
+                    return Ok(CopyStart { copy_id: source.copy_id, already_copied: false });
+                }
+                (CopyStage::Retired, CopyStage::Incomplete | CopyStage::Complete) => {
+                    return Ok(CopyStart { copy_id: source.copy_id, already_copied: true });
+                }
+                _ => {}
+            }
+        }
+        // There is no copy to resume, so a new one starts. The source must be in service, or `Retiring`
+        // after an unfinished copy. The new copy ID then replaces the old one, so the unfinished copy
+        // fails in `finish` and its destination stays out of service.
+        if let Some(marker) = source.as_ref().filter(|marker| marker.stage != CopyStage::Retiring) {
+            marker.check_in_service()?;
+        }
+        if let Some(marker) = destination.as_ref().filter(|marker| marker.stage != CopyStage::Complete) {
+            return Err(CliError::usage(format_args!(
+                "{} is retired or incomplete after another copy with {}, so its records may be outdated. Copy to \
+                 an empty store.",
+                self.destination.describe(),
+                marker.peer
+            )));
+        }
+        self.check_unused().await?;
+
+        let copy_id = getrandom::u64().map_err(CliError::failed)?;
+        if let Err(error) = self.mark_both(copy_id).await {
+            // No data has moved yet. Restore the previous markers, or the failed command would leave
+            // the stores out of service.
+            self.source.set_copy_marker(source.as_ref()).await?;
+            self.destination.set_copy_marker(destination.as_ref()).await?;
+            return Err(error);
+        }
+        Ok(CopyStart { copy_id, already_copied: false })
+    }
+
+    async fn mark_both(&self, copy_id: u64) -> Result<(), CliError> {
+        self.mark(CopyStage::Retiring, copy_id).await?;
+        // If the source's marker appears in the destination, they are the same store. Comparing
+        // URLs would not be enough, because different URLs can lead to one store.
+        if self.destination.copy_marker().await?.is_some_and(|marker| marker.copy_id == copy_id) {
+            return Err(CliError::usage("--from and --to are the same store."));
+        }
+        self.mark(CopyStage::Incomplete, copy_id).await?;
+        // A gateway may have started between the check in `begin` and the writing of the markers, and
+        // the copy would miss its writes. Check again, now that the markers keep new gateways out.
+        self.check_unused().await
+    }
+
+    /// Fails if a gateway may still be using either store, since it could change records during the
+    /// copy.
+    async fn check_unused(&self) -> Result<(), CliError> {
+        for store in [self.source, self.destination] {
+            if store.has_leases().await? {
+                return Err(CliError::failed(format_args!(
+                    "A gateway holds a lease on {}. Stop the gateways of all namespaces and try again. The lease \
+                     of a killed gateway ends after `lease` (30s by default).",
+                    store.describe()
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Retires the source and then puts the destination in service. Fails if either store has lost this
+    /// copy's marker, because its records may then have changed during the copy.
+    async fn finish(&self, copy_id: u64) -> Result<(), CliError> {
+        for store in [self.source, self.destination] {
+            if store.copy_marker().await?.is_none_or(|marker| marker.copy_id != copy_id) {
+                return Err(CliError::failed(format_args!(
+                    "{} was reactivated, emptied or used by another copy meanwhile. Start over with an empty \
+                     destination.",
+                    store.describe()
+                )));
+            }
+        }
+        self.mark(CopyStage::Retired, copy_id).await?;
+        Ok(self.mark(CopyStage::Complete, copy_id).await?)
+    }
+
+    async fn mark(&self, stage: CopyStage, copy_id: u64) -> Result<(), StoreError> {
+        let (store, peer) = match stage {
+            CopyStage::Retiring | CopyStage::Retired => (self.source, self.destination),
+            CopyStage::Incomplete | CopyStage::Complete => (self.destination, self.source),
+        };
+        store.set_copy_marker(Some(&CopyMarker { stage, copy_id, peer: peer.describe() })).await
+    }
+
+    /// Copies one namespace's records, holding at most two pages in memory.
+    async fn copy_records(&self, totals: &mut CopyView, console: &mut Console<'_>) -> Result<(), StoreError> {
+        let Some(now) = store_now(self.source).await? else { return Ok(()) };
+        // Sweep both stores first, which marks the claims of stopped gateways unknown and deletes
+        // expired records. Otherwise an expired record in one store would conflict with a newer record
+        // for the same key in the other.
+        while SweepView::default().step(self.source, now).await? {}
+        if let Some(now) = store_now(self.destination).await? {
+            while SweepView::default().step(self.destination, now).await? {}
+        }
+
+        let namespace = self.source.namespace().as_str();
+        let estimate: u64 = self.source.gauges().await?.stats.records.values().sum();
+        let mut copied = 0;
+        let mut report_at = Instant::now();
+        let mut page = Some(self.source.export(None).await?);
+        while let Some(ExportPage { mut records, next }) = page {
+            for ExportedRecord { record, .. } in &mut records {
+                mark_unknown_if_running(record, now);
+            }
+            copied += records.len();
+            totals.queued += records.iter().filter(|record| record.queued.is_some()).count();
+            let read_next = async { if next.is_some() { self.source.export(next).await.map(Some) } else { Ok(None) } };
+            let (conflicts, next_page) = tokio::try_join!(self.destination.import(records), read_next)?;
+            page = next_page;
+            for id in &conflicts {
+                console.note(&format!("{namespace}: conflict: the destination has another version of record {id}"));
+            }
+            totals.conflicts += conflicts.len();
+            if page.is_none() || (copied > 0 && Instant::now() >= report_at) {
+                console.note(&format!("{namespace}: {copied} of about {estimate} records"));
+                report_at = Instant::now() + PROGRESS_INTERVAL;
+            }
+        }
+        totals.records += copied;
+        Ok(())
+    }
+
+    /// Copies one namespace's audit log. It is listed newest first but must be appended oldest
+    /// first, so a first pass collects the cursors of its pages.
+    async fn copy_audit_log(&self) -> Result<usize, StoreError> {
+        let filter = AuditFilter::default();
+        let read = |cursor| self.source.audit_log(&filter, cursor, AUDIT_PAGE_SIZE);
+        let mut cursors = vec![None];
+        while let Some(next) = read(cursors.last().cloned().flatten()).await?.next {
+            cursors.push(Some(next));
+        }
+        let mut copied = 0;
+        for cursor in cursors.into_iter().rev() {
+            let mut entries = read(cursor).await?.entries;
+            entries.reverse();
+            copied += entries.len();
+            self.destination.import_audit_log(entries).await?;
+        }
+        Ok(copied)
+    }
+}
+
+/// Marks a record as unknown if it is still claimed, so that a retry does not execute it again.
+///
+/// A transactional claim can survive the sweep, because the application's transaction may still commit
+/// in the source. The destination would never see that commit.
+fn mark_unknown_if_running(record: &mut Record, now: Timestamp) {
+    // `on_claim_expiry` would treat a transactional claim as safe to retry.
+    if record.state == State::Processing {
+        record.transactional = false;
+    }
+    let owner_alive = false;
+    if let Some(unknown) = change::on_claim_expiry(record, owner_alive, now) {
+        *record = unknown;
+    }
+}
+
+fn print_totals(totals: &CopyView, console: &mut Console<'_>) -> Result<bool, CliError> {
+    if console.json {
+        return console.print_json(totals);
+    }
+    let rows = [
+        ("records", totals.records),
+        ("queued", totals.queued),
+        ("audit entries", totals.audit_entries),
+        ("conflicts", totals.conflicts),
+    ];
+    console.print(&table(&rows.map(|(name, number)| [name.to_owned(), number.to_string()])))
+}

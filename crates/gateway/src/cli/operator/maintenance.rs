@@ -1,0 +1,81 @@
+//! Store maintenance commands: `oncekey sweep` and `oncekey stats`.
+
+use crate::admin::view::StatsView;
+use crate::admin::{SweepView, store_now};
+use crate::config::RouteConfig;
+use crate::guarantee_levels;
+use oncekey_core::GuaranteeLevel;
+use oncekey_store::{Operator, StoreAdmin, StoreError};
+
+use crate::cli::console::{Console, escape, table};
+use crate::cli::exit::CliError;
+
+/// Deletes all expired records and marks expired claims `unknown`.
+///
+/// Unlike a running gateway, this command cannot detect clock jumps and always trusts the store's
+/// clock. The sweep is added to the audit log even if it fails partway.
+pub(crate) async fn sweep(
+    store: &dyn StoreAdmin,
+    operator: &Operator,
+    console: &mut Console<'_>,
+) -> Result<(), CliError> {
+    let mut totals = SweepView::default();
+    let swept = sweep_all(store, &mut totals).await;
+    let logged = store.log_sweep(totals.stats(), operator).await;
+    swept.and(logged)?;
+    if console.json {
+        console.print_json(&totals)?;
+    } else {
+        let rows = [("deleted", totals.deleted), ("marked unknown", totals.marked_unknown)];
+        console.print(&table(&rows.map(|(name, number)| [name.to_owned(), number.to_string()])))?;
+    }
+    Ok(())
+}
+
+async fn sweep_all(store: &dyn StoreAdmin, totals: &mut SweepView) -> Result<(), StoreError> {
+    if let Some(now) = store_now(store).await? {
+        while totals.step(store, now).await? {}
+    }
+    Ok(())
+}
+
+/// Prints record counts, sizes and guarantee levels. If `routes` is empty, it reports the store's level.
+pub(crate) async fn stats(
+    store: &dyn StoreAdmin,
+    routes: &[RouteConfig],
+    assumed: Option<GuaranteeLevel>,
+    console: &mut Console<'_>,
+) -> Result<(), CliError> {
+    let stats = store.stats().await?;
+    let guarantee = store.guarantee().await?.assume(assumed);
+    let levels = guarantee_levels(routes, &guarantee);
+    let view = StatsView::new(stats, &levels, store.describe(), env!("CARGO_PKG_VERSION"));
+    if console.json {
+        console.print_json(&view)?;
+    } else {
+        console.print(&render_table(&view))?;
+    }
+    Ok(())
+}
+
+fn render_table(view: &StatsView) -> String {
+    let mut rows = Vec::new();
+    let mut add_row = |name: &str, value: &str| rows.push([name.to_owned(), value.to_owned()]);
+    for (state, count) in &view.records {
+        add_row(state, &count.to_string());
+    }
+    add_row("bytes", &view.bytes.to_string());
+    add_row("guarantee", view.guarantee);
+    add_row("store", &escape(&view.store));
+    add_row("version", &view.version);
+    for (route, level) in &view.route_guarantees {
+        add_row(&format!("guarantee for {}", escape(route)), level);
+    }
+    if view.assumed {
+        add_row("assumed", "yes");
+    }
+    for route in &view.shadow {
+        add_row("shadow route", &escape(route));
+    }
+    table(&rows)
+}

@@ -1,0 +1,106 @@
+//! Tests of the operator commands against a memory store.
+
+mod audit_log;
+mod changes;
+mod maintenance;
+mod queries;
+
+use std::sync::Arc;
+
+use oncekey_core::{RecordId, State};
+use oncekey_store::{MemoryStore, Outcome};
+use oncekey_testkit::store::{FaultyStore, Fixture};
+use serde_json::Value;
+
+use crate::cli::arguments::{Arguments, Command};
+use crate::cli::commands;
+use crate::cli::console::Console;
+use crate::cli::exit::{CliError, ExitStatus};
+
+fn fixture() -> Fixture {
+    Fixture::new(|clock| Arc::new(MemoryStore::new(clock)))
+}
+
+fn faulty_fixture() -> (Fixture, Arc<FaultyStore>) {
+    let mut fixture = fixture();
+    let store = Arc::new(FaultyStore::new(fixture.store));
+    fixture.store = Arc::clone(&store).into();
+    (fixture, store)
+}
+
+async fn insert_record(fixture: &Fixture, scope: &str, key: &str, outcome: Outcome) -> RecordId {
+    let claim = fixture.claimed(scope, key).await;
+    fixture.store.record_outcome(claim.identity.id(), claim.token, outcome).await.unwrap();
+    claim.identity.id()
+}
+
+async fn state(fixture: &Fixture, id: RecordId) -> Option<State> {
+    fixture.store.get(id).await.unwrap().map(|snapshot| snapshot.record.state)
+}
+
+/// The result and the captured streams of a command.
+#[derive(Debug)]
+struct Output {
+    status: ExitStatus,
+    error: String,
+    stdout: String,
+    stderr: String,
+}
+
+impl Output {
+    #[track_caller]
+    fn success(self) -> Self {
+        assert_eq!(self.status, ExitStatus::Success, "{self:?}");
+        self
+    }
+
+    fn json(&self) -> Value {
+        serde_json::from_str(&self.stdout).expect("stdout is JSON")
+    }
+
+    fn streams(&self) -> (&str, &str) {
+        (&self.stdout, &self.stderr)
+    }
+}
+
+/// The console of a command: its output format, and its input if it runs on a terminal.
+#[derive(Clone, Copy)]
+struct TestConsole {
+    json: bool,
+    input: Option<&'static str>,
+}
+
+const TEXT: TestConsole = TestConsole { json: false, input: None };
+const JSON: TestConsole = TestConsole { json: true, input: None };
+
+impl TestConsole {
+    async fn run(self, command: impl AsyncFnOnce(&mut Console<'_>) -> Result<(), CliError>) -> Output {
+        let mut stdout = Vec::new();
+        let mut stderr = Vec::new();
+        let mut input = self.input.map(str::as_bytes);
+        let stdin = input.as_mut().map(|input| input as &mut dyn std::io::BufRead);
+        let result = command(&mut Console { stdout: &mut stdout, stderr: &mut stderr, stdin, json: self.json }).await;
+        Output {
+            status: result.as_ref().err().map_or(ExitStatus::Success, CliError::exit_status),
+            error: result.err().map(|error| error.to_string()).unwrap_or_default(),
+            stdout: String::from_utf8(stdout).unwrap(),
+            stderr: String::from_utf8(stderr).unwrap(),
+        }
+    }
+}
+
+/// Runs `oncekey records ARGS` as a user whose name needs escaping.
+async fn try_records(fixture: &Fixture, args: &str, input: Option<&'static str>) -> Output {
+    let args = ["oncekey", "records"].into_iter().chain(args.split(' ')).map(Into::into);
+    let command = Arguments::parse_args(args).unwrap().command;
+    let console = TestConsole { json: command.prints_json(), input };
+    let Command::Records(command) = command else { unreachable!() };
+    let store = std::future::ready(Ok(Arc::clone(fixture.store.admin().unwrap())));
+    let user = "al'ice \u{202e}(uid 1000)".to_owned();
+    console.run(async |console| commands::records(command, store, user, console).await).await
+}
+
+/// Runs `oncekey records ARGS` without a terminal and checks that it succeeds.
+async fn records(fixture: &Fixture, args: &str) -> Output {
+    try_records(fixture, args, None).await.success()
+}

@@ -1,0 +1,217 @@
+//! Tests of the `records resolve` and `records purge` commands.
+
+use std::time::Duration;
+
+use oncekey_core::{RecordId, State};
+use oncekey_store::Resolution;
+use oncekey_testkit::store::{Fault, Op, samples};
+use serde_json::{Value, json};
+use tempfile::NamedTempFile;
+
+use super::{faulty_fixture, fixture, insert_record, records, state, try_records};
+use crate::cli::exit::ExitStatus;
+
+const RETRY_HINT: &str = "The next retry of the same request executes again.";
+const PURGE_HINT: &str = "The next request with a purged key executes as a new operation.";
+
+fn response_file(body: &str) -> NamedTempFile {
+    let file = NamedTempFile::new().unwrap();
+    serde_json::to_writer(&file, &json!({"status": 201, "headers": {"X-A": "1"}, "body": body})).unwrap();
+    file
+}
+
+/// The JSON output for a change that matched one record.
+fn expected_json(changed: u32, id: RecordId, retry: &str) -> Value {
+    json!({"matched": 1, "changed": changed, "ids": [id.to_string()], "more": false, "retry": retry})
+}
+
+#[tokio::test]
+async fn resolve_by_id_skips_prompt_and_prints_hint() {
+    let fixture = fixture();
+    let first = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
+    let second = insert_record(&fixture, "acc-1", "k-2", samples::unknown()).await;
+    let file = response_file("created");
+    let path = file.path().display();
+
+    let output = records(&fixture, &format!("resolve {first} --as completed --response {path}")).await;
+    assert_eq!(output.stdout, format!("{first}\n"));
+    assert_eq!(output.stderr, "Resolved as completed. The next retry gets the given response (status 201).\n");
+    assert_eq!(state(&fixture, first).await, Some(State::Completed));
+
+    let output = records(&fixture, &format!("resolve {second} --as failed --json")).await;
+    assert_eq!(output.json(), expected_json(1, second, RETRY_HINT));
+    assert_eq!(output.stderr, "Resolved as failed. The next retry of the same request executes again.\n");
+    assert_eq!(state(&fixture, second).await, Some(State::Failed));
+}
+
+#[tokio::test]
+async fn resolve_rejects_known_outcome() {
+    let fixture = fixture();
+    let id = insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
+    for options in ["", " --dry-run"] {
+        let output = try_records(&fixture, &format!("resolve {id} --as failed{options}"), None).await;
+        assert_eq!(output.status, ExitStatus::Failed);
+        assert!(output.error.contains("completed"), "{output:?}");
+        assert_eq!(output.stdout, "");
+    }
+    assert_eq!(state(&fixture, id).await, Some(State::Completed));
+}
+
+#[tokio::test]
+async fn resolve_by_filter_only_changes_unknown_records() {
+    let fixture = fixture();
+    let unknown = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
+    let completed = insert_record(&fixture, "acc-1", "k-2", samples::completed("created")).await;
+    let other = insert_record(&fixture, "acc-2", "k-3", samples::unknown()).await;
+    let output = records(&fixture, "resolve --scope acc-1 --as failed --yes --json").await;
+    assert_eq!(output.json(), expected_json(1, unknown, RETRY_HINT));
+    assert_eq!(state(&fixture, completed).await, Some(State::Completed));
+    assert_eq!(state(&fixture, other).await, Some(State::Unknown));
+
+    let output = try_records(&fixture, "resolve --state completed --as failed --yes", None).await;
+    assert_eq!(output.status, ExitStatus::Usage);
+}
+
+#[tokio::test]
+async fn purge_skips_running_operations() {
+    let fixture = fixture();
+    let running = fixture.claimed("acc-1", "k-0").await.identity.id();
+    let old = insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
+    let output = records(&fixture, "purge --scope acc-1 --yes").await;
+    assert_eq!(output.stdout, format!("{old}\n"));
+    assert_eq!(
+        output.stderr,
+        "1 record skipped: running, or changed in the meantime.\n\
+         Purged. The next request with a purged key executes as a new operation.\n"
+    );
+    assert_eq!((state(&fixture, old).await, state(&fixture, running).await), (None, Some(State::Processing)));
+
+    let output = try_records(&fixture, &format!("purge {running}"), None).await;
+    assert_eq!(output.status, ExitStatus::Failed);
+    assert!(output.error.contains("being executed"), "{output:?}");
+    let output = try_records(&fixture, &format!("purge {old}"), None).await;
+    assert_eq!(output.status, ExitStatus::Failed);
+}
+
+#[tokio::test]
+async fn older_than_uses_claim_time() {
+    let fixture = fixture();
+    let old = insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
+    fixture.clock.advance(Duration::from_mins(10));
+    let recent = insert_record(&fixture, "acc-1", "k-2", samples::completed("created")).await;
+    records(&fixture, "purge --older-than 5m --yes").await;
+    assert_eq!((state(&fixture, old).await, state(&fixture, recent).await), (None, Some(State::Completed)));
+}
+
+#[tokio::test]
+async fn dry_run_lists_records_without_changes() {
+    let fixture = fixture();
+    let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
+    for selection in [&id.to_string(), "--all"] {
+        let output = records(&fixture, &format!("resolve {selection} --as failed --dry-run --json")).await;
+        assert_eq!(output.json(), expected_json(0, id, RETRY_HINT));
+        assert_eq!(
+            output.stderr,
+            format!("Would resolve 1 record as failed; nothing was changed. After that: {RETRY_HINT}\n")
+        );
+
+        let output = records(&fixture, &format!("purge {selection} --dry-run")).await;
+        assert_eq!(output.stdout, format!("{id}\n"));
+        assert_eq!(output.stderr, format!("Would purge 1 record; nothing was changed. After that: {PURGE_HINT}\n"));
+    }
+    assert_eq!(state(&fixture, id).await, Some(State::Unknown));
+}
+
+#[tokio::test]
+async fn filter_requires_confirmation() {
+    let fixture = fixture();
+    let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
+
+    let output = try_records(&fixture, "purge --all", None).await;
+    assert_eq!(output.status, ExitStatus::Usage);
+    assert!(output.error.contains("--yes"), "{output:?}");
+
+    for input in ["", "\n", "n\n", "yessir\n"] {
+        let output = try_records(&fixture, "purge --all", Some(input)).await;
+        assert_eq!(output.status, ExitStatus::Failed, "{input:?}");
+        assert_eq!(output.streams(), ("", "Purge 1 record? [y/N] "), "{input:?}");
+    }
+    assert_eq!(state(&fixture, id).await, Some(State::Unknown));
+
+    for (number, input) in ["y\n", "YES\n", "y"].into_iter().enumerate() {
+        let id = insert_record(&fixture, "acc-1", &format!("again-{number}"), samples::unknown()).await;
+        try_records(&fixture, "purge --all", Some(input)).await.success();
+        assert_eq!(state(&fixture, id).await, None, "{input:?}");
+    }
+}
+
+#[tokio::test]
+async fn empty_match_succeeds_without_prompt() {
+    let fixture = fixture();
+    let output = records(&fixture, "purge --scope missing-account").await;
+    assert_eq!(output.streams(), ("", "0 of 0 records changed.\n"));
+}
+
+#[tokio::test]
+async fn json_limits_ids_but_counts_all() {
+    let fixture = fixture();
+    for number in 0..101 {
+        insert_record(&fixture, "acc-1", &format!("k-{number}"), samples::unknown()).await;
+    }
+    let output = records(&fixture, "purge --all --yes --json").await;
+    let value = output.json();
+    assert_eq!((&value["matched"], &value["changed"]), (&json!(101), &json!(101)));
+    assert_eq!(value["ids"].as_array().unwrap().len(), 100);
+    assert!(output.stderr.starts_with("101 of 101 records changed.\n"));
+}
+
+#[tokio::test]
+async fn store_failure_reports_partial_progress() {
+    let (fixture, store) = faulty_fixture();
+    let mut ids = Vec::new();
+    for number in 0..101 {
+        ids.push(insert_record(&fixture, "acc-1", &format!("k-{number}"), samples::unknown()).await);
+    }
+    // The purge runs in batches of 100, newest first, which leaves the oldest record for the second
+    // batch. Each batch consumes one queued fault. An open gate lets the first batch succeed, so only
+    // the second fails.
+    store.hold_after(Op::Purge).open();
+    store.fail_next(Op::Purge, Fault::NotApplied);
+    let output = try_records(&fixture, "purge --all --yes", None).await;
+    assert_eq!(output.status, ExitStatus::Unavailable);
+    assert_eq!(output.stdout.lines().count(), 100);
+    assert!(output.stderr.starts_with("100 of 101 records changed.\n"), "{output:?}");
+    assert_eq!(state(&fixture, ids[0]).await, Some(State::Unknown));
+}
+
+#[tokio::test]
+async fn concurrently_changed_record_is_skipped() {
+    let (fixture, store) = faulty_fixture();
+    let resolved = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
+    let purged = insert_record(&fixture, "acc-1", "k-2", samples::unknown()).await;
+    let gate = store.hold_before(Op::Purge);
+    let concurrent_resolve = async {
+        gate.reached().await;
+        fixture.store.resolve(resolved, Resolution::Failed).await.unwrap();
+        gate.open();
+    };
+    let (output, ()) = tokio::join!(records(&fixture, "purge --state unknown --yes"), concurrent_resolve);
+    assert_eq!(output.stdout, format!("{purged}\n"));
+    let expected = format!(
+        "{resolved} changed concurrently and no longer matches.\n\
+         1 record skipped: running, or changed in the meantime.\n1 of 2 records changed.\n"
+    );
+    assert!(output.stderr.starts_with(&expected), "{output:?}");
+    assert_eq!((state(&fixture, resolved).await, state(&fixture, purged).await), (Some(State::Failed), None));
+}
+
+#[tokio::test]
+async fn bulk_resolve_limits_response_size() {
+    let fixture = fixture();
+    let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
+    let file = response_file(&"x".repeat(65_537));
+    let path = file.path().display();
+    let output = try_records(&fixture, &format!("resolve --all --as completed --response {path} --yes"), None).await;
+    assert_eq!(output.status, ExitStatus::Usage);
+    records(&fixture, &format!("resolve {id} --as completed --response {path}")).await;
+}

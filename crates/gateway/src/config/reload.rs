@@ -1,0 +1,197 @@
+//! Decides which reloaded settings take effect and which require a restart.
+
+use crate::config::layers::{Layer, Level};
+use crate::config::settings::Settings;
+use crate::config::{ConfigError, ConfigSource, Diagnostic, LoadedConfig, Sources, build_checked, load};
+
+/// The top-level settings that can be reloaded, in addition to `[defaults]` and the routes. The
+/// others configure state that cannot change while operations are running.
+const RELOADABLE: &[&str] = &[
+    "upstream",
+    "upstream_host",
+    "upstream_http",
+    "upstream_idle",
+    "upstream_tls.ca",
+    "upstream_tls.cert",
+    "upstream_tls.key",
+    "upstream_tls.server_name",
+    "profile",
+    "problem_type_base",
+    "access_log",
+    "cache_for",
+    "drain",
+    "drain_delay",
+    "max_inflight",
+    "max_waiters_all",
+    "async_workers",
+    "max_queued",
+    "admin.token",
+    "admin.read_token",
+    "auth.url",
+    "auth.headers",
+    "auth.timeout",
+    "jwt.jwks",
+    "jwt.issuer",
+    "jwt.audience",
+    "jwt.leeway",
+    "sweep.every",
+    "sweep.batch",
+    "cors.origins",
+    "cors.credentials",
+];
+
+/// The result of reloading the configuration.
+#[derive(Clone, Debug)]
+pub struct ReloadedConfig {
+    /// The new configuration. Settings that require a restart keep their old values.
+    pub loaded: LoadedConfig,
+    /// The changed settings that require a restart.
+    pub needs_restart: Vec<&'static str>,
+}
+
+/// Reloads all sources. Blocks on file I/O and has no side effects.
+///
+/// Fails if the configuration is invalid, if the file has become empty, or if the new values
+/// conflict with settings that keep their old values until a restart.
+pub fn reload(sources: &Sources, running: &LoadedConfig) -> Result<ReloadedConfig, ConfigError> {
+    let mut loaded = load(sources)?;
+    if let Some(path) = &sources.file
+        && loaded.file_is_blank
+        && !running.file_is_blank
+    {
+        // An empty file is valid, but it would reset routes and scopes to the defaults. The scope is
+        // part of a record's identity, so retries would miss their records and execute again.
+        let source = ConfigSource::WholeFile(path.display().to_string().into());
+        let message = "the file is now empty; it may be partially written, or a pipe that was already consumed";
+        return Err(Diagnostic::new(&source, "", message).into());
+    }
+    let needs_restart = restore_fixed_settings(&mut loaded.merged.top, &running.merged.top);
+    if !needs_restart.is_empty() {
+        // `load` built the configuration from the new values alone. Build and validate it again with
+        // the restored ones, since that mix is what the gateway will run with.
+        loaded.config = build_checked(&loaded.merged, sources, &mut loaded.warnings)?;
+        loaded.warnings.sort();
+        loaded.warnings.dedup();
+    }
+    Ok(ReloadedConfig { loaded, needs_restart })
+}
+
+/// Restores the settings that require a restart and returns the names of those that changed.
+fn restore_fixed_settings(new: &mut Layer, running: &Layer) -> Vec<&'static str> {
+    let mut needs_restart = Vec::new();
+    for name in Level::Top.settings().map(|setting| setting.name).filter(|name| !RELOADABLE.contains(name)) {
+        if new.get(name).map(|entry| &entry.value) == running.get(name).map(|entry| &entry.value) {
+            continue;
+        }
+        let mut restored = new.clone();
+        match running.get(name) {
+            Some(old) => restored.entries.insert(name, old.clone()),
+            None => restored.entries.remove(name),
+        };
+        // Compare the parsed values, so that rewriting "60s" as "1m" does not ask for a restart.
+        if restored.deserialize::<Settings>() != new.deserialize() {
+            *new = restored;
+            needs_restart.push(name);
+        }
+    }
+    needs_restart
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::Flag;
+
+    /// Loads `before`, rewrites the file to `after` and reloads. `--namespace` is set both times.
+    fn reload_with(before: &str, after: &str) -> Result<ReloadedConfig, String> {
+        let file = tempfile::NamedTempFile::new().expect("file is accessible");
+        let flag = Flag { name: "--namespace", setting: "namespace", text: "flagged".to_owned() };
+        let sources = Sources { file: Some(file.path().to_owned()), flags: vec![flag], ..Sources::default() };
+        std::fs::write(file.path(), before).expect("write succeeds");
+        let running = load(&sources).expect(before);
+        std::fs::write(file.path(), after).expect("write succeeds");
+        let name = file.path().display().to_string();
+        reload(&sources, &running).map_err(|error| error.to_string().replace(&name, "oncekey.toml"))
+    }
+
+    #[test]
+    fn reload_applies_only_reloadable_settings() {
+        let after = r#"
+            listen = "127.0.0.1:2"
+            upstream = "http://other"
+            profile = "ietf"
+            drain = "5m"
+            max_inflight = 7
+            max_buffered = "1MiB"
+            admin.token = "env:T"
+
+            [defaults]
+            wait = "3s"
+
+            [[route]]
+            path = "/a"
+        "#;
+        let ReloadedConfig { loaded, needs_restart } =
+            reload_with("listen = \"127.0.0.1:1\"\n", after).expect("valid config");
+        assert_eq!(needs_restart, ["listen", "max_buffered"]);
+        let config = loaded.config;
+        assert_eq!((config.listen.port(), config.limits.buffered), (1, 256 * bytesize::MIB));
+        assert!(config.admin.token.is_some());
+        assert_eq!(config.upstream.describe(), "http://other");
+        assert_eq!((config.drain.timeout.as_secs(), config.limits.inflight), (300, 7));
+        let route = &config.routes[0].route;
+        assert_eq!((route.name(), route.get_policy().timing.duplicate_wait().as_secs()), ("/a", 3));
+        assert_eq!(route.get_response_options().format().profile.name(), "ietf");
+    }
+
+    #[test]
+    fn equivalent_values_are_unchanged() {
+        let needs_restart =
+            reload_with("lease = \"60s\"\n", "\nlease = \"1m\"\nnamespace = \"overridden-by-the-flag\"\n")
+                .expect("valid config")
+                .needs_restart;
+        assert!(needs_restart.is_empty(), "{needs_restart:?}");
+    }
+
+    #[test]
+    fn reloadable_settings_exist() {
+        for name in RELOADABLE {
+            assert!(Level::Top.find(name).is_some(), "{name}");
+        }
+    }
+
+    #[test]
+    fn removed_setting_reverts_to_default() {
+        let ReloadedConfig { loaded, needs_restart } =
+            reload_with("drain = \"5m\"\nlease = \"1m\"\n", "# all built in\n").expect("valid config");
+        assert_eq!((loaded.config.drain.timeout.as_secs(), loaded.config.store.lease.as_secs()), (70, 60));
+        assert_eq!(needs_restart, ["lease"]);
+    }
+
+    #[test]
+    fn invalid_file_is_rejected() {
+        let error = reload_with("", "drain = \"5m\"\n[defaults]\nwait = 3\n").expect_err("invalid config");
+        assert!(error.starts_with("oncekey.toml:3:8: defaults.wait: 3 needs a unit"), "{error}");
+        assert!(reload_with("", "not toml").expect_err("invalid config").contains("invalid TOML"));
+    }
+
+    /// This happens during a rewrite, or with a pipe: `--config <(decrypt oncekey.toml)`.
+    #[test]
+    fn emptied_file_is_rejected() {
+        let error = reload_with("[defaults]\nscope = [\"static:us\"]\n", " \n").expect_err("empty file");
+        assert!(error.starts_with("oncekey.toml: the file is now empty"), "{error}");
+        reload_with("", "").expect("file was already empty");
+        reload_with("", "drain = \"5m\"\n").expect("file is no longer empty");
+    }
+
+    #[test]
+    fn conflict_with_retained_setting_is_rejected() {
+        // The file is valid by itself, but `listen` stays at port 8080 until a restart.
+        let after = "listen = \"127.0.0.1:4321\"\nupstream = \"http://127.0.0.1:8080\"\n";
+        let error = reload_with("", after).expect_err("upstream loop");
+        assert_eq!(
+            error,
+            "oncekey.toml:2:12: upstream: points to the gateway's own `listen` address, which would cause a loop"
+        );
+    }
+}

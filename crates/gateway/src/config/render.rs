@@ -1,0 +1,95 @@
+//! Renders the effective configuration as TOML, annotated with each value's source.
+
+use toml::Value;
+
+use crate::config::StoreUrl;
+use crate::config::diagnostic::ConfigSource;
+use crate::config::layers::{Entry, Layer, Level, MergedConfig, RouteSection, STATUS_LISTS};
+
+/// Assignments are padded to at most this width, so that one long value does not push all comments out.
+const MAX_ALIGNED_WIDTH: usize = 60;
+
+/// Renders the configuration. Secrets appear only as references, and store URLs are redacted.
+pub(crate) fn to_toml(merged: &MergedConfig) -> String {
+    let mut lines = top_level_lines(merged);
+    lines.extend(defaults_lines(merged));
+    lines.extend(merged.routes.iter().flat_map(route_lines));
+    lines.join("\n") + "\n"
+}
+
+fn setting_names(level: Level) -> impl Iterator<Item = &'static str> {
+    level.settings().map(|setting| setting.name)
+}
+
+/// Returns the section of a dotted name, such as `admin` for `admin.listen`.
+fn section_of(name: &str) -> Option<&str> {
+    name.split_once('.').map(|(section, _)| section)
+}
+
+/// Renders the top-level settings, with a heading before each section.
+fn top_level_lines(merged: &MergedConfig) -> Vec<String> {
+    let names: Vec<_> = setting_names(Level::Top).collect();
+    let mut lines = Vec::new();
+    for group in names.chunk_by(|a, b| section_of(a) == section_of(b)) {
+        let mut prefix = String::new();
+        if let Some(section) = section_of(group[0]) {
+            lines.push(format!("\n[{section}]"));
+            prefix = format!("{section}.");
+        }
+        lines.extend(format_table(&merged.top, &prefix, group.iter().copied()));
+    }
+    lines
+}
+
+fn defaults_lines(merged: &MergedConfig) -> Vec<String> {
+    let mut lines = vec!["\n[defaults]".to_owned()];
+    let is_inherited = |name: &str| merged.top.contains(name) && !merged.defaults.contains(name);
+    let defaults: Vec<_> = setting_names(Level::Defaults).filter(|name| !is_inherited(name)).collect();
+    // If a status is in two lists, such as `retry_status` and `unknown_status`, a list that the user
+    // wrote wins over a built-in one. Printing a built-in list as a setting would make it count as
+    // written when the output is loaded again. If the user wrote any list, the built-in ones are
+    // therefore printed as comments.
+    let is_built_in = |name: &str| *merged.defaults.source(name) == ConfigSource::Default;
+    let has_explicit_list = STATUS_LISTS
+        .iter()
+        .any(|name| !is_built_in(name) || merged.routes.iter().any(|route| route.overrides.contains(name)));
+    for (name, line) in defaults.iter().zip(format_table(&merged.defaults, "", defaults.iter().copied())) {
+        let as_comment = has_explicit_list && STATUS_LISTS.contains(name) && is_built_in(name);
+        lines.push(if as_comment { format!("# {line}") } else { line });
+    }
+    lines
+}
+
+fn route_lines(route: &RouteSection) -> Vec<String> {
+    let heading = match &route.source {
+        ConfigSource::Default => "\n# no [[route]]: POST, PUT, PATCH and DELETE are protected on every path".into(),
+        source => format!("\n[[route]]  # {}", source.origin()),
+    };
+    let overridden = setting_names(Level::Route).filter(|name| route.overrides.contains(name));
+    let mut lines = vec![heading];
+    lines.extend(format_table(&route.overrides, "", overridden));
+    lines
+}
+
+/// Returns one line per setting, with `prefix` removed from the names and the sources aligned.
+fn format_table<'a>(layer: &Layer, prefix: &str, names: impl Iterator<Item = &'a str>) -> Vec<String> {
+    let rows: Vec<_> = names.map(|name| format_setting(&name[prefix.len()..], layer.get(name))).collect();
+    let width = rows.iter().map(|(text, _)| text.chars().count()).max().unwrap_or(0).min(MAX_ALIGNED_WIDTH);
+    rows.iter().map(|(text, origin)| format!("{text:width$}  # {origin}")).collect()
+}
+
+/// Returns the assignment and its comment.
+fn format_setting(key: &str, entry: Option<&Entry>) -> (String, String) {
+    let Some(Entry { value, source }) = entry else { return (format!("# {key} is not set"), "default".to_owned()) };
+    let redacted = match (key, value.as_str()) {
+        ("store", Some(url)) => match url.parse().expect("the URL was validated") {
+            url @ (StoreUrl::Postgres(_) | StoreUrl::Redis(_)) => Some(url),
+            StoreUrl::Sqlite(_) | StoreUrl::Memory => None,
+        },
+        ("redis_lock", Some(url)) => Some(StoreUrl::Redis(url.parse().expect("the URL was validated"))),
+        _ => None,
+    };
+    let Some(url) = redacted else { return (format!("{key} = {value}"), source.origin()) };
+    let comment = format!("{}; user, password and parameters are hidden", source.origin());
+    (format!("{key} = {}", Value::from(url.to_string())), comment)
+}

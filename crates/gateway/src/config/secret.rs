@@ -1,0 +1,97 @@
+//! Secrets and references to them. Errors never repeat the input, which may be a secret.
+
+use std::fmt;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use crate::config::Environment;
+
+/// The location of a secret. Settings hold this reference instead of the secret.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SecretRef {
+    /// `env:NAME`.
+    Environment(String),
+    /// `file:PATH`. Surrounding whitespace in the file is ignored.
+    File(PathBuf),
+}
+
+/// A secret value that is redacted in `Debug` output.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Secret(String);
+
+/// The maximum length of a secret, chosen to fit comfortably in an HTTP header.
+const MAX_SECRET_BYTES: usize = 4096;
+
+impl FromStr for SecretRef {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text.split_once(':') {
+            Some(("env" | "file", "")) => Err("missing name after the colon".to_owned()),
+            Some(("env", name)) if name.contains(['=', '\0']) => Err("invalid environment variable name".to_owned()),
+            Some(("env", name)) => Ok(Self::Environment(name.to_owned())),
+            Some(("file", path)) => Ok(Self::File(path.into())),
+            _ => Err("inline secrets are not allowed; refer to a variable or file".to_owned()),
+        }
+    }
+}
+
+impl fmt::Display for SecretRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Environment(name) => write!(f, "env:{name}"),
+            Self::File(path) => write!(f, "file:{}", path.display()),
+        }
+    }
+}
+
+impl SecretRef {
+    /// Reads the secret. It must be visible ASCII because it is sent in a header. Errors never
+    /// include the value.
+    pub fn read(&self, environment: &Environment) -> Result<Secret, String> {
+        self.read_with(environment, &[])
+    }
+
+    /// Like [`Self::read`], but allows spaces, as in a complete `Bearer …` header value.
+    pub fn read_header_value(&self, environment: &Environment) -> Result<Secret, String> {
+        self.read_with(environment, b" ")
+    }
+
+    /// Reads any text that is not empty.
+    pub(crate) fn read_text(&self, environment: &Environment) -> Result<String, String> {
+        let text = match self {
+            Self::Environment(name) => environment.get(name)?.ok_or_else(|| format!("{name} is not set"))?.to_owned(),
+            Self::File(path) => std::fs::read_to_string(path)
+                .map_err(|error| format!("cannot read {}: {error}", path.display()))?
+                .trim()
+                .to_owned(),
+        };
+        if text.is_empty() {
+            return Err(format!("{self} is empty"));
+        }
+        Ok(text)
+    }
+
+    fn read_with(&self, environment: &Environment, extra_allowed: &[u8]) -> Result<Secret, String> {
+        let text = self.read_text(environment)?;
+        if text.len() > MAX_SECRET_BYTES
+            || !text.bytes().all(|byte| byte.is_ascii_graphic() || extra_allowed.contains(&byte))
+        {
+            return Err(format!("{self} must contain 1 to {MAX_SECRET_BYTES} visible ASCII characters"));
+        }
+        Ok(Secret(text))
+    }
+}
+
+impl Secret {
+    /// Returns the secret value.
+    pub fn expose(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Secret")
+    }
+}

@@ -1,0 +1,316 @@
+//! The settings with their types and ranges. The defaults are in `defaults.toml`, and
+//! `docs/configuration.md` describes what each setting does.
+//!
+//! `DurationIn<MIN, MAX>`, `SizeIn<MIN, MAX>` and `CountIn<MIN, MAX>` accept an inclusive range.
+//! Durations are in milliseconds and sizes in bytes. `OneOf<T>` accepts the words in the `Keyword`
+//! implementation of `T` at the end of this file.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use bytesize::{GIB, KIB, MIB};
+use http::{HeaderMap, HeaderName, Method, StatusCode};
+use oncekey::{AllowedOrigin, AsyncMode};
+use oncekey_core::fingerprint::Field;
+use oncekey_core::policy::{OnStoreError, OnUnknown, StatusSet};
+use oncekey_core::problem::Profile;
+use oncekey_core::{GuaranteeLevel, KeyFormat, KeySource, Namespace};
+use oncekey_store::encryption::PlaintextPolicy;
+use reqwest::Url;
+use serde::Deserialize;
+
+use crate::config::values::quantities::{CountIn, DAY, DurationIn, HOUR, MINUTE, SECOND, SizeIn};
+use crate::config::values::{self, Keyword, OneOf, headers};
+use crate::config::{Jwks, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamHost, UpstreamHttp, UpstreamUrl};
+
+/// The top level of the file and its sections, except `[defaults]` and `[[route]]`.
+#[derive(Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Settings {
+    #[serde(deserialize_with = "values::socket_address")]
+    pub(crate) listen: SocketAddr,
+    #[serde(deserialize_with = "values::upstream_urls")]
+    pub(crate) upstream: Vec<UpstreamUrl>,
+    #[serde(deserialize_with = "values::upstream_host")]
+    pub(crate) upstream_host: UpstreamHost,
+    #[serde(deserialize_with = "values::store_url")]
+    pub(crate) store: StoreUrl,
+    #[serde(default, deserialize_with = "values::redis_url")]
+    pub(crate) redis_lock: Option<RedisUrl>,
+    pub(crate) profile: OneOf<Profile>,
+    #[serde(deserialize_with = "values::namespace")]
+    pub(crate) namespace: Namespace,
+    pub(crate) lease: DurationIn<SECOND, HOUR>,
+    pub(crate) upstream_idle: DurationIn<0, HOUR>,
+    pub(crate) upstream_http: OneOf<UpstreamHttp>,
+    pub(crate) cache_for: DurationIn<0, HOUR>,
+    pub(crate) store_timeout: DurationIn<10, { 10 * MINUTE }>,
+    pub(crate) store_connections: CountIn<4, 1000>,
+    pub(crate) wait_replicas: CountIn<0, 100>,
+    pub(crate) assume_guarantee: Option<OneOf<GuaranteeLevel>>,
+    pub(crate) start_timeout: DurationIn<0, DAY>,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) auto_migrate: bool,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) single_node: bool,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) access_log: bool,
+    pub(crate) record_retry: DurationIn<0, { 7 * DAY }>,
+    pub(crate) drain: DurationIn<0, DAY>,
+    pub(crate) drain_delay: DurationIn<0, HOUR>,
+    pub(crate) max_inflight: CountIn<1, 1_000_000>,
+    pub(crate) max_buffered: SizeIn<{ 64 * KIB }, { 1024 * GIB }>,
+    pub(crate) max_waiters_all: CountIn<0, 10_000_000>,
+    pub(crate) async_workers: CountIn<0, 10_000>,
+    pub(crate) max_queued: SizeIn<KIB, { 1024 * GIB }>,
+    #[serde(deserialize_with = "values::path_prefix")]
+    pub(crate) operations_path: String,
+    pub(crate) max_connections: CountIn<1, 1_000_000>,
+    pub(crate) max_streams: CountIn<1, 10_000>,
+    pub(crate) max_header_bytes: SizeIn<{ 8 * KIB }, MIB>,
+    pub(crate) max_headers: CountIn<10, 10_000>,
+    pub(crate) head_timeout: DurationIn<10, HOUR>,
+    pub(crate) body_timeout: DurationIn<10, HOUR>,
+    pub(crate) write_timeout: DurationIn<10, HOUR>,
+    pub(crate) idle_timeout: DurationIn<10, DAY>,
+    #[serde(deserialize_with = "values::type_base")]
+    pub(crate) problem_type_base: String,
+    #[serde(default)]
+    pub(crate) tls: Tls,
+    #[serde(default)]
+    pub(crate) client_cert: ClientCert,
+    #[serde(default)]
+    pub(crate) upstream_tls: UpstreamTls,
+    pub(crate) admin: Admin,
+    pub(crate) auth: Auth,
+    pub(crate) jwt: Jwt,
+    pub(crate) sweep: Sweep,
+    pub(crate) encryption: Encryption,
+    pub(crate) cors: Cors,
+}
+
+#[derive(Default, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Tls {
+    #[serde(default, deserialize_with = "values::file")]
+    pub(crate) cert: Option<PathBuf>,
+    #[serde(default, deserialize_with = "values::file")]
+    pub(crate) key: Option<PathBuf>,
+}
+
+#[derive(Default, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ClientCert {
+    #[serde(default, deserialize_with = "values::file")]
+    pub(crate) ca: Option<PathBuf>,
+}
+
+#[derive(Default, Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct UpstreamTls {
+    #[serde(default, deserialize_with = "values::file")]
+    pub(crate) ca: Option<PathBuf>,
+    #[serde(default, deserialize_with = "values::file")]
+    pub(crate) cert: Option<PathBuf>,
+    #[serde(default, deserialize_with = "values::file")]
+    pub(crate) key: Option<PathBuf>,
+    #[serde(default, deserialize_with = "values::server_name")]
+    pub(crate) server_name: Option<String>,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Admin {
+    #[serde(deserialize_with = "values::socket_address")]
+    pub(crate) listen: SocketAddr,
+    #[serde(default, deserialize_with = "values::secret")]
+    pub(crate) token: Option<SecretRef>,
+    #[serde(default, deserialize_with = "values::secret")]
+    pub(crate) read_token: Option<SecretRef>,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Auth {
+    #[serde(default, deserialize_with = "values::auth_url")]
+    pub(crate) url: Option<Url>,
+    #[serde(deserialize_with = "headers::auth")]
+    pub(crate) headers: Vec<HeaderName>,
+    pub(crate) timeout: DurationIn<10, { 10 * MINUTE }>,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Jwt {
+    #[serde(default, deserialize_with = "values::jwks")]
+    pub(crate) jwks: Option<Jwks>,
+    #[serde(default, deserialize_with = "values::issuer")]
+    pub(crate) issuer: Option<String>,
+    #[serde(default, deserialize_with = "values::audience")]
+    pub(crate) audience: Vec<String>,
+    pub(crate) leeway: DurationIn<0, HOUR>,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Sweep {
+    pub(crate) every: DurationIn<100, DAY>,
+    pub(crate) batch: CountIn<1, 100_000>,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Cors {
+    #[serde(deserialize_with = "values::origins")]
+    pub(crate) origins: Vec<AllowedOrigin>,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) credentials: bool,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Encryption {
+    #[serde(default, deserialize_with = "values::secrets")]
+    pub(crate) keys: Vec<SecretRef>,
+    pub(crate) unencrypted: OneOf<PlaintextPolicy>,
+}
+
+/// A `[[route]]` table merged with `[defaults]`.
+#[derive(Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "each flag is an independent setting")]
+pub(crate) struct RouteSettings {
+    #[serde(default, deserialize_with = "values::route_path")]
+    pub(crate) path: Option<String>,
+    #[serde(deserialize_with = "values::methods")]
+    pub(crate) methods: Vec<Method>,
+    pub(crate) profile: Option<OneOf<Profile>>,
+    #[serde(default, deserialize_with = "values::type_base")]
+    pub(crate) problem_type_base: Option<String>,
+    pub(crate) mode: OneOf<Mode>,
+    pub(crate) key: OneOf<KeyPolicy>,
+    #[serde(deserialize_with = "headers::key")]
+    pub(crate) key_header: HeaderName,
+    /// Empty if the key comes from `key_header`.
+    #[serde(default, deserialize_with = "values::key_sources")]
+    pub(crate) key_from: Vec<KeySource>,
+    pub(crate) key_format: OneOf<KeyFormat>,
+    #[serde(deserialize_with = "values::scope")]
+    pub(crate) scope: Vec<ScopeConfig>,
+    pub(crate) ttl: DurationIn<100, { 3650 * DAY }>,
+    pub(crate) unknown_ttl: DurationIn<100, { 3650 * DAY }>,
+    pub(crate) wait: Option<DurationIn<0, HOUR>>,
+    #[serde(deserialize_with = "values::retry_after")]
+    pub(crate) retry_after: Duration,
+    #[serde(deserialize_with = "values::statuses")]
+    pub(crate) release_status: StatusSet,
+    #[serde(deserialize_with = "values::statuses")]
+    pub(crate) retry_status: StatusSet,
+    #[serde(deserialize_with = "values::statuses")]
+    pub(crate) unknown_status: StatusSet,
+    #[serde(default, deserialize_with = "values::in_progress_status")]
+    pub(crate) in_progress_status: Option<StatusCode>,
+    #[serde(deserialize_with = "headers::response")]
+    pub(crate) answer_headers: HeaderMap,
+    pub(crate) on_store_error: OneOf<OnStoreError>,
+    pub(crate) on_unknown: OneOf<OnUnknown>,
+    #[serde(rename = "async")]
+    pub(crate) async_mode: OneOf<AsyncMode>,
+    pub(crate) max_attempts: CountIn<1, 1000>,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) trust_outcome: bool,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) transactional: bool,
+    pub(crate) require: Option<OneOf<GuaranteeLevel>>,
+    pub(crate) max_request: SizeIn<0, { 4 * GIB }>,
+    pub(crate) max_response: SizeIn<0, { 4 * GIB }>,
+    pub(crate) max_waiters: CountIn<0, 1_000_000>,
+    pub(crate) connect_timeout: DurationIn<10, HOUR>,
+    pub(crate) answer_timeout: DurationIn<10, DAY>,
+    pub(crate) upstream_timeout: DurationIn<10, { 7 * DAY }>,
+    pub(crate) record_timeout: DurationIn<10, HOUR>,
+    #[serde(deserialize_with = "headers::forwarded")]
+    pub(crate) forward_key_as: Vec<HeaderName>,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) stream: bool,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) store_set_cookie: bool,
+    #[serde(deserialize_with = "values::boolean")]
+    pub(crate) preserve_accept_encoding: bool,
+    #[serde(deserialize_with = "headers::names")]
+    pub(crate) drop_headers: Vec<HeaderName>,
+    pub(crate) fingerprint: Fingerprint,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Fingerprint {
+    #[serde(deserialize_with = "values::ignored_fields")]
+    pub(crate) ignore: Vec<Field>,
+    #[serde(deserialize_with = "headers::fingerprinted")]
+    pub(crate) headers: Vec<HeaderName>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum KeyPolicy {
+    Optional,
+    Required,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    Enforce,
+    Shadow,
+}
+
+impl Keyword for Profile {
+    const VALUES: &[(&str, Self)] = &[
+        ("default", Self::Default),
+        ("ietf", Self::Ietf),
+        ("stripe", Self::Stripe),
+        ("yookassa", Self::YooKassa),
+        ("webhook", Self::Webhook),
+    ];
+}
+
+impl Keyword for UpstreamHttp {
+    const VALUES: &[(&str, Self)] = &[("auto", Self::Auto), ("1.1", Self::Http1), ("2", Self::Http2)];
+}
+
+impl Keyword for PlaintextPolicy {
+    const VALUES: &[(&str, Self)] = &[("read", Self::Allow), ("refuse", Self::Reject)];
+}
+
+impl Keyword for Mode {
+    const VALUES: &[(&str, Self)] = &[("enforce", Self::Enforce), ("shadow", Self::Shadow)];
+}
+
+impl Keyword for KeyPolicy {
+    const VALUES: &[(&str, Self)] = &[("optional", Self::Optional), ("required", Self::Required)];
+}
+
+impl Keyword for KeyFormat {
+    const VALUES: &[(&str, Self)] = &[("any", Self::Any), ("uuid", Self::Uuid), ("uuid4", Self::Uuid4)];
+}
+
+impl Keyword for OnStoreError {
+    const VALUES: &[(&str, Self)] = &[("closed", Self::Closed), ("open", Self::Open)];
+}
+
+impl Keyword for OnUnknown {
+    const VALUES: &[(&str, Self)] = &[("hold", Self::Hold), ("retry", Self::Retry)];
+}
+
+impl Keyword for AsyncMode {
+    const VALUES: &[(&str, Self)] = &[("never", Self::Never), ("allowed", Self::Allowed), ("always", Self::Always)];
+}
+
+impl Keyword for GuaranteeLevel {
+    const VALUES: &[(&str, Self)] = &[
+        ("best_effort", Self::BestEffort),
+        ("at_most_once_until_failover", Self::AtMostOnceUntilFailover),
+        ("at_most_once", Self::AtMostOnce),
+        ("exactly_once", Self::ExactlyOnce),
+    ];
+}

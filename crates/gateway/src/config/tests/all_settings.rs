@@ -1,0 +1,167 @@
+//! Properties of every setting in `defaults.toml`, so new settings are covered automatically.
+//!
+//! Each `Setting` has a valid `example` value and a `level`, which is the part of the file it belongs
+//! in. The tests learn a setting's range from its error message, which ends with text such as
+//! `; allowed: a duration from 1s to 1h`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use toml::Value;
+
+use super::{load_error, load_with};
+use crate::config::layers::{Level, SETTINGS, Setting};
+use crate::config::overrides::variables;
+use crate::config::{ConfigSource, Environment, LoadedConfig, Purpose, Sources, resolve};
+
+/// Loads settings without validating combinations.
+fn load_without_cross_checks(file: &str, environment: Environment) -> LoadedConfig {
+    let sources = Sources { environment, purpose: Purpose::Operate, ..Sources::default() };
+    resolve(Some(("oncekey.toml", file)), &sources).expect(file)
+}
+
+/// Returns the allowed values as listed in errors. No setting accepts a float.
+pub(super) fn allowed_values(setting: &Setting) -> String {
+    let error = setting.validate(&Value::Float(1.5)).expect_err(setting.name);
+    let (_, allowed) = error.split_once("; allowed: ").expect(&error);
+    allowed.to_owned()
+}
+
+/// Returns the limits of a duration, size or count.
+pub(super) fn limits(setting: &Setting) -> Option<[String; 2]> {
+    if setting.example.is_array() {
+        return None;
+    }
+    let allowed = allowed_values(setting);
+    let (_, range) = allowed.split_once(" from ")?;
+    let (min, max) = range.split_once(" to ")?;
+    Some([min.to_owned(), max.to_owned()])
+}
+
+/// Returns the words that a setting accepts, if it accepts nothing else.
+pub(super) fn keywords(setting: &Setting) -> Option<Vec<String>> {
+    let allowed = allowed_values(setting);
+    (!allowed.replace(", ", "").contains([' ', ':'])).then(|| allowed.split(", ").map(str::to_owned).collect())
+}
+
+/// Returns the table rows of the configuration reference by setting name, without the name column.
+pub(super) fn reference_rows() -> BTreeMap<&'static str, &'static str> {
+    let reference = include_str!("../../../../../docs/configuration.md");
+    reference.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | ")).collect()
+}
+
+pub(super) fn to_value(text: &str) -> Value {
+    text.parse().unwrap_or_else(|_| text.into())
+}
+
+#[test]
+fn variables_are_unique() {
+    let names: BTreeSet<_> =
+        Level::Top.settings().chain(Level::Defaults.settings()).map(|setting| setting.name).collect();
+    assert_eq!(variables().len(), names.len());
+}
+
+#[test]
+fn every_field_is_listed_in_defaults_toml() {
+    for setting in SETTINGS.iter() {
+        let prefix = setting.name.trim_end_matches(|c| c != '.');
+        let unknown = Setting { name: format!("{prefix}unknown").leak(), example: true.into(), ..*setting };
+        // Serde lists the fields: "unknown field `unknown`, expected one of `a`, `b`".
+        let error = unknown.validate(&unknown.example).expect_err(unknown.name);
+        let quoted_names = error.split('`').skip(1).step_by(2);
+        for field in quoted_names.skip(1) {
+            let mut keys = SETTINGS.iter().filter_map(|listed| listed.name.strip_prefix(prefix)?.split('.').next());
+            assert!(keys.any(|key| key == field), "{prefix}{field} is missing");
+        }
+    }
+}
+
+#[test]
+fn every_setting_is_read_from_the_environment() {
+    for (variable, setting) in variables() {
+        let environment = |text: &str| Environment::from([(variable.as_str(), text)]);
+        let text = setting.example.as_str().map_or_else(|| setting.example.to_string(), str::to_owned);
+        let merged = load_without_cross_checks("", environment(&text)).merged;
+        let layer = if setting.level == Level::Top { merged.top } else { merged.defaults };
+        assert_eq!(layer.entries[setting.name].value, setting.example, "{variable}");
+        assert_eq!(layer.entries[setting.name].source, ConfigSource::Environment(variable.clone()));
+
+        let invalid = if setting.example.is_str() { "" } else { "[1.5]" };
+        let error = load_with("", environment(invalid), Vec::new()).expect_err(&variable);
+        assert!(error.starts_with(&format!("environment {variable}: {}: ", setting.name)), "{error}");
+        // An `env:` example marks a secret. The error for a secret does not have to list allowed values.
+        assert!(error.ends_with(&allowed_values(setting)) || text.starts_with("env:"), "{error}");
+    }
+}
+
+#[test]
+fn every_setting_is_read_from_the_file() {
+    for (level, heading) in [(Level::Top, ""), (Level::Defaults, "[defaults]"), (Level::Route, "[[route]]")] {
+        for setting @ Setting { name, example, .. } in level.settings() {
+            // The value is on line 2, after the name and " = ". Columns start at 1.
+            let position = format!("oncekey.toml:2:{}", name.len() + 4);
+            let merged =
+                load_without_cross_checks(&format!("{heading}\n{name} = {example}"), Environment::default()).merged;
+            let layer = match level {
+                Level::Top => &merged.top,
+                Level::Defaults => &merged.defaults,
+                Level::Route => &merged.routes[0].overrides,
+            };
+            assert_eq!(&layer.entries[name].value, example, "{name}");
+            assert_eq!(layer.source(name).to_string(), position, "{name}");
+
+            let error = load_error(&format!("{heading}\n{name} = 1.5"));
+            assert!(error.starts_with(&format!("{position}: {}: ", level.qualify(name))), "{error}");
+            assert!(error.ends_with(&allowed_values(setting)), "{error}");
+        }
+    }
+}
+
+#[test]
+fn ranges_are_inclusive_and_enforced() {
+    for setting in SETTINGS.iter() {
+        // Try each limit, and then one unit below the minimum or above the maximum.
+        let Some([min, max]) = limits(setting) else { continue };
+        for (limit, step) in [(min, -1), (max, 1)] {
+            setting.validate(&to_value(&limit)).expect(setting.name);
+            let (number, unit) = limit.split_at(limit.find(char::is_alphabetic).unwrap_or(limit.len()));
+            let outside = format!("{}{unit}", number.parse::<i64>().unwrap() + step);
+            let error = setting.validate(&to_value(&outside)).expect_err(setting.name);
+            // A negative duration or size is a syntax error rather than a range error.
+            let is_syntax_error = outside.starts_with('-') && !unit.is_empty();
+            assert!(error.contains(" is out of range; ") || is_syntax_error, "{error}");
+        }
+    }
+}
+
+#[test]
+fn every_numeric_setting_changes_the_config() {
+    let load = |line: &str| {
+        let file = format!("auth.url = 'http://auth'\njwt.jwks = 'file:keys'\n{line}");
+        format!("{:?}", load_without_cross_checks(&file, Environment::default()).config)
+    };
+    let unchanged = load("");
+    for setting in SETTINGS.iter() {
+        let Some([_, max]) = limits(setting) else { continue };
+        let line = format!("{} = {}", setting.level.qualify(setting.name), to_value(&max));
+        assert_ne!(load(&line), unchanged, "{line}");
+    }
+}
+
+#[test]
+fn reference_lists_every_setting_with_its_default_and_range() {
+    let rows = reference_rows();
+    // Reversed, so that a name at two levels maps to its top-level entry, which has the default.
+    let settings: BTreeMap<_, _> = SETTINGS.iter().rev().map(|setting| (setting.name, setting)).collect();
+    assert_eq!(rows.keys().collect::<Vec<_>>(), settings.keys().collect::<Vec<_>>());
+    for (name, setting) in settings {
+        // The columns after the name are the default and the allowed values.
+        let cells: Vec<_> = rows[name].split(" | ").map(|cell| cell.replace('`', "")).collect();
+        let default = if setting.has_default { setting.example.to_string() } else { "unset".to_owned() };
+        assert_eq!(cells[0], default, "default of {name}");
+        if let Some([min, max]) = limits(setting) {
+            assert_eq!(cells[1].trim_start_matches("whole seconds from "), format!("{min} to {max}"), "{name}");
+        } else if let Some(keywords) = keywords(setting) {
+            assert_eq!(cells[1], keywords.join(", "), "{name}");
+        }
+    }
+}

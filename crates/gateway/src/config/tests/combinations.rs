@@ -1,0 +1,382 @@
+//! Cross-setting validation and route inheritance.
+//!
+//! The helpers load their text as the file `oncekey.toml`. A diagnostic reads
+//! `SOURCE: SETTING: MESSAGE`, where the source is `oncekey.toml:LINE:COLUMN`, or `default` for a
+//! built-in value. `docs/configuration.md` describes the settings and their defaults.
+
+use oncekey::Route;
+use oncekey_core::policy::OnUnknown;
+
+use super::{load_error, load_file, load_with, warnings};
+use crate::config::{Environment, Purpose, Sources, resolve};
+
+#[test]
+fn transactional_route_rejects_settings_that_bypass_the_commit() {
+    for (settings, expected) in [
+        ("store = 'memory:'", "requires a postgres:// store"),
+        ("store = 'redis://cache'", "requires a postgres:// store"),
+        ("encryption.keys = ['env:KEY']", "`[encryption]`"),
+        ("defaults.on_store_error = 'open'", "`on_store_error = \"open\"`"),
+        ("defaults.mode = 'shadow'", "`mode = \"shadow\"`"),
+        ("defaults.stream = true", "`stream = true`"),
+        ("defaults.trust_outcome = true", "`trust_outcome = true`"),
+    ] {
+        let store = if settings.starts_with("store") { "" } else { "store = 'postgres://db/shop'" };
+        let error = load_error(&format!("defaults.transactional = true\n{store}\n{settings}"));
+        assert!(error.starts_with("oncekey.toml:1:") && error.contains(expected), "{settings}: {error}");
+    }
+}
+
+#[test]
+fn invalid_combinations_are_rejected() {
+    for (text, expected) in [
+        (
+            "[admin]\nlisten = \"127.0.0.1:8080\"",
+            "oncekey.toml:2:10: admin.listen: 127.0.0.1:8080 conflicts with `listen`",
+        ),
+        (
+            "listen = \"0.0.0.0:9464\"\ndefaults.scope = ['static:a']",
+            "default: admin.listen: 127.0.0.1:9464 conflicts with `listen`",
+        ),
+        (
+            "upstream = \"http://localhost:8080\"",
+            "oncekey.toml:1:12: upstream: points to the gateway's own `listen` address, which would cause a loop",
+        ),
+        (
+            "[[route]]\nkey_header = \"X-Account-Id\"",
+            "default: route.scope: the key header cannot also be a scope source",
+        ),
+        (
+            "[defaults]\nanswer_headers = { X-Key = \"k\" }\n[[route]]\nkey_header = \"X-Key\"",
+            "oncekey.toml:2:18: defaults.answer_headers: must not include the key header, which every response echoes",
+        ),
+        (
+            "[[route]]\nscope = [\"jwt:sub\"]",
+            "oncekey.toml:2:9: route.scope: `jwt:sub` requires `jwt.jwks` to verify tokens",
+        ),
+        (
+            "[[route]]\nforward_key_as = [\"idempotency-key\"]",
+            "oncekey.toml:2:18: route.forward_key_as: must not include the key header, which is forwarded unchanged",
+        ),
+        (
+            "[[route]]\nscope = [\"header:X-A\"]\nforward_key_as = [\"X-B\", \"X-A\"]",
+            "oncekey.toml:3:18: route.forward_key_as: must not include the scope header, which is forwarded unchanged",
+        ),
+        (
+            "[defaults]\nrequire = \"at_most_once\"\n[[route]]\non_unknown = \"retry\"",
+            "oncekey.toml:2:11: defaults.require: cannot require at_most_once: on_unknown = \"retry\" limits \
+             the guarantee to best_effort",
+        ),
+        (
+            "[defaults]\nrequire = \"at_most_once_until_failover\"\non_store_error = \"open\"",
+            "oncekey.toml:2:11: defaults.require: cannot require at_most_once_until_failover: on_store_error \
+             = \"open\" limits the guarantee to best_effort",
+        ),
+        ("[tls]\ncert = \"a.pem\"", "oncekey.toml:2:8: tls.cert: requires `tls.key`"),
+        ("[tls]\nkey = \"a.key\"", "oncekey.toml:2:7: tls.key: requires `tls.cert`"),
+        (
+            "[client_cert]\nca = \"ca.pem\"",
+            "oncekey.toml:2:6: client_cert.ca: client certificates require TLS; set `tls.cert` and `tls.key`",
+        ),
+        (
+            "[tls]\ncert = \"a.pem\"\nkey = \"a.key\"\n[defaults]\nscope = [\"client-cert\"]",
+            "oncekey.toml:5:9: defaults.scope: `client-cert` requires `client_cert.ca`, `tls.cert` and `tls.key`",
+        ),
+        (
+            "upstream = \"https://api\"\n[upstream_tls]\ncert = \"a.pem\"",
+            "oncekey.toml:3:8: upstream_tls.cert: requires `upstream_tls.key`",
+        ),
+        (
+            "[upstream_tls]\nca = \"ca.pem\"",
+            "oncekey.toml:2:6: upstream_tls.ca: `upstream` is http://127.0.0.1:3000, but this setting requires https",
+        ),
+    ] {
+        assert_eq!(load_error(text), expected);
+    }
+}
+
+#[test]
+fn recovery_settings_apply_to_their_route() {
+    let text =
+        "[[route]]\npath = '/a'\non_unknown = 'retry'\n[[route]]\npath = '/b'\nmax_attempts = 7\ntrust_outcome = true";
+    let routes = load_file(text).expect("valid config").config.routes;
+    let policy = |index: usize| routes[index].route.get_policy();
+    assert_eq!(policy(0).on_unknown, OnUnknown::Retry);
+    assert_eq!((policy(1).on_unknown, policy(1).max_attempts), (OnUnknown::Hold, 7));
+    assert!(policy(1).recording.trust_outcome && !policy(0).recording.trust_outcome);
+}
+
+#[test]
+fn distinct_addresses_do_not_conflict() {
+    assert!(load_file("listen = \"127.0.0.1:0\"\n[admin]\nlisten = \"127.0.0.1:0\"\n").is_ok());
+    assert!(load_file("upstream = \"http://[::1]:3000\"\n").is_ok());
+    assert!(load_file("upstream = \"http://10.0.0.1:8080/\"\n").is_ok());
+}
+
+#[test]
+fn embedded_store_in_kubernetes_requires_single_node() {
+    let kubernetes = || Environment::from([("KUBERNETES_SERVICE_HOST", "10.0.0.1")]);
+    for store in ["sqlite:/data/oncekey.db", "memory:"] {
+        let file = format!("store = \"{store}\"\n");
+        let error = load_with(&file, kubernetes(), Vec::new()).expect_err("single_node is required");
+        assert!(error.starts_with(&format!("default: single_node: {store} only works on a single host")));
+        assert!(load_with(&format!("{file}single_node = true\n"), kubernetes(), Vec::new()).is_ok());
+    }
+    let operate = Sources { environment: kubernetes(), purpose: Purpose::Operate, ..Sources::default() };
+    assert!(resolve(None, &operate).is_ok());
+}
+
+#[test]
+fn risky_settings_produce_warnings() {
+    for (text, expected) in [
+        (
+            "[defaults]\nttl = \"23h\"",
+            "oncekey.toml:2:7: defaults.ttl: under 24h: retries after the record expires execute again",
+        ),
+        (
+            "[[route]]\nttl = \"73h\"",
+            "oncekey.toml:2:7: route.ttl: over 72h: longer retention increases the store's size",
+        ),
+        (
+            "drain = \"59s\"",
+            "oncekey.toml:1:9: drain: shorter than `answer_timeout`: shutdown may disconnect waiting clients",
+        ),
+        (
+            "listen = \"0.0.0.0:8080\"\n[defaults]\nscope = ['header:X-Account-Id']",
+            "oncekey.toml:3:9: defaults.scope: `header:` scopes are not authenticated and `listen` is not a loopback \
+             address; a trusted proxy must set or strip the header",
+        ),
+        (
+            "[[route]]\non_store_error = \"open\"",
+            "oncekey.toml:2:18: route.on_store_error: with `open`, requests are executed without a record \
+             while the store is unavailable, so every retry executes again",
+        ),
+        (
+            "[[route]]\nasync = \"allowed\"",
+            "oncekey.toml:2:9: route.async: queued requests are stored unencrypted, including their \
+             credentials; set `encryption.keys`",
+        ),
+        (
+            "[jwt]\njwks = \"file:j\"\nissuer = \"i\"\naudience = \"a\"",
+            "oncekey.toml:2:8: jwt.jwks: no route's `scope` has a `jwt:` source",
+        ),
+        (
+            "[jwt]\njwks = \"file:j\"\nissuer = \"i\"\n[defaults]\nscope = [\"jwt:sub\"]",
+            "default: jwt.audience: not set, so validly signed tokens are accepted regardless of audience",
+        ),
+        (
+            "[jwt]\njwks = \"file:j\"\naudience = [\"a\"]\n[defaults]\nscope = [\"jwt:sub\"]",
+            "default: jwt.issuer: not set, so validly signed tokens are accepted regardless of issuer",
+        ),
+        ("[jwt]\nissuer = \"i\"", "oncekey.toml:2:10: jwt.issuer: has no effect without `jwt.jwks`"),
+        (
+            "[defaults]\nscope = [\"cookie:sid\"]",
+            "oncekey.toml:2:9: defaults.scope: `cookie:sid` changes with the session cookie: a retry with a new session cookie is \
+             a new operation",
+        ),
+        (
+            "[defaults]\nscope = [\"authorization\"]",
+            "oncekey.toml:2:9: defaults.scope: `authorization` changes with the token: a retry with a new token is a new \
+             operation",
+        ),
+        (
+            "store = \"memory:\"",
+            "oncekey.toml:1:9: store: memory: loses all records on exit; a retry after a restart executes again",
+        ),
+        (
+            "[admin]\nlisten = \"0.0.0.0:9464\"",
+            "oncekey.toml:2:10: admin.listen: without `admin.token`, a non-loopback address serves health and \
+             metrics only",
+        ),
+        (
+            "max_buffered = \"1MiB\"\n[[route]]\nmax_request = \"2MiB\"",
+            "oncekey.toml:3:15: route.max_request: larger than `max_buffered`: a single body can exceed \
+             that memory limit",
+        ),
+        (
+            "[tls]\ncert = \"a.pem\"\nkey = \"a.key\"\n[client_cert]\nca = \"ca.pem\"",
+            "oncekey.toml:5:6: client_cert.ca: client certificates are requested, but no route has \
+             `client-cert` in its `scope`",
+        ),
+        (
+            "[defaults]\nwait = \"2m\"",
+            "oncekey.toml:2:8: defaults.wait: longer than `answer_timeout`: duplicates wait longer than the first request",
+        ),
+        (
+            "[defaults]\non_unknown = \"retry\"\nmax_attempts = 1",
+            "oncekey.toml:3:16: defaults.max_attempts: 1 allows no further execution after an unknown outcome",
+        ),
+        (
+            "[defaults]\nretry_status = [200, 504]\nunknown_status = [504]",
+            "oncekey.toml:2:16: defaults.retry_status: 504 is also in `unknown_status`, which takes precedence\n\
+             oncekey.toml:2:16: defaults.retry_status: includes a 2xx status: retries of successful requests execute again",
+        ),
+    ] {
+        assert_eq!(warnings(text), expected);
+    }
+}
+
+#[test]
+fn typical_settings_produce_no_warnings() {
+    for text in ["", "[defaults]\nttl = \"24h\"", "[defaults]\nttl = \"72h\"", "listen = \"[::1]:8080\""] {
+        assert_eq!(warnings(text), "");
+    }
+    assert_eq!(warnings("listen = \"0.0.0.0:8080\"\n[defaults]\nscope = [\"static:all\"]"), "");
+}
+
+#[test]
+fn inherited_warning_is_reported_once() {
+    let text = r#"
+        [defaults]
+        ttl = "1h"
+
+        [[route]]
+        path = "/a"
+
+        [[route]]
+        path = "/b"
+
+        [[route]]
+        path = "/c"
+        ttl = "2h"
+    "#;
+    assert_eq!(warnings(text).lines().count(), 2, "one warning for `[defaults]` and one for `/c`");
+}
+
+#[test]
+fn defaults_match_library_defaults() {
+    let config = load_file("").expect("valid config").config;
+    let [crate::config::ScopeConfig::Request(source)] = &config.routes[0].scope[..] else {
+        panic!("expected one scope source")
+    };
+    assert_eq!(source.to_string(), "header:X-Account-Id");
+    assert_eq!(config.routes.len(), 1);
+    assert_eq!(format!("{:?}", config.routes[0].route), format!("{:?}", Route::all()));
+}
+
+#[test]
+fn route_inherits_and_overrides_defaults() {
+    let text = r#"
+        [defaults]
+        key = "required"
+        key_format = "uuid4"
+        require = "at_most_once"
+
+        [[route]]
+        path = "/orders/{id}"
+        methods = ["PUT", "REPORT"]
+        key_format = "any"
+        fingerprint = { headers = ["X-B", "X-A"], ignore = ["/b", "/a b"] }
+    "#;
+    let config = load_file(text).expect("valid config").config;
+    let route_config = &config.routes[0];
+    let expected = Route::at("/orders/{id}")
+        .methods(["PUT", "REPORT"].map(|method| method.parse().unwrap()))
+        .require_key()
+        // The text form of the fingerprint settings: a format version, then sorted and escaped lists.
+        .fingerprint("v3 headers=x-a,x-b ignore=/a%20b,/b".parse().unwrap());
+    assert_eq!(format!("{:?}", route_config.route), format!("{expected:?}"));
+    assert_eq!(route_config.require, Some(oncekey_core::GuaranteeLevel::AtMostOnce));
+}
+
+#[test]
+fn response_options_follow_profile_unless_overridden() {
+    let text = r#"
+        profile = "ietf"
+        problem_type_base = "https://top.example/"
+
+        [defaults]
+        answer_headers = { Vary = "Origin" }
+
+        [[route]]
+        path = "/a"
+
+        [[route]]
+        path = "/b"
+        in_progress_status = 202
+        problem_type_base = "/problems/"
+        answer_headers = ["Vary: A", "vary: B"]
+    "#;
+    let config = load_file(text).expect("valid config").config;
+    let summarize = |options: &oncekey::ResponseOptions| {
+        let vary: Vec<_> =
+            options.headers().get_all("vary").iter().map(|value| value.to_str().unwrap().to_owned()).collect();
+        let format = options.format();
+        (format.profile.name(), format.in_progress.as_u16(), format.type_base.clone(), vary.join("+"))
+    };
+    let inherited = ("ietf", 409, "https://top.example/".to_owned(), "Origin".to_owned());
+    assert_eq!(summarize(&config.response_options), inherited);
+    assert_eq!(summarize(config.routes[0].route.get_response_options()), inherited);
+    let overridden = ("ietf", 202, "/problems/".to_owned(), "A+B".to_owned());
+    assert_eq!(summarize(config.routes[1].route.get_response_options()), overridden);
+}
+
+#[test]
+fn environment_overrides_defaults_and_top_level() {
+    let text = "problem_type_base = \"https://top/\"\n[defaults]\nproblem_type_base = \"https://defaults/\"\n";
+    let base = |environment| {
+        let config = load_with(text, environment, Vec::new()).expect("valid config").config;
+        config.routes[0].route.get_response_options().format().type_base.clone()
+    };
+    assert_eq!(base(Environment::default()), "https://defaults/");
+    assert_eq!(base(Environment::from([("ONCEKEY_PROBLEM_TYPE_BASE", "/environment/")])), "/environment/");
+}
+
+#[test]
+fn header_variable_accepts_line_list_or_table() {
+    for text in ["Vary: Origin, Accept", "[\"Vary: Origin, Accept\"]", "{ Vary = \"Origin, Accept\" }"] {
+        let loaded = load_with("", Environment::from([("ONCEKEY_ANSWER_HEADERS", text)]), Vec::new()).expect(text);
+        assert_eq!(loaded.config.response_options.headers()["vary"], "Origin, Accept", "{text}");
+    }
+}
+
+#[test]
+fn built_in_scope_is_refused_unless_listening_on_loopback() {
+    let routes = "[[route]]\npath = '/a'\nscope = ['static:a']\n[[route]]\n";
+    let error = load_error(&format!("listen = '0.0.0.0:80'\n{routes}"));
+    assert!(error.starts_with("oncekey.toml:5:1: scope: not set") && error.contains("auth:HEADER"), "{error}");
+    assert!(load_file(routes).unwrap().default_scope_warning().is_some());
+    let flag = crate::config::Flag { name: "--scope", setting: "scope", text: "header:X-Account-Id".to_owned() };
+    let chosen = load_with("listen = '0.0.0.0:80'", Environment::default(), vec![flag]).unwrap();
+    assert_eq!(chosen.default_scope_warning(), None);
+}
+
+#[test]
+fn incomplete_authentication_settings_are_refused() {
+    for (text, expected) in [
+        ("defaults.scope = ['auth:X-User']", "`auth:X-User` requires `auth.url`"),
+        ("auth.headers = ['X-Api-Key']", "auth.headers: requires `auth.url`"),
+        ("auth.url = 'http://me:secret@auth/'", "must not contain credentials"),
+        (
+            "auth.url = 'http://auth/'\n[[route]]\n[[route]]\npath = '/a'\nscope = ['auth:X-Account-Id']",
+            "`header:X-Account-Id` never has a value",
+        ),
+    ] {
+        assert!(load_error(text).contains(expected), "{}", load_error(text));
+    }
+}
+
+#[test]
+fn variable_can_list_several_upstreams() {
+    for text in ["http://a, unix:/b.sock", "['http://a', 'unix:/b.sock']"] {
+        let loaded = load_with("", Environment::from([("ONCEKEY_UPSTREAM", text)]), Vec::new()).expect(text);
+        assert_eq!(loaded.config.upstream.describe(), "http://a, unix:/b.sock");
+    }
+}
+
+#[test]
+fn upstream_url_yields_host_and_default_port() {
+    for (text, host, port) in [
+        ("http://api", "api", 80),
+        ("http://api:3000/", "api", 3000),
+        ("HTTP://[::1]:3000", "::1", 3000),
+        ("http://[::1]", "::1", 80),
+        ("https://api_1", "api_1", 443),
+        ("https://api", "api", 443),
+        ("https://[::1]:80", "::1", 80),
+    ] {
+        let urls = load_file(&format!("upstream = \"{text}\"")).expect(text).config.upstream.urls;
+        let upstream = urls[0].as_http().expect(text);
+        assert_eq!((upstream.host.as_str(), upstream.port), (host, port), "{text}");
+    }
+}

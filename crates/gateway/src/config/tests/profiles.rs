@@ -1,0 +1,74 @@
+//! The defaults that profiles supply, and their precedence.
+//!
+//! A *profile* is a preset for a convention such as Stripe's. Explicit settings override it, except
+//! that a route's own `webhook` profile wins over `[defaults]`.
+
+use oncekey::Route;
+use oncekey_core::ScopeSource;
+use oncekey_core::problem::Profile;
+
+use super::{load_error, load_file, load_with};
+use crate::config::{Environment, Flag};
+
+#[test]
+fn profiles_supply_defaults_that_explicit_settings_override() {
+    for (text, key_header, scope) in [
+        ("profile = 'stripe'", "idempotency-key", "stripe-account authorization"),
+        ("[defaults]\nprofile = 'yookassa'", "idempotence-key", "authorization"),
+        ("profile = 'yookassa'\n[defaults]\nkey_header = 'K'", "k", "authorization"),
+        ("profile = 'yookassa'\n[[route]]\nprofile = 'ietf'", "idempotency-key", "header:X-Account-Id"),
+        ("profile = 'webhook'\n[[route]]\nprofile = 'yookassa'", "idempotence-key", "authorization"),
+        ("[defaults]\nscope = ['cookie:a']\n[[route]]\nprofile = 'stripe'", "idempotency-key", "cookie:a"),
+        ("[defaults]\nscope = ['cookie:a']\n[[route]]\nprofile = 'webhook'", "idempotency-key", "path"),
+        ("[[route]]\nprofile = 'webhook'\nscope = ['cookie:a']", "idempotency-key", "cookie:a"),
+    ] {
+        let loaded = load_file(text).expect(text);
+        let route = &loaded.config.routes[0];
+        let sources: Vec<_> = route.scope.iter().map(ToString::to_string).collect();
+        assert_eq!((route.route.get_key_header().as_str(), &*sources.join(" ")), (key_header, scope), "{text}");
+        // Printing the configuration and loading it again must not change it.
+        let printed = load_file(&loaded.to_toml()).expect(text);
+        assert_eq!(format!("{:?}", printed.config), format!("{:?}", loaded.config), "{text}");
+    }
+}
+
+#[test]
+fn library_and_gateway_profiles_agree() {
+    for profile in Profile::ALL {
+        let loaded = load_file(&format!("[[route]]\nprofile = '{}'", profile.name())).unwrap();
+        let describe = |route: Route| format!("{:?}", route.scope(ScopeSource::Path.into()));
+        assert_eq!(describe(loaded.config.routes[0].route.clone()), describe(Route::all().profile(profile)));
+    }
+}
+
+#[test]
+fn profile_scope_is_accepted_on_a_public_listener() {
+    for profile in ["stripe", "yookassa", "webhook"] {
+        load_file(&format!("listen = '0.0.0.0:80'\nprofile = '{profile}'")).expect(profile);
+        load_file(&format!("listen = '0.0.0.0:80'\n[[route]]\nprofile = '{profile}'")).expect(profile);
+    }
+    // The `ietf` profile supplies no scope, and a public listener refuses the built-in one.
+    let restored = load_error("listen = '0.0.0.0:80'\nprofile = 'stripe'\n[[route]]\nprofile = 'ietf'");
+    assert!(restored.contains("scope"), "{restored}");
+}
+
+#[test]
+fn profile_flag_overrides_the_environment_and_the_file() {
+    let flags = vec![Flag { name: "--profile", setting: "profile", text: "stripe".to_owned() }];
+    let loaded = load_with("defaults.profile = 'ietf'", Environment::from([("ONCEKEY_PROFILE", "yookassa")]), flags);
+    assert_eq!(loaded.unwrap().config.response_options.format().profile, Profile::Stripe);
+}
+
+#[test]
+fn invalid_settings_name_the_line_and_allowed_values() {
+    for (text, ending) in [
+        ("[[route]]\nprofile = 'webhook'\nasync = 'allowed'", "profile: never"),
+        ("profile = 'webhook'\n[defaults]\nin_progress_status = 202", "profile: 409, 423, 425, 503"),
+        ("[[route]]\nprofile = 'webhook'\nrequire = 'at_most_once'", "best_effort"),
+        ("[cors]\norigins = ['*']\ncredentials = true", "otherwise: false"),
+        ("[cors]\n\norigins = ['https://a.example/']", "SCHEME://HOST[:PORT] or \"*\""),
+    ] {
+        let error = load_error(text);
+        assert!(error.starts_with("oncekey.toml:3:") && error.ends_with(ending), "{error}");
+    }
+}

@@ -1,0 +1,209 @@
+//! Bulk resolve and purge.
+//!
+//! `fixture.completed(key)` and `fixture.unknown(key)` create a record in that state, in the scope
+//! `acc-1` on the route `/orders`. `fixture.processing(scope, key)` creates a running one.
+//! `fixture.invalidated` lists the IDs evicted from the replay cache.
+
+use std::time::Duration;
+
+use http::Method;
+use oncekey_core::{Event, State};
+use oncekey_testkit::store::{Fault, Op};
+use serde_json::{Value, json};
+
+use crate::admin::fixture::{Fixture, TestResponse, fixture};
+
+const FAILED_MESSAGE: &str = "The next retry of the same request executes again.";
+const PURGED_MESSAGE: &str = "The next request with a purged key executes as a new operation.";
+
+async fn post_bulk(fixture: &Fixture, action: &str, body: &Value) -> TestResponse {
+    fixture.send(Method::POST, &format!("/api/records/{action}"), &body.to_string()).await
+}
+
+#[tokio::test]
+async fn dry_run_reports_matches_without_changes() {
+    let fixture = fixture().await;
+    let unknown = fixture.unknown("k-1").await;
+    fixture.completed("k-2").await;
+    let resolve = json!({"filter": {"scope": "acc-1"}, "as": "failed", "dry_run": true});
+    let expected =
+        json!({"matched": 1, "changed": 0, "ids": [unknown.to_string()], "more": false, "retry": FAILED_MESSAGE});
+    assert_eq!(post_bulk(&fixture, "resolve", &resolve).await.json(), expected);
+    let completed = json!({
+        "filter": {"scope": "acc-1"}, "as": "completed", "response": {"status": 201, "body": "x"}, "dry_run": true,
+    });
+    let retry = "The next retry gets the given response (status 201).";
+    assert_eq!(post_bulk(&fixture, "resolve", &completed).await.json()["retry"], retry);
+    let purge = json!({"filter": {"scope": "acc-1"}, "dry_run": true});
+    let purged = post_bulk(&fixture, "purge", &purge).await.json();
+    assert_eq!(
+        (&purged["matched"], &purged["changed"], &purged["retry"]),
+        (&json!(2), &json!(0), &json!(PURGED_MESSAGE))
+    );
+    assert_eq!(fixture.state(unknown).await, Some(State::Unknown));
+    assert!(fixture.invalidated.lock().is_empty());
+    assert_eq!(fixture.get("/api/audit").await.json()["audit"], json!([]), "a dry run is not audited");
+}
+
+#[tokio::test]
+async fn resolve_affects_only_unknown_records() {
+    let fixture = fixture().await;
+    let (first, second) = (fixture.unknown("k-1").await, fixture.unknown("k-2").await);
+    let completed = fixture.completed("k-3").await;
+    let running = fixture.processing("acc-2", "k-4").await;
+    let resolution = json!({
+        "filter": {"scope": "acc-1", "state": "unknown"}, "as": "completed",
+        "response": {"status": 200, "body": "settled"}, "reason": "seen in the ledger",
+    });
+    let response = post_bulk(&fixture, "resolve", &resolution).await.json();
+    assert_eq!((&response["matched"], &response["changed"]), (&json!(2), &json!(2)));
+    assert_eq!(response["ids"], json!([second.to_string(), first.to_string()]));
+    for id in [first, second] {
+        let record = fixture.get(&format!("/api/records/{id}?body=true")).await.json();
+        assert_eq!((&record["state"], &record["response"]["body"]), (&json!("completed"), &json!("settled")));
+        assert!(fixture.invalidated.lock().contains(&id), "the cache entry is invalidated");
+    }
+    assert_eq!(fixture.state(completed).await, Some(State::Completed));
+    assert_eq!(fixture.state(running).await, Some(State::Processing));
+    let repeated = post_bulk(&fixture, "resolve", &resolution).await.json();
+    assert_eq!(
+        (&repeated["matched"], &repeated["changed"]),
+        (&json!(0), &json!(0)),
+        "repeating the call has no effect"
+    );
+}
+
+#[tokio::test]
+async fn purge_skips_running_operations() {
+    let fixture = fixture().await;
+    let running = fixture.processing("acc-1", "k-1").await;
+    let failed = fixture.finished("k-2", Event::Fail, None).await;
+    let response = post_bulk(&fixture, "purge", &json!({"filter": {"scope": "acc-1"}})).await.json();
+    let expected = json!({"matched": 1, "changed": 1, "skipped": 1, "ids": [failed.to_string()],
+            "more": false, "retry": PURGED_MESSAGE});
+    assert_eq!(response, expected);
+    assert_eq!((fixture.state(failed).await, fixture.state(running).await), (None, Some(State::Processing)));
+}
+
+#[tokio::test]
+async fn validates_filter_and_requires_explicit_all() {
+    let fixture = fixture().await;
+    fixture.unknown("k-1").await;
+    for (filter, hint) in [
+        (json!({}), "\"all\": true"),
+        (json!({"filter": {}}), "\"all\": true"),
+        (json!({"filter": null, "all": false}), "\"all\": true"),
+        (json!({"filter": {"scope": ""}}), "`filter.scope` is empty"),
+        (json!({"filter": {"scope": "a\0b"}}), "NUL"),
+        (json!({"filter": {"scope": "acc-1"}, "all": true}), "contradict"),
+        (json!({"filter": {"scope": "acc-1", "kee": "k"}}), "unknown field `kee`"),
+        (json!({"filter": {"state": "done"}}), "processing, completed, failed, unknown"),
+        (json!({"filter": {"older_than": "long"}}), "48h"),
+        (json!({"filter": {"scope": 7}}), "expected a string"),
+        (json!({"all": true, "reason": "r".repeat(1001)}), "1000"),
+        (json!({"all": true, "dryrun": true}), "unknown field `dryrun`"),
+        (json!({"all": true, "dry_run": "yes"}), "expected a boolean"),
+        (json!([]), "\"dry_run\": true"),
+    ] {
+        let mut resolve = filter.clone();
+        if let Some(members) = resolve.as_object_mut() {
+            members.insert("as".to_owned(), json!("failed"));
+        }
+        for (action, body) in [("purge", &filter), ("resolve", &resolve)] {
+            let response = post_bulk(&fixture, action, body).await;
+            assert_eq!(response.status, 400, "{action} {body}");
+            assert!(response.detail().contains(hint), "{action} {body}: {}", response.detail());
+        }
+    }
+    assert_eq!(fixture.get("/api/audit").await.json()["audit"], json!([]));
+    let purged = post_bulk(&fixture, "purge", &json!({"all": true})).await.json();
+    assert_eq!(purged["changed"], 1);
+}
+
+#[tokio::test]
+async fn validates_resolution_and_limits_body_size() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    for (members, hint) in [
+        (json!({}), "missing field `as`"),
+        (json!({"as": "completed"}), "response"),
+        (json!({"as": "failed", "response": {"status": 200}}), "takes no"),
+        (json!({"as": "completed", "response": {"status": 99}}), "200 to 599"),
+        (json!({"as": "completed", "response": {"status": 200, "body": "x".repeat(65_537)}}), "65536"),
+        (json!({"as": "failed", "filter": {"state": "completed"}}), "Only unknown records"),
+    ] {
+        let mut body = json!({"filter": {"scope": "acc-1"}});
+        body.as_object_mut().unwrap().extend(members.as_object().unwrap().clone());
+        let response = post_bulk(&fixture, "resolve", &body).await;
+        assert_eq!(response.status, 400, "{members}");
+        assert!(response.detail().contains(hint), "{members}: {}", response.detail());
+    }
+    assert_eq!(fixture.state(id).await, Some(State::Unknown));
+}
+
+#[tokio::test]
+async fn stops_at_record_limit_and_resumes() {
+    let fixture = fixture().await;
+    // One call changes at most 10,000 records and lists at most 100 of their IDs.
+    for number in 0..10_001 {
+        fixture.unknown(&format!("k-{number}")).await;
+    }
+    let purge = json!({"filter": {"state": "unknown"}});
+    let first = post_bulk(&fixture, "purge", &purge).await.json();
+    assert_eq!((&first["matched"], &first["changed"], &first["more"]), (&json!(10_000), &json!(10_000), &json!(true)));
+    assert_eq!(first["ids"].as_array().unwrap().len(), 100);
+    let second = post_bulk(&fixture, "purge", &purge).await.json();
+    assert_eq!((&second["matched"], &second["changed"], &second["more"]), (&json!(1), &json!(1), &json!(false)));
+}
+
+#[tokio::test]
+async fn skips_concurrently_modified_records() {
+    let fixture = fixture().await;
+    let (resolved, purged) = (fixture.unknown("k-1").await, fixture.unknown("k-2").await);
+    // Pause the purge after it has found both records, and resolve one of them in the meantime.
+    let gate = fixture.store.hold_before(Op::Purge);
+    let purge = json!({"filter": {"state": "unknown"}});
+    let resolve = async {
+        gate.reached().await;
+        let resolution = r#"{"as":"completed","response":{"status":200}}"#;
+        assert_eq!(fixture.resolve(resolved, resolution).await.status, 200);
+        gate.open();
+    };
+    let (response, ()) = tokio::join!(post_bulk(&fixture, "purge", &purge), resolve);
+    let response = response.json();
+    assert_eq!((&response["matched"], &response["changed"]), (&json!(2), &json!(1)));
+    assert_eq!(response["ids"], json!([purged.to_string()]));
+    assert_eq!(fixture.state(resolved).await, Some(State::Completed));
+}
+
+#[tokio::test]
+async fn store_failure_reports_progress_and_can_be_retried() {
+    let fixture = fixture().await;
+    for number in 0..150 {
+        fixture.unknown(&format!("k-{number}")).await;
+    }
+    // A batch has 100 records, and each batch consumes one queued fault. An open gate lets the first
+    // batch succeed. The second batch is applied, but its acknowledgement is lost.
+    fixture.store.hold_after(Op::Purge).open();
+    fixture.store.fail_next(Op::Purge, Fault::ReplyLost);
+    let purge = json!({"filter": {"state": "unknown"}});
+    let failed = post_bulk(&fixture, "purge", &purge).await;
+    assert_eq!(failed.status, 503);
+    assert!(failed.detail().contains("100 of 150 records were changed"), "{}", failed.detail());
+    let rest = post_bulk(&fixture, "purge", &purge).await.json();
+    assert_eq!(rest["changed"], 0, "the unacknowledged batch was applied");
+    let entries = fixture.get("/api/audit?limit=1000").await.json();
+    assert_eq!(entries["audit"].as_array().unwrap().len(), 150, "one audit entry per record");
+}
+
+#[tokio::test]
+async fn older_than_uses_claim_time() {
+    let fixture = fixture().await;
+    let old = fixture.completed("old").await;
+    fixture.clock.advance(Duration::from_mins(10));
+    let young = fixture.completed("young").await;
+    let response =
+        post_bulk(&fixture, "purge", &json!({"filter": {"older_than": "5m", "scope": "acc-1"}})).await.json();
+    assert_eq!(response["ids"], json!([old.to_string()]));
+    assert_eq!(fixture.state(young).await, Some(State::Completed));
+}

@@ -1,0 +1,253 @@
+//! Resolving and purging single records.
+//!
+//! `fixture.completed(key)` and `fixture.unknown(key)` create a record in that state, in the scope
+//! `acc-1` on the route `/orders`. `fixture.processing(scope, key)` creates a running one. Advancing
+//! the clock by `LEASE` expires running claims. `fixture.invalidated` lists the IDs evicted from the
+//! replay cache.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::Method;
+use oncekey_core::response::RecordedBody;
+use oncekey_core::{Event, RecordId, State};
+use oncekey_store::{Claim, ClaimResult, ExpectedRecord, Outcome, RecordSnapshot, Store, WriteResult};
+use serde_json::json;
+
+use crate::admin::fixture::{Fixture, LEASE, claim, fixture, response};
+
+async fn snapshot(fixture: &Fixture, id: RecordId) -> RecordSnapshot {
+    fixture.store.get(id).await.unwrap().expect("record exists")
+}
+
+#[tokio::test]
+async fn next_claim_finds_resolved_response() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    let resolution = json!({
+        "as": "completed",
+        "response": {"status": 201, "headers": {"Content-Type": "text/plain", "X-A": "1"}, "body": "made"},
+        "reason": "seen in the ledger",
+    });
+    let reply = fixture.resolve(id, &resolution.to_string()).await;
+    let retry = "The next retry gets the given response (status 201).";
+    let expected = json!({"id": id.to_string(), "state": "completed", "retry": retry});
+    assert_eq!((reply.status, reply.json()), (200, expected));
+
+    let ClaimResult::Exists(existing) = fixture.store.claim(claim("acc-1", "k-1")).await.unwrap() else {
+        panic!("a resolved operation must not be claimed again");
+    };
+    assert_eq!(existing.record.state, State::Completed);
+    let stored = snapshot(&fixture, id).await;
+    let headers = [("content-type", "text/plain"), ("x-a", "1")];
+    let expected = response(201, &headers, RecordedBody::Stored(Bytes::from_static(b"made")));
+    assert_eq!(stored.response.as_deref(), Some(&expected));
+    assert_eq!(*fixture.invalidated.lock(), [id]);
+}
+
+#[tokio::test]
+async fn resolving_as_completed_fences_late_outcome() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    fixture.resolve(id, r#"{"as":"completed","response":{"status":200}}"#).await;
+    let late = Outcome { event: Event::Complete, response: None };
+    let result = fixture.store.record_outcome(id, claim("acc-1", "k-1").token, late).await.unwrap();
+    assert!(matches!(result, WriteResult::Fenced(Some(_))));
+}
+
+#[tokio::test]
+async fn resolving_as_failed_allows_reclaim() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    let response = fixture.resolve(id, r#"{"as":"failed"}"#).await;
+    let retry = "The next retry of the same request executes again.";
+    assert_eq!(response.json(), json!({"id": id.to_string(), "state": "failed", "retry": retry}));
+
+    let record = snapshot(&fixture, id).await.record;
+    assert_eq!(record.state, State::Failed);
+    let replaces = Some(ExpectedRecord { token: record.token, state: record.state, expired: false });
+    let reclaim = Claim { token: oncekey_core::Token::from_bytes([9; 16]), replaces, ..claim("acc-1", "k-1") };
+    assert!(matches!(fixture.store.claim(reclaim).await.unwrap(), ClaimResult::Granted { attempt: 2, .. }));
+}
+
+#[tokio::test]
+async fn expired_claim_can_be_resolved_before_sweep() {
+    let fixture = fixture().await;
+    let id = fixture.processing("acc-1", "k-1").await;
+    assert_eq!(fixture.resolve(id, r#"{"as":"failed"}"#).await.status, 409);
+    fixture.clock.advance(LEASE);
+    assert_eq!(fixture.resolve(id, r#"{"as":"failed"}"#).await.status, 200);
+}
+
+#[tokio::test]
+async fn only_unknown_records_are_resolved() {
+    let fixture = fixture().await;
+    let failed = fixture.finished("k-3", Event::Fail, None).await;
+    let cases = [
+        (fixture.processing("acc-1", "k-1").await, "processing"),
+        (fixture.completed("k-2").await, "completed"),
+        (failed, "failed"),
+    ];
+    for (id, state) in cases {
+        let before = snapshot(&fixture, id).await.record;
+        for resolution in [r#"{"as":"failed"}"#, r#"{"as":"completed","response":{"status":200}}"#] {
+            let response = fixture.resolve(id, resolution).await;
+            assert_eq!(response.status, 409, "{state}");
+            assert!(response.detail().contains(state), "{state}");
+        }
+        assert_eq!(snapshot(&fixture, id).await.record, before, "{state}");
+    }
+}
+
+#[tokio::test]
+async fn accepts_header_pairs_and_base64_body() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    let resolution = json!({
+        "as": "completed",
+        "response": {"status": 200, "headers": [["X-A", "1"], ["x-a", "ü"]], "body_base64": "/wA="},
+    });
+    assert_eq!(fixture.resolve(id, &resolution.to_string()).await.status, 200);
+    let expected = response(200, &[], RecordedBody::Stored(Bytes::from_static(b"\xff\x00")));
+    let stored = snapshot(&fixture, id).await.response.unwrap();
+    assert_eq!(stored.body, expected.body);
+    let lines: Vec<_> = stored.headers.get_all("x-a").iter().map(http::HeaderValue::as_bytes).collect();
+    assert_eq!(lines, [b"1".as_slice(), "ü".as_bytes()]);
+}
+
+#[tokio::test]
+async fn accepts_and_returns_trailers() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    let trailers =
+        json!([["grpc-status", "0"], ["Content-Length", "7"], ["Oncekey-Outcome", "failed"], ["x-sum", "1"]]);
+    let resolution = json!({"as": "completed", "response": {"status": 200, "body": "x", "trailers": trailers}});
+    assert_eq!(fixture.resolve(id, &resolution.to_string()).await.status, 200);
+    let record = fixture.get(&format!("/api/records/{id}?body=true")).await.json();
+    let retained = json!([["grpc-status", "0"], ["x-sum", "1"]]);
+    assert_eq!(record["response"], json!({"status": 200, "headers": [], "body": "x", "trailers": retained}));
+}
+
+#[tokio::test]
+async fn operator_headers_are_filtered_like_upstream_headers() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    let dropped = [
+        "Content-Length",
+        "Transfer-Encoding",
+        "Connection",
+        "X-Hop",
+        "Keep-Alive",
+        "Upgrade",
+        "Date",
+        "Set-Cookie",
+        "Idempotent-Replayed",
+        "Oncekey-Problem",
+        "Idempotency-Key",
+    ];
+    // The value matters only for `Connection`, where it marks `X-Hop` as a hop-by-hop header.
+    let mut headers: Vec<_> = dropped.map(|name| json!([name, "x-hop"])).to_vec();
+    headers.push(json!(["X-A", "1"]));
+    let resolution = json!({"as": "completed", "response": {"status": 200, "headers": headers}});
+    assert_eq!(fixture.resolve(id, &resolution.to_string()).await.status, 200);
+    let names: Vec<_> =
+        snapshot(&fixture, id).await.response.unwrap().headers.keys().map(ToString::to_string).collect();
+    assert_eq!(names, ["x-a"]);
+}
+
+#[tokio::test]
+async fn invalid_resolution_changes_nothing() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    let long = json!({"as": "failed", "reason": "r".repeat(1001)}).to_string();
+    let cases = [
+        ("", "as"),
+        ("not json", "as"),
+        ("[]", "completed"),
+        (r#"{"as":"done"}"#, "`completed` or `failed`"),
+        (r#"{"as":"failed","by":"me"}"#, "`as`, `response`, `reason`"),
+        (r#"{"as":"failed","as":"failed"}"#, "duplicate"),
+        (r#"{"as":"completed"}"#, "response"),
+        (r#"{"as":"failed","response":{"status":200}}"#, "takes no"),
+        (r#"{"as":"completed","response":{}}"#, "status"),
+        (r#"{"as":"completed","response":{"status":"200"}}"#, "u16"),
+        (r#"{"as":"completed","response":{"status":199}}"#, "200 to 599"),
+        (r#"{"as":"completed","response":{"status":600}}"#, "200 to 599"),
+        (r#"{"as":"completed","response":{"status":200,"body":"a","body_base64":"YQ=="}}"#, "not both"),
+        (r#"{"as":"completed","response":{"status":200,"body_base64":"%"}}"#, "base64"),
+        (r#"{"as":"completed","response":{"status":204,"body":"a"}}"#, "no body"),
+        (r#"{"as":"completed","response":{"status":200,"headers":{"a b":"c"}}}"#, "a b"),
+        (r#"{"as":"completed","response":{"status":200,"headers":{"a":"b\r\nc: d"}}}"#, "header"),
+        (r#"{"as":"completed","response":{"status":200,"headers":[["a"]]}}"#, "invalid length"),
+        (r#"{"as":"completed","response":{"status":200,"headers":"a: b"}}"#, "[[\"name\",\"value\"]]"),
+        (r#"{"as":"completed","response":{"status":200,"body_stored":false}}"#, "`body_base64`"),
+        (long.as_str(), "1000"),
+    ];
+    for (body, hint) in cases {
+        let response = fixture.resolve(id, body).await;
+        assert_eq!(response.status, 400, "{body}");
+        let detail = response.detail();
+        assert!(detail.contains(hint), "{body}: {detail}");
+        assert_eq!(snapshot(&fixture, id).await.record.state, State::Unknown, "{body}");
+    }
+    assert!(fixture.invalidated.lock().is_empty());
+}
+
+#[tokio::test]
+async fn rejects_oversized_resolution() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    // The limit is 16 MiB.
+    let body = "x".repeat(17 * 1024 * 1024);
+    let response =
+        fixture.resolve(id, &format!(r#"{{"as":"completed","response":{{"status":200,"body":"{body}"}}}}"#)).await;
+    assert_eq!(response.status, 413);
+    assert!(response.detail().contains("16777216"));
+    assert_eq!(snapshot(&fixture, id).await.record.state, State::Unknown);
+}
+
+#[tokio::test]
+async fn shown_response_round_trips_through_resolve() {
+    let fixture = fixture().await;
+    let completed = fixture.completed("k-1").await;
+    let unknown = fixture.unknown("k-2").await;
+    let record = fixture.get(&format!("/api/records/{completed}?body=true")).await.json();
+    let resolution = json!({"as": "completed", "response": record["response"]});
+    assert_eq!(fixture.resolve(unknown, &resolution.to_string()).await.status, 200);
+    assert_eq!(snapshot(&fixture, unknown).await.response, snapshot(&fixture, completed).await.response);
+}
+
+#[tokio::test]
+async fn purge_deletes_finished_but_not_running_records() {
+    let fixture = fixture().await;
+    let running = fixture.processing("acc-1", "k-1").await;
+    let ended = [
+        fixture.completed("k-2").await,
+        fixture.unknown("k-3").await,
+        fixture.finished("k-4", Event::Fail, None).await,
+    ];
+    for id in ended {
+        let response = fixture.purge(id, "").await;
+        let retry = "The next request with a purged key executes as a new operation.";
+        let expected = json!({"id": id.to_string(), "state": null, "retry": retry});
+        assert_eq!((response.status, response.json()), (200, expected));
+        assert!(fixture.store.get(id).await.unwrap().is_none());
+        assert_eq!(fixture.purge(id, "").await.status, 404);
+    }
+    let response = fixture.purge(running, "").await;
+    assert_eq!(response.status, 409);
+    assert!(response.detail().contains("being executed"));
+    fixture.clock.advance(LEASE + Duration::from_secs(1));
+    assert_eq!(fixture.purge(running, "").await.status, 200);
+    assert!(ended.iter().all(|id| fixture.invalidated.lock().contains(id)));
+}
+
+#[tokio::test]
+async fn changing_missing_record_returns_404() {
+    let fixture = fixture().await;
+    for id in ["00000000-0000-8000-8000-000000000000", "17"] {
+        let path = format!("/api/records/{id}");
+        assert_eq!(fixture.send(Method::DELETE, &path, "").await.status, 404);
+        assert_eq!(fixture.send(Method::POST, &format!("{path}/resolve"), r#"{"as":"failed"}"#).await.status, 404);
+    }
+}

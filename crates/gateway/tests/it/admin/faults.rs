@@ -1,0 +1,108 @@
+//! Behavior when the store fails or hangs.
+//!
+//! The fixture's store injects a `Fault` into the store method named by an `Op`. `HeldBefore` with a
+//! gate that is never opened makes the call hang. `RequestLost` skips the call and `ReplyLost` applies
+//! it, and both report that it may have been applied. `fixture.invalidated` lists the IDs evicted from
+//! the replay cache.
+
+use std::time::Duration;
+
+use axum::body::Body;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt as _, StreamExt as _};
+use http::{Method, Request};
+use oncekey_core::State;
+use oncekey_store::Store;
+use oncekey_testkit::store::{Fault, Gate, Op};
+use tokio::time::timeout;
+
+use crate::admin::fixture::{fixture, send_request};
+
+const OPS: [Op; 8] = [Op::Get, Op::List, Op::Sweep, Op::Resolve, Op::Purge, Op::Stats, Op::AuditLog, Op::LogSweep];
+const ID: &str = "00000000-0000-8000-8000-000000000000";
+
+/// Returns the method, path and body of API requests that need the store.
+fn calls() -> [(Method, String, &'static str); 9] {
+    [
+        (Method::GET, "/api/records".to_owned(), ""),
+        (Method::GET, "/api/stats".to_owned(), ""),
+        (Method::GET, format!("/api/records/{ID}"), ""),
+        (Method::DELETE, format!("/api/records/{ID}"), ""),
+        (Method::POST, format!("/api/records/{ID}/resolve"), r#"{"as":"failed"}"#),
+        (Method::POST, "/api/sweep".to_owned(), ""),
+        (Method::GET, "/api/audit".to_owned(), ""),
+        (Method::POST, "/api/records/resolve".to_owned(), r#"{"all":true,"as":"failed"}"#),
+        (Method::POST, "/api/records/purge".to_owned(), r#"{"all":true}"#),
+    ]
+}
+
+#[tokio::test(start_paused = true)]
+async fn hung_store_affects_only_store_endpoints() {
+    let fixture = fixture().await;
+    for op in OPS {
+        fixture.store.fail_always(op, Fault::HeldBefore(Gate::default()));
+    }
+    for (method, path, body) in calls() {
+        assert_eq!(fixture.send(method.clone(), &path, body).await.status, 503, "{method} {path}");
+    }
+    for (path, status) in [("/healthz", 200), ("/readyz", 200), ("/readyz?store", 503), ("/metrics", 200)] {
+        assert_eq!(fixture.get(path).await.status, status, "{path}");
+    }
+}
+
+#[tokio::test]
+async fn store_errors_give_retry_advice_without_internal_details() {
+    let fixture = fixture().await;
+    let cases = [
+        (Fault::NotApplied, 503, "nothing was changed"),
+        (Fault::RequestLost, 503, "may have been applied"),
+        (Fault::Corrupt, 500, "never treated as absent"),
+    ];
+    for (fault, status, hint) in cases {
+        for op in OPS {
+            fixture.store.fail_always(op, fault.clone());
+        }
+        for (method, path, body) in calls() {
+            let response = fixture.send(method.clone(), &path, body).await;
+            assert_eq!(response.status, status, "{fault:?} {method} {path}");
+            let detail = response.detail();
+            assert!(detail.contains(hint) && !detail.contains("injected"), "{detail}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn unacknowledged_change_invalidates_cache() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    fixture.store.fail_next(Op::Resolve, Fault::ReplyLost);
+    let response = fixture.resolve(id, r#"{"as":"failed"}"#).await;
+    assert_eq!(response.status, 503);
+    assert_eq!(fixture.store.get(id).await.unwrap().unwrap().record.state, State::Failed);
+    fixture.store.fail_next(Op::Purge, Fault::ReplyLost);
+    assert_eq!(fixture.purge(id, "").await.status, 503);
+    assert!(fixture.store.get(id).await.unwrap().is_none());
+    assert_eq!(*fixture.invalidated.lock(), [id, id]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn saturated_api_does_not_block_health_check() {
+    let fixture = fixture().await;
+    fixture.store.fail_always(Op::Stats, Fault::HeldBefore(Gate::default()));
+    let mut calls: FuturesUnordered<_> = (0..200).map(|_| fixture.get("/api/stats")).collect();
+    assert!(timeout(Duration::from_secs(1), calls.next()).await.is_err());
+    // The API runs 16 requests at a time. The others wait.
+    assert_eq!(fixture.store.calls(Op::Stats), 16);
+    assert_eq!(fixture.get("/healthz").await.status, 200);
+    assert!(calls.next().now_or_never().is_none());
+    assert_eq!(calls.map(|response| response.status).collect::<Vec<_>>().await, [503; 200]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn stalled_body_times_out() {
+    let router = fixture().await.router;
+    let endless = Body::from_stream(futures_util::stream::pending::<std::io::Result<String>>());
+    let request = Request::post(format!("/api/records/{ID}/resolve")).header("host", "localhost");
+    let request = request.header("content-type", "application/json").body(endless).unwrap();
+    assert_eq!(send_request(&router, request).await.status, 503);
+}

@@ -1,0 +1,86 @@
+//! The optional lock that keeps duplicates away from the store (protocol rule W5).
+//!
+//! A node takes the lock after the store has granted its claim, and frees it after recording the
+//! outcome. Duplicates on other nodes wait for the lock instead of claiming and polling. A missing lock
+//! therefore only adds queries, and a stale one only delays duplicates until they read the record.
+//!
+//! A lock's value is 16 random bytes that identify its holder, followed by the record's fingerprint.
+
+use std::time::Duration;
+
+use oncekey_core::{Fingerprint, RecordId};
+use oncekey_store::{OperationLocks, StoreHandle};
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use crate::engine::random;
+
+/// How long the lock of a node that has died remains.
+const TTL: Duration = Duration::from_secs(2);
+
+const RENEW_INTERVAL: Duration = Duration::from_millis(500);
+
+/// How often a waiter looks at the lock, in case it has expired or a notification was lost.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+/// How often a waiter reads the record while the lock is held, in case the lock is stale.
+pub(super) const READ_INTERVAL: Duration = Duration::from_secs(1);
+
+const HOLDER_LEN: usize = 16;
+
+/// Returns the value for a new lock. An encrypted store keeps its fingerprints secret, so its locks
+/// have none.
+pub(super) fn new_value(store: &StoreHandle, fingerprint: &Fingerprint) -> Vec<u8> {
+    let holder: [u8; HOLDER_LEN] = random::bits();
+    if store.is_encrypted() { holder.to_vec() } else { [&holder, &encode(fingerprint)[..]].concat() }
+}
+
+fn encode(fingerprint: &Fingerprint) -> Vec<u8> {
+    [fingerprint.digest(), fingerprint.recipe().to_string().as_bytes()].concat()
+}
+
+/// Holds the lock during `execution`, which does not wait for it.
+///
+/// The lock is freed before this returns, so that the client's next request is not taken for a
+/// duplicate of a running one. It is freed earlier if the claim expires, so that a retry can take over.
+pub(super) async fn hold<T>(
+    locks: &dyn OperationLocks,
+    id: RecordId,
+    value: &[u8],
+    is_claim_valid: impl Fn() -> bool,
+    execution: impl Future<Output = T>,
+) -> T {
+    let finished = Notify::new();
+    let execute = async {
+        let result = execution.await;
+        finished.notify_one();
+        result
+    };
+    let renew = async {
+        loop {
+            locks.lock(id, value, TTL).await;
+            if timeout(RENEW_INTERVAL, finished.notified()).await.is_ok() || !is_claim_valid() {
+                return locks.unlock(id, value).await;
+            }
+        }
+    };
+    tokio::join!(renew, execute).1
+}
+
+/// Returns whether a lock shows that a request with this fingerprint is running.
+pub(super) async fn is_held_for(store: &StoreHandle, id: RecordId, fingerprint: &Fingerprint) -> bool {
+    let Some(locks) = store.locks().filter(|_| !store.is_encrypted()) else { return false };
+    locks.get(id).await.is_some_and(|value| value.get(HOLDER_LEN..) == Some(&encode(fingerprint)))
+}
+
+/// Waits briefly for the lock to be freed, until `deadline` at the latest. Returns whether it is still held.
+pub(super) async fn wait_for_unlock(store: &StoreHandle, id: RecordId, deadline: Option<Instant>) -> bool {
+    let Some(locks) = store.locks() else { return false };
+    // Subscribe first, so that an unlock just after the read is not missed.
+    let unlocked = locks.watch_unlock(id);
+    if locks.get(id).await.is_none() {
+        return false;
+    }
+    let next_check = Instant::now() + CHECK_INTERVAL;
+    timeout_at(deadline.map_or(next_check, |deadline| deadline.min(next_check)), unlocked).await.is_err()
+}

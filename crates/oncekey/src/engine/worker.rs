@@ -1,0 +1,224 @@
+//! Workers that execute queued operations (protocol rules L5, L6).
+//!
+//! Any number of nodes can run workers. A reservation hides an operation from other workers for one
+//! lease, but only the claim decides which node executes it. If a node dies, its unstarted
+//! operations stay queued and its started ones become unknown. The next worker to reserve them
+//! handles both.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt as _, StreamExt as _};
+use oncekey_core::{EffectiveState, Scope, effective_state};
+use oncekey_store::{ReservedOperation, StoreError};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep, timeout};
+use tracing::Span;
+
+use crate::engine::backoff;
+use crate::engine::call::{Call, CallOutcome, ExecutionMode, SharedOutcome};
+use crate::engine::dispatcher::Dispatcher;
+use crate::engine::leader::{Leader, Reservation};
+use crate::engine::node::Node;
+use crate::engine::single_flight::{LeaderGuard, Phase, Role};
+
+/// Rebuilds a call from a queued request. The error is logged, so it must not contain request data.
+pub type ResumeFn<A> = Arc<dyn Fn(&ReservedOperation) -> Result<Call<A>, String> + Send + Sync>;
+
+/// The longest time between two polls of the queue by an idle node.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// How long to skip `reserve_except`, the search for operations outside the busiest scope, after it
+/// found none.
+const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Reserves and executes operations until shutdown begins.
+///
+/// In arrival order, a scope with a long backlog or with slow operations would collect every
+/// worker. A scope that holds half of them therefore gets more only if no other scope is waiting.
+pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: ResumeFn<A>) {
+    let node = &dispatcher.node;
+    let Ok(queue) = node.store.queue() else { return };
+    let lease = node.settings.lease;
+    let mut running = Running::default();
+    let mut next_search = Instant::now();
+    let mut skipped_scope: Option<Scope> = None;
+    loop {
+        let workers = node.workers.load(Ordering::Relaxed);
+        // Note the busiest scope before waiting. If all its operations end at once, it will hold no
+        // workers, but other scopes should still go first.
+        let previously_busy = running.scope_occupying(workers / 2 + 1);
+        let free = running.wait_for_free_workers(workers).await;
+        // Make shutdown wait until the reserved operations have started. Otherwise they would stay
+        // hidden from other nodes for a lease.
+        let reserving = node.executions.token();
+        if node.draining.is_cancelled() {
+            return;
+        }
+        if free == 0 || workers != node.workers.load(Ordering::Relaxed) {
+            continue;
+        }
+        let requested_at = node.clock.elapsed();
+        let mut reserved = Vec::new();
+        // `reserve_except` skips the busy scope, and `reserve_due` fills the remaining workers from
+        // any scope. Do not skip two different scopes in consecutive rounds. Two busy scopes could
+        // otherwise take every worker in turn, and starve the retries that only `reserve_due`
+        // returns.
+        let busy = running.scope_occupying(workers.div_ceil(2)).or(previously_busy);
+        let may_skip = |busy: &Scope| {
+            let skipped_another_scope = skipped_scope.as_ref().is_some_and(|skipped| skipped != busy);
+            !skipped_another_scope && Instant::now() >= next_search
+        };
+        skipped_scope = busy.filter(may_skip);
+        if let Some(busy) = &skipped_scope {
+            reserved = reserve(node, queue.reserve_except(busy, to_limit(free), lease)).await;
+            if reserved.is_empty() {
+                next_search = Instant::now() + SEARCH_INTERVAL;
+            }
+        }
+        if reserved.len() < free {
+            let limit = to_limit(free - reserved.len());
+            reserved.extend(reserve(node, queue.reserve_due(limit, lease)).await);
+        }
+        let queue_drained = reserved.len() < free;
+        for operation in reserved {
+            let scope = operation.snapshot.record.identity.scope().clone();
+            let task = node.executions.spawn(process(dispatcher.clone(), operation, requested_at, Arc::clone(&resume)));
+            running.insert(scope, task);
+        }
+        drop(reserving);
+        if queue_drained {
+            // Local enqueues notify this task. Polling finds those from other nodes. Without
+            // jitter, a node that cannot execute an operation would poll just as its own reservation
+            // expires, and keep the operation from the nodes that can.
+            let _ = timeout(backoff::jitter(POLL_INTERVAL), node.enqueued.notified()).await;
+        }
+    }
+}
+
+fn to_limit(workers: usize) -> u32 {
+    u32::try_from(workers).unwrap_or(u32::MAX)
+}
+
+/// Awaits a reservation within `store_timeout`. A failure is logged and reserves nothing.
+async fn reserve(
+    node: &Node,
+    call: impl Future<Output = Result<Vec<ReservedOperation>, StoreError>>,
+) -> Vec<ReservedOperation> {
+    match timeout(node.settings.store_timeout, call).await {
+        Ok(Ok(reserved)) => return reserved,
+        Ok(Err(error)) => tracing::warn!(%error, "cannot reserve queued operations"),
+        Err(_) => tracing::warn!("reserving queued operations exceeded store_timeout"),
+    }
+    Vec::new()
+}
+
+/// The operations that occupy this node's workers. Dropping it does not stop them.
+#[derive(Default)]
+struct Running {
+    tasks: FuturesUnordered<BoxFuture<'static, Scope>>,
+    counts: HashMap<Scope, usize>,
+}
+
+impl Running {
+    fn insert(&mut self, scope: Scope, task: JoinHandle<()>) {
+        *self.counts.entry(scope.clone()).or_default() += 1;
+        self.tasks.push(task.map(|_| scope).boxed());
+    }
+
+    /// Returns a scope that occupies at least this many workers.
+    fn scope_occupying(&self, workers: usize) -> Option<Scope> {
+        self.counts.iter().find(|(_, count)| **count >= workers).map(|(scope, _)| scope.clone())
+    }
+
+    /// Returns the number of free workers, or zero if none becomes free within [`POLL_INTERVAL`].
+    async fn wait_for_free_workers(&mut self, workers: usize) -> usize {
+        loop {
+            let free = workers.saturating_sub(self.tasks.len());
+            // Collect all finished tasks first, and wait only if no worker is free.
+            let scope = tokio::select! {
+                biased;
+                Some(scope) = self.tasks.next() => scope,
+                () = std::future::ready(()), if free > 0 => return free,
+                () = sleep(POLL_INTERVAL) => return 0,
+            };
+            match self.counts.get_mut(&scope) {
+                Some(count) if *count > 1 => *count -= 1,
+                _ => {
+                    self.counts.remove(&scope);
+                }
+            }
+        }
+    }
+}
+
+async fn process<A: Send + 'static>(
+    dispatcher: Dispatcher<A>,
+    reserved: ReservedOperation,
+    requested_at: Duration,
+    resume: ResumeFn<A>,
+) {
+    let node = &dispatcher.node;
+    let record = &reserved.snapshot.record;
+    let trusted = node.store_time.observe(reserved.snapshot.now, requested_at);
+    if effective_state(record, reserved.snapshot.now, reserved.snapshot.owner_alive, trusted)
+        == EffectiveState::Processing
+    {
+        return; // Another worker is executing it.
+    }
+    let id = record.identity.id();
+    let call = match resume(&reserved) {
+        Ok(call) => Call { fingerprint: record.fingerprint.clone(), mode: ExecutionMode::Dequeued, ..call },
+        Err(reason) => {
+            tracing::error!(operation = %id, why = reason, "this node cannot execute a queued operation; leaving it queued");
+            return;
+        }
+    };
+    let Some(guard) = become_leader(&dispatcher, &call).await else { return };
+    let completes_in_sql = call.policy.transactional;
+    let (leader, receiver) = Leader::new(Arc::clone(node), guard, Box::new(call), Instant::now(), Span::none());
+    let shared = leader.run(Some(Reservation { snapshot: Box::new(reserved.snapshot.clone()), requested_at })).await;
+    let outcome = receiver.await;
+    match &shared {
+        // The operation will never run again, so delete its request.
+        SharedOutcome::Unknown { recoverable: false } => discard(node, &reserved).await,
+        // `oncekey.complete` completes the record but does not delete the queued request, so delete it
+        // here.
+        SharedOutcome::Replayed { retryable: false, .. } if completes_in_sql => discard(node, &reserved).await,
+        _ => {}
+    }
+    if let Ok(CallOutcome::Shared(SharedOutcome::NotExecuted)) = outcome {
+        // Keep the worker busy so that the backlog does not flood an unavailable upstream.
+        node.draining.run_until_cancelled(sleep(backoff::after_unreachable())).await;
+    }
+}
+
+async fn discard(node: &Node, reserved: &ReservedOperation) {
+    let id = reserved.snapshot.record.identity.id();
+    if let Ok(queue) = node.store.queue()
+        && let Err(error) = queue.discard(id, reserved.queue_token).await
+    {
+        tracing::warn!(operation = %id, %error, "cannot discard a queued request that will not be executed");
+    }
+}
+
+/// Becomes this node's leader for the record, first waiting for any client call that leads it now.
+async fn become_leader<A>(dispatcher: &Dispatcher<A>, call: &Call<A>) -> Option<LeaderGuard<A>> {
+    loop {
+        let flight = match dispatcher.flights.join(call.identity.id(), &call.fingerprint) {
+            Role::Leader(guard) => return Some(guard),
+            Role::Follower(flight) => flight,
+        };
+        let mut phase = flight.watch();
+        let finished = phase.wait_for(|phase| matches!(phase, Phase::Finished(_) | Phase::EndedWithoutOutcome));
+        // Give up after one lease. The reservation has then expired, so any worker can reserve the
+        // operation again.
+        timeout(dispatcher.node.settings.lease, finished).await.ok()?.ok()?;
+        drop(phase);
+        tokio::task::yield_now().await;
+    }
+}

@@ -1,0 +1,278 @@
+//! The tower layer and service, which dispatch each request by its route.
+
+use std::fmt;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use crate::engine::{Engine, ResumeFn};
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http::header::ORIGIN;
+use http::{Request, Response, request};
+use http_body::Body;
+use oncekey_core::claim_header;
+use tower::{Layer, Service};
+
+use crate::body::budget::MemoryBudget;
+use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody};
+use crate::request::auth::{ForwardAuth, WithoutForgedTrailers, remove_forged_headers};
+use crate::request::key::{has_body_key, is_keyed_write, read_head_key};
+use crate::request::uri::{find_route, original_uri};
+use crate::response::cors::Cors;
+use crate::response::grpc;
+use crate::response::redirects::RecentRedirects;
+use crate::route::table::{RouteError, Routes};
+use crate::service::keyed::{RequestContext, resume};
+use crate::service::operations::{self, OperationQuery};
+use crate::service::shadow::{self, ShadowContext};
+use crate::service::{InnerService, LayerState, pass_through};
+use crate::telemetry::Observers;
+use crate::telemetry::access_log::AccessLogEntry;
+use crate::telemetry::metrics::{OutcomeLabel, RouteMetrics, UnmatchedKeys};
+use crate::telemetry::spans::RequestSpan;
+
+/// Adds idempotency to a service. Clones share the engine, routes and memory budget.
+///
+/// Applications get one from [`Oncekey::layer`](crate::Oncekey::layer). The methods on this type
+/// are for servers that manage their own engine and replace routes at run time, like the gateway.
+#[derive(Clone)]
+pub struct IdempotencyLayer {
+    pub(crate) shared: Arc<LayerState>,
+}
+
+impl IdempotencyLayer {
+    /// Creates a layer without routes that buffers at most `max_buffered` bytes of bodies. This
+    /// registers metrics, so install the metrics recorder first.
+    ///
+    /// ```
+    /// # use std::sync::Arc;
+    /// # use oncekey::engine::{Engine, Settings};
+    /// # use oncekey_store::{MemoryStore, StoreHandle, SystemClock};
+    /// # use oncekey::*;
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), BodyError> {
+    /// # let store = StoreHandle::from(MemoryStore::default());
+    /// let engine = Engine::start(store, Arc::new(SystemClock), Settings::default()).await?;
+    /// let routes = Routes::new(vec![Route::all().scope(ScopeExtractor::authorization())])?;
+    /// let layer = IdempotencyLayer::new(engine, 64 * 1024 * 1024).with_routes(routes)?;
+    /// # Ok(()) }
+    /// ```
+    pub fn new(engine: Engine<Response<ResponseBody>>, max_buffered: u64) -> Self {
+        let shared = LayerState {
+            namespace: engine.store().namespace().clone(),
+            engine,
+            routes: Arc::default(),
+            auth: None,
+            metrics: Arc::default(),
+            unprotected_metrics: Arc::new(RouteMetrics::unprotected()),
+            unmatched_keys: Arc::new(UnmatchedKeys::new()),
+            observers: Observers::default(),
+            access_log: false,
+            cors: None,
+            budget: MemoryBudget::new(max_buffered),
+            bodies: Arc::default(),
+            shadow_history: Arc::default(),
+            redirects: Arc::new(RecentRedirects::new()),
+            operations_path: operations::DEFAULT_PATH.into(),
+            before_enqueue: Arc::new(|_: &mut request::Parts| {}),
+        };
+        Self { shared: Arc::new(shared) }
+    }
+
+    /// Also reports request outcomes to `observers`.
+    #[must_use]
+    pub fn with_observers(self, observers: Observers) -> Self {
+        self.modify(|shared| shared.observers = observers)
+    }
+
+    /// Logs one line for each request, with the target `oncekey::access`.
+    #[must_use]
+    pub fn with_access_log(self, enabled: bool) -> Self {
+        self.modify(|shared| shared.access_log = enabled)
+    }
+
+    /// See [`OncekeyBuilder::cors`](crate::OncekeyBuilder::cors). `None` adds no CORS headers.
+    #[must_use]
+    pub fn with_cors(self, cors: Option<Cors>) -> Self {
+        self.modify(|shared| shared.cors = cors)
+    }
+
+    /// See [`OncekeyBuilder::operations_path`](crate::OncekeyBuilder::operations_path).
+    #[must_use]
+    pub fn with_operations_path(self, path: &str) -> Self {
+        self.modify(|shared| shared.operations_path = path.into())
+    }
+
+    /// See [`OncekeyBuilder::before_enqueue`](crate::OncekeyBuilder::before_enqueue).
+    #[must_use]
+    pub fn before_enqueue(self, before_enqueue: impl Fn(&mut request::Parts) + Send + Sync + 'static) -> Self {
+        self.modify(|shared| shared.before_enqueue = Arc::new(before_enqueue))
+    }
+
+    /// See [`OncekeyBuilder::forward_auth`](crate::OncekeyBuilder::forward_auth).
+    #[must_use]
+    pub fn with_forward_auth(&self, auth: Option<ForwardAuth>) -> Self {
+        self.modify(|shared| shared.auth = auth)
+    }
+
+    fn modify(&self, change: impl FnOnce(&mut LayerState)) -> Self {
+        let mut shared = LayerState::clone(&self.shared);
+        change(&mut shared);
+        Self { shared: Arc::new(shared) }
+    }
+
+    /// Returns a layer with different routes that shares the engine, budget and in-flight operations.
+    ///
+    /// Services that are already wrapped keep their routes, so a request never sees the routes change.
+    ///
+    /// Fails if the store lacks a capability that a route needs. The caller must give every route a
+    /// [scope](crate::Route::scope) and run [workers](Idempotency::resume) for asynchronous routes.
+    pub fn with_routes(&self, routes: Routes) -> Result<Self, RouteError> {
+        routes.check_store(&self.shared.engine.store())?;
+        Ok(self.modify(|shared| {
+            shared.metrics = routes.iter().map(|route| RouteMetrics::new(route.name())).collect();
+            shared.routes = Arc::new(routes);
+        }))
+    }
+}
+
+impl fmt::Debug for IdempotencyLayer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("IdempotencyLayer").field("namespace", &self.shared.namespace).finish_non_exhaustive()
+    }
+}
+
+impl<S> Layer<S> for IdempotencyLayer {
+    type Service = Idempotency<S>;
+
+    fn layer(&self, inner: S) -> Idempotency<S> {
+        Idempotency { shared: Arc::clone(&self.shared), inner }
+    }
+}
+
+/// The service produced by [`IdempotencyLayer`].
+#[derive(Clone)]
+pub struct Idempotency<S> {
+    shared: Arc<LayerState>,
+    inner: S,
+}
+
+impl<S, B, R> Service<Request<B>> for Idempotency<S>
+where
+    S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,
+    S::Future: Send,
+    S::Error: Into<BodyError>,
+    B: Body<Data = Bytes> + Send + 'static,
+    B::Error: Into<BodyError>,
+    R: Body<Data = Bytes> + Send + 'static,
+    R::Error: Into<BodyError>,
+{
+    type Response = Response<ResponseBody>;
+    type Error = S::Error;
+    type Future = BoxFuture<'static, Result<Self::Response, Self::Error>>;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
+        self.inner.poll_ready(cx)
+    }
+
+    fn call(&mut self, request: Request<B>) -> Self::Future {
+        let access = self.shared.access_log.then(|| Arc::new(AccessLogEntry::new(request.method())));
+        let cors = self.shared.cors.clone();
+        if access.is_none() && cors.is_none() {
+            return self.route_request(request, None);
+        }
+        let origin = request.headers().get(ORIGIN).cloned();
+        let routes = Arc::clone(&self.shared.routes);
+        let response = self.route_request(request, access.clone());
+        Box::pin(async move {
+            let mut response = response.await?;
+            if let Some(cors) = cors {
+                cors.update(origin.as_ref(), &routes, &mut response);
+            }
+            if let Some(access) = access {
+                access.set_status(response.status());
+            }
+            Ok(response)
+        })
+    }
+}
+
+impl<S> Idempotency<S> {
+    fn route_request<B: InnerBody>(
+        &mut self,
+        request: Request<B>,
+        access: Option<Arc<AccessLogEntry>>,
+    ) -> BoxFuture<'static, Result<Response<ResponseBody>, S::Error>>
+    where
+        S: InnerService,
+    {
+        // Use the instance that was polled ready, and leave the clone for the next request.
+        let clone = self.inner.clone();
+        let inner = std::mem::replace(&mut self.inner, clone);
+        let shared = Arc::clone(&self.shared);
+        let (mut head, body) = request.into_parts();
+        remove_forged_headers(&mut head.headers, &shared.routes.auth_headers);
+        let body = WithoutForgedTrailers::new(body, &shared.routes.auth_headers);
+        claim_header::remove(&mut head.headers);
+        let path = original_uri(&head).path();
+        let span = RequestSpan::current(access);
+        if let Some(query) = OperationQuery::parse(&head, &shared) {
+            shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
+            return Box::pin(async move { Ok(shared.serve_operation(head, query).await) });
+        }
+        let Some(route_index) = find_route(&shared.routes, &head) else {
+            shared.unprotected_metrics.record_request(OutcomeLabel::Unguarded, &span);
+            if is_keyed_write(&head, &shared.routes) {
+                shared.unmatched_keys.record(&head.method, path);
+                shared.observers.unmatched.record(&head.method, path);
+            }
+            return pass_through(inner, Request::from_parts(head, body));
+        };
+        let route = shared.routes.get(route_index);
+        if route.is_shadow() {
+            span.finish(route.name(), "shadow");
+            let context = ShadowContext { shared, route_index };
+            return shadow::handle(inner, head, body, context);
+        }
+        let is_grpc = grpc::is_grpc(&head.headers);
+        if has_body_key(route) {
+            let context = RequestContext { shared, route_index, is_grpc, span };
+            return Box::pin(context.handle_body_key(inner.clone(), Box::new(head), body));
+        }
+        match read_head_key(&head, route) {
+            Ok(None) => {
+                shared.metrics[route_index].record_request(OutcomeLabel::NoKey, &span);
+                pass_through(inner, Request::from_parts(head, body))
+            }
+            Err(problem) => {
+                let rejection = RequestContext { shared, route_index, is_grpc, span }.reject(&problem);
+                Box::pin(async move { Ok(rejection) })
+            }
+            Ok(Some((key, sent_key))) => {
+                let context = RequestContext { shared, route_index, is_grpc, span };
+                // A ready service may hold a concurrency permit, which would block other requests while
+                // this one uploads or waits for a duplicate. A clone holds none, and the executor polls
+                // its readiness before calling it.
+                let unready = inner.clone();
+                drop(inner);
+                Box::pin(context.handle(unready, Box::new(head), body, key, sent_key))
+            }
+        }
+    }
+}
+
+impl<S, R> Idempotency<S>
+where
+    S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + Sync + 'static,
+    S::Future: Send,
+    S::Error: Into<BodyError>,
+    R: Body<Data = Bytes> + Send + 'static,
+    R::Error: Into<BodyError>,
+{
+    /// Returns the callback for [`Engine::spawn_workers`].
+    /// It runs queued operations on the inner service with this layer's routes.
+    pub fn resume(&self) -> ResumeFn<Response<ResponseBody>> {
+        let (shared, inner) = (Arc::clone(&self.shared), self.inner.clone());
+        Arc::new(move |reserved| resume(&shared, inner.clone(), reserved))
+    }
+}

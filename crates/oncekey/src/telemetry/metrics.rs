@@ -1,0 +1,213 @@
+//! Per-route metrics. Each request is counted under exactly one route and outcome.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::engine::Stopwatch;
+use http::Method;
+use metrics::{Counter, Histogram, counter, histogram};
+use oncekey_core::problem::Code;
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+use crate::telemetry::spans::RequestSpan;
+
+/// The `outcome` label of `oncekey_requests_total`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OutcomeLabel {
+    /// The request executed and its response was recorded.
+    Executed,
+    /// The recorded response was replayed.
+    Replayed,
+    /// The request waited for a running duplicate and received its response.
+    Waited,
+    /// The key was already used for a different request.
+    Mismatch,
+    /// The request was queued, or the handler responded before finishing.
+    Accepted,
+    /// The client received an in-progress response, or disconnected before the response was ready.
+    InProgress,
+    /// The operation may or may not have taken effect.
+    Unknown,
+    /// The operation had no effect or could not start. A retry executes again.
+    Failed,
+    /// The request was rejected or abandoned during upload. Nothing executed.
+    Rejected,
+    /// The request matched a route but had no key.
+    NoKey,
+    /// The request matched no route, or failed open because the store was unavailable.
+    Unguarded,
+    /// The store failed.
+    StoreError,
+}
+
+impl OutcomeLabel {
+    const ALL: [Self; 12] = [
+        Self::Executed,
+        Self::Replayed,
+        Self::Waited,
+        Self::Mismatch,
+        Self::Accepted,
+        Self::InProgress,
+        Self::Unknown,
+        Self::Failed,
+        Self::Rejected,
+        Self::NoKey,
+        Self::Unguarded,
+        Self::StoreError,
+    ];
+
+    pub(crate) const fn label(self) -> &'static str {
+        match self {
+            Self::Executed => "executed",
+            Self::Replayed => "replayed",
+            Self::Waited => "waited",
+            Self::Mismatch => "key_reused",
+            Self::Accepted => "accepted",
+            Self::InProgress => "in_progress",
+            Self::Unknown => "unknown",
+            Self::Failed => "failed",
+            Self::Rejected => "rejected",
+            Self::NoKey => "no_key",
+            Self::Unguarded => "unguarded",
+            Self::StoreError => "store_error",
+        }
+    }
+}
+
+/// The `outcome` label for a request on a shadow route.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ShadowOutcome {
+    /// This node has not seen the key in this scope.
+    First,
+    /// The request repeats an earlier one.
+    Repeat,
+    /// The key was already used for a different request.
+    KeyReused,
+    /// Enforcement would reject the request before claiming its key.
+    Rejected,
+    /// The request has no key and needs none.
+    NoKey,
+    /// The request could not be evaluated.
+    Missed,
+}
+
+impl ShadowOutcome {
+    const ALL: [Self; 6] = [Self::First, Self::Repeat, Self::KeyReused, Self::Rejected, Self::NoKey, Self::Missed];
+
+    /// The labels mirror those of enforced routes, so that one dashboard serves both modes.
+    pub(crate) const fn label(self) -> &'static str {
+        match self {
+            Self::First => "shadow_executed",
+            Self::Repeat => "shadow_replayed",
+            Self::KeyReused => "shadow_key_reused",
+            Self::Rejected => "shadow_rejected",
+            Self::NoKey => OutcomeLabel::NoKey.label(),
+            Self::Missed => "shadow_missed",
+        }
+    }
+}
+
+/// The metrics of one route. All counters are registered at zero on creation.
+pub(crate) struct RouteMetrics {
+    route: String,
+    requests: Vec<(OutcomeLabel, Counter)>,
+    shadow: Vec<(ShadowOutcome, Counter)>,
+    problems: Vec<(Code, Counter)>,
+    wait: Histogram,
+    execution: Histogram,
+    overhead: Histogram,
+}
+
+impl RouteMetrics {
+    pub(crate) fn new(route: &str) -> Self {
+        let seconds = |name: &'static str| histogram!(name, "route" => route.to_owned());
+        Self {
+            route: route.to_owned(),
+            requests: OutcomeLabel::ALL.map(|outcome| (outcome, request_counter(route, outcome.label()))).into(),
+            shadow: ShadowOutcome::ALL.map(|outcome| (outcome, request_counter(route, outcome.label()))).into(),
+            problems: Code::ALL.map(|code| (code, problem_counter(route, code))).into(),
+            wait: seconds("oncekey_wait_duration_seconds"),
+            execution: seconds("oncekey_execution_duration_seconds"),
+            overhead: seconds("oncekey_overhead_duration_seconds"),
+        }
+    }
+
+    /// Creates the metrics for requests that match no route. Their `route` label is `-`.
+    pub(crate) fn unprotected() -> Self {
+        Self {
+            route: "-".to_owned(),
+            requests: vec![(OutcomeLabel::Unguarded, request_counter("-", OutcomeLabel::Unguarded.label()))],
+            shadow: Vec::new(),
+            problems: Vec::new(),
+            wait: Histogram::noop(),
+            execution: Histogram::noop(),
+            overhead: Histogram::noop(),
+        }
+    }
+
+    /// Counts a request and records the outcome on its span.
+    pub(crate) fn record_request(&self, outcome: OutcomeLabel, span: &RequestSpan) {
+        increment(&self.requests, outcome);
+        span.finish(&self.route, outcome.label());
+    }
+
+    /// Counts a shadow outcome, which may only be known after the response was sent.
+    pub(crate) fn record_shadow(&self, outcome: ShadowOutcome) {
+        increment(&self.shadow, outcome);
+    }
+
+    pub(crate) fn record_problem(&self, code: Code) {
+        increment(&self.problems, code);
+    }
+
+    /// Returns stopwatches for a request's wait time and execution time.
+    pub(crate) fn stopwatches(&self) -> (Arc<Stopwatch>, Arc<Stopwatch>) {
+        let stopwatch = |histogram: &Histogram| Arc::new(Stopwatch::new(histogram.clone()));
+        (stopwatch(&self.wait), stopwatch(&self.execution))
+    }
+
+    /// Records the time that a keyed request spent neither executing nor waiting for an execution.
+    pub(crate) fn record_overhead(&self, total: Duration, executing: Duration, waiting: Duration) {
+        self.overhead.record(total.saturating_sub(executing).saturating_sub(waiting));
+    }
+}
+
+/// Reports writes that carry a key but match no route. They usually point to a missing route.
+pub(crate) struct UnmatchedKeys {
+    counter: Counter,
+    last_logged: Mutex<Option<Instant>>,
+}
+
+impl UnmatchedKeys {
+    const LOG_INTERVAL: Duration = Duration::from_mins(1);
+
+    pub(crate) fn new() -> Self {
+        Self { counter: counter!("oncekey_unmatched_keys_total"), last_logged: Mutex::default() }
+    }
+
+    pub(crate) fn record(&self, method: &Method, path: &str) {
+        self.counter.increment(1);
+        let mut last_logged = self.last_logged.lock();
+        if last_logged.is_none_or(|last| last.elapsed() >= Self::LOG_INTERVAL) {
+            *last_logged = Some(Instant::now());
+            drop(last_logged);
+            tracing::warn!(%method, path, "a request with an idempotency key matches no route and is not protected");
+        }
+    }
+}
+
+/// With so few counters, a linear search is faster than hashing.
+fn increment<T: Copy + PartialEq>(counters: &[(T, Counter)], label: T) {
+    if let Some((_, counter)) = counters.iter().find(|(candidate, _)| *candidate == label) {
+        counter.increment(1);
+    }
+}
+
+fn request_counter(route: &str, outcome: &'static str) -> Counter {
+    counter!("oncekey_requests_total", "route" => route.to_owned(), "outcome" => outcome)
+}
+
+fn problem_counter(route: &str, code: Code) -> Counter {
+    counter!("oncekey_problems_total", "route" => route.to_owned(), "code" => code.as_str())
+}

@@ -1,0 +1,151 @@
+//! Pauses between the claim and the first byte.
+//!
+//! Before sending, a node *revalidates* a claim with the store if it is older than the 30-second
+//! lease. A `control_` test removes the behavior under test, to show that the result depends on it.
+//!
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
+//! itself ran the upstream's Nth execution. `waited run N` means that it waited for that execution
+//! and shared its response.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_core::policy::{OnUnknown, Policy};
+use oncekey_core::{EffectiveState, State};
+use oncekey_store::{Clock, Resolution, ResolveResult, Store};
+use oncekey_testkit::store::{Fault, Gate, Op, samples};
+
+use crate::engine::fixture::{Fixture, PAST_LEASE, join, run_until_idle, send, setup, spawn};
+use crate::engine::upstream::{Behavior, Upstream};
+
+const WITHIN_LEASE: Duration = Duration::from_secs(29);
+
+/// Runs a call whose node is paused between the claim and the claim check.
+async fn run_with_pause(fixture: &Fixture, upstream: &Arc<Upstream>, pause: Duration) -> String {
+    let engine = fixture.node().await;
+    let gate = Gate::default();
+    let handler = upstream.handler();
+    let mut call = upstream.call("k");
+    let handler_gate = gate.clone();
+    call.handler = Arc::new(move |attempt| {
+        let handler_gate = handler_gate.clone();
+        let handler = handler.clone();
+        Box::pin(async move {
+            handler_gate.pass().await;
+            handler(attempt).await
+        })
+    });
+    let first = spawn(&engine, call);
+    gate.reached().await;
+    fixture.clock.advance(pause);
+    fixture.store.sweep(fixture.clock.now(), 10).await.expect("the store responds");
+    gate.open();
+    join(first).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn fresh_claim_needs_no_store_read() {
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
+    assert_eq!(run_with_pause(&fixture, &upstream, WITHIN_LEASE).await, "executed run 1");
+    assert_eq!(fixture.store.calls(Op::Get), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn expired_claim_sends_nothing() {
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
+    assert_eq!(run_with_pause(&fixture, &upstream, PAST_LEASE).await, "not executed");
+    assert_eq!((upstream.runs(), fixture.state("k").await), (0, EffectiveState::Failed));
+}
+
+#[tokio::test(start_paused = true)]
+async fn control_unchecked_sender_executes_expired_claim() {
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
+    upstream.send_unchecked();
+    run_with_pause(&fixture, &upstream, PAST_LEASE).await;
+    assert_eq!(upstream.runs(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn revalidated_claim_executes() {
+    let fixture = Fixture::new();
+    let upstream = Upstream::new();
+    fixture.store.fail_always(Op::Sweep, Fault::NotApplied);
+    let engine = fixture.node().await;
+    let gate = fixture.store.hold_after(Op::Claim);
+    let first = spawn(&engine, upstream.call("k"));
+    gate.reached().await;
+    fixture.clock.advance(PAST_LEASE);
+    gate.open();
+    assert_eq!(join(first).await, "executed run 1");
+    assert_eq!(fixture.store.calls(Op::Get), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_revalidation_sends_nothing() {
+    let (fixture, upstream, engine) = setup().await;
+    fixture.store.fail_next(Op::Get, Fault::NotApplied);
+    let gate = fixture.store.hold_after(Op::Claim);
+    let first = spawn(&engine, upstream.call("k"));
+    gate.reached().await;
+    fixture.clock.advance(PAST_LEASE);
+    gate.open();
+    assert_eq!(join(first).await, "not executed");
+    assert_eq!(upstream.runs(), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn pause_during_revalidation_sends_nothing() {
+    let (fixture, upstream, engine) = setup().await;
+    let (claim, read) = (fixture.store.hold_after(Op::Claim), fixture.store.hold_after(Op::Get));
+    let first = spawn(&engine, upstream.call("k"));
+    claim.reached().await;
+    fixture.clock.advance(PAST_LEASE);
+    claim.open();
+    read.reached().await;
+    fixture.clock.advance(PAST_LEASE);
+    read.open();
+    assert_eq!(join(first).await, "not executed");
+    assert_eq!(upstream.runs(), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn replaced_claim_sends_nothing() {
+    let (fixture, upstream, engine) = setup().await;
+    let other = fixture.node().await;
+    let gate = fixture.store.hold_after(Op::Claim);
+    let first = spawn(&engine, upstream.call("k"));
+    gate.reached().await;
+    fixture.clock.advance(PAST_LEASE);
+    fixture.store.resolve(samples::identity("acc-1", "k").id(), Resolution::Failed).await.expect("the store responds");
+    assert_eq!(send(&other, upstream.call("k")).await, "executed run 1");
+    gate.open();
+    run_until_idle().await;
+    assert_eq!(join(first).await, "waited run 1");
+    assert_eq!(upstream.runs(), 1);
+}
+
+/// Revalidation renews the lease, so neither an operator nor a node with another policy can take
+/// over while the request is in flight.
+#[tokio::test(start_paused = true)]
+async fn revalidated_claim_cannot_be_taken_over() {
+    let (fixture, upstream, engine) = setup().await;
+    let other = fixture.node().await;
+    let claim = fixture.store.hold_after(Op::Claim);
+    let sent = upstream.push_gated(Behavior::COMPLETE);
+    let first = spawn(&engine, upstream.call("k"));
+    claim.reached().await;
+    fixture.clock.advance(PAST_LEASE);
+    claim.open();
+    sent.reached().await;
+    let id = samples::identity("acc-1", "k").id();
+    let resolved = fixture.store.resolve(id, Resolution::Failed).await;
+    assert_eq!(resolved.expect("the store responds"), ResolveResult::NotUnknown(State::Processing));
+    let retry_policy = Policy { on_unknown: OnUnknown::Retry, ..Policy::default() };
+    assert_eq!(send(&other, upstream.call_with_policy("k", retry_policy)).await, "in progress");
+    sent.open();
+    assert_eq!(join(first).await, "executed run 1");
+    assert_eq!(upstream.runs(), 1);
+}

@@ -1,0 +1,84 @@
+//! Caller cancellation and unknown outcomes under the `hold` policy.
+//!
+//! By default, a caller waits for one minute and an execution times out after ten.
+//!
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
+//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
+//! `waited run N` is one that the call waited for.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_core::EffectiveState;
+use oncekey_core::policy::ResponseClass;
+use oncekey_testkit::store::{Op, advance_time};
+
+use crate::engine::fixture::{join, join_all, run_until_idle, send, setup, spawn, start_gated};
+use crate::engine::upstream::Behavior;
+
+#[tokio::test(start_paused = true)]
+async fn ambiguous_result_is_unknown_and_not_retried() {
+    let (fixture, upstream, engine) = setup().await;
+    let (first, gate) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::Disconnect).await;
+    let waiter = spawn(&engine, upstream.call("k"));
+    run_until_idle().await;
+    gate.open();
+    assert_eq!(join_all(vec![first, waiter]).await, ["unknown", "unknown"]);
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
+    assert_eq!((upstream.runs(), fixture.state("k").await), (1, EffectiveState::Unknown));
+}
+
+#[tokio::test(start_paused = true)]
+async fn ambiguous_response_is_delivered_once() {
+    let (_, upstream, engine) = setup().await;
+    upstream.push(Behavior::Respond(ResponseClass::Unknown));
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
+    assert_eq!(upstream.runs(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn timed_out_execution_is_marked_unknown() {
+    let (fixture, upstream, engine) = setup().await;
+    upstream.push(Behavior::Hang);
+    assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
+    advance_time(Duration::from_mins(10)).await;
+    assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.state, oncekey_core::State::Unknown);
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
+    assert_eq!(upstream.runs(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn panic_is_marked_unknown_before_reply() {
+    let (fixture, upstream, engine) = setup().await;
+    upstream.push(Behavior::Panic);
+    assert_eq!(send(&engine, upstream.call("in-the-future")).await, "unknown");
+    assert_eq!(fixture.state("in-the-future").await, EffectiveState::Unknown);
+    let mut call = upstream.call("in-the-closure");
+    call.handler = Arc::new(|_| panic!("test panic"));
+    assert_eq!(send(&engine, call).await, "unknown");
+    assert_eq!(fixture.state("in-the-closure").await, EffectiveState::Unknown);
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancellation_in_any_phase_does_not_stop_execution() {
+    for phase in ["claiming", "claimed", "running", "recording"] {
+        let (fixture, upstream, engine) = setup().await;
+        let gate = match phase {
+            "claiming" => fixture.store.hold_before(Op::Claim),
+            "claimed" => fixture.store.hold_after(Op::Claim),
+            "running" => upstream.push_gated(Behavior::COMPLETE),
+            _ => fixture.store.hold_before(Op::RecordOutcome),
+        };
+        let first = spawn(&engine, upstream.call("k"));
+        gate.reached().await;
+        let waiter = spawn(&engine, upstream.call("k"));
+        run_until_idle().await;
+        first.abort();
+        run_until_idle().await;
+        gate.open();
+        assert_eq!(join(waiter).await, "waited run 1", "{phase}");
+        assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1", "{phase}");
+        assert_eq!(upstream.runs(), 1, "{phase}");
+    }
+}

@@ -1,0 +1,174 @@
+//! The shared fixture and assertion helpers.
+//!
+//! Tests control two independent clocks. `Fixture::clock` decides when leases and records expire.
+//! Tokio's paused clock, which `advance_time` moves, drives timeouts, heartbeats and sweeps.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey::engine::{Call, CallOutcome, Engine, FailOpenResult, Settings, SharedOutcome};
+use oncekey_core::EffectiveState;
+use oncekey_core::policy::{Policy, Timing};
+use oncekey_core::response::RecordedBody;
+use oncekey_store::{ManualClock, MemoryStore, RecordSnapshot, Store};
+use oncekey_testkit::store::{FaultyStore, Gate, START, advance_time, samples};
+use tokio::task::JoinHandle;
+
+use crate::engine::upstream::{Behavior, Upstream};
+
+pub(crate) type RunningCall = JoinHandle<CallOutcome<u32>>;
+
+/// One second longer than the default lease.
+pub(crate) const PAST_LEASE: Duration = Duration::from_secs(31);
+
+/// One second longer than a claim lasts by default, which is `upstream_timeout` plus one lease.
+pub(crate) const PAST_DEADLINE: Duration = Duration::from_secs(631);
+
+/// Starts a store, an upstream and a node without a replay cache.
+pub(crate) async fn setup() -> (Fixture, Arc<Upstream>, Engine<u32>) {
+    setup_with(settings()).await
+}
+
+pub(crate) async fn setup_with(settings: Settings) -> (Fixture, Arc<Upstream>, Engine<u32>) {
+    let fixture = Fixture::new();
+    let engine = fixture.node_with(settings).await;
+    (fixture, Upstream::new(), engine)
+}
+
+pub(crate) struct Fixture {
+    pub(crate) clock: Arc<ManualClock>,
+    pub(crate) store: Arc<FaultyStore>,
+}
+
+impl Fixture {
+    pub(crate) fn new() -> Self {
+        let clock = Arc::new(ManualClock::at(START));
+        let store = Arc::new(FaultyStore::new(Arc::new(MemoryStore::new(clock.clone()))));
+        Self { clock, store }
+    }
+
+    /// Starts a node without a replay cache.
+    pub(crate) async fn node(&self) -> Engine<u32> {
+        self.node_with(settings()).await
+    }
+
+    pub(crate) async fn node_with(&self, settings: Settings) -> Engine<u32> {
+        self.node_on(self.store.clone(), settings).await
+    }
+
+    pub(crate) async fn node_on(&self, store: Arc<dyn Store>, settings: Settings) -> Engine<u32> {
+        Engine::start(store, self.clock.clone(), settings).await.expect("the node starts")
+    }
+
+    /// Returns a handle to the same records with its own fault injection.
+    pub(crate) fn store_handle(&self) -> Arc<FaultyStore> {
+        Arc::new(FaultyStore::new(self.store.clone()))
+    }
+
+    pub(crate) async fn snapshot(&self, key: &str) -> Option<RecordSnapshot> {
+        self.store.get(samples::identity("acc-1", key).id()).await.expect("the store reads")
+    }
+
+    /// Returns the effective state of the record for `key`.
+    pub(crate) async fn state(&self, key: &str) -> EffectiveState {
+        self.snapshot(key).await.map_or(EffectiveState::Absent, |snapshot| {
+            oncekey_core::effective_state(&snapshot.record, snapshot.now, snapshot.owner_alive, true)
+        })
+    }
+}
+
+/// The built-in settings without the replay cache.
+pub(crate) fn settings() -> Settings {
+    Settings { cache_for: Duration::ZERO, ..Settings::default() }
+}
+
+/// A policy whose waiters outlast `upstream_timeout`.
+pub(crate) fn long_wait_policy() -> Policy {
+    let timing = Timing { wait: Some(Duration::from_mins(30)), ..Timing::default() };
+    Policy { timing, ..Policy::default() }
+}
+
+/// Runs a call in its own task, as a connection would.
+#[expect(clippy::disallowed_methods, reason = "test tasks need no tracking")]
+pub(crate) fn spawn(engine: &Engine<u32>, call: Call<u32>) -> RunningCall {
+    let engine = engine.clone();
+    tokio::spawn(async move { engine.run(call).await })
+}
+
+/// Returns once all tasks are idle. Requires paused time.
+pub(crate) async fn run_until_idle() {
+    advance_time(Duration::from_millis(1)).await;
+}
+
+/// Spawns a call and returns once the upstream has received it. The upstream then waits until the
+/// returned gate is opened.
+pub(crate) async fn start_gated(
+    engine: &Engine<u32>,
+    upstream: &Upstream,
+    call: Call<u32>,
+    behavior: Behavior,
+) -> (RunningCall, Gate) {
+    let gate = upstream.push_gated(behavior);
+    let call = spawn(engine, call);
+    gate.reached().await;
+    (call, gate)
+}
+
+/// Runs a call and describes its outcome.
+pub(crate) async fn send(engine: &Engine<u32>, call: Call<u32>) -> String {
+    describe(&engine.run(call).await)
+}
+
+/// Waits for a call and describes its outcome.
+pub(crate) async fn join(call: RunningCall) -> String {
+    describe(&call.await.expect("the call does not panic"))
+}
+
+pub(crate) async fn join_all(calls: Vec<RunningCall>) -> Vec<String> {
+    futures_util::future::join_all(calls.into_iter().map(join)).await
+}
+
+/// Summarizes an outcome for assertions. The upstream numbers its executions from 1, and execution N
+/// responds with the body `run N`.
+///
+/// - `executed run N`: this call ran execution N and got the original response.
+/// - `replay BODY`: the call got a recorded response.
+/// - `waited BODY`: the call waited for another execution and got its response.
+/// - `unknown, recoverable`: the outcome is unknown, but a retry can resolve it.
+pub(crate) fn describe(outcome: &CallOutcome<u32>) -> String {
+    match outcome {
+        CallOutcome::Executed { original, .. } => format!("executed run {original}"),
+        CallOutcome::FailOpen(FailOpenResult::Responded(number)) => format!("fail open {number}"),
+        CallOutcome::FailOpen(FailOpenResult::NotExecuted(_)) => "fail open, not executed".to_owned(),
+        CallOutcome::FailOpen(FailOpenResult::Ambiguous(_)) => "fail open, unknown".to_owned(),
+        CallOutcome::Shared(outcome) => describe_shared(outcome),
+    }
+}
+
+fn describe_shared(outcome: &SharedOutcome) -> String {
+    match outcome {
+        SharedOutcome::Replayed { response, waited, .. } => {
+            let body = match &response.body {
+                RecordedBody::Stored(body) => String::from_utf8_lossy(body).into_owned(),
+                RecordedBody::NotStored => "not stored".to_owned(),
+                RecordedBody::Encrypted(_) => "encrypted".to_owned(),
+            };
+            format!("{} {body}", if *waited { "waited" } else { "replay" })
+        }
+        SharedOutcome::InProgress => "in progress".to_owned(),
+        SharedOutcome::Accepted { newly_queued: true } => "accepted".to_owned(),
+        SharedOutcome::Accepted { newly_queued: false } => "already accepted".to_owned(),
+        SharedOutcome::Mismatch => "mismatch".to_owned(),
+        SharedOutcome::Unknown { recoverable: false } => "unknown".to_owned(),
+        SharedOutcome::Unknown { recoverable: true } => "unknown, recoverable".to_owned(),
+        SharedOutcome::NotExecuted => "not executed".to_owned(),
+        SharedOutcome::NotCommitted => "not committed".to_owned(),
+        SharedOutcome::Overloaded => "overloaded".to_owned(),
+        SharedOutcome::StoreUnavailable => "store unavailable".to_owned(),
+        SharedOutcome::Unreadable => "unreadable".to_owned(),
+    }
+}
+
+pub(crate) fn count(outcomes: &[String], expected: &str) -> usize {
+    outcomes.iter().filter(|outcome| *outcome == expected).count()
+}

@@ -1,0 +1,95 @@
+//! Claims that reach the store after the write that was meant to end them.
+//!
+//! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's
+//! timers.
+//!
+//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
+//! itself ran the upstream's Nth execution.
+
+use std::time::Duration;
+
+use oncekey_core::EffectiveState;
+use oncekey_core::policy::{OnUnknown, Policy};
+use oncekey_store::{AdminAction, Claim, Store, StoreAdmin};
+use oncekey_testkit::store::{Fault, Op, advance_time, granted, samples};
+
+use crate::engine::fixture::{Fixture, send, settings, setup};
+use crate::engine::upstream::Behavior;
+
+/// Delivers `claim` minutes after its call failed, and returns the record's state one lease later.
+async fn deliver_late(fixture: &Fixture, claim: &Claim) -> EffectiveState {
+    fixture.store.heal(Op::Claim);
+    advance_time(Duration::from_mins(3)).await;
+    granted(&fixture.store.claim(claim.clone()).await);
+    advance_time(settings().lease).await;
+    fixture.state("k").await
+}
+
+#[tokio::test(start_paused = true)]
+async fn claim_overtaken_by_its_cleanup_is_ended() {
+    let (fixture, upstream, engine) = setup().await;
+    fixture.store.fail_always(Op::Claim, Fault::RequestLost);
+    assert_eq!(send(&engine, upstream.call("k")).await, "store unavailable");
+    assert_eq!(deliver_late(&fixture, &fixture.store.last_claim().unwrap()).await, EffectiveState::Failed);
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_takeover_returns_to_unknown() {
+    let (fixture, upstream, engine) = setup().await;
+    let call = || upstream.call_with_policy("k", Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
+    upstream.push(Behavior::Disconnect);
+    engine.run(call()).await;
+    // Let the first claim call through, so that it finds the unknown record. The second call, which
+    // takes the record over, is lost.
+    fixture.store.hold_before(Op::Claim).open();
+    fixture.store.fail_always(Op::Claim, Fault::RequestLost);
+    assert_eq!(send(&engine, call()).await, "store unavailable");
+    assert_eq!(deliver_late(&fixture, &fixture.store.last_claim().unwrap()).await, EffectiveState::Unknown);
+    assert_eq!(send(&engine, call()).await, "executed run 2");
+    assert_eq!(upstream.attempts(), [1, 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn copies_of_claim_do_not_occupy_released_or_purged_key() {
+    for behavior in [Behavior::RELEASE, Behavior::COMPLETE, Behavior::Disconnect] {
+        let (fixture, upstream, engine) = setup().await;
+        upstream.push(behavior);
+        fixture.store.fail_next(Op::Claim, Fault::RequestLost);
+        engine.run(upstream.call("k")).await;
+        let (claim, state) = (fixture.store.last_claim().unwrap(), fixture.state("k").await);
+        // The engine recognizes a late claim by a creation time after the outcome, so the clock must
+        // move.
+        fixture.clock.advance(Duration::from_secs(1));
+        advance_time(settings().lease).await;
+        assert_eq!(fixture.state("k").await, state, "the original record is left alone");
+        fixture.store.apply(&[claim.identity.id()], &samples::command(AdminAction::Purge)).await.unwrap();
+        // A claim can be resent several times, so the engine must keep checking after it has ended one.
+        for _ in 0..2 {
+            assert_eq!(deliver_late(&fixture, &claim).await, EffectiveState::Absent);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn executed_claim_restored_by_failover_is_not_released() {
+    let (fixture, upstream, engine) = setup().await;
+    fixture.store.fail_next(Op::Claim, Fault::RequestLost);
+    engine.run(upstream.call("k")).await;
+    let claim = fixture.store.last_claim().unwrap();
+    // Simulate a failover that loses the outcome. The store's clock has not moved, so purging the
+    // record and repeating the claim recreates it exactly as it was during the execution.
+    fixture.store.apply(&[claim.identity.id()], &samples::command(AdminAction::Purge)).await.unwrap();
+    assert_eq!(deliver_late(&fixture, &claim).await, EffectiveState::Processing);
+}
+
+#[tokio::test(start_paused = true)]
+async fn acknowledged_claims_are_not_watched() {
+    let (fixture, upstream, engine) = setup().await;
+    upstream.push(Behavior::RELEASE);
+    for _ in 0..3 {
+        engine.run(upstream.call("k")).await;
+    }
+    advance_time(settings().lease).await;
+    assert_eq!(fixture.store.calls(Op::GetMetadata), 0);
+}

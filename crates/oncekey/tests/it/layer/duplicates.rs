@@ -1,0 +1,157 @@
+//! Duplicates that arrive while the first request is running.
+//!
+//! The `gated` upstream sends one response per `notify_one`, and numbers its calls from 0. A request
+//! that stops waiting gets 202 (in progress), by default after 60 seconds.
+
+use std::time::Duration;
+
+use http::Response;
+use oncekey::engine::NotExecuted;
+use tokio::time::Instant;
+
+use crate::layer::bodies::{TestBody, full};
+use crate::layer::harness::*;
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_duplicates_execute_once() {
+    let (gate, upstream) = gated(|_| Ok(created("once")));
+    let harness = Harness::new(upstream).await;
+    let clients: Vec<_> = (0..20).map(|_| harness.spawn(order("k"))).collect();
+    run_pending_tasks().await;
+    gate.notify_one();
+    let mut originals = 0;
+    for client in clients {
+        let response = client.await.unwrap();
+        assert_eq!((response.status().as_u16(), response.body().as_ref()), (201, &b"once"[..]));
+        if !replayed(&response) {
+            originals += 1;
+        }
+    }
+    assert_eq!((originals, harness.runs()), (1, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn duplicate_waits_as_long_as_the_original_by_default() {
+    let (gate, upstream) = gated(|_| Ok(created("late")));
+    let harness = Setup::with_policy(|policy| policy.timing.answer_timeout = 2 * MINUTE).start(upstream).await;
+    let _first = harness.spawn(order("k"));
+    run_pending_tasks().await;
+    let start = Instant::now();
+    assert_eq!(harness.send(order("k")).await.status(), 202);
+    assert_eq!(start.elapsed().as_secs(), 120);
+
+    let duplicate = harness.spawn(order("k"));
+    oncekey_testkit::store::advance_time(MINUTE).await;
+    gate.notify_one();
+    assert_eq!(duplicate.await.unwrap().body(), "late");
+}
+
+#[tokio::test(start_paused = true)]
+async fn duplicate_and_original_have_separate_timeouts() {
+    let (gate, upstream) = gated(|_| Ok(created("late")));
+    let harness = Setup::with_policy(|policy| policy.timing.wait = Some(Duration::from_secs(3))).start(upstream).await;
+    let start = Instant::now();
+    let first = harness.spawn(order("k"));
+    run_pending_tasks().await;
+    assert_eq!(harness.send(order("k")).await.status(), 202);
+    assert_eq!(start.elapsed().as_secs(), 3);
+    assert_eq!(first.await.unwrap().status(), 202);
+    assert_eq!(start.elapsed().as_secs(), 60);
+    gate.notify_one();
+    let retry = harness.send(order("k")).await;
+    assert_eq!((retry.body().as_ref(), replayed(&retry), harness.runs()), (&b"late"[..], true, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn duplicate_over_max_waiters_returns_immediately() {
+    let (gate, upstream) = gated(|_| Ok(created("once")));
+    let harness = Setup::with_policy(|policy| policy.max_waiters = 1).start(upstream).await;
+    let (first, waiter) = (harness.spawn(order("k")), harness.spawn(order("k")));
+    run_pending_tasks().await;
+    let start = Instant::now();
+    assert_eq!(harness.send(order("k")).await.status(), 202);
+    assert_eq!(start.elapsed(), Duration::ZERO);
+    gate.notify_one();
+    assert_eq!(first.await.unwrap().status(), 201);
+    assert_eq!(waiter.await.unwrap().status(), 201);
+}
+
+#[tokio::test(start_paused = true)]
+async fn waiters_receive_retryable_response() {
+    let busy = || Response::builder().status(429).header("Retry-After", "9").body(full("busy")).unwrap();
+    let (gate, upstream) = gated(move |number| Ok(if number == 0 { busy() } else { created("done") }));
+    let harness = Harness::new(upstream).await;
+    let clients: Vec<_> = (0..3).map(|_| harness.spawn(order("k"))).collect();
+    run_pending_tasks().await;
+    gate.notify_one();
+    for (index, client) in clients.into_iter().enumerate() {
+        let response = client.await.unwrap();
+        assert_eq!((response.status().as_u16(), response.body().as_ref()), (429, &b"busy"[..]));
+        assert_eq!(header_values(&response, "Retry-After"), ["9"]);
+        assert_eq!(replayed(&response), index > 0);
+    }
+    gate.notify_one();
+    assert_eq!(harness.send(order("k")).await.body(), "done");
+}
+
+#[tokio::test(start_paused = true)]
+async fn waiters_receive_unknown_outcome() {
+    let (gate, upstream) = gated(|_| Err("reset".into()));
+    let harness = Harness::new(upstream).await;
+    let clients: Vec<_> = (0..3).map(|_| harness.spawn(order("k"))).collect();
+    run_pending_tasks().await;
+    gate.notify_one();
+    for client in clients {
+        assert_eq!(problem(&client.await.unwrap()), Some("outcome-unknown"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn waiter_takes_over_and_keeps_its_key_spelling() {
+    let (gate, upstream) = gated(|number| match number {
+        0 => Err(NotExecuted::because("refused").into()),
+        _ => Ok(created(format!("run {number}"))),
+    });
+    let harness = Harness::new(upstream).await;
+    // `"k"`, `k` and `"k";p` are three spellings of one key.
+    let first = harness.spawn(order("\"k\""));
+    run_pending_tasks().await;
+    let successor = harness.spawn(order("k"));
+    run_pending_tasks().await;
+    let waiter = harness.spawn(order("\"k\";p"));
+    run_pending_tasks().await;
+    gate.notify_one();
+    let first = first.await.unwrap();
+    assert_eq!(
+        (problem(&first), header_values(&first, "Idempotency-Key")),
+        (Some("upstream-unreachable"), vec!["\"k\""])
+    );
+    gate.notify_one();
+    let successor = successor.await.unwrap();
+    assert_eq!((successor.body().as_ref(), replayed(&successor)), (&b"run 1"[..], false));
+    assert_eq!(header_values(&successor, "Idempotency-Key"), ["k"], "the key is echoed as this client sent it");
+    let waiter = waiter.await.unwrap();
+    assert_eq!((waiter.body().as_ref(), replayed(&waiter)), (&b"run 1"[..], true));
+    assert_eq!(header_values(&waiter, "Idempotency-Key"), ["\"k\";p"]);
+}
+
+fn large_request() -> http::Request<TestBody> {
+    post("k").body(full(vec![7; 1024 * 1024])).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn waiter_holds_no_body() {
+    let (gate, upstream) = gated(|_| Ok(created("once")));
+    // The budget fits two bodies: the first request's and one being read.
+    let setup =
+        Setup { budget: 4 * 1024 * 1024 + 4096, ..Setup::with_policy(|policy| policy.timing.wait = Some(MINUTE)) };
+    let harness = setup.start(upstream).await;
+    let clients: Vec<_> = (0..20).map(|_| harness.spawn(large_request())).collect();
+    run_pending_tasks().await;
+    gate.notify_one();
+    let start = Instant::now();
+    for client in clients {
+        assert_eq!(client.await.unwrap().body(), "once");
+    }
+    assert_eq!(start.elapsed(), Duration::ZERO, "no request waited for memory");
+}

@@ -1,0 +1,34 @@
+//! Queued operations.
+
+use std::time::Duration;
+
+use http::Request;
+use oncekey::AsyncMode;
+use tokio::time::Instant;
+
+use crate::layer::bodies::{TestBody, full};
+use crate::layer::harness::*;
+
+async fn async_harness(upstream: Upstream) -> Harness {
+    Setup::with_route(orders().async_mode(AsyncMode::Always)).start(upstream).await
+}
+
+fn status_request(account: &str, key: &str, prefer: &str) -> Request<TestBody> {
+    let path = format!("/oncekey/operations/{}", id(key));
+    Request::get(path).header("X-Account-Id", account).header("Prefer", prefer).body(full("")).unwrap()
+}
+
+/// A delayed 404 would reveal that the operation exists.
+#[tokio::test(start_paused = true)]
+async fn only_owning_scope_can_long_poll() {
+    let harness = async_harness(Upstream::counting()).await;
+    assert_eq!(harness.send(order("k")).await.status(), 202);
+    let start = Instant::now();
+    assert_eq!(harness.send(status_request("acc-2", "k", "wait=3")).await.status(), 404);
+    assert_eq!(harness.send(status_request("acc-1", "other", "wait=3")).await.status(), 404);
+    assert_eq!(start.elapsed(), Duration::ZERO);
+    let response = harness.send(status_request("acc-1", "k", "wait=3")).await;
+    assert_eq!(response.status(), 200);
+    assert_eq!(header_values(&response, "Preference-Applied"), ["wait"]);
+    assert_eq!(start.elapsed().as_secs(), 3);
+}

@@ -1,0 +1,279 @@
+//! How the result of an execution affects its record and retries.
+
+use std::time::Duration;
+
+use http::Response;
+use oncekey::engine::NotExecuted;
+use oncekey_core::State;
+use oncekey_core::policy::{OnUnknown, StatusSet};
+use tokio::time::Instant;
+
+use crate::layer::bodies::{channel_body, from_chunks, full};
+use crate::layer::harness::*;
+
+#[derive(Debug, thiserror::Error)]
+#[error("wrapped")]
+struct WrapperError(#[source] oncekey::BodyError);
+
+#[tokio::test(start_paused = true)]
+async fn not_executed_in_error_chain_allows_retry() {
+    for depth in 0..3 {
+        let upstream = Upstream::new(move |call_index| async move {
+            if call_index > 0 {
+                return Ok(created("done"));
+            }
+            let not_executed: oncekey::BodyError = NotExecuted::because("refused").into();
+            Err((0..depth).fold(not_executed, |error, _| WrapperError(error).into()))
+        });
+        let harness = Harness::new(upstream).await;
+        assert_eq!(problem(&harness.send(order("k")).await), Some("upstream-unreachable"));
+        assert_eq!(harness.state("k").await, Some(State::Failed));
+        let retry = harness.send(order("k")).await;
+        assert_eq!((retry.body().as_ref(), replayed(&retry)), (&b"done"[..], false));
+        assert!(replayed(&harness.send(order("k")).await));
+    }
+}
+
+async fn assert_unknown(upstream: Upstream) {
+    let harness = Harness::new(upstream).await;
+    for _ in 0..3 {
+        let response = harness.send(order("k")).await;
+        assert_eq!(problem(&response), Some("outcome-unknown"));
+        assert_eq!(harness.state("k").await, Some(State::Unknown));
+    }
+    assert_eq!(harness.runs(), 1, "a retry never executes");
+}
+
+#[tokio::test(start_paused = true)]
+async fn other_errors_leave_outcome_unknown() {
+    assert_unknown(Upstream::new(|_| async { Err("connection reset".into()) })).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn truncated_response_leaves_outcome_unknown() {
+    let truncated = || Response::new(from_chunks([Ok("half".into()), Err("reset")]));
+    assert_unknown(Upstream::respond_with(truncated)).await;
+    assert_unknown(Upstream::respond_with(|| Response::new(from_chunks([Err("reset")])))).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn rejection_with_truncated_body_is_delivered_and_allows_retry() {
+    for status in [401, 429] {
+        let harness = Harness::new(Upstream::new(move |call_index| async move {
+            let truncated = Response::builder().status(status).body(from_chunks([Ok("half".into()), Err("reset")]))?;
+            Ok(if call_index == 0 { truncated } else { created("done") })
+        }))
+        .await;
+        let rejection = harness.send(order("k")).await;
+        assert_eq!((rejection.status().as_u16(), rejection.body().len()), (status, 0));
+        assert_eq!(harness.send(order("k")).await.body(), "done");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn not_executed_in_body_error_is_ignored() {
+    let truncated = || {
+        let (sender, body) = channel_body();
+        sender.send(Err(NotExecuted::because("body error").into())).unwrap();
+        Response::new(body)
+    };
+    assert_unknown(Upstream::respond_with(truncated)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn panic_leaves_outcome_unknown() {
+    assert_unknown(Upstream::new(|_| async { panic!("injected panic") })).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn upstream_timeout_leaves_outcome_unknown() {
+    for stalls_in_body in [false, true] {
+        let upstream = Upstream::new(move |_| async move {
+            if !stalls_in_body {
+                std::future::pending::<()>().await;
+            }
+            let (sender, body) = channel_body();
+            sender.send(Ok("half".into())).unwrap();
+            // Leak the sender, so that the body never ends.
+            std::mem::forget(sender);
+            Ok(Response::new(body))
+        });
+        let limits = |policy: &mut oncekey_core::policy::Policy| {
+            policy.timing.upstream_timeout = MINUTE;
+            policy.timing.answer_timeout = 2 * MINUTE;
+        };
+        let harness = Setup::with_policy(limits).start(upstream).await;
+        assert_eq!(problem(&harness.send(order("k")).await), Some("outcome-unknown"));
+        assert_eq!(harness.state("k").await, Some(State::Unknown));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn status_determines_record_state() {
+    // Each case is the upstream's status, its `Retry-After` header and the resulting record state.
+    let cases = [
+        (200, None, State::Completed),
+        (400, None, State::Completed),
+        (409, None, State::Completed),
+        (500, None, State::Completed),
+        (500, Some("1"), State::Completed),
+        (408, None, State::Failed),
+        (425, None, State::Failed),
+        (429, Some("1"), State::Failed),
+        (503, Some("1"), State::Failed),
+        (503, None, State::Unknown),
+        (502, None, State::Unknown),
+        (504, Some("1"), State::Unknown),
+    ];
+    for (status, retry_after, state) in cases {
+        let respond = move || {
+            let mut builder = Response::builder().status(status).header("WWW-Authenticate", "Bearer");
+            if let Some(seconds) = retry_after {
+                builder = builder.header("Retry-After", seconds);
+            }
+            builder.body(full("upstream")).unwrap()
+        };
+        let harness = Harness::new(Upstream::respond_with(respond)).await;
+        let first = harness.send(order("k")).await;
+        assert_eq!((first.status().as_u16(), first.body().as_ref()), (status, &b"upstream"[..]), "delivered unchanged");
+        assert_eq!((problem(&first), header_values(&first, "WWW-Authenticate")), (None, vec!["Bearer"]));
+        assert_eq!(header_values(&first, "Oncekey-Operation-Id"), [id("k").to_string()]);
+        assert_eq!(harness.state("k").await, Some(state), "{status} {retry_after:?}");
+        let retry = harness.send(order("k")).await;
+        let (runs, code) = match state {
+            State::Completed => (1, None),
+            State::Failed => (2, None),
+            _ => (1, Some("outcome-unknown")),
+        };
+        assert_eq!((harness.runs(), problem(&retry)), (runs, code), "{status} {retry_after:?}");
+        assert_eq!(replayed(&retry), state == State::Completed);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn route_overrides_status_classification() {
+    let setup = Setup::with_policy(|policy| {
+        policy.recording.retry_status = StatusSet::new(&[503, 201]);
+        policy.recording.unknown_status = StatusSet::new(&[500]);
+    });
+    let upstream = Upstream::new(|call_index| async move {
+        Ok(Response::builder().status([503, 201, 500][call_index]).body(full("")).unwrap())
+    });
+    let harness = setup.start(upstream).await;
+    // The 503 and the 201 allow a retry. The 500 leaves the outcome unknown, so the fourth request
+    // gets oncekey's own 504 without executing.
+    for status in [503, 201, 500, 504] {
+        assert_eq!(harness.send(order("k")).await.status(), status);
+    }
+    assert_eq!(harness.runs(), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn mismatch_is_rejected_in_every_state() {
+    let (gate, upstream) = gated(|call_index| match call_index {
+        0 => Err("reset".into()),
+        1 => Err(NotExecuted::because("refused").into()),
+        _ => Ok(created("")),
+    });
+    let harness = Harness::new(upstream).await;
+    for key in ["unknown", "failed", "completed"] {
+        gate.notify_one();
+        harness.send(order(key)).await;
+    }
+    let running = harness.spawn(order("processing"));
+    run_pending_tasks().await;
+    assert_eq!(harness.state("processing").await, Some(State::Processing));
+    for key in ["unknown", "failed", "completed", "processing"] {
+        let other = post(key).header("Content-Type", "application/json").body(full(r#"{"amount":1}"#)).unwrap();
+        let start = Instant::now();
+        assert_eq!(problem(&harness.send(other).await), Some("key-reused"), "{key}");
+        assert_eq!(start.elapsed(), Duration::ZERO, "a mismatch must not wait");
+    }
+    gate.notify_one();
+    assert_eq!(running.await.unwrap().status(), 201);
+    assert_eq!(harness.runs(), 4);
+}
+
+#[tokio::test(start_paused = true)]
+async fn disconnect_does_not_cancel_execution() {
+    let (gate, upstream) = gated(|_| Ok(created("done")));
+    let harness = Harness::new(upstream).await;
+    let client = harness.spawn(order("k"));
+    run_pending_tasks().await;
+    client.abort();
+    assert!(client.await.unwrap_err().is_cancelled());
+    gate.notify_one();
+    run_pending_tasks().await;
+    let retry = harness.send(order("k")).await;
+    assert_eq!((retry.body().as_ref(), replayed(&retry), harness.runs()), (&b"done"[..], true, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn unknown_outcome_is_settled_only_by_success_or_outcome_header() {
+    use State::{Completed, Failed, Unknown};
+
+    // `first` is the record's state if a first attempt gets this response. `retried` is its state if
+    // an earlier attempt had an unknown outcome. `None` means that the record is deleted.
+    for (status, headers, first, retried) in [
+        (201, &[][..], Some(Completed), Some(Completed)),
+        (307, &[("location", "/orders/")], None, Some(Unknown)),
+        (307, &[("location", "/orders/7")], Some(Completed), Some(Unknown)),
+        (308, &[], None, Some(Unknown)),
+        (401, &[], None, Some(Unknown)),
+        (403, &[], None, Some(Unknown)),
+        (409, &[], Some(Completed), Some(Unknown)),
+        (429, &[], Some(Failed), Some(Unknown)),
+        (500, &[], Some(Completed), Some(Unknown)),
+        (200, &[("content-type", "application/grpc"), ("grpc-status", "6")], Some(Completed), Some(Unknown)),
+        (402, &[("oncekey-outcome", "completed")], Some(Completed), Some(Completed)),
+        (500, &[("oncekey-outcome", "failed")], Some(Failed), Some(Failed)),
+        (422, &[("oncekey-outcome", "released")], None, None),
+    ] {
+        let setup = Setup::with_policy(|policy| {
+            policy.on_unknown = OnUnknown::Retry;
+            policy.recording.trust_outcome = true;
+        });
+        let upstream = Upstream::new(move |call_index| {
+            let response =
+                headers.iter().fold(Response::builder(), |builder, (name, value)| builder.header(*name, *value));
+            std::future::ready(if call_index == 0 {
+                Err("reset".into())
+            } else {
+                Ok(response.status(status).body(full("")).unwrap())
+            })
+        });
+        let harness = setup.start(upstream).await;
+        harness.send(order("retried")).await;
+        for (key, state) in [("first", first), ("retried", retried)] {
+            assert_eq!(harness.send(order(key)).await.status().as_u16(), status);
+            assert_eq!(harness.state(key).await, state, "{key} {status} {headers:?}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn waiters_keep_own_headers_and_share_only_identical_bodies() {
+    let (gate, upstream) = gated(|_| Ok(Response::builder().status(422).body(full("")).unwrap()));
+    let harness = Setup::with_route(orders().release_status(&[422])).start(upstream).await;
+    // The padding takes the bodies over 4 KiB, above which identical bodies share one buffer. All three
+    // have the same fingerprint, but only the first two have the same bytes.
+    let bodies = [8000, 8000, 8001].map(|width| format!("{:width$}", "{}"));
+    let mut calls = Vec::new();
+    for (index, body) in bodies.iter().enumerate() {
+        let mut request = order("k").map(|_| full(body.clone()));
+        request.headers_mut().insert("authorization", index.into());
+        calls.push(harness.spawn(request));
+        run_pending_tasks().await;
+    }
+    for call in calls {
+        gate.notify_one();
+        let response = call.await.unwrap();
+        assert_eq!((response.status().as_u16(), replayed(&response)), (422, false));
+    }
+    let requests = harness.requests.lock();
+    for (index, body) in bodies.iter().enumerate() {
+        assert_eq!(requests[index].headers()["authorization"], index.to_string());
+        assert_eq!(requests[index].body(), body);
+    }
+    assert_eq!(requests[0].body().as_ptr(), requests[1].body().as_ptr());
+}

@@ -1,0 +1,126 @@
+//! Runs random scenarios on real engines and stores, and checks the guarantees after every step.
+//!
+//! - `steps` generates the scenarios.
+//! - `cluster` runs them on two namespaces with two nodes each.
+//! - `network` connects the nodes to the store and the upstream, and injects faults.
+//! - `model` states the guarantees.
+//!
+//! A failure prints a shrunk scenario. The seed is fixed, so rerunning the test reproduces it. Set
+//! `PROPTEST_RNG_SEED` to explore other scenarios, and `PROPTEST_CASES` to change their number.
+
+mod cluster;
+#[expect(clippy::module_inception, reason = "holds the type of the same name")]
+mod model;
+mod network;
+mod steps;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use oncekey_core::Namespace;
+use oncekey_postgres::{PostgresOptions, PostgresStore};
+use oncekey_redis::{RedisOptions, RedisStore};
+use oncekey_sqlite::{SqliteOptions, SqliteStore};
+use oncekey_store::{ManualClock, StoreHandle};
+use oncekey_testkit::shared::{POSTGRES_15, REDIS_7, key_prefix};
+use oncekey_testkit::{TEST_TIMEOUT, by_tier, scratch_dir};
+use proptest::test_runner::{Config, RngSeed, TestError, TestRunner, contextualize_config};
+use proptest_state_machine::ReferenceStateMachine as _;
+
+use crate::model::cluster::{Backend, Cluster, Encryption};
+use crate::model::steps::Scenario;
+
+const STEPS_PER_SCENARIO: usize = 100;
+
+/// Runs random scenarios on the store that `open` connects to, and panics if one violates a guarantee.
+///
+/// In the full tier, a store's two tests run 100,000 steps together.
+fn check(seed: u64, encryption: Encryption, open: impl AsyncFn(Namespace, Arc<ManualClock>) -> StoreHandle) {
+    let backend = Backend::open(open);
+    let mut runner = TestRunner::new(contextualize_config(Config {
+        cases: by_tier(5, 500),
+        rng_seed: RngSeed::Fixed(seed),
+        failure_persistence: None,
+        max_shrink_iters: 2000,
+        max_shrink_time: 30_000,
+        ..Config::default()
+    }));
+    let result = runner.run(&Scenario::sequential_strategy(STEPS_PER_SCENARIO), |(_, steps, steps_seen)| {
+        let mut cluster = Cluster::start(&backend, encryption);
+        for step in steps {
+            // Shrinking starts by removing the steps after the one that failed.
+            if let Some(steps_seen) = &steps_seen {
+                steps_seen.fetch_add(1, Ordering::SeqCst);
+            }
+            cluster.run(step);
+        }
+        cluster.finish();
+        Ok(())
+    });
+    if let Err(TestError::Fail(reason, (_, steps, _))) = &result {
+        let steps: Vec<_> = steps.iter().map(|step| format!("{step:?}")).collect();
+        panic!("shrunk scenario:\n{}\nviolation: {reason}", steps.join("\n"));
+    }
+    result.expect("generate scenarios");
+}
+
+fn check_sqlite(seed: u64, encryption: Encryption) {
+    let directory = scratch_dir().expect("create directory");
+    let options = SqliteOptions::new(directory.path().join("oncekey.db"));
+    oncekey_sqlite::migrate(&options).expect("migrate");
+    check(seed, encryption, async |namespace, clock| {
+        SqliteStore::open(options.clone().with_namespace(namespace), clock).expect("open store").into()
+    });
+}
+
+fn check_postgres(seed: u64, encryption: Encryption) {
+    let server = &*POSTGRES_15;
+    let runtime = tokio::runtime::Runtime::new().expect("start runtime");
+    let url = server.url(&runtime.block_on(server.database()).expect("create database"));
+    let options = PostgresOptions::from_url(&url).expect("valid URL").with_timeout(TEST_TIMEOUT);
+    runtime.block_on(oncekey_postgres::migrate(&options)).expect("migrate");
+    check(seed, encryption, async |namespace, clock| {
+        let options = options.clone().with_namespace(namespace).with_clock(clock);
+        PostgresStore::open(options).await.expect("open store").into()
+    });
+}
+
+fn check_redis(seed: u64, encryption: Encryption) {
+    let options = RedisOptions::from_url(&REDIS_7.url()).expect("valid URL");
+    let options = options.with_subprefix(&key_prefix()).with_timeout(TEST_TIMEOUT);
+    check(seed, encryption, async |namespace, clock| {
+        let options = options.clone().with_namespace(namespace).with_clock(clock);
+        oncekey_redis::migrate(options.clone()).await.expect("migrate");
+        RedisStore::open(options).await.expect("open store").into()
+    });
+}
+
+#[test]
+fn guarantees_hold_on_sqlite() {
+    check_sqlite(1, Encryption::Off);
+}
+
+#[test]
+fn guarantees_hold_on_encrypted_sqlite() {
+    check_sqlite(2, Encryption::On);
+}
+
+#[test]
+fn guarantees_hold_on_postgres() {
+    check_postgres(3, Encryption::Off);
+}
+
+#[test]
+fn guarantees_hold_on_encrypted_postgres() {
+    check_postgres(4, Encryption::On);
+}
+
+#[test]
+fn guarantees_hold_on_redis() {
+    check_redis(5, Encryption::Off);
+}
+
+#[test]
+fn guarantees_hold_on_encrypted_redis() {
+    check_redis(6, Encryption::On);
+}

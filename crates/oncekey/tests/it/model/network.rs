@@ -1,0 +1,351 @@
+//! Everything outside a node: its connection to the store, and the upstream.
+//!
+//! A node never performs I/O. It leaves each store call in the [`Network`], and the cluster runs the
+//! calls one at a time. Their order therefore depends only on the scenario.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures_util::future::BoxFuture;
+use http::StatusCode;
+use oncekey::engine::{Attempt, ExecutionResult, NotExecuted};
+use oncekey_core::policy::ResponseClass;
+use oncekey_core::{Cause, Event, Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_store::{
+    Claim, ClaimResult, Clock as _, Guarantee, ManualClock, OperationQueue, Outcome, QueuedRequest, RecordSnapshot,
+    ReservedOperation, Resolution, ResolveResult, RetrySchedule, Store, StoreError, StoreHandle, SweepStats,
+    WriteResult,
+};
+use parking_lot::Mutex;
+use tokio::sync::oneshot;
+
+use crate::model::model::{CheckResult, KeyModel, Request};
+use crate::model::steps::{Fault, Key, ScheduledFault, Upstream};
+
+/// A claim that arrives later than this may be past its deadline, so it counts as lost.
+const MAX_CLAIM_DELAY: Duration = Duration::from_mins(10);
+
+pub(crate) type SharedNetwork = Arc<Mutex<Network>>;
+
+pub(crate) struct Network {
+    clock: Arc<ManualClock>,
+    /// Store calls to run next.
+    pub(crate) ready: VecDeque<BoxFuture<'static, ()>>,
+    /// Store calls and replies that a fault has delayed.
+    pub(crate) delayed: VecDeque<BoxFuture<'static, ()>>,
+    /// Dropping a sender releases an upstream response.
+    pub(crate) held_responses: VecDeque<oneshot::Sender<()>>,
+    pub(crate) fault: Option<ScheduledFault>,
+    pub(crate) upstream: Upstream,
+    pub(crate) slow: bool,
+    pub(crate) crashed: Vec<OwnerId>,
+    pub(crate) models: BTreeMap<Key, KeyModel>,
+    /// The keys whose records must be checked after this step.
+    pub(crate) changed: BTreeSet<Key>,
+    /// The violated guarantees, which fail the test at the end of the step. Panicking on the spot would
+    /// not work, because the engine catches panics in handlers.
+    pub(crate) violations: Vec<String>,
+}
+
+impl Network {
+    pub(crate) fn new(clock: Arc<ManualClock>) -> Self {
+        Self {
+            clock,
+            ready: VecDeque::new(),
+            delayed: VecDeque::new(),
+            held_responses: VecDeque::new(),
+            fault: None,
+            upstream: Upstream::Created,
+            slow: false,
+            crashed: Vec::new(),
+            models: Key::all().map(|key| (key, KeyModel::default())).collect(),
+            changed: BTreeSet::new(),
+            violations: Vec::new(),
+        }
+    }
+
+    /// Returns a key's model and schedules a check of its record.
+    pub(crate) fn model_for_update(&mut self, key: Key) -> &mut KeyModel {
+        self.changed.insert(key);
+        self.models.entry(key).or_default()
+    }
+
+    pub(crate) fn check(&mut self, key: Key, check: impl FnOnce(&mut KeyModel, Timestamp) -> CheckResult) {
+        if let Err(violation) = check(self.models.entry(key).or_default(), self.clock.now()) {
+            self.violations.push(format!("{violation}: {key:?}"));
+        }
+    }
+
+    fn next_fault(&mut self) -> Option<Fault> {
+        let ScheduledFault { fault, after_calls } = self.fault.take()?;
+        if after_calls > 0 {
+            self.fault = Some(ScheduledFault { fault, after_calls: after_calls - 1 });
+            return None;
+        }
+        if fault == Fault::Abandoned {
+            // Refuse the node's retry too, so that it gives up on a write that will still arrive.
+            self.fault = Some(ScheduledFault { fault: Fault::Refused, after_calls: 0 });
+        }
+        Some(fault)
+    }
+}
+
+pub(crate) fn key_of(id: RecordId) -> Key {
+    static KEYS: LazyLock<BTreeMap<RecordId, Key>> =
+        LazyLock::new(|| Key::all().map(|key| (key.identity().id(), key)).collect());
+    KEYS[&id]
+}
+
+/// Sends a request to the upstream.
+pub(crate) async fn execute(network: SharedNetwork, request: Request, attempt: Attempt) -> ExecutionResult<()> {
+    if let Err(error) = attempt.begin().await {
+        return ExecutionResult::NotExecuted(error);
+    }
+    let (release, released) = oneshot::channel();
+    let result = {
+        let mut network = network.lock();
+        let upstream = network.upstream;
+        let model = network.model_for_update(request.key);
+        let mut respond = |status: StatusCode, class| ExecutionResult::Responded {
+            original: (),
+            response: model.new_response(request.key, Some(request.body), status),
+            class,
+            conclusive: status.is_success(),
+        };
+        let result = match upstream {
+            Upstream::Created => respond(StatusCode::CREATED, ResponseClass::Completed),
+            Upstream::Unauthorized => respond(StatusCode::UNAUTHORIZED, ResponseClass::Released),
+            Upstream::Throttles => respond(StatusCode::TOO_MANY_REQUESTS, ResponseClass::Failed),
+            Upstream::Disconnects => ExecutionResult::Ambiguous(Cause::ConnectionLost, String::new()),
+            Upstream::Unreachable => return ExecutionResult::NotExecuted(NotExecuted::because("refused")),
+        };
+        network.check(request.key, |model, now| model.on_sent(&request, attempt.number, upstream, now));
+        if !network.slow {
+            return result;
+        }
+        network.held_responses.push_back(release);
+        result
+    };
+    let _ = released.await;
+    result
+}
+
+/// A node's connection to the store. It reports acknowledged writes to the model.
+pub(crate) struct Connection {
+    namespace: Namespace,
+    network: SharedNetwork,
+    /// Replaced when the encryption keys change.
+    pub(crate) store: Mutex<StoreHandle>,
+    /// Workers see an empty queue unless a step sets this.
+    pub(crate) may_reserve: Mutex<bool>,
+    last_heartbeat: Mutex<Option<Timestamp>>,
+}
+
+impl Connection {
+    pub(crate) fn new(store: StoreHandle, network: SharedNetwork) -> Self {
+        Self {
+            namespace: store.namespace().clone(),
+            network,
+            store: Mutex::new(store),
+            may_reserve: Mutex::new(false),
+            last_heartbeat: Mutex::new(None),
+        }
+    }
+
+    fn next_fault(&self) -> Option<Fault> {
+        self.network.lock().next_fault()
+    }
+
+    fn now(&self) -> Timestamp {
+        self.network.lock().clock.now()
+    }
+
+    /// Queues a store call for the cluster to run, and returns the result that the node sees under
+    /// `fault`.
+    async fn send<T, F>(
+        &self,
+        fault: Option<Fault>,
+        call: impl FnOnce(StoreHandle, SharedNetwork) -> F,
+    ) -> Result<T, StoreError>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T, StoreError>> + Send + 'static,
+    {
+        let call = call(self.store.lock().clone(), Arc::clone(&self.network));
+        let network = Arc::clone(&self.network);
+        let (sender, reply) = oneshot::channel();
+        let task = Box::pin(async move {
+            let result = call.await;
+            if let Some(error) = result.as_ref().err().filter(|error| !error.is_record_missing()) {
+                network.lock().violations.push(format!("the store failed: {error}"));
+            }
+            let send_reply = async move { drop(sender.send(result)) };
+            if fault == Some(Fault::ReplyDelayed) {
+                network.lock().delayed.push_back(Box::pin(send_reply));
+            } else {
+                send_reply.await;
+            }
+        });
+        match fault {
+            Some(Fault::Refused) => return Err(StoreError::NotApplied("refused".into())),
+            Some(Fault::Delayed | Fault::Overtaken | Fault::Abandoned) => self.network.lock().delayed.push_back(task),
+            Some(Fault::ReplyLost | Fault::ReplyDelayed) | None => self.network.lock().ready.push_back(task),
+        }
+        if matches!(fault, Some(Fault::ReplyLost | Fault::Overtaken | Fault::Abandoned)) {
+            return Err(StoreError::MayHaveBeenApplied("connection lost".into()));
+        }
+        reply.await.expect("the network outlives the nodes")
+    }
+}
+
+#[async_trait]
+impl Store for Connection {
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+        let (key, token, owner) = (key_of(claim.identity.id()), claim.token, claim.owner);
+        let sent_at = self.now();
+        self.send(self.next_fault(), |store, network| async move {
+            let result = store.claim(claim).await?;
+            if let ClaimResult::Granted { now, .. } = result {
+                let mut network = network.lock();
+                let is_lost = network.crashed.contains(&owner) || now.since(sent_at) > MAX_CLAIM_DELAY;
+                network.model_for_update(key).on_claimed(token, owner);
+                network.model_for_update(key).on_owners_lost(|_| is_lost);
+            }
+            Ok(result)
+        })
+        .await
+    }
+
+    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        self.send(self.next_fault(), |store, network| async move {
+            let result = store.record_outcome(id, token, outcome.clone()).await?;
+            if let WriteResult::Written { .. } = result {
+                let mut network = network.lock();
+                network.model_for_update(key_of(id)).on_claim_ended(token);
+                if let (Event::Complete, Some(response)) = (outcome.event, &outcome.response) {
+                    network.check(key_of(id), |model, now| model.on_completed(response, now));
+                }
+            }
+            Ok(result)
+        })
+        .await
+    }
+
+    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+        self.send(self.next_fault(), |store, _| async move { store.get(id).await }).await
+    }
+
+    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        let ids = ids.to_vec();
+        self.send(None, |store, _| async move { store.get_metadata(&ids).await }).await
+    }
+
+    /// Skips heartbeats while the store's clock stands still, because they are slow on Redis.
+    async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
+        let now = self.now();
+        let previous = self.last_heartbeat.lock().replace(now);
+        if previous.is_some_and(|previous| now.since(previous) < Duration::from_secs(1)) {
+            return Ok(now);
+        }
+        self.send(None, |store, _| async move { store.heartbeat(owner, lease).await }).await
+    }
+
+    /// Does nothing, because sweeping is a step of its own.
+    async fn sweep(&self, _: Timestamp, _: u32) -> Result<SweepStats, StoreError> {
+        Ok(SweepStats::default())
+    }
+
+    async fn add_replays(&self, _: &[(RecordId, u32)]) -> Result<(), StoreError> {
+        Ok(())
+    }
+
+    async fn release_lease(&self, _: OwnerId) -> Result<(), StoreError> {
+        unreachable!("nodes crash instead of shutting down")
+    }
+
+    async fn resolve(&self, _: RecordId, _: Resolution) -> Result<ResolveResult, StoreError> {
+        unreachable!("only operators resolve records")
+    }
+
+    async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        unreachable!("no level is required")
+    }
+
+    fn namespace(&self) -> &Namespace {
+        &self.namespace
+    }
+
+    fn describe(&self) -> String {
+        self.store.lock().describe()
+    }
+
+    fn into_handle(self: Arc<Self>) -> StoreHandle {
+        StoreHandle::minimal(self.clone()).with_queue(self)
+    }
+}
+
+#[async_trait]
+impl OperationQueue for Connection {
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        let (key, retries_unknown) = (key_of(claim.identity.id()), claim.cause.is_some());
+        self.send(self.next_fault(), |store, network| async move {
+            let is_confirmation = claim.must_exist;
+            let result = store.queue()?.enqueue(claim, request.clone()).await?;
+            // A confirmation only asks whether an earlier enqueue arrived, and stores nothing. Any
+            // other granted call queues a request. That includes a delayed write that arrives after a
+            // purge, which the store cannot tell from a client's retry.
+            if !is_confirmation && matches!(result, ClaimResult::Granted { .. }) {
+                network.lock().model_for_update(key).on_enqueued(request, retries_unknown);
+            }
+            Ok(result)
+        })
+        .await
+    }
+
+    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        if !std::mem::take(&mut *self.may_reserve.lock()) {
+            return Ok(Vec::new());
+        }
+        self.send(self.next_fault(), |store, network| async move {
+            let reserved = store.queue()?.reserve_due(limit, reserve_for).await?;
+            if reserved.iter().any(|operation| operation.snapshot.record.identity.namespace() != store.namespace()) {
+                network.lock().violations.push("a worker reserved an operation of another namespace".to_owned());
+            }
+            Ok(reserved)
+        })
+        .await
+    }
+
+    async fn reserve_except(&self, _: &Scope, _: u32, _: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
+        Ok(Vec::new())
+    }
+
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.send(self.next_fault(), |store, network| async move {
+            let is_queued = store.queue()?.reschedule(id, token, schedule).await?;
+            if is_queued {
+                network.lock().model_for_update(key_of(id)).on_requeued(token);
+            }
+            Ok(is_queued)
+        })
+        .await
+    }
+
+    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        self.send(self.next_fault(), |store, network| async move {
+            network.lock().changed.insert(key_of(id));
+            store.queue()?.discard(id, queue_token).await
+        })
+        .await
+    }
+
+    async fn queued_bytes(&self, _: Option<&Scope>) -> Result<u64, StoreError> {
+        Ok(0)
+    }
+
+    async fn load_request(&self, _: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
+        unreachable!("nodes never load a request")
+    }
+}

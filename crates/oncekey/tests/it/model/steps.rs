@@ -1,0 +1,240 @@
+//! The steps of a scenario, and the state machine that generates them.
+
+use oncekey_core::{Identity, Namespace};
+use oncekey_testkit::store::samples;
+use proptest::prelude::*;
+use proptest::sample::select;
+use proptest_state_machine::ReferenceStateMachine;
+
+pub(crate) const NAMESPACES: [&str; 2] = ["default", "staging"];
+
+pub(crate) fn namespace(index: usize) -> Namespace {
+    NAMESPACES[index].parse().expect("valid namespace")
+}
+
+/// Identifies an operation. There are only eight, so that steps often act on the same one.
+/// Every namespace and scope uses the same two key strings, which tests their isolation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Key {
+    /// An index into [`NAMESPACES`].
+    pub(crate) namespace: usize,
+    pub(crate) scope: &'static str,
+    /// Whether the key's route has `on_unknown = "retry"` instead of `"hold"`.
+    pub(crate) retries_unknown: bool,
+}
+
+impl Key {
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
+        let mut keys = Vec::new();
+        for namespace in 0..NAMESPACES.len() {
+            for scope in ["alice", "bob"] {
+                keys.extend([false, true].map(|retries_unknown| Self { namespace, scope, retries_unknown }));
+            }
+        }
+        keys.into_iter()
+    }
+
+    pub(crate) fn identity(self) -> Identity {
+        let key = if self.retries_unknown { "retry" } else { "hold" };
+        samples::identity(self.scope, key).with_namespace(namespace(self.namespace))
+    }
+}
+
+/// An action on `key`, or on its namespace, through one of that namespace's two nodes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Step {
+    pub(crate) key: Key,
+    pub(crate) node: usize,
+    pub(crate) action: Action,
+    /// How the upstream treats the requests that reach it during this step.
+    pub(crate) upstream: Upstream,
+    /// Whether the upstream holds its responses to those requests until [`Action::Respond`].
+    pub(crate) slow: bool,
+    pub(crate) fault: Option<ScheduledFault>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ScheduledFault {
+    pub(crate) fault: Fault,
+    /// The number of store calls that succeed before the fault is injected.
+    pub(crate) after_calls: u8,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Action {
+    Request,
+    /// Reuses the key with another body.
+    RequestOtherBody,
+    /// Sends two requests to each node at once.
+    Duplicates,
+    Enqueue,
+    /// Lets the node's workers poll the queue once.
+    Work,
+    /// Releases a held upstream response.
+    Respond(Pick),
+    /// Releases a delayed store call or reply.
+    Deliver(Pick),
+    /// Kills and restarts the node. Its delayed store calls still arrive.
+    Crash,
+    Wait(Until),
+    Sweep,
+    Purge,
+    PurgeScope,
+    PurgeAll,
+    ResolveCompleted,
+    ResolveFailed,
+    /// Tries to read, resolve and purge the record from the other namespace.
+    AccessFromOtherNamespace,
+    /// Enables encryption or rotates the key. The old keys stay in the list.
+    RotateKey,
+}
+
+/// Selects which held response or delayed call to release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Pick {
+    Oldest,
+    Newest,
+}
+
+/// How far [`Action::Wait`] advances the clocks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Until {
+    /// Store calls time out, and retries become due. Leases are renewed in time.
+    Timeouts,
+    /// All nodes pause for longer than their leases and reservations.
+    LeasesExpire,
+    /// Settled records expire. Unknown ones need two such waits.
+    RecordsExpire,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Upstream {
+    /// Takes effect and responds with 201.
+    Created,
+    /// Takes effect and drops the connection.
+    Disconnects,
+    /// Responds with 401, which releases the key.
+    Unauthorized,
+    /// Responds with 429, which allows a retry.
+    Throttles,
+    Unreachable,
+}
+
+/// A failure of one call from a node to the store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fault {
+    /// The call fails and is not applied.
+    Refused,
+    /// The call is applied, but the node gets an error.
+    ReplyLost,
+    /// The call is applied, and its reply is delayed.
+    ReplyDelayed,
+    /// The call is delayed while the node waits.
+    Delayed,
+    /// The node gets an error, and the call is delayed, so that later calls overtake it.
+    Overtaken,
+    /// Like `Overtaken`, but the node's next call is refused, so that it gives up a claim.
+    Abandoned,
+}
+
+/// What the steps so far have probably left pending. Most bugs need several steps on one key, so
+/// the next step prefers to continue that work.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Scenario {
+    key: Key,
+    has_queued: bool,
+    has_slow_response: bool,
+    has_delayed_call: bool,
+}
+
+impl ReferenceStateMachine for Scenario {
+    type State = Self;
+    type Transition = Step;
+
+    fn init_state() -> BoxedStrategy<Self> {
+        let start = |key| Self { key, has_queued: false, has_slow_response: false, has_delayed_call: false };
+        select(Key::all().collect::<Vec<_>>()).prop_map(start).boxed()
+    }
+
+    fn transitions(state: &Self) -> BoxedStrategy<Step> {
+        // All numbers below are relative weights.
+        let prefer = |is_pending| if is_pending { 12 } else { 1 };
+        let action = weighted([
+            (20, Action::Request),
+            (3, Action::RequestOtherBody),
+            (4, Action::Duplicates),
+            (20, Action::Enqueue),
+            (4 * prefer(state.has_queued), Action::Work),
+            (prefer(state.has_slow_response), Action::Respond(Pick::Oldest)),
+            (2, Action::Respond(Pick::Newest)),
+            (prefer(state.has_delayed_call), Action::Deliver(Pick::Oldest)),
+            (2, Action::Deliver(Pick::Newest)),
+            (2, Action::Crash),
+            (2, Action::Wait(Until::Timeouts)),
+            (2, Action::Wait(Until::LeasesExpire)),
+            (1, Action::Wait(Until::RecordsExpire)),
+            (1, Action::Sweep),
+            (20, Action::Purge),
+            (1, Action::PurgeScope),
+            (1, Action::PurgeAll),
+            (3, Action::ResolveCompleted),
+            (4, Action::ResolveFailed),
+            (2, Action::AccessFromOtherNamespace),
+            (1, Action::RotateKey),
+        ]);
+        let key = weighted([(40, state.key)].into_iter().chain(Key::all().map(|key| (1, key))));
+        let upstream = weighted([
+            (2, Upstream::Created),
+            (2, Upstream::Disconnects),
+            (1, Upstream::Unauthorized),
+            (1, Upstream::Throttles),
+            (1, Upstream::Unreachable),
+        ]);
+        let fault = weighted([
+            (10, None),
+            (1, Some(Fault::Refused)),
+            (1, Some(Fault::ReplyLost)),
+            (2, Some(Fault::ReplyDelayed)),
+            (2, Some(Fault::Delayed)),
+            (1, Some(Fault::Overtaken)),
+            (1, Some(Fault::Abandoned)),
+        ]);
+        (key, 0..2_usize, action, upstream, proptest::bool::weighted(0.2), fault, 0..3_u8)
+            .prop_map(|(key, node, action, upstream, slow, fault, after_calls)| Step {
+                key,
+                node,
+                action,
+                upstream,
+                slow,
+                fault: fault.map(|fault| ScheduledFault { fault, after_calls }),
+            })
+            .boxed()
+    }
+
+    fn apply(mut state: Self, step: &Step) -> Self {
+        state.key = step.key;
+        match step.action {
+            Action::Request | Action::RequestOtherBody | Action::Duplicates | Action::Enqueue | Action::Work => {
+                match step.action {
+                    Action::Enqueue => state.has_queued = true,
+                    Action::Work => state.has_queued = false,
+                    _ => {}
+                }
+                state.has_slow_response |= step.slow;
+                state.has_delayed_call |= step.fault.is_some();
+            }
+            Action::Respond(_) => state.has_slow_response = false,
+            Action::Deliver(_) => state.has_delayed_call = false,
+            _ => {}
+        }
+        state
+    }
+}
+
+/// Chooses a value by weight, and shrinks towards the first one.
+fn weighted<T>(choices: impl IntoIterator<Item = (usize, T)>) -> impl Strategy<Value = T>
+where
+    T: Copy + std::fmt::Debug + 'static,
+{
+    select(choices.into_iter().flat_map(|(weight, value)| std::iter::repeat_n(value, weight)).collect::<Vec<_>>())
+}

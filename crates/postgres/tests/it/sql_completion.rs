@@ -1,0 +1,276 @@
+//! The `oncekey.complete` function, and how the store treats the rows that it locks.
+//!
+//! On a transactional gateway route, the application receives the claim in a header and passes it to
+//! this SQL function, which records the response in the application's own transaction. Here `db`
+//! plays the application, and `store` plays the gateway.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::{HeaderMap, HeaderName, HeaderValue};
+use oncekey_core::policy::RecordingPolicy;
+use oncekey_core::response::strip_reserved;
+use oncekey_core::{Event, OwnerId, RecordedResponse, State, claim_header};
+use oncekey_postgres::PostgresStore;
+use oncekey_store::{
+    Claim, OperationQueue, Outcome, PurgeResult, QueuedRequest, RetrySchedule, Store, StoreAdmin, StoreError,
+    SystemClock,
+};
+use oncekey_testkit::TEST_TIMEOUT;
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::store::{existing_record, fenced, granted, samples, written};
+
+use crate::fixture::{SqlClient, StoreExt, Target, migrated, open_with_lock_timeout, retry_of};
+
+// The SQLSTATE codes with which a call to `oncekey.complete` can fail.
+const STALE_CLAIM: &str = "55000";
+const SERIALIZATION_FAILURE: &str = "40001";
+const INVALID_PARAMETER_VALUE: &str = "22023";
+const INVALID_TRANSACTION_STATE: &str = "25000";
+const INSUFFICIENT_PRIVILEGE: &str = "42501";
+
+const SCHEDULE: RetrySchedule = RetrySchedule { delay: Duration::ZERO, attempts: 1 };
+
+/// Opens the store and a connection that plays the application. The lock timeout is very long, so a
+/// store write that wrongly waits for a lock fails the test instead of timing out unnoticed.
+async fn connect(url: &str) -> (PostgresStore, SqlClient) {
+    (open_with_lock_timeout(url, Arc::new(SystemClock), 10 * TEST_TIMEOUT).await, SqlClient::connect_to(url).await)
+}
+
+async fn setup(target: Target) -> (PostgresStore, SqlClient) {
+    connect(&target.url(&migrated(target.server()).await)).await
+}
+
+/// Grants a transactional claim. Its owner has no lease, so another claim can replace it at once.
+async fn grant_transactional(store: &PostgresStore, key: &str) -> Claim {
+    let claim = Claim { transactional: true, ..samples::claim_for(key) };
+    granted(&store.claim(claim.clone()).await);
+    claim
+}
+
+fn policy() -> RecordingPolicy {
+    RecordingPolicy { max_response: 8, drop_headers: vec![HeaderName::from_static("x-secret")], ..Default::default() }
+}
+
+/// Returns the claim's header value as an SQL literal.
+fn claim_literal(claim: &Claim) -> String {
+    format!("'{}'", claim_header::encode(claim.identity.id(), claim.token, &policy()).to_str().expect("ASCII"))
+}
+
+/// Calls `oncekey.complete` and returns the SQLSTATE if it fails. The arguments are the claim, status,
+/// headers and body, and optionally whether to allow a transaction that has written nothing.
+async fn call(db: &SqlClient, arguments: &str) -> Result<(), String> {
+    let result = db.client.batch_execute(&format!("SELECT oncekey.complete({arguments})")).await;
+    result.map_err(|error| error.code().expect("server error").code().to_owned())
+}
+
+async fn complete(db: &SqlClient, claim: &Claim) -> Result<(), String> {
+    call(db, &format!(r#"{}, 201, '{{"Content-Type": "text/plain"}}', 'order', true"#, claim_literal(claim))).await
+}
+
+#[tokio::test]
+async fn either_the_application_or_the_gateway_ends_an_attempt() {
+    let (store, db) = setup(Target::Postgres18).await;
+    let release = Outcome { event: Event::Release, response: None };
+    for isolation in ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"] {
+        // `SELECT 1` takes the transaction's snapshot before the gateway writes.
+        let begin = format!("BEGIN ISOLATION LEVEL {isolation}; SELECT 1");
+        for outcome in [samples::completed("other"), samples::failed(), samples::unknown(), release.clone()] {
+            let key = format!("{isolation}-{:?}", outcome.event).replace(' ', "-");
+            // The application finishes first, so the gateway's outcome is rejected.
+            let committed = grant_transactional(&store, &key).await;
+            db.execute(&begin).await;
+            complete(&db, &committed).await.unwrap();
+            db.execute("COMMIT").await;
+            let found = fenced(store.finish(&committed, outcome.clone()).await).expect("record");
+            assert_eq!(found.response, Some(samples::response("order")));
+            assert_eq!(complete(&db, &committed).await.unwrap_err(), STALE_CLAIM);
+
+            // The gateway finishes first, so the application's call fails.
+            let late = grant_transactional(&store, &format!("late-{key}")).await;
+            db.execute(&begin).await;
+            written(&store.finish(&late, outcome).await);
+            let code = complete(&db, &late).await.unwrap_err();
+            assert!(code == STALE_CLAIM || code == SERIALIZATION_FAILURE, "{code}");
+            db.execute("ROLLBACK").await;
+            fenced(store.finish(&late, samples::completed("late")).await);
+        }
+    }
+}
+
+#[tokio::test]
+async fn only_a_running_transactional_attempt_can_complete() {
+    let (store, db) = setup(Target::Postgres15).await;
+    // A sweep marks this attempt failed when its deadline passes.
+    let swept = grant_transactional(&store, "swept").await;
+    let stats = store.sweep(store.snapshot(&swept).await.record.times.deadline, 10).await.unwrap();
+    assert_eq!((stats.marked_unknown, store.snapshot(&swept).await.record.state), (0, State::Failed));
+
+    // A retry replaces this attempt.
+    let replaced = grant_transactional(&store, "replaced").await;
+    granted(&store.claim(Claim { transactional: true, ..retry_of(&replaced, State::Processing) }).await);
+
+    // A worker starts this attempt and then returns the operation to the queue.
+    let queued = Claim { owner: OwnerId::UNASSIGNED, ..samples::claim_for("queued") };
+    granted(&store.enqueue(queued.clone(), QueuedRequest("request".into())).await);
+    let requeued = Claim { transactional: true, ..retry_of(&queued, State::Processing) };
+    granted(&store.claim(requeued.clone()).await);
+    assert!(store.reschedule(requeued.identity.id(), requeued.token, SCHEDULE).await.unwrap());
+
+    // The last two cases are a claim that is not transactional and a claim that was never granted.
+    for claim in [swept, replaced, requeued, store.grant("ordinary").await, samples::claim_for("missing")] {
+        assert_eq!(complete(&db, &claim).await.unwrap_err(), STALE_CLAIM, "{}", claim.identity.key().as_str());
+    }
+}
+
+#[tokio::test]
+async fn invalid_calls_are_rejected() {
+    let (store, db) = setup(Target::Postgres15).await;
+    let claim = grant_transactional(&store, "k").await;
+    for arguments in [
+        "NULL, 201, '{}', '', true",
+        "'forged', 201, '{}', '', true",
+        "CLAIM, NULL, '{}', '', true",
+        "CLAIM, 199, '{}', '', true",
+        "CLAIM, 600, '{}', '', true",
+        "CLAIM, 201, NULL, '', true",
+        "CLAIM, 201, '[]', '', true",
+        r#"CLAIM, 201, '{"a b": "c"}', '', true"#,
+        r#"CLAIM, 201, '{"": "c"}', '', true"#,
+        r#"CLAIM, 201, '{"a": "b\nc: d"}', '', true"#,
+        r#"CLAIM, 201, '{"a": null}', '', true"#,
+        r#"CLAIM, 201, '{"a": ["b", 1]}', '', true"#,
+        "CLAIM, 201, jsonb_build_object('a', repeat('b', 65536)), '', true",
+        "CLAIM, 201, '{}', NULL, true",
+        "CLAIM, 201, '{}', 'too large', true",
+        "CLAIM, 201, '{}', '', NULL",
+    ] {
+        assert_eq!(
+            call(&db, &arguments.replace("CLAIM", &claim_literal(&claim))).await.unwrap_err(),
+            INVALID_PARAMETER_VALUE,
+            "{arguments}"
+        );
+    }
+    // The claim contains `max_response`. Raising it from 8 to 9 bytes invalidates the claim's hash.
+    let altered = claim_literal(&claim).replace(":8:", ":9:");
+    assert_eq!(call(&db, &format!("{altered}, 201, '{{}}', 'too large', true")).await.unwrap_err(), STALE_CLAIM);
+
+    // Without the last argument, the call must follow a write in the same transaction.
+    let arguments = format!("{}, 201, '{{}}', ''", claim_literal(&claim));
+    db.execute("CREATE TABLE orders (); INSERT INTO orders DEFAULT VALUES").await;
+    assert_eq!(call(&db, &arguments).await.unwrap_err(), INVALID_TRANSACTION_STATE, "autocommit");
+    db.execute("BEGIN; INSERT INTO orders DEFAULT VALUES").await;
+    call(&db, &arguments).await.unwrap();
+}
+
+#[tokio::test]
+async fn text_completes_the_claim_and_release_leaves_it_to_the_gateway() {
+    let (store, db) = setup(Target::Postgres15).await;
+    let claim = grant_transactional(&store, "k").await;
+    let literal = claim_literal(&claim);
+    assert_eq!(db.count(&format!("SELECT count(*) WHERE NOT oncekey.release({literal})")).await, 1);
+    let headers = r#"{"Content-Type": "text/plain"}"#;
+    db.execute(&format!(r"SELECT oncekey.complete_text({literal}, 201, '{headers}', 'é\x00', true)")).await;
+    assert_eq!(store.snapshot(&claim).await.response, Some(samples::response(r"é\x00")));
+}
+
+#[tokio::test]
+async fn headers_are_filtered_like_those_of_a_live_response() {
+    let (store, db) = setup(Target::Postgres15).await;
+    let claim = grant_transactional(&store, "k").await;
+    let names = "Age Alt-Svc Authentication-Info Connection Content-Length Date Idempotent-Replayed Keep-Alive Location \
+        Oncekey-Claim Oncekey-Problem Proxy-Status Set-Cookie TE Trailer Transfer-Encoding Upgrade WWW-Authenticate X-Secret";
+    let object =
+        format!(r#"(SELECT jsonb_object_agg(name, '["2", "é"]'::jsonb) FROM string_to_table('{names}', ' ') AS name)"#);
+    call(&db, &format!(r"{}, 402, {object}, '\x00ff', true", claim_literal(&claim))).await.unwrap();
+
+    let mut headers = HeaderMap::new();
+    for (name, value) in names.split(' ').flat_map(|name| [(name, "2"), (name, "é")]) {
+        headers.append(name.parse::<HeaderName>().unwrap(), HeaderValue::from_bytes(value.as_bytes()).unwrap());
+    }
+    strip_reserved(&mut headers, &HeaderName::from_static("idempotency-key"));
+    let body = samples::with_body(vec![0, 255].into()).body.clone();
+    let expected = RecordedResponse::new(http::StatusCode::PAYMENT_REQUIRED, &headers, body, &policy());
+    assert_eq!(store.snapshot(&claim).await.response.as_deref(), Some(&expected));
+}
+
+/// Like [`setup`], but the application uses a role without privileges. Also returns the name of the database.
+async fn setup_unprivileged() -> (PostgresStore, SqlClient, String) {
+    let database = migrated(&POSTGRES_15).await;
+    let role = format!("{database}_shop");
+    let prepare = format!("CREATE ROLE {role}; GRANT USAGE ON SCHEMA oncekey TO {role}");
+    POSTGRES_15.execute(&database, &prepare).await.expect("role");
+    let (store, db) = connect(&POSTGRES_15.url(&database)).await;
+    // The caller's temporary table must not hide the real one from the function.
+    db.execute(&format!("SET ROLE {role}; SET synchronous_commit = off; CREATE TEMP TABLE idempotency_keys ()")).await;
+    (store, db, database)
+}
+
+/// Allows the role that [`setup_unprivileged`] created to call `oncekey.complete`.
+async fn allow_execute(database: &str) {
+    let statement = format!("GRANT EXECUTE ON FUNCTION oncekey.complete TO {database}_shop");
+    POSTGRES_15.execute(database, &statement).await.expect("grant");
+}
+
+#[tokio::test]
+async fn caller_needs_only_the_execute_privilege() {
+    let (store, db, database) = setup_unprivileged().await;
+    let claim = grant_transactional(&store, "k").await;
+    assert_eq!(complete(&db, &claim).await.unwrap_err(), INSUFFICIENT_PRIVILEGE);
+
+    allow_execute(&database).await;
+    complete(&db, &claim).await.unwrap();
+    assert_eq!(store.snapshot(&claim).await.record.state, State::Completed);
+}
+
+#[tokio::test]
+async fn caller_gets_safe_settings_for_one_transaction() {
+    let (store, db, database) = setup_unprivileged().await;
+    allow_execute(&database).await;
+    let claim = grant_transactional(&store, "k").await;
+    let safe_settings = "SELECT count(*) FROM pg_settings \
+        WHERE (name, setting) IN (('synchronous_commit', 'on'), ('idle_in_transaction_session_timeout', '30000'))";
+    db.execute("BEGIN").await;
+    complete(&db, &claim).await.unwrap();
+    assert_eq!(db.count(safe_settings).await, 2);
+    db.execute("COMMIT").await;
+    assert_eq!(db.count(safe_settings).await, 0);
+    assert_eq!(store.snapshot(&claim).await.record.state, State::Completed);
+}
+
+#[tokio::test]
+async fn no_write_waits_for_a_row_that_an_application_holds() {
+    for target in [Target::Postgres15, Target::Pooled] {
+        let (store, db) = setup(target).await;
+        let queued = Claim { owner: OwnerId::UNASSIGNED, ..samples::claim_for("queued") };
+        granted(&store.enqueue(queued.clone(), QueuedRequest("request".into())).await);
+        let dequeued = Claim { transactional: true, ..retry_of(&queued, State::Processing) };
+        granted(&store.claim(dequeued.clone()).await);
+
+        for held in [grant_transactional(&store, "held").await, dequeued.clone()] {
+            let id = held.identity.id();
+            db.execute("BEGIN").await;
+            complete(&db, &held).await.unwrap();
+            // New claims and takeovers see the existing record.
+            for claim in [samples::claim(&held.identity, samples::owner()), retry_of(&held, State::Processing)] {
+                assert_eq!(existing_record(store.claim(claim.clone()).await).record.token, held.token);
+                let claim = Claim { owner: OwnerId::UNASSIGNED, ..claim };
+                existing_record(store.enqueue(claim, QueuedRequest("request".into())).await);
+            }
+            // Writes that would end the attempt fail at once.
+            for outcome in [samples::failed(), Outcome { event: Event::Release, response: None }] {
+                assert!(matches!(store.finish(&held, outcome).await, Err(StoreError::NotApplied(_))));
+            }
+            if held.token == dequeued.token {
+                assert!(matches!(store.reschedule(id, held.token, SCHEDULE).await, Err(StoreError::NotApplied(_))));
+            }
+            // Replay counts, purges and sweeps skip the locked row.
+            store.add_replays(&[(id, 1)]).await.unwrap();
+            assert_eq!(store.purge(id).await.unwrap(), PurgeResult::Live);
+            store.sweep(store.snapshot(&held).await.record.times.deadline, 10).await.unwrap();
+            // If any call had waited, the idle timeout would have ended this transaction.
+            db.execute("COMMIT").await;
+            assert_eq!(store.snapshot(&held).await.response, Some(samples::response("order")));
+        }
+    }
+}

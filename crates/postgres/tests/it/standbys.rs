@@ -1,0 +1,247 @@
+//! Standbys, failover, and the effect of server settings on the guarantee level.
+//!
+//! Test servers run with `fsync` off unless a test enables it. The `control_` test shows that claims
+//! are lost without synchronous replication. `store.grant(key)` makes a claim that must be granted,
+//! and `store.finish` records its outcome (see `fixture.rs`).
+
+use std::cell::Cell;
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_core::{GuaranteeLevel, RecordId};
+use oncekey_postgres::PostgresStore;
+use oncekey_store::{Store, StoreError};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::store::samples::claim_for;
+use oncekey_testkit::store::{existing_record, granted, samples};
+use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT, wait_until};
+
+use crate::fixture::{StoreExt, clock, migrated, open, open_with_server_clock, options, run_blocking, start_server};
+
+#[tokio::test]
+async fn read_only_host_is_skipped() {
+    let replica = start_server(Release::V15, "default_transaction_read_only = on");
+    let database = migrated(&POSTGRES_15).await;
+    let both = format!("postgres://postgres@{},{}/{database}", replica.address(), POSTGRES_15.address());
+    let store = open(&both, clock()).await;
+    store.grant("k").await;
+
+    let error = PostgresStore::open(options(&replica.url("postgres"))).await.expect_err("rejected");
+    assert!(matches!(error, StoreError::NotApplied(_)), "a failover may be under way: {error:?}");
+}
+
+#[tokio::test]
+async fn guarantee_follows_server_settings() {
+    let server = start_server(Release::V15, "");
+    let database = migrated(&server).await;
+    let guarantee = async || {
+        let store = open_with_server_clock(&server.url(&database)).await;
+        store.guarantee().await.expect("guarantee")
+    };
+    let first = guarantee().await;
+    assert_eq!(first.level, GuaranteeLevel::BestEffort);
+    assert!(first.limits.len() == 1 && first.limits[0].contains("`fsync`"), "{first:?}");
+
+    server.execute(&database, "ALTER SYSTEM SET fsync = on").await.expect("command should succeed");
+    run_blocking(&server, PostgresServer::crash).await;
+    assert_eq!(guarantee().await.level, GuaranteeLevel::AtMostOnce);
+
+    let off = format!("ALTER DATABASE {database} SET synchronous_commit = off");
+    server.execute(&database, &off).await.expect("command should succeed");
+    let weak = guarantee().await;
+    assert_eq!(weak.level, GuaranteeLevel::BestEffort);
+    assert!(weak.limits[0].contains("`synchronous_commit` is off"), "{weak:?}");
+}
+
+/// A server whose commits can be made to wait for a nonexistent standby.
+struct Harness {
+    server: Arc<PostgresServer>,
+    database: String,
+    store: PostgresStore,
+}
+
+impl Harness {
+    async fn start() -> Self {
+        let server = start_server(Release::V15, "");
+        let database = migrated(&server).await;
+        let options = options(&server.url(&database)).with_clock(clock()).with_timeout(Duration::from_secs(2));
+        let store = PostgresStore::open(options).await.expect("opens");
+        Self { server, database, store }
+    }
+
+    async fn execute(&self, sql: &str) {
+        self.server.execute(&self.database, sql).await.expect(sql);
+    }
+
+    /// Makes commits wait for a standby that does not exist. The server applies the setting with a
+    /// delay, so this commits no-op updates until one blocks, and then cancels that one.
+    async fn require_standby(&self) {
+        self.execute("ALTER SYSTEM SET synchronous_standby_names = 'missing_standby'").await;
+        self.execute("SELECT pg_reload_conf()").await;
+        let is_applied = Cell::new(false);
+        let commits = async {
+            while !is_applied.get() {
+                self.execute("UPDATE oncekey.oncekey_schema SET version = version").await;
+            }
+        };
+        let observe = async {
+            self.on_blocked_commit("TRUE").await;
+            is_applied.set(true);
+            self.on_blocked_commit("pg_cancel_backend(pid)").await;
+        };
+        tokio::join!(commits, observe);
+    }
+
+    /// Waits until a commit blocks on its standby, then evaluates `action` for that backend.
+    /// `action` is an SQL expression that must be true.
+    async fn on_blocked_commit(&self, action: &str) {
+        let sql = format!(
+            "DO $$ BEGIN \
+                WHILE NOT EXISTS (SELECT FROM pg_stat_activity \
+                    WHERE CASE WHEN wait_event = 'SyncRep' THEN {action} ELSE FALSE END) LOOP \
+                    PERFORM pg_sleep(0.01); PERFORM pg_stat_clear_snapshot(); END LOOP; END $$"
+        );
+        tokio::time::timeout(TEST_TIMEOUT, self.execute(&sql)).await.expect("a commit waits");
+    }
+}
+
+/// Cancelling the wait for a standby leaves the claim committed but unreplicated. No retry may
+/// report it as granted until replication is confirmed.
+#[tokio::test]
+async fn unreplicated_claim_is_not_granted() {
+    let harness = Harness::start().await;
+    harness.require_standby().await;
+    let store = &harness.store;
+    let claim = claim_for("k");
+    let (result, ()) = tokio::join!(store.claim(claim.clone()), harness.on_blocked_commit("pg_cancel_backend(pid)"));
+    assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
+    let found = wait_until("the local commit", async || store.get(claim.identity.id()).await.expect("read")).await;
+    assert_eq!(found.record.token, claim.token, "a read alone would suggest that the claim was granted");
+    for _ in 0..2 {
+        let retry = store.claim(claim.clone()).await;
+        assert!(matches!(retry, Err(StoreError::MayHaveBeenApplied(_))), "{retry:?}");
+    }
+
+    harness.execute("ALTER SYSTEM RESET synchronous_standby_names").await;
+    harness.execute("SELECT pg_reload_conf()").await;
+    let confirmed = async || match store.claim(claim.clone()).await {
+        Err(StoreError::MayHaveBeenApplied(_)) => None,
+        result => Some(result),
+    };
+    granted(&wait_until("the claim to be confirmed", confirmed).await);
+}
+
+/// The store writes outcomes on a second connection while its first is blocked, here by the claim for
+/// `other`. A retry on that connection finds the outcome committed, but must not report success,
+/// because no standby has it.
+#[tokio::test]
+async fn unreplicated_outcome_is_not_acknowledged() {
+    let harness = Harness::start().await;
+    let store = &harness.store;
+    let [claim, other] = ["k", "other"].map(samples::claim_for);
+    granted(&store.claim(claim.clone()).await);
+    harness.require_standby().await;
+    let record = || store.finish(&claim, samples::completed("x"));
+    let (result, ()) = tokio::join!(record(), harness.on_blocked_commit("pg_cancel_backend(pid)"));
+    assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
+    let retry = async {
+        harness.on_blocked_commit("TRUE").await;
+        record().await
+    };
+    let (blocked, retry) = tokio::join!(store.claim(other), retry);
+    assert!(blocked.is_err(), "{blocked:?}");
+    assert!(matches!(retry, Err(StoreError::MayHaveBeenApplied(_))), "{retry:?}");
+}
+
+/// A server with a standby.
+struct Cluster {
+    primary: Arc<PostgresServer>,
+    standby: Arc<PostgresServer>,
+    database: String,
+}
+
+impl Cluster {
+    async fn start(release: Release) -> Self {
+        let primary = start_server(release, "fsync = on");
+        let database = migrated(&primary).await;
+        let standby = primary.standby("second").expect("the standby starts");
+        Self { primary, standby: Arc::new(standby), database }
+    }
+
+    /// Opens a store with both hosts, listing the standby first.
+    async fn open(&self) -> PostgresStore {
+        let hosts = format!("{},{}", self.standby.address(), self.primary.address());
+        let url = format!("postgres://postgres@{hosts}/{}", self.database);
+        open(&url, clock()).await
+    }
+
+    async fn wait_for_level(&self, store: &PostgresStore, level: GuaranteeLevel) {
+        let has_level = async || (store.guarantee().await.expect("guarantee").level == level).then_some(());
+        wait_until("the guarantee level", has_level).await;
+    }
+}
+
+async fn grant_thirty(store: &PostgresStore) -> Vec<RecordId> {
+    let mut ids = Vec::new();
+    for n in 0..30 {
+        let claim = store.grant(&format!("key-{n}")).await;
+        ids.push(claim.identity.id());
+    }
+    ids
+}
+
+/// Crashes the primary, promotes the standby, and checks that the same store finds every claim.
+#[tokio::test]
+async fn synchronous_failover_keeps_claims() {
+    for release in Release::for_tier() {
+        let cluster = Cluster::start(release).await;
+        let store = cluster.open().await;
+        cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnceUntilFailover).await;
+        for sql in ["ALTER SYSTEM SET synchronous_standby_names = 'second'", "SELECT pg_reload_conf()"] {
+            cluster.primary.execute(&cluster.database, sql).await.expect("command should succeed");
+        }
+        cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnce).await;
+        // Commits wait only after the checkpointer reloads its settings, which CHECKPOINT forces.
+        cluster.primary.execute(&cluster.database, "CHECKPOINT").await.expect("done");
+        let ids = grant_thirty(&store).await;
+        run_blocking(&cluster.primary, PostgresServer::kill).await;
+        run_blocking(&cluster.standby, PostgresServer::promote).await;
+        assert_eq!(store.get_metadata(&ids).await.expect("metadata read").len(), 30);
+        // The first try may fail on a connection to the old primary, so retry until there is an
+        // answer.
+        existing_record(store.claim_until_definite(&claim_for("key-0")).await);
+    }
+}
+
+#[tokio::test]
+async fn standby_is_never_used() {
+    for release in Release::for_tier() {
+        let cluster = Cluster::start(release).await;
+        for parameters in ["", "?target_session_attrs=read-write", "?target_session_attrs=primary"] {
+            let url = |hosts: String| format!("postgres://postgres@{hosts}/{}{parameters}", cluster.database);
+            let result = PostgresStore::open(options(&url(cluster.standby.address().to_string()))).await;
+            assert!(matches!(result, Err(StoreError::NotApplied(_))), "{release:?} {parameters}: {result:?}");
+            let both = format!("{},{}", cluster.standby.address(), cluster.primary.address());
+            let store = open(&url(both), clock()).await;
+            // The lengths differ, which gives each iteration an unused key.
+            let key = format!("key-{}", parameters.len());
+            store.grant(&key).await;
+        }
+    }
+}
+
+/// The standby is down while the claims are written. The guarantee level reports this risk.
+#[tokio::test]
+async fn control_asynchronous_failover_loses_claims() {
+    for release in Release::for_tier() {
+        let cluster = Cluster::start(release).await;
+        let store = cluster.open().await;
+        cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnceUntilFailover).await;
+        run_blocking(&cluster.standby, PostgresServer::stop).await;
+        let ids = grant_thirty(&store).await;
+        run_blocking(&cluster.primary, PostgresServer::kill).await;
+        run_blocking(&cluster.standby, PostgresServer::restart).await;
+        run_blocking(&cluster.standby, PostgresServer::promote).await;
+        assert_eq!(store.get_metadata(&ids).await.expect("metadata read").len(), 0);
+    }
+}

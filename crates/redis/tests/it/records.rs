@@ -1,0 +1,211 @@
+//! Redis-specific behavior: time arithmetic, claim withdrawal, notifications and layout checks.
+//!
+//! The layout version identifies how keys are named and records are stored. The current one is 4.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use oncekey_core::State;
+use oncekey_core::record::Lifetimes;
+use oncekey_redis::{MigrationReport, RedisStore, migrate};
+use oncekey_store::{
+    AdminAction, AuditFilter, Claim, Clock as _, ExpectedRecord, Filter, ManualClock, PurgeResult, Store as _,
+    StoreAdmin, StoreError, SystemClock, WriteResult,
+};
+use oncekey_testkit::shared::{REDIS_7, key_prefix};
+use oncekey_testkit::store::{LEASE, START, existing_record, granted, samples, written};
+use oncekey_testkit::{RedisServer, TEST_TIMEOUT, wait_until};
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+
+use crate::fixture::{key_script, open, options};
+
+#[tokio::test]
+async fn withdraw_fully_removes_only_own_claim() {
+    let store = open(options(&REDIS_7.url())).await;
+    let owner = samples::owner();
+    let identity = samples::identity("acc-1", "k");
+    let id = identity.id();
+    store.heartbeat(owner, LEASE).await.expect("heartbeat");
+    let first = samples::claim(&identity, owner);
+    granted(&store.claim(first.clone()).await);
+    store.withdraw(id, first.token).await.expect("withdraw");
+    store.withdraw(id, first.token).await.expect("withdraw is idempotent");
+    assert!(store.get(id).await.expect("read").is_none());
+    assert!(store.list(&Filter::default(), None, 10).await.expect("list page").records.is_empty());
+    assert!(store.stats().await.expect("stats").records.values().all(|count| *count == 0));
+    assert_eq!(
+        store.apply(&[id], &samples::command(AdminAction::Purge)).await.expect("store call"),
+        [oncekey_store::ActionResult::NotFound]
+    );
+    assert!(store.audit_log(&AuditFilter::default(), None, 10).await.expect("list page").entries.is_empty());
+    assert_eq!(store.sweep(SystemClock.now(), 10).await.expect("sweep").marked_unknown, 0);
+
+    granted(&store.claim(first.clone()).await);
+    written(&store.record_outcome(id, first.token, samples::failed()).await);
+    // A late withdrawal of the first claim must not remove the retry that replaced it.
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let second = samples::retry(&identity, owner, expected);
+    granted(&store.claim(second.clone()).await);
+    store.withdraw(id, first.token).await.expect("store call");
+    assert_eq!(store.get(id).await.expect("read").expect("record exists").record.token, second.token);
+}
+
+#[tokio::test]
+async fn times_come_from_server_clock() {
+    const AHEAD: Duration = Duration::from_hours(10 * 24);
+    let server = spawn_blocking(|| RedisServer::start_with_clock_offset(AHEAD.as_secs().cast_signed(), &[]))
+        .await
+        .expect("join task");
+    let server = server.expect("start server");
+    let store = open(options(&server.url())).await;
+    let owner = samples::owner();
+    let identity = samples::identity("acc-1", "k");
+    let before = SystemClock.now();
+    store.heartbeat(owner, LEASE).await.expect("heartbeat");
+    let claim = samples::claim(&identity, owner);
+    granted(&store.claim(claim.clone()).await);
+    let found = store.get(identity.id()).await.expect("read").expect("record exists");
+    assert!(found.owner_alive);
+    assert!([found.now, found.record.times.started].into_iter().all(|time| time >= before.after(AHEAD)));
+    // The clocks differ by more than the TTL, so mixing them would expire the record.
+    written(&store.record_outcome(identity.id(), claim.token, samples::completed("x")).await);
+    assert_eq!(store.sweep(found.now, 10).await.expect("sweep").deleted, 0);
+    assert!(store.get(identity.id()).await.expect("read").is_some());
+}
+
+/// Covers the carry from microseconds to seconds, and sums that a double cannot represent.
+#[tokio::test]
+async fn deadlines_and_expiries_are_exact() {
+    let micros = |micros| Duration::from_micros(micros);
+    // (how far the clock has advanced, the lifetime to add to it), in microseconds
+    for (offset, span) in [(0, 1), (1, 999_999), (999_999, 1), (999_999, 999_999), (123_456, 7_500_000_000_999_999)] {
+        let clock = Arc::new(ManualClock::at(START));
+        clock.advance(micros(offset));
+        let options = options(&REDIS_7.url()).with_clock(clock.clone());
+        let store = open(options).await;
+        let owner = samples::owner();
+        let identity = samples::identity("acc-1", "k");
+        let lifetimes = Lifetimes { run: micros(span), ttl: micros(span + 1), unknown_ttl: micros(1) };
+        let claim = Claim { lifetimes, ..samples::claim(&identity, owner) };
+        granted(&store.claim(claim.clone()).await);
+        written(&store.record_outcome(identity.id(), claim.token, samples::completed("x")).await);
+        let record = store.get(identity.id()).await.expect("read").expect("record exists").record;
+        assert_eq!(record.lifetimes, lifetimes);
+        assert_eq!(record.times.deadline, clock.now().after(micros(span)), "{offset} and {span}");
+        assert_eq!(record.times.expires, Some(clock.now().after(micros(span + 1))), "{offset} and {span}");
+    }
+}
+
+#[tokio::test]
+async fn listener_subscribes_only_while_waiters_exist() {
+    let prefix = key_prefix();
+    let store = open(options(&REDIS_7.url()).with_prefix(&prefix)).await;
+    let owner = samples::owner();
+    store.heartbeat(owner, LEASE).await.expect("heartbeat");
+    let channel = format!("{prefix}:ended");
+    let wait_for_subscribers = async |count: u8| {
+        wait_until(&format!("{count} subscribers"), async || {
+            let output = REDIS_7.command(&["PUBSUB", "NUMSUB", &channel]).expect("count");
+            (output.lines().last() == Some(&count.to_string())).then_some(())
+        })
+        .await;
+    };
+    for key in ["one", "after-a-pause"] {
+        wait_for_subscribers(0).await;
+        let claim = samples::claim(&samples::identity("acc-1", key), owner);
+        let id = claim.identity.id();
+        granted(&store.claim(claim.clone()).await);
+        let completion = store.watch_completion(&[id]).expect("store supports notifications");
+        wait_for_subscribers(1).await;
+        written(&store.record_outcome(id, claim.token, samples::completed("x")).await);
+        timeout(TEST_TIMEOUT, completion).await.expect("notification arrives");
+    }
+}
+
+/// A store that opened another layout could not read its records, and its sweeps would fail partway.
+#[tokio::test]
+async fn other_layout_version_is_rejected() {
+    let prefix = key_prefix();
+    let options = options(&REDIS_7.url()).with_prefix(&prefix);
+    let report = migrate(options.clone()).await.expect("migrate");
+    assert_eq!(report, MigrationReport { from: 0, to: 4 });
+    assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 4, to: 4 });
+    open(options.clone()).await;
+    for other in ["1", "3", "99"] {
+        REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:layout"), other]).expect("command should succeed");
+        for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
+            assert!(matches!(rejected, Some(StoreError::Misconfigured(_))), "{rejected:?}");
+        }
+    }
+}
+
+/// Earlier versions could write records without a layout marker. Those records must not appear to be
+/// absent, whichever bucket they are in.
+#[tokio::test]
+async fn records_of_earlier_layout_are_rejected_without_marker() {
+    // Each entry is the end of the key `{PREFIX:BUCKET}:claims`, an index that only earlier layouts have.
+    for (namespace, index) in [("default", "63}:claims"), ("billing", "7}:n:billing:claims")] {
+        let prefix = key_prefix();
+        let options = options(&REDIS_7.url()).with_namespace(namespace.parse().expect("valid")).with_prefix(&prefix);
+        let index = format!("{{{prefix}:{index}");
+        REDIS_7.command(&["ZADD", &index, "1", "record"]).expect("write an index of layout 3");
+        for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
+            let Some(StoreError::Misconfigured(error)) = rejected else { panic!("{rejected:?}") };
+            assert!(error.to_string().contains(&format!("delete the keys `{{{prefix}:*`")), "{error}");
+        }
+        REDIS_7.command(&["DEL", &index]).expect("follow the advice");
+        migrate(options).await.expect("migrate");
+    }
+}
+
+/// A cluster has 64 buckets and a single server has one, so neither would find the other's records.
+#[tokio::test]
+async fn keys_of_a_cluster_are_rejected_on_a_single_server() {
+    let prefix = key_prefix();
+    let options = options(&REDIS_7.url()).with_prefix(&prefix);
+    migrate(options.clone()).await.expect("migrate");
+    let buckets = format!("{{{prefix}:0}}:buckets");
+    assert_eq!(REDIS_7.command(&["SET", &buckets, "64", "GET"]).expect("set the bucket count"), "1");
+    let rejected = RedisStore::open(options).await;
+    assert!(matches!(&rejected, Err(StoreError::Misconfigured(error)) if error.to_string().contains("oncekey copy")));
+}
+
+/// On one thread, concurrent calls share a batch.
+#[tokio::test]
+async fn one_batch_can_name_a_record_twice() {
+    let store = open(options(&REDIS_7.url())).await;
+    let (first, second) = (samples::claim_for("k"), samples::claim_for("k"));
+    let id = first.identity.id();
+    let (won, lost) = tokio::join!(store.claim(first.clone()), store.claim(second));
+    assert_eq!((granted(&won), existing_record(lost).record.token), (1, first.token));
+    let (completed, failed) = tokio::join!(
+        store.record_outcome(id, first.token, samples::completed("x")),
+        store.record_outcome(id, first.token, samples::failed()),
+    );
+    written(&completed);
+    assert!(matches!(failed, Ok(WriteResult::Fenced(Some(_)))), "{failed:?}");
+    assert_eq!(store.get(id).await.expect("read").expect("record exists").response, Some(samples::response("x")));
+    assert_eq!(store.stats().await.expect("stats").records.values().sum::<u64>(), 1);
+}
+
+/// A corrupt record is never treated as absent, does not affect others, and can be purged.
+#[tokio::test]
+async fn corrupt_record_blocks_only_its_own_key() {
+    for garbage in [String::new(), "x".to_owned(), "x".repeat(600)] {
+        let prefix = key_prefix();
+        let store = open(options(&REDIS_7.url()).with_prefix(&prefix)).await;
+        let claim = samples::claim_for("k");
+        let id = claim.identity.id();
+        granted(&store.claim(claim.clone()).await);
+        key_script(&REDIS_7, &prefix, id, &format!("return redis.call('SET', key, '{garbage}')"));
+        let (blocked, other) =
+            tokio::join!(store.claim(samples::claim_for("k")), store.claim(samples::claim_for("other")));
+        assert!(matches!(blocked, Err(StoreError::Corrupt(_))), "{blocked:?}");
+        granted(&other);
+        assert!(matches!(store.get(id).await, Err(StoreError::Corrupt(_))));
+        assert_eq!(store.sweep(SystemClock.now(), 10).await.expect("sweep").marked_unknown, 1);
+        assert_eq!(store.purge(id).await.expect("purge"), PurgeResult::Done);
+        granted(&store.claim(claim).await);
+    }
+}

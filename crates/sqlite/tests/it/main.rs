@@ -1,0 +1,15 @@
+//! The conformance suites and SQLite-specific tests.
+
+mod batching;
+mod corruption;
+mod durability;
+mod files;
+mod fixture;
+mod queue_storage;
+
+use fixture::fixture;
+use oncekey_testkit::store::suite;
+
+suite!(fixture);
+
+oncekey_testkit::store::namespace_suite!(crate::fixture::two_namespaces);

@@ -1,0 +1,43 @@
+//! Encryption at rest for any oncekey store.
+//!
+//! [`EncryptedStore`] encrypts on write and decrypts on read, transparently to the wrapped store
+//! and to callers.
+//!
+//! ```
+//! # use std::sync::Arc;
+//! # use oncekey_store::MemoryStore;
+//! use oncekey_store::encryption::{EncryptedStore, Keys, PlaintextPolicy};
+//!
+//! # fn main() -> Result<(), oncekey_store::encryption::KeysError> {
+//! // Each key is 32 random bytes in base64. The first key encrypts and all keys decrypt.
+//! let keys = Keys::parse(["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="])?;
+//! let store = EncryptedStore::new(MemoryStore::default(), Arc::new(keys), PlaintextPolicy::Allow);
+//! # let _ = store;
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! # Encrypted data
+//!
+//! Responses (headers, body and trailers), fingerprints with their recipes, and queued requests are
+//! encrypted. Each value has its own key, derived from a configured key, 32 random bytes and the
+//! record ID. A response is also bound to its status, the claim token and the record state.
+//!
+//! A value that was modified, truncated or moved to another record, or whose key is missing, stays
+//! encrypted ([`RecordSnapshot::is_encrypted`](crate::RecordSnapshot::is_encrypted)). The
+//! record still exists, so the operation does not run again and retries get `record-unreadable`.
+//!
+//! # Limitations
+//!
+//! Namespace, scope, key, route, method, path, times, counts, status and size remain readable,
+//! because stores use them to find and expire records. An attacker with write access can delete a
+//! record or restore an older version without detection. The audit log contains no responses and is
+//! not encrypted.
+
+mod codec;
+mod envelope;
+mod keys;
+mod store;
+
+pub use keys::{KeyId, Keys, KeysError};
+pub use store::{EncryptedStore, PlaintextPolicy};

@@ -1,0 +1,264 @@
+//! Admin commands: resolve and purge.
+//!
+//! Resolving replaces an unknown outcome with the actual one, and purging deletes a record.
+//!
+//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
+//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
+//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome. Advancing the
+//! clock by `LEASE` expires the claim. `granted` asserts that a claim was granted and returns its
+//! attempt number.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use oncekey_core::State;
+use oncekey_store::{
+    ActionResult, AdminAction, AdminCommand, ExpectedRecord, Filter, MAX_ADMIN_BATCH, PurgeResult, Resolution,
+    ResolveResult, StoreError,
+};
+
+use crate::store::{Fixture, LEASE, existing_record, fenced, granted, samples};
+
+fn resolve_as_completed() -> Resolution {
+    Resolution::Completed { response: samples::response("operator"), token: samples::token() }
+}
+
+/// Retries get the operator's response, which has the normal TTL.
+pub async fn resolve_completed_stores_response(fixture: Fixture) {
+    let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
+    let id = claim.identity.id();
+    fixture.clock.advance(LEASE);
+    let token = samples::token();
+    let resolution = Resolution::Completed { response: samples::response("operator"), token };
+    assert_eq!(fixture.other.resolve(id, resolution.clone()).await.expect("resolve"), ResolveResult::Done);
+    let found = existing_record(fixture.store.claim(samples::claim(&claim.identity, fixture.owner().await)).await);
+    assert_eq!((found.record.state, found.record.token), (State::Completed, token));
+    assert_eq!(found.record.response_status, Some(201));
+    assert_eq!(found.record.times.ended, Some(fixture.now()));
+    assert_eq!(found.record.times.expires, Some(fixture.now().after(claim.lifetimes.ttl)));
+    assert_eq!(found.response, Some(samples::response("operator")));
+    assert_eq!(
+        fixture.store.resolve(id, resolution).await.expect("resolve"),
+        ResolveResult::Done,
+        "resolve should be idempotent"
+    );
+}
+
+/// The next claim is granted as the next attempt.
+pub async fn resolve_failed_allows_retry(fixture: Fixture) {
+    let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
+    let id = claim.identity.id();
+    assert_eq!(fixture.store.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::Done);
+    let record = fixture.snapshot(&claim.identity).await.record;
+    assert_eq!((record.state, record.token), (State::Failed, claim.token));
+    assert_eq!(record.times.expires, Some(fixture.now().after(claim.lifetimes.ttl)));
+    let expected = ExpectedRecord { token: claim.token, state: State::Failed, expired: false };
+    assert_eq!(granted(&fixture.store.claim(samples::retry(&claim.identity, claim.owner, expected)).await), 2);
+}
+
+/// An expired claim counts as unknown even before a sweep.
+pub async fn expired_claim_can_be_resolved(fixture: Fixture) {
+    for (key, resolution, state) in
+        [("completed", resolve_as_completed(), State::Completed), ("failed", Resolution::Failed, State::Failed)]
+    {
+        let claim = fixture.claimed("acc-1", key).await;
+        fixture.clock.advance(LEASE);
+        assert_eq!(fixture.store.resolve(claim.identity.id(), resolution).await.expect("resolve"), ResolveResult::Done);
+        assert_eq!(fixture.snapshot(&claim.identity).await.record.state, state);
+    }
+}
+
+/// Records in other states are unchanged, and the result names their state.
+pub async fn only_unknown_records_are_resolved(fixture: Fixture) {
+    let outcomes = [
+        (State::Processing, None),
+        (State::Completed, Some(samples::completed("own"))),
+        (State::Failed, Some(samples::failed())),
+    ];
+    for (state, outcome) in outcomes {
+        let claim = fixture.claimed("acc-1", state.name()).await;
+        let id = claim.identity.id();
+        if let Some(outcome) = outcome {
+            fixture.finish(&claim, outcome).await;
+        }
+        let before = fixture.snapshot(&claim.identity).await;
+        for resolution in [resolve_as_completed(), Resolution::Failed] {
+            assert_eq!(
+                fixture.other.resolve(id, resolution).await.expect("store call"),
+                ResolveResult::NotUnknown(state)
+            );
+        }
+        let after = fixture.snapshot(&claim.identity).await;
+        assert_eq!((after.record, after.response), (before.record, before.response));
+    }
+}
+
+/// Missing and expired records return `NotFound`.
+pub async fn absent_record_is_not_resolved(fixture: Fixture) {
+    let absent = samples::identity("acc-1", "absent").id();
+    assert_eq!(
+        fixture.store.resolve(absent, resolve_as_completed()).await.expect("store call"),
+        ResolveResult::NotFound
+    );
+    let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
+    let id = claim.identity.id();
+    fixture.clock.advance(claim.lifetimes.unknown_ttl);
+    assert_eq!(fixture.store.resolve(id, Resolution::Failed).await.expect("store call"), ResolveResult::NotFound);
+    assert_eq!(fixture.snapshot(&claim.identity).await.record.state, State::Unknown);
+}
+
+/// Purging deletes a finished record and its response, and frees the key.
+pub async fn purge_deletes_record(fixture: Fixture) {
+    let outcomes = [samples::completed("x"), samples::failed(), samples::unknown()];
+    for (n, outcome) in outcomes.into_iter().enumerate() {
+        let claim = fixture.finished("acc-1", &format!("key-{n}"), outcome).await;
+        let id = claim.identity.id();
+        assert_eq!(fixture.other_admin().purge(id).await.expect("purge"), PurgeResult::Done);
+        assert!(fixture.get(&claim.identity).await.is_none());
+        assert_eq!(fixture.admin().purge(id).await.expect("purge"), PurgeResult::NotFound);
+        assert_eq!(granted(&fixture.store.claim(samples::claim(&claim.identity, claim.owner)).await), 1);
+        assert!(fixture.snapshot(&claim.identity).await.response.is_none());
+    }
+}
+
+/// A running record can be purged only after its claim expires.
+pub async fn live_claim_is_not_purged(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    assert_eq!(fixture.other_admin().purge(claim.identity.id()).await.expect("store call"), PurgeResult::Live);
+    assert_eq!(fixture.snapshot(&claim.identity).await.record.state, State::Processing);
+    fixture.clock.advance(LEASE);
+    assert_eq!(fixture.other_admin().purge(claim.identity.id()).await.expect("purge"), PurgeResult::Done);
+}
+
+/// A bulk command returns independent results in the order of its IDs.
+pub async fn command_reports_result_per_record(fixture: Fixture) {
+    let unknown = fixture.finished("acc-1", "unknown", samples::unknown()).await;
+    let done = fixture.finished("acc-1", "completed", samples::completed("own")).await;
+    let running = fixture.claimed("acc-1", "running").await;
+    let absent = samples::identity("acc-1", "absent").id();
+    let ids = [absent, running.identity.id(), unknown.identity.id(), done.identity.id()];
+    let resolved = fixture
+        .other_admin()
+        .apply(&ids, &samples::command(AdminAction::Resolve(resolve_as_completed())))
+        .await
+        .expect("apply command");
+    let not_unknown = ActionResult::NotUnknown;
+    assert_eq!(
+        resolved,
+        [ActionResult::NotFound, not_unknown(State::Processing), ActionResult::Done, not_unknown(State::Completed)]
+    );
+    let found = fixture.snapshot(&unknown.identity).await;
+    assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("operator"))));
+    assert_eq!(fixture.snapshot(&done.identity).await.response, Some(samples::response("own")));
+
+    let purged = fixture.other_admin().apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
+    assert_eq!(purged, [ActionResult::NotFound, ActionResult::Live, ActionResult::Done, ActionResult::Done]);
+    assert_eq!(fixture.snapshot(&running.identity).await.record.state, State::Processing);
+    assert!(fixture.get(&unknown.identity).await.is_none() && fixture.get(&done.identity).await.is_none());
+    assert_eq!(fixture.admin().apply(&[], &samples::command(AdminAction::Purge)).await.expect("apply command"), []);
+}
+
+/// Records that have changed since they were selected are skipped.
+pub async fn command_rechecks_filter(fixture: Fixture) {
+    let older_than = Some(Duration::from_mins(5));
+    let old_failed =
+        Filter { scope: Some("acc-1".into()), state: Some(State::Failed), older_than, ..Filter::default() };
+    let purge = AdminCommand { filter: Some(old_failed), ..samples::command(AdminAction::Purge) };
+    let mut ids = Vec::new();
+    for (scope, key) in
+        [("acc-1", "failed-again"), ("acc-1", "untouched"), ("acc-1", "completed-later"), ("acc-2", "other-scope")]
+    {
+        let claim = fixture.finished(scope, key, samples::failed()).await;
+        ids.push(claim.identity.id());
+    }
+    fixture.clock.advance(Duration::from_mins(10));
+    // After these retries, "failed-again" is too recent for the filter and "completed-later" is in
+    // another state. Only "untouched" still matches.
+    for (key, outcome) in [("failed-again", samples::failed()), ("completed-later", samples::completed("late"))] {
+        let identity = samples::identity("acc-1", key);
+        let current = fixture.snapshot(&identity).await.record;
+        let expected = ExpectedRecord { token: current.token, state: current.state, expired: false };
+        let retry = samples::retry(&identity, fixture.owner().await, expected);
+        granted(&fixture.store.claim(retry.clone()).await);
+        fixture.finish(&retry, outcome).await;
+    }
+    let results = fixture.admin().apply(&ids, &purge).await.expect("apply command");
+    assert_eq!(
+        results,
+        [ActionResult::Unmatched, ActionResult::Done, ActionResult::Unmatched, ActionResult::Unmatched]
+    );
+    assert_eq!(fixture.snapshot(&samples::identity("acc-1", "failed-again")).await.record.attempts, 2);
+}
+
+/// A command with too many IDs has no effect.
+pub async fn oversized_command_is_rejected(fixture: Fixture) {
+    let owner = fixture.owner().await;
+    // One more record than a command may name.
+    let ids = join_all((0..=MAX_ADMIN_BATCH).map(async |n| {
+        let claim = samples::claim(&samples::identity("acc-1", &format!("k-{n}")), owner);
+        assert_eq!(granted(&fixture.store.claim(claim.clone()).await), 1);
+        fixture.finish(&claim, samples::failed()).await;
+        claim.identity.id()
+    }))
+    .await;
+    let rejected = fixture.admin().apply(&ids, &samples::command(AdminAction::Purge)).await;
+    assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
+    let done = fixture.admin().apply(&ids[1..], &samples::command(AdminAction::Purge)).await.expect("apply command");
+    assert_eq!(done, vec![ActionResult::Done; MAX_ADMIN_BATCH]);
+    assert!(
+        fixture.get(&samples::identity("acc-1", "k-0")).await.is_some(),
+        "the rejected command should have no effect"
+    );
+}
+
+/// Two purges race with outcomes. All calls succeed and each record is purged once.
+pub async fn concurrent_purges_and_outcomes_are_consistent(fixture: Fixture) {
+    let mut claims = Vec::new();
+    for n in 0..40 {
+        claims.push(fixture.claimed("acc-1", &format!("k-{n}")).await);
+    }
+    let ids: Vec<_> = claims.iter().map(|claim| claim.identity.id()).collect();
+    // Opposite orders can deadlock a store that locks records in the order given.
+    let reversed: Vec<_> = ids.iter().rev().copied().collect();
+    let complete = async {
+        for claim in &claims {
+            fixture.finish(claim, samples::completed("x")).await;
+        }
+    };
+    let purge = |ids: Vec<_>| {
+        let store = fixture.other_admin();
+        async move {
+            let mut done = 0;
+            for _ in 0..5 {
+                let results = store.apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
+                done += results.iter().filter(|result| **result == ActionResult::Done).count();
+            }
+            done
+        }
+    };
+    let ((), first, second) = futures_util::future::join3(complete, purge(ids.clone()), purge(reversed)).await;
+    let remaining = fixture.admin().apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
+    let remaining = remaining.iter().filter(|result| **result == ActionResult::Done).count();
+    assert_eq!(first + second + remaining, 40);
+}
+
+/// After a purge and a new claim, the old token cannot write.
+pub async fn token_of_purged_record_is_fenced(fixture: Fixture) {
+    let first = fixture.claimed("acc-1", "k").await;
+    fixture.store.release_lease(first.owner).await.expect("release lease");
+    assert_eq!(fixture.admin().purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
+    let second = fixture.claimed("acc-1", "k").await;
+    let found =
+        fenced(fixture.store.record_outcome(first.identity.id(), first.token, samples::completed("stale")).await);
+    assert_eq!(found.map(|found| found.record.token), Some(second.token));
+    assert_eq!(fixture.snapshot(&first.identity).await.record.state, State::Processing);
+}
+
+/// If the expected record no longer exists, the claim is attempt 1.
+pub async fn reclaim_of_purged_record_is_first_attempt(fixture: Fixture) {
+    let first = fixture.finished("acc-1", "k", samples::failed()).await;
+    assert_eq!(fixture.admin().purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
+    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
+    let second = samples::retry(&first.identity, fixture.owner().await, expected);
+    assert_eq!(granted(&fixture.store.claim(second).await), 1);
+}

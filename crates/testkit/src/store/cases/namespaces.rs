@@ -1,0 +1,96 @@
+//! Isolation between two namespaces that share a database.
+//!
+//! `fixture.store`, `fixture.admin()` and `fixture.queue()` are bound to the namespace `default`. The
+//! `other_` methods of `fixture` use a second namespace (see `Fixture::with_two_namespaces`).
+
+use std::time::Duration;
+
+use oncekey_core::{Identity, OwnerId};
+use oncekey_store::{
+    ActionResult, AdminAction, AdminCommand, AuditFilter, Filter, Gauges, OperationQueue, QueuedRequest, Resolution,
+    ResolveResult, StoreError, SweepStats,
+};
+
+use crate::store::{Fixture, granted, samples};
+
+/// Records, the audit log and all counts of one namespace are invisible in the other.
+pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
+    // Fill the first namespace with three records and two audit entries.
+    let expired = fixture.finished("acc-1", "expired", samples::completed("x")).await;
+    fixture.clock.advance(samples::LIFETIMES.ttl * 2);
+    let unknown = fixture.finished("acc-1", "unknown", samples::unknown()).await;
+    let running = fixture.claimed("acc-1", "running").await;
+    let ids = [&expired, &unknown, &running].map(|claim| claim.identity.id());
+    let purged = fixture.finished("acc-1", "purged", samples::failed()).await;
+    fixture.admin().apply(&[purged.identity.id()], &samples::command(AdminAction::Purge)).await.expect("purge");
+    fixture.admin().log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
+    assert_eq!(fixture.store.get_metadata(&ids).await.expect("read").len(), 3);
+
+    // The other namespace cannot read, resolve or purge the records.
+    let other = fixture.other_admin();
+    other.heartbeat(samples::owner(), crate::store::LEASE).await.expect("heartbeat");
+    assert_eq!(other.get_metadata(&ids).await.expect("read").len(), 0);
+    for id in ids {
+        assert!(other.get(id).await.expect("read").is_none());
+        assert_eq!(other.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::NotFound);
+    }
+    for filter in [None, Some(Filter::default())] {
+        let purge = AdminCommand { filter, ..samples::command(AdminAction::Purge) };
+        assert_eq!(other.apply(&ids, &purge).await.expect("purge"), [ActionResult::NotFound; 3]);
+    }
+    // Its listings and counts are empty.
+    assert_eq!(other.list(&Filter::default(), None, 10).await.expect("list").records.len(), 0);
+    assert_eq!(other.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries, []);
+    let gauges = other.gauges().await.expect("gauges");
+    assert_eq!(gauges, Gauges { stats: gauges.stats.clone(), ..Gauges::default() });
+    for stats in [gauges.stats, other.stats().await.expect("stats")] {
+        assert_eq!(stats.records.values().sum::<u64>(), 0);
+    }
+    // It refuses a claim that belongs to the first namespace.
+    let foreign = other.claim(samples::claim_for("new")).await;
+    assert!(matches!(foreign, Err(StoreError::Misconfigured(_))), "{foreign:?}");
+
+    // The other namespace can use the same key, and each namespace lists only its own data.
+    let same_key = running.identity.with_namespace(other.namespace().clone());
+    granted(&other.claim(samples::claim(&same_key, samples::owner())).await);
+    other.log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
+    for (store, records, entries) in [(fixture.admin(), 3, 2), (other, 1, 1)] {
+        assert_eq!(store.list(&Filter::default(), None, 10).await.expect("list").records.len(), records);
+        assert_eq!(store.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries.len(), entries);
+    }
+}
+
+const RESERVATION: Duration = Duration::from_secs(30);
+
+async fn enqueue(queue: &dyn OperationQueue, scope: &str, count: usize) {
+    let identities =
+        (0..count).map(|n| samples::identity(scope, &format!("k-{n}")).with_namespace(queue.namespace().clone()));
+    for identity in identities {
+        granted(&queue.enqueue(samples::claim(&identity, OwnerId::UNASSIGNED), QueuedRequest("request".into())).await);
+    }
+}
+
+async fn reserve(queue: &dyn OperationQueue, limit: u32) -> Vec<Identity> {
+    let reserved = queue.reserve_due(limit, RESERVATION).await.expect("reserve");
+    reserved.into_iter().map(|operation| operation.snapshot.record.identity).collect()
+}
+
+/// Workers reserve only their own operations. A store without a queue passes.
+pub async fn each_namespace_has_its_own_queue(fixture: Fixture) {
+    if fixture.store.queue().is_err() {
+        return;
+    }
+    enqueue(fixture.queue(), "busy", 8).await;
+    assert_eq!(reserve(fixture.queue(), 1).await.len(), 1);
+    // Let the reservation expire. The other namespace must see neither that operation nor the seven
+    // that were never reserved.
+    fixture.clock.advance(RESERVATION * 2);
+    assert_eq!(reserve(fixture.other_queue(), 100).await, []);
+    let gauges = fixture.other_admin().gauges().await.expect("gauges");
+    assert_eq!(gauges, Gauges { stats: gauges.stats.clone(), ..Gauges::default() });
+
+    enqueue(fixture.other_queue(), "busy", 10).await;
+    assert_eq!(reserve(fixture.other_queue(), 100).await.len(), 10);
+    // The other namespace's progress has not hidden this one's operations.
+    assert_eq!(reserve(fixture.queue(), 100).await.len(), 8);
+}

@@ -1,0 +1,186 @@
+//! The lists of conformance cases and the macros that expand them.
+
+/// Expands to one `#[tokio::test]` per case, with one module per group. `$fixture` is the path of a
+/// function without arguments that returns a [`Fixture`](crate::store::Fixture).
+///
+/// `suite!(fixture)` runs everything. `suite!(fixture, [store, admin])` runs only the listed parts:
+///
+/// | Part | Requires |
+/// |---|---|
+/// | `store` | `Store` |
+/// | `admin` | `StoreAdmin` |
+/// | `queue` | `OperationQueue` and `StoreAdmin` |
+/// | `single_database` | `StoreAdmin`, with claims and outcomes in one database, so that order and counts are exact |
+#[macro_export]
+macro_rules! suite {
+    ($fixture:path) => {
+        $crate::suite!($fixture, [store, admin, queue, single_database]);
+    };
+    ($fixture:path, [$($part:ident),+]) => {
+        $($crate::suite!(@part $part, $fixture);)+
+    };
+    // Each `@part` rule lists the cases of one part.
+    (@part store, $fixture:path) => {
+        $crate::suite! {
+            @$fixture;
+            claims:
+                first_claim_is_granted
+                second_claim_finds_record
+                claim_is_idempotent
+                finished_claim_is_not_granted_again
+                only_one_concurrent_claim_is_granted
+                claims_on_distinct_keys_are_all_granted
+                identities_do_not_collide
+                special_characters_round_trip
+                unclaimed_record_is_absent;
+            reclaim:
+                failed_record_is_retried
+                retry_keeps_fingerprint
+                expired_record_is_replaced
+                changed_state_blocks_reclaim
+                changed_token_blocks_reclaim
+                renewed_lease_blocks_reclaim;
+            outcomes:
+                outcomes_follow_transition_table
+                wrong_token_is_fenced
+                release_frees_key
+                cause_is_stored_until_outcome_is_settled
+                non_outcome_events_are_rejected
+                repeated_outcome_is_written_once
+                late_outcome_is_written_after_claim_expiry
+                late_outcome_is_written_after_sweep
+                late_outcome_is_written_after_resolve_failed
+                resolve_completed_fences_late_outcome;
+            responses:
+                binary_bodies_round_trip
+                unstored_body_differs_from_empty_body
+                headers_round_trip
+                trailers_round_trip
+                trace_context_round_trips
+                statuses_round_trip
+                failed_record_keeps_response
+                large_body_round_trips
+                later_response_replaces_earlier;
+            leases:
+                lease_expires_on_time
+                owner_without_heartbeat_is_dead
+                released_lease_expires_claims
+                claim_expires_at_deadline
+                expired_record_is_still_returned
+                get_metadata_omits_responses;
+            sweep:
+                only_expired_records_are_deleted
+                sweep_uses_given_time
+                live_claim_is_never_swept
+                abandoned_claim_is_marked_unknown
+                overdue_claim_is_marked_at_deadline
+                long_expired_claim_is_deleted
+                sweep_respects_limit
+                concurrent_sweeps_preserve_new_claims;
+        }
+    };
+    (@part admin, $fixture:path) => {
+        $crate::suite! {
+            @$fixture;
+            listing:
+                empty_store_lists_nothing
+                filters_apply
+                state_filter_uses_effective_state
+                pages_are_stable
+                last_page_has_no_cursor
+                invalid_cursor_is_rejected;
+            admin:
+                resolve_completed_stores_response
+                resolve_failed_allows_retry
+                expired_claim_can_be_resolved
+                only_unknown_records_are_resolved
+                absent_record_is_not_resolved
+                purge_deletes_record
+                live_claim_is_not_purged
+                command_reports_result_per_record
+                command_rechecks_filter
+                oversized_command_is_rejected
+                concurrent_purges_and_outcomes_are_consistent
+                token_of_purged_record_is_fenced
+                reclaim_of_purged_record_is_first_attempt;
+            audit_log:
+                no_op_and_unaudited_commands_are_not_logged
+                repeated_command_is_logged_once
+                audit_log_is_paginated
+                audit_filters_apply
+                manual_sweep_is_logged
+                old_entries_are_swept;
+            gauges:
+                replays_accumulate
+                stats_count_by_state
+                stats_report_size
+                gauges_agree_with_stats
+                gauges_report_oldest_claim
+                gauges_report_sweep_lag
+                weak_guarantee_lists_its_causes;
+        }
+    };
+    (@part queue, $fixture:path) => {
+        $crate::suite! {
+            @$fixture;
+            queue:
+                queued_operation_never_expires
+                queued_request_round_trips
+                enqueue_is_idempotent
+                enqueue_with_must_exist_writes_nothing
+                reservation_hides_operation
+                only_one_worker_starts_operation
+                known_outcome_discards_request
+                rescheduled_operation_is_retried
+                failed_operation_can_be_enqueued_again
+                discard_requires_unknown_record_and_matching_token
+                request_can_be_loaded
+                queued_bytes_are_measured
+                queued_operation_can_be_purged
+                busy_scope_does_not_starve_others
+                every_operation_starts_once
+                gauges_report_backlog;
+        }
+    };
+    (@part single_database, $fixture:path) => {
+        mod single_database {
+            #[allow(unused_imports, reason = "the fixture's path may be relative to the caller's module")]
+            use super::*;
+            $crate::suite! {
+                @$fixture;
+                listing:
+                    newest_claim_comes_first;
+                audit_log:
+                    every_change_is_logged;
+            }
+        }
+    };
+    // The internal rule that all others use. For `group: case_a case_b;`, it generates a module
+    // `group` with one test for each function of that name in `cases::group`.
+    (@$fixture:path; $($group:ident: $($case:ident)+;)+) => {
+        $(mod $group {
+            #[allow(unused_imports, reason = "the fixture's path may be relative to the caller's module")]
+            use super::*;
+            $(
+                #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+                async fn $case() {
+                    $crate::store::cases::$group::$case($fixture()).await;
+                }
+            )+
+        })+
+    };
+}
+
+/// Like [`suite!`], but for two namespaces in one database. `$fixture` must use
+/// [`Fixture::with_two_namespaces`](crate::store::Fixture::with_two_namespaces).
+#[macro_export]
+macro_rules! namespace_suite {
+    ($fixture:path) => {
+        $crate::suite! {
+            @$fixture;
+            namespaces:
+                other_namespace_cannot_be_read_or_changed
+                each_namespace_has_its_own_queue;
+        }
+    };
+}
