@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::admin::{Readiness, publish_reload};
 use crate::config::{Config, ConfigError, LoadedConfig, ReloadedConfig, RouteConfig, Sources};
 use http::Response;
-use oncekey::engine::{Engine, fault};
+use oncekey::engine::Engine;
 use oncekey::{Observers, ResponseBody};
 use oncekey_proxy::server::SharedHandler;
 use oncekey_proxy::tls::Tls;
@@ -220,9 +220,7 @@ impl Gateway {
         self.admin.readiness.send_replace(Readiness::Draining);
         let config = self.loaded.config.shutdown;
         systemd::notify_stopping(config.delay.saturating_add(config.timeout));
-        // `fault::broken` is false in production. Tests use it to introduce a bug and prove that they
-        // detect it.
-        let limit = if fault::broken("no_drain") { Duration::ZERO } else { config.timeout };
+        let limit = config.timeout;
         self.drain.begin(config.delay).await;
         let deadline = Instant::now() + limit;
         self.drain.wait_for_connections(limit).await;

@@ -83,7 +83,6 @@ pub use call::{
 pub use engine::Engine;
 pub use limiter::{FairLimiter, FairPermit, OVERLOAD_TIMEOUT, ScopeId};
 pub use node::sweep;
-pub use oncekey_store::fault;
 pub use settings::Settings;
 pub use shutdown::ShutdownSignal;
 pub use spans::SPAN_TARGET;

@@ -2,8 +2,8 @@
 //! releases never enable.
 //!
 //! `ONCEKEYTEST_FAULT=POINT[@N]=ACTION` triggers an action on only the Nth hit of a fault point
-//! (default 1). The variables avoid the `ONCEKEY_` prefix so that they are not reported as
-//! misspelled settings.
+//! (default 1). The variable avoids the `ONCEKEY_` prefix so that it is not reported as a
+//! misspelled setting.
 //!
 //! | Action | Effect |
 //! |---|---|
@@ -21,32 +21,7 @@
 //! | `before_record` | After the upstream responds, before the outcome is written |
 //! | `before_reply` | After the outcome is durable |
 //!
-//! `ONCEKEYTEST_BREAK=RULE[,RULE…]` introduces deliberate bugs, to show that the tests detect them:
-//!
-//! | Rule | Bug (protocol rule violated) |
-//! |---|---|
-//! | `execute_unknown` | Reclaims and executes unknown records (E7) |
-//! | `send_after_lease` | Skips the claim age check before the first byte (E10) |
-//! | `respond_before_record` | Responds before the outcome is recorded (E2) |
-//! | `cancel_on_disconnect` | Cancels execution when the client disconnects (E3) |
-//! | `disable_single_flight` | Does not coalesce duplicates within a process (W1) |
-//! | `grant_every_claim` | Treats a rejected claim as granted (E1) |
-//! | `execute_unclaimed` | Treats a failed claim as granted (D1) |
-//! | `grant_lost_claims` | Treats an unacknowledged claim as granted (D2) |
-//! | `retry_with_new_token` | Retries an unacknowledged claim with a new token (D2) |
-//! | `forget_outcomes` | Drops an outcome if the first write fails (D3) |
-//! | `endless_attempts` | Ignores `max_attempts` under `retry` (E7) |
-//! | `skip_mark_unknown` | Does not mark a lost execution unknown (E4) |
-//! | `refused_is_ambiguous` | Treats a refused HTTP/2 stream as unknown (E6) |
-//! | `assume_cancel_not_executed` | Treats a stream reset with CANCEL as not executed (E7) |
-//! | `accept_without_storing` | Accepts a request without storing it (L2) |
-//! | `no_drain` | Does not wait for running executions at shutdown (D4) |
-//! | `trust_content_length` | Ignores `Transfer-Encoding` (H1) |
-//! | `leave_unread_body` | Ignores `Content-Length` and parses the body as a request (H3) |
-//! | `skip_request_validation` | Accepts any syntactically valid HTTP request (H1) |
-//!
-//! Labels such as E7 refer to the rules in `docs/protocol.md`. The *claim age check* confirms that a
-//! claim is still valid just before its request is sent.
+//! The *claim age check* confirms that a claim is still valid just before its request is sent.
 
 /// Marks a fault point. Does nothing in this build.
 #[cfg(not(feature = "fault-points"))]
@@ -55,15 +30,8 @@ pub async fn point(_name: &str) {
     std::future::ready(()).await;
 }
 
-/// Returns whether a test has disabled `rule`. Always false in this build.
-#[cfg(not(feature = "fault-points"))]
-#[inline]
-pub const fn broken(_rule: &str) -> bool {
-    false
-}
-
 #[cfg(feature = "fault-points")]
-pub use enabled::{broken, point};
+pub use enabled::point;
 
 #[cfg(feature = "fault-points")]
 mod enabled {
@@ -91,12 +59,6 @@ mod enabled {
         })
     });
 
-    #[expect(clippy::disallowed_methods, reason = "test switch, not a setting")]
-    static BROKEN: LazyLock<Vec<String>> = LazyLock::new(|| {
-        let rules = std::env::var("ONCEKEYTEST_BREAK").unwrap_or_default();
-        rules.split(',').map(str::to_owned).collect()
-    });
-
     /// Triggers the action configured for this fault point, if any.
     ///
     /// # Panics
@@ -120,10 +82,5 @@ mod enabled {
         // The signal may be delivered to another thread, which can be delayed under load. Time
         // spent stopped counts towards this sleep.
         tokio::time::sleep(std::time::Duration::from_secs(1)).await;
-    }
-
-    /// Returns whether `ONCEKEYTEST_BREAK` lists `rule`.
-    pub fn broken(rule: &str) -> bool {
-        BROKEN.iter().any(|broken| broken == rule)
     }
 }

@@ -1,9 +1,8 @@
 //! Fault injection: killed or paused gateways, client disconnects, full disks and shutdown.
 //!
 //! The checker in [`history`] compares client responses, upstream executions and final records.
-//! Each kind of fault has negative controls named `control_*`. They run the same scenario on a
-//! gateway that deliberately breaks a rule (see `oncekey_store::fault`), and the checker must
-//! report the violation.
+//! Negative controls, named `control_*`, run a scenario with an unsafe setting or store, and the
+//! checker must report the violation. `history::tests` covers the violations that only a bug can cause.
 
 mod client_disconnects;
 mod concurrency;

@@ -1,7 +1,5 @@
 //! Execution attempts, and the check that a claim is still valid just before its request is sent
 //! (protocol rule E10).
-//!
-//! `fault::broken` is false except in tests, which use it to inject a named bug.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -96,7 +94,7 @@ impl Attempt {
 impl ConfirmedClaim {
     async fn confirm(&self, id: RecordId) -> Result<(), NotExecuted> {
         let since_heartbeat = self.clock.elapsed().saturating_sub(self.heartbeat_at);
-        if since_heartbeat < self.lease || fault::broken("send_after_lease") {
+        if since_heartbeat < self.lease {
             return Ok(());
         }
         let requested_at = self.clock.elapsed();

@@ -4,15 +4,13 @@
 //! *ambiguous* failure, the store may hold a claim that nobody executes, which would block retries. So
 //! when this node gives up on (*abandons*) a claim, it ends the claim with a background write. It also
 //! *watches* the record, in case the claim arrives after that write (see `late_claims.rs`).
-//!
-//! `fault::broken` is false except in tests, which use it to inject a named bug.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use oncekey_core::{Cause, EffectiveState, Event, RecordId, Timestamp, Token, effective_state};
-use oncekey_store::{Claim, ClaimResult, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, StoreHandle, fault};
+use oncekey_store::{Claim, ClaimResult, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, StoreHandle};
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -107,11 +105,6 @@ pub(crate) async fn acquire_claim(
         let is_confirming = ambiguous && matches!(purpose, ClaimPurpose::Enqueue(_));
         let mut pending = send(store, &claim, &purpose);
         match timeout_at(deadline, &mut pending).await {
-            result if is_granted_by_fault(&result) => {
-                guard.disarm();
-                let result = ClaimResult::Granted { attempt: 1, now: Timestamp::from_micros(0) };
-                return Ok(ClaimReply { result, was_resent: false });
-            }
             // The record has this claim's token but was not granted, so the claim expired during the
             // call. Nothing was executed. Dropping the guard records that, so that a retry can execute.
             Ok(Ok(ClaimResult::Exists(snapshot))) if snapshot.record.token == claim.token => {
@@ -130,10 +123,6 @@ pub(crate) async fn acquire_claim(
                 return Ok(ClaimReply { result, was_resent: ambiguous });
             }
             Ok(Err(StoreError::MayHaveBeenApplied(error))) => {
-                if fault::broken("retry_with_new_token") {
-                    claim.token = random::token();
-                    guard.token = claim.token;
-                }
                 tracing::warn!(operation = %id, %error, "claim acknowledgement lost; retrying");
                 ambiguous = true;
                 if let ClaimPurpose::Enqueue(request) = &mut purpose {
@@ -180,16 +169,6 @@ fn is_running_or_completed(found: &RecordSnapshot) -> bool {
     let trust_clock = true;
     let state = effective_state(&found.record, found.now, found.owner_alive, trust_clock);
     matches!(state, EffectiveState::Processing | EffectiveState::Completed)
-}
-
-/// Returns whether a test has injected a bug that treats this result as a granted claim.
-fn is_granted_by_fault(result: &Result<Result<ClaimResult, StoreError>, Elapsed>) -> bool {
-    match result {
-        Ok(Ok(ClaimResult::Granted { .. })) => false,
-        Ok(Ok(ClaimResult::Exists(_))) => fault::broken("grant_every_claim"),
-        Ok(Err(StoreError::MayHaveBeenApplied(_))) if fault::broken("grant_lost_claims") => true,
-        Ok(Err(_)) | Err(_) => fault::broken("execute_unclaimed"),
-    }
 }
 
 /// Abandons an unfinished claim when dropped.
@@ -248,9 +227,7 @@ impl Drop for ClaimGuard<'_> {
         if let Some(execution) = self.executing {
             self.recorder.execution_finished(execution);
         }
-        if let Some(action) = self.on_drop
-            && !fault::broken("skip_mark_unknown")
-        {
+        if let Some(action) = self.on_drop {
             self.watch();
             self.recorder.abandon_claim(self.id, self.token, action);
         }

@@ -3,14 +3,12 @@
 //! The decision uses the record's *effective state*, which adds three cases to the stored states.
 //! `Absent` is an expired record, and `Queued` is waiting for a worker. `Abandoned` is an expired
 //! claim on a transactional route, whose transaction has not committed.
-//!
-//! `fault::broken` is false except in tests, which use it to inject a named bug.
 
 use std::sync::Arc;
 
 use oncekey_core::policy::{OnUnknown, Policy, RecoveryAction, ResponseClass};
 use oncekey_core::{Cause, EffectiveState, State, effective_state};
-use oncekey_store::{ExpectedRecord, RecordSnapshot, fault};
+use oncekey_store::{ExpectedRecord, RecordSnapshot};
 
 use crate::engine::call::{ExecutionMode, RequestMatcher, SharedOutcome};
 
@@ -106,8 +104,6 @@ pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
         (Processing, _) if matches!(cx.mode, ExecutionMode::Enqueue(_)) => accepted,
         (Processing, _) => Decision::WaitForOwner,
 
-        // The injected bug executes again without consulting `on_unknown`.
-        (Unknown, _) if fault::broken("execute_unknown") => Decision::Reclaim(expected),
         // The application sent a 2xx without completing the record, so it may have written outside
         // the transaction. A retry is unsafe whatever `on_unknown` says (protocol rule X5).
         (Unknown, _) if record.cause == Some(Cause::NotCommitted) => {
@@ -121,9 +117,6 @@ pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
         (Unknown, _) => match policy.recovery_action(record, cx.trust_clock) {
             RecoveryAction::Execute => Decision::Reclaim(expected),
             RecoveryAction::Wait => Decision::Reply(SharedOutcome::Unknown { recoverable: true }),
-            RecoveryAction::Hold if policy.on_unknown == OnUnknown::Retry && fault::broken("endless_attempts") => {
-                Decision::Reclaim(expected)
-            }
             RecoveryAction::Hold => Decision::Reply(SharedOutcome::Unknown { recoverable: false }),
         },
     }

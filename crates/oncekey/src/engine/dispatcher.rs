@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{Fingerprint, RecordId, State};
-use oncekey_store::fault;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tracing::{Instrument as _, Span};
 
@@ -116,11 +115,7 @@ impl<A: Send + 'static> Dispatcher<A> {
         let (leader, mut receiver) = Leader::new(Arc::clone(&self.node), guard, call, arrived, Span::current());
         // Boxed early because spawning would copy this large future several times.
         let leader = Box::pin(leader.run(None));
-        if fault::broken("cancel_on_disconnect") {
-            leader.await;
-        } else {
-            self.node.executions.spawn(leader);
-        }
+        self.node.executions.spawn(leader);
         let outcome = match timeout_at(deadline, &mut receiver).await {
             Ok(outcome) => outcome,
             // No permit became available, so nothing was claimed.

@@ -11,8 +11,6 @@
 //!
 //! The leader's future is allocated for every request, and is as large as the largest future that it
 //! awaits. To keep it small, the leader boxes the steps that an ordinary first execution does not need.
-//!
-//! `fault::broken` is false except in tests, which use it to inject a named bug.
 
 mod context;
 mod execute;
@@ -230,9 +228,6 @@ impl<A: Send + 'static> Leader<A> {
     /// Stores the record and its request for a worker (protocol rule L2).
     async fn enqueue(&self, request: QueuedRequest, retry: &RetryState) -> Next<A> {
         let accepted = SharedOutcome::Accepted { newly_queued: true };
-        if fault::broken("accept_without_storing") {
-            return Next::reply(accepted);
-        }
         let node = &self.cx.node;
         let Ok(queue) = node.store.queue() else { return Next::reply(SharedOutcome::StoreUnavailable) };
         let Some(space) = node.backlog.reserve(&**queue, self.call().identity.scope(), request.0.len() as u64).await

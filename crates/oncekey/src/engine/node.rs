@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use metrics::{Counter, Gauge, counter, gauge};
 use oncekey_core::{Cause, OwnerId, RecordId, Timestamp};
-use oncekey_store::{Clock, RecordSnapshot, Store, StoreError, StoreHandle, SweepStats, fault};
+use oncekey_store::{Clock, RecordSnapshot, Store, StoreError, StoreHandle, SweepStats};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
@@ -270,9 +270,6 @@ impl Node {
 
     /// Waits up to `drain` for running operations, then stops the node. Returns how many were aborted.
     pub(crate) async fn shutdown(&self, drain: Duration) -> usize {
-        if fault::broken("no_drain") {
-            return 0;
-        }
         self.draining.cancel();
         self.executions.close();
         let mut aborted = 0;

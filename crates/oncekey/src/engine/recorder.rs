@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use metrics::{Counter, counter};
 use oncekey_core::{Event, RecordId, Token};
-use oncekey_store::{Outcome, RetrySchedule, StoreError, StoreHandle, WriteResult, fault};
+use oncekey_store::{Outcome, RetrySchedule, StoreError, StoreHandle, WriteResult};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::task::TaskTracker;
@@ -215,7 +215,6 @@ where
                 tracing::error!(operation = %id, %error, "cannot record outcome");
                 return None;
             }
-            Ok(Err(_)) if fault::broken("forget_outcomes") => return None,
             Ok(Err(error)) => tracing::warn!(operation = %id, %error, "failed to record outcome; retrying"),
             Err(_) => break,
         }

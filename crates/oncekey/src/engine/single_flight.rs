@@ -8,7 +8,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use foldhash::HashMap;
 use oncekey_core::{Fingerprint, RecordId};
-use oncekey_store::fault;
 use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
 
@@ -128,9 +127,6 @@ impl<A> SingleFlight<A> {
     /// Joins the record's flight, or starts one as its leader.
     pub(crate) fn join(self: &Arc<Self>, id: RecordId, fingerprint: &Fingerprint) -> Role<A> {
         let mut by_id = self.by_id.lock();
-        if fault::broken("disable_single_flight") {
-            by_id.remove(&id);
-        }
         match by_id.entry(id) {
             Entry::Occupied(flight) => Role::Follower(Arc::clone(flight.get())),
             Entry::Vacant(entry) => {

@@ -10,7 +10,6 @@ use hyper::body::Incoming;
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use oncekey::engine::fault;
 
 use super::activity::ActivityTracker;
 use super::dispatch::Dispatcher;
@@ -165,9 +164,8 @@ impl<S: HttpService> Server<S> {
             // `drive` enforces the head and idle timeouts.
             .header_read_timeout(None)
             .max_buf_size(self.options.max_header_bytes.max(MIN_BUFFER_SIZE))
-            // A client that half-closes after the request still gets the response. `fault::broken` is
-            // false unless a test disables this on purpose.
-            .half_close(!fault::broken("cancel_on_disconnect"));
+            // A client that half-closes after the request still gets the response.
+            .half_close(true);
         // Setting any limit, even the default, makes hyper parse headers on the heap.
         if self.options.max_headers != HYPER_DEFAULT_MAX_HEADERS {
             http.max_headers(self.options.max_headers);

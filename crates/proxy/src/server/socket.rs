@@ -11,7 +11,6 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
-use oncekey::engine::fault;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, Sleep};
@@ -188,28 +187,9 @@ impl<T: Transport> AsyncRead for Socket<T> {
             this.peeked.advance(count);
             return Poll::Ready(Ok(()));
         }
-        let already_filled = buffer.filled().len();
         ready!(Pin::new(&mut this.stream).poll_read(cx, buffer))?;
-        inject_framing_fault(&mut buffer.filled_mut()[already_filled..]);
         this.activity.mark_received();
         Poll::Ready(Ok(()))
-    }
-}
-
-/// Hides framing headers from hyper to prove that the request smuggling tests can fail. Does
-/// nothing unless the fault is enabled.
-fn inject_framing_fault(read: &mut [u8]) {
-    for (rule, name) in
-        [("trust_content_length", &b"transfer-encoding:"[..]), ("leave_unread_body", b"content-length:")]
-    {
-        if !fault::broken(rule) {
-            continue;
-        }
-        for at in 0..read.len().saturating_sub(name.len()) {
-            if read[at..at + name.len()].eq_ignore_ascii_case(name) {
-                read[at] = b'x';
-            }
-        }
     }
 }
 

@@ -9,16 +9,10 @@ use bytes::Bytes;
 use http::header::{CONTENT_LENGTH, COOKIE, HOST, HeaderValue, TRANSFER_ENCODING};
 use http::uri::PathAndQuery;
 use http::{Method, Request, Uri, Version};
-use oncekey::engine::fault;
 
 /// Validates an HTTP/1 request and converts its target to origin form. The authority of an absolute
 /// target replaces `Host` (RFC 9112, section 3.2.2). The error is a message for the client.
 pub fn validate_http1<B>(request: &mut Request<B>) -> Result<(), &'static str> {
-    // `fault::broken` is false in production. Tests use it to introduce a bug and prove that they
-    // detect it.
-    if fault::broken("skip_request_validation") {
-        return Ok(());
-    }
     if request.method() == Method::CONNECT {
         return Err("CONNECT is not supported");
     }

@@ -1,18 +1,16 @@
 //! Clients close or reset their connection at each phase of a request. A complete request is
 //! executed, recorded and replayed. An incomplete one has no effect.
 //!
-//! The `x-test-gate` header keeps a request running at the upstream until the test opens the gate, so
-//! that the client can disconnect during execution. Each scenario ends with retries. `Fixture::check`
-//! then compares the responses with the upstream's executions and the records. To show that a violation
-//! would be noticed, each `control_*` test enables a deliberate bug from `oncekey_store::fault`
-//! (`broken_rules`).
+//! The `x-test-gate` header keeps a request running at the upstream until the test opens the gate, so that
+//! the client can disconnect during execution. Each scenario ends with retries. `Fixture::check` then
+//! compares the responses with the upstream's executions and the records.
 
 use std::net::SocketAddr;
 
 use oncekey_testkit::{RawClient, payload};
 
-use super::fixture::{Fixture, Gateway, NO_BROKEN_RULES};
-use super::history::{BODY, SCOPE, Stats, assert_caught};
+use super::fixture::{Fixture, Gateway};
+use super::history::{BODY, SCOPE, Stats};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum CloseMode {
@@ -32,9 +30,9 @@ struct Scenario {
 }
 
 impl Scenario {
-    async fn new(broken_rules: &str) -> Self {
+    async fn new() -> Self {
         let fixture = Fixture::new().await;
-        let gateway = fixture.gateway().break_rules(broken_rules).start().await;
+        let gateway = fixture.gateway().start().await;
         Self { fixture, gateway }
     }
 
@@ -92,7 +90,7 @@ fn raw_request(host: SocketAddr, key: &str, lines: &str) -> String {
 
 #[tokio::test]
 async fn incomplete_request_has_no_effect() {
-    let scenario = Scenario::new(NO_BROKEN_RULES).await;
+    let scenario = Scenario::new().await;
     for mode in CLOSE_MODES {
         let key = format!("head-{mode:?}");
         let request = raw_request(scenario.gateway.address, &key, "");
@@ -126,7 +124,7 @@ async fn incomplete_request_has_no_effect() {
 
 #[tokio::test]
 async fn disconnect_after_request_preserves_outcome() {
-    let scenario = Scenario::new(NO_BROKEN_RULES).await;
+    let scenario = Scenario::new().await;
     // The disconnect races with the gateway's work, so repeat it to hit different steps.
     for round in 0..20 {
         for mode in CLOSE_MODES {
@@ -142,15 +140,15 @@ async fn disconnect_after_request_preserves_outcome() {
     assert_eq!((stats.executions, stats.completed), (60, 60));
 }
 
-async fn disconnect_during_execution(broken_rules: &str, modes: &[CloseMode]) -> Result<Stats, String> {
-    let scenario = Scenario::new(broken_rules).await;
-    for (number, mode) in (1..).zip(modes) {
+async fn disconnect_during_execution() -> Result<Stats, String> {
+    let scenario = Scenario::new().await;
+    for (number, mode) in (1..).zip(CLOSE_MODES) {
         let key = format!("{mode:?}");
         let client =
             scenario.send_raw(raw_request(scenario.gateway.address, &key, &format!("X-Test-Gate: {key}\r\n"))).await;
         // Each earlier iteration executed two keys: its own and the `-later` one.
         scenario.fixture.upstream.wait_for_requests(2 * number - 1).await;
-        let half_closed = scenario.disconnect(client, &key, *mode).await;
+        let half_closed = scenario.disconnect(client, &key, mode).await;
         // A round trip on another connection gives the gateway time to notice the disconnect.
         scenario.send_twice(&format!("{key}-later")).await;
         scenario.fixture.upstream.open_gate(&key);
@@ -162,23 +160,16 @@ async fn disconnect_during_execution(broken_rules: &str, modes: &[CloseMode]) ->
 
 #[tokio::test]
 async fn disconnect_does_not_cancel_execution() {
-    let stats = disconnect_during_execution(NO_BROKEN_RULES, &CLOSE_MODES).await.expect("history should be consistent");
+    let stats = disconnect_during_execution().await.expect("history should be consistent");
     assert_eq!(stats.executions, 6);
     assert_eq!(stats.completed, 6);
     assert_eq!(stats.unknown_responses, 0);
 }
 
 #[tokio::test]
-async fn control_cancelling_on_disconnect() {
-    for mode in [CloseMode::Close, CloseMode::Reset] {
-        assert_caught(disconnect_during_execution("cancel_on_disconnect", &[mode]).await, "did not complete");
-    }
-}
-
-#[tokio::test]
 async fn disconnect_during_response_preserves_outcome() {
     const LENGTH: u64 = 1 << 20;
-    let scenario = Scenario::new(NO_BROKEN_RULES).await;
+    let scenario = Scenario::new().await;
     // The upstream numbers its requests from 1, and responds to each with `payload(serial, LENGTH)`.
     for (serial, mode) in (1..).zip(CLOSE_MODES) {
         let key = format!("{mode:?}");
@@ -201,7 +192,7 @@ async fn disconnect_during_response_preserves_outcome() {
 
 #[tokio::test]
 async fn disconnect_during_stream_preserves_outcome() {
-    let scenario = Scenario::new(NO_BROKEN_RULES).await;
+    let scenario = Scenario::new().await;
     for mode in CLOSE_MODES {
         let key = format!("{mode:?}");
         let lines = format!("X-Test-Body: sse\r\nX-Test-Body-Gate: {key}\r\n");
@@ -221,7 +212,7 @@ async fn disconnect_during_stream_preserves_outcome() {
 
 #[tokio::test]
 async fn waiter_disconnect_does_not_affect_others() {
-    let scenario = Scenario::new(NO_BROKEN_RULES).await;
+    let scenario = Scenario::new().await;
     for (number, mode) in (1..).zip(CLOSE_MODES) {
         let key = format!("{mode:?}");
         let address = scenario.gateway.address;

@@ -1,13 +1,12 @@
 //! Concurrent requests with one key cause one execution and get the same response.
 //!
-//! Each round sends a new key from many clients at once. `Fixture::check` then compares the responses
-//! with the upstream's executions and the records. To show that a violation would be noticed, each
-//! `control_*` test enables a deliberate bug from `oncekey_store::fault` (`broken_rules`).
+//! Each round sends a new key from many clients at once. `Fixture::check` then compares the responses with
+//! the upstream's executions and the records.
 
 use futures_util::future::join_all;
 use oncekey_testkit::{Client, by_tier};
 
-use super::fixture::{Fixture, NO_BROKEN_RULES};
+use super::fixture::Fixture;
 use super::history::{History, Stats, all_created, assert_caught};
 
 /// The size of a scenario. Each round sends one new key from all clients at once, and then retries it.
@@ -31,10 +30,10 @@ async fn run_round(history: &History, clients: &[Client], key: &str, delay_ms: &
 }
 
 /// Starts gateways on the fixture's store and runs rounds of concurrent duplicate requests.
-pub(super) async fn run_rounds(fixture: &Fixture, workload: Workload, broken_rules: &str) -> Result<Stats, String> {
+pub(super) async fn run_rounds(fixture: &Fixture, workload: Workload) -> Result<Stats, String> {
     // The fixture's one-second lease could expire under this load and cause `outcome-unknown`
     // responses.
-    let builder = fixture.gateway().break_rules(broken_rules).set("lease", "30s");
+    let builder = fixture.gateway().set("lease", "30s");
     let gateways = join_all((0..workload.gateways).map(|_| builder.start())).await;
     let clients: Vec<_> =
         gateways.iter().cycle().take(workload.clients).map(|gateway| Client::new(gateway.address)).collect();
@@ -53,9 +52,9 @@ pub(super) async fn run_rounds(fixture: &Fixture, workload: Workload, broken_rul
 }
 
 /// Runs the rounds and asserts that every request but the first of each round got a replay.
-pub(super) async fn assert_executes_once(fixture: &Fixture, workload: Workload, broken_rules: &str) {
+pub(super) async fn assert_executes_once(fixture: &Fixture, workload: Workload) {
     let stores = (fixture.store(), &fixture.lock_url);
-    let result = run_rounds(fixture, workload, broken_rules).await;
+    let result = run_rounds(fixture, workload).await;
     let stats = result.unwrap_or_else(|error| panic!("{stores:?}: {error}"));
     assert_eq!(stats.completed, workload.rounds, "{stores:?}");
     assert_eq!(stats.replays, workload.rounds * workload.clients, "{stores:?}");
@@ -65,28 +64,28 @@ pub(super) async fn assert_executes_once(fixture: &Fixture, workload: Workload, 
 async fn concurrent_requests_execute_once() {
     // `by_tier` picks the larger number under `cargo xtask test --full`.
     let workload = Workload { gateways: 1, clients: 64, rounds: by_tier(30, 300) };
-    assert_executes_once(&Fixture::new().await, workload, NO_BROKEN_RULES).await;
+    assert_executes_once(&Fixture::new().await, workload).await;
 }
 
 #[tokio::test]
 async fn concurrent_requests_execute_once_across_gateways() {
     let workload = Workload { gateways: 2, clients: 64, rounds: by_tier(10, 60) };
-    assert_executes_once(&Fixture::new().await, workload, NO_BROKEN_RULES).await;
+    assert_executes_once(&Fixture::new().await, workload).await;
 }
 
 #[tokio::test]
-async fn store_deduplicates_without_single_flight() {
-    // With single-flight disabled, every request reaches the store.
-    let workload = Workload { gateways: 1, clients: 16, rounds: 20 };
-    assert_executes_once(&Fixture::new().await, workload, "disable_single_flight").await;
+async fn store_deduplicates_with_one_client_per_gateway() {
+    // No gateway has duplicates to merge, so every request reaches the store.
+    let workload = Workload { gateways: 8, clients: 8, rounds: 20 };
+    assert_executes_once(&Fixture::new().await, workload).await;
 }
 
 #[tokio::test]
-async fn control_detects_duplicate_execution() {
-    // One gateway merges duplicates before they reach the store, which hides the bug unless
-    // single-flight is off too. Two gateways each make a claim, so there the bug shows by itself.
-    for (gateways, broken_rules) in [(1, "disable_single_flight,grant_every_claim"), (2, "grant_every_claim")] {
-        let workload = Workload { gateways, clients: 64, rounds: 10 };
-        assert_caught(run_rounds(&Fixture::new().await, workload, broken_rules).await, "executed ");
-    }
+async fn control_separate_stores() {
+    let fixture = Fixture::on_store("memory:".to_owned()).await;
+    let builder = fixture.gateway();
+    let gateways = [builder.start().await, builder.start().await];
+    let clients = gateways.each_ref().map(|gateway| Client::new(gateway.address));
+    run_round(&fixture.history, &clients, "k", "10").await.expect("both clients should get a response");
+    assert_caught(fixture.check(&gateways[0].records().await), "executed 2 times");
 }

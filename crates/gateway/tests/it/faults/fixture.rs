@@ -1,8 +1,7 @@
 //! Stores, upstreams and gateway processes for fault tests.
 //!
 //! Stores are SQLite unless a constructor says otherwise. A `script` is a list of `x-test-*` request
-//! headers that tell `CountingUpstream` how to respond. `oncekey_store::fault` lists the fault points
-//! and the rules that a gateway can deliberately break.
+//! headers that tell `CountingUpstream` how to respond. `oncekey_store::fault` lists the fault points.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -21,9 +20,6 @@ use serde_json::Value;
 use super::history::{History, SCOPE, Stats};
 use crate::command::{run, stdout_json};
 use crate::server::{RedisVariant, postgres_url, redis};
-
-/// The `broken_rules` of a correct gateway. See [`GatewayBuilder::break_rules`].
-pub(super) const NO_BROKEN_RULES: &str = "";
 
 /// One store, one upstream and the responses that clients received.
 pub(super) struct Fixture {
@@ -183,12 +179,6 @@ impl GatewayBuilder {
     /// process the second time that it reaches `after_claim`.
     pub(super) fn fault(mut self, fault: &str) -> Self {
         self.environment.insert("ONCEKEYTEST_FAULT".to_owned(), fault.to_owned());
-        self
-    }
-
-    /// Sets the comma-separated rules to break. Empty means none.
-    pub(super) fn break_rules(mut self, rules: &str) -> Self {
-        self.environment.insert("ONCEKEYTEST_BREAK".to_owned(), rules.to_owned());
         self
     }
 

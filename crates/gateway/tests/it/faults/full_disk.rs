@@ -4,13 +4,12 @@
 //! dedicated file system.
 //!
 //! Each scenario frees the disk and retries. `Fixture::check` then compares the responses with the
-//! upstream's executions and the records. To show that a violation would be noticed, each `control_*`
-//! test enables a deliberate bug from `oncekey_store::fault` (`broken_rules`).
+//! upstream's executions and the records.
 
 use oncekey_testkit::{Client, TestResponse, wait_until};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
-use super::fixture::{Fixture, Gateway, NO_BROKEN_RULES};
+use super::fixture::{Fixture, Gateway};
 use super::history::{Stats, assert_caught, request};
 use crate::gateway::harness::assert_problem;
 
@@ -33,28 +32,27 @@ impl Gateway {
 }
 
 /// Starts a gateway that ignores SIGXFSZ, so a write past the limit fails instead of killing it.
-async fn start_gateway(fixture: &Fixture, broken_rules: &str) -> Gateway {
+async fn start_gateway(fixture: &Fixture, fail_open: bool) -> Gateway {
     // The gateway responds without having recorded the outcome once `record_timeout` has passed.
     let builder = fixture.gateway().set("record_timeout", "300ms").set("duplicate_wait", "5s");
-    builder.break_rules(broken_rules).shell_setup("trap '' XFSZ").start().await
+    builder.set("fail_open", &fail_open.to_string()).shell_setup("trap '' XFSZ").start().await
 }
 
 /// Fills the disk before the claim and frees it before the retries.
-async fn fill_disk_before_claim(broken_rules: &str) -> Result<Stats, String> {
+async fn fill_disk_before_claim(fail_open: bool) -> Result<Stats, String> {
     let fixture = Fixture::new().await;
-    let gateway = start_gateway(&fixture, broken_rules).await;
+    let gateway = start_gateway(&fixture, fail_open).await;
     gateway.fill_disk();
     let rejected = fixture.send(gateway.address, KEY, &[]).await.expect("response");
-    let executed = fixture.upstream.total();
+    if fixture.upstream.total() > 0 {
+        return Err("executed without a claim".to_owned());
+    }
     gateway.free_disk();
     // The rejected request's claim may still be written now that there is space. It blocks the key
     // until the gateway cleans it up, so a fixed number of retries might not reach a replay.
     let retry = async || fixture.send(gateway.address, KEY, &[]).await.filter(TestResponse::is_replay);
     wait_until("a replay", retry).await;
     let stats = fixture.check(&gateway.records().await)?;
-    if executed > 0 {
-        return Err("executed without a claim".to_owned());
-    }
     assert_problem(&rejected, 503, "store-unavailable");
     assert!(rejected.header("retry-after").is_some());
     Ok(stats)
@@ -62,23 +60,23 @@ async fn fill_disk_before_claim(broken_rules: &str) -> Result<Stats, String> {
 
 #[tokio::test]
 async fn failed_claim_prevents_execution() {
-    let stats = fill_disk_before_claim(NO_BROKEN_RULES).await.expect("history should be consistent");
+    let stats = fill_disk_before_claim(false).await.expect("history should be consistent");
     assert_eq!(stats.executions, 1);
     assert_eq!(stats.completed, 1);
     assert_eq!(stats.unavailable, 1);
 }
 
 #[tokio::test]
-async fn control_executing_without_claim() {
-    assert_caught(fill_disk_before_claim("execute_unclaimed").await, "executed ");
+async fn control_failing_open() {
+    assert_caught(fill_disk_before_claim(true).await, "executed without a claim");
 }
 
 /// Fills the disk before the upstream responds. It stays full until the client has its response and
 /// a peer sees the owner's lease expire, since heartbeats fail too.
-async fn fill_disk_before_recording(broken_rules: &str, peer_broken_rules: &str) -> Result<Stats, String> {
+async fn fill_disk_before_recording() -> Result<Stats, String> {
     let fixture = Fixture::new().await;
-    let owner = start_gateway(&fixture, broken_rules).await;
-    let peer = fixture.gateway().break_rules(peer_broken_rules).start().await;
+    let owner = start_gateway(&fixture, false).await;
+    let peer = fixture.gateway().start().await;
     // `x-test-gate` holds the upstream's response until the disk is full.
     let fill = async {
         fixture.upstream.wait_for_requests(1).await;
@@ -92,9 +90,7 @@ async fn fill_disk_before_recording(broken_rules: &str, peer_broken_rules: &str)
     // because the checker treats `outcome-unknown` after a 201 as a violation.
     let client = Client::new(peer.address);
     let unknown = client.call(&request(KEY, &[])).await.expect("peer response");
-    if peer_broken_rules.is_empty() {
-        assert_eq!(unknown.problem(), Some("outcome-unknown"), "{unknown:?}");
-    }
+    assert_eq!(unknown.problem(), Some("outcome-unknown"), "{unknown:?}");
     // Mark the record unknown, to show that the owner's late outcome still replaces that state.
     peer.sweep().await;
     let retry = fixture.send(owner.address, KEY, &[]);
@@ -107,22 +103,8 @@ async fn fill_disk_before_recording(broken_rules: &str, peer_broken_rules: &str)
 
 #[tokio::test]
 async fn outcome_is_recorded_once_disk_has_space() {
-    let stats =
-        fill_disk_before_recording(NO_BROKEN_RULES, NO_BROKEN_RULES).await.expect("history should be consistent");
+    let stats = fill_disk_before_recording().await.expect("history should be consistent");
     assert_eq!(stats.executions, 1);
     assert_eq!(stats.completed, 1);
     assert_eq!(stats.replays, 4);
-}
-
-#[tokio::test]
-async fn control_dropping_unrecorded_outcome() {
-    assert_caught(
-        fill_disk_before_recording("forget_outcomes", NO_BROKEN_RULES).await,
-        "unknown after a response was sent",
-    );
-}
-
-#[tokio::test]
-async fn control_executing_expired_claim() {
-    assert_caught(fill_disk_before_recording(NO_BROKEN_RULES, "execute_unknown").await, "executed 2 times");
 }

@@ -1,11 +1,9 @@
 //! HTTP/2 upstream faults. A refused stream can be retried, while an aborted one has an unknown outcome.
 //!
-//! Each request carries `x-test-*` headers that tell `CountingUpstream` how to fail. `Fixture::check`
-//! then compares the responses with the upstream's executions and the records. To show that a violation
-//! would be noticed, each `control_*` test enables a deliberate bug from `oncekey_store::fault`
-//! (`broken_rules`).
+//! Each request carries `x-test-*` headers that tell `CountingUpstream` how to fail. `Fixture::check` then
+//! compares the responses with the upstream's executions and the records.
 
-use super::fixture::{Fixture, NO_BROKEN_RULES};
+use super::fixture::Fixture;
 use super::history::{Stats, assert_caught};
 
 /// Values of `x-test-refuse`. The upstream refuses the stream or sends GOAWAY without accepting it.
@@ -27,9 +25,9 @@ const ABORTS: [&[(&str, &str)]; 9] = [
 ];
 
 /// The upstream refuses a stream while a duplicate request is waiting.
-async fn refuse_with_waiter(refusal: &str, broken_rules: &'static str) -> Result<Stats, String> {
+async fn refuse_with_waiter(refusal: &str) -> Result<Stats, String> {
     let fixture = Fixture::http2().await;
-    let gateway = fixture.gateway().break_rules(broken_rules).start().await;
+    let gateway = fixture.gateway().start().await;
     // The gate delays the refusal until the duplicate has been sent.
     let script = [("x-test-refuse", refusal), ("x-test-gate", "refusal")];
     let duplicate = async {
@@ -50,16 +48,8 @@ async fn refuse_with_waiter(refusal: &str, broken_rules: &'static str) -> Result
 #[tokio::test]
 async fn waiter_executes_after_refused_stream() {
     for refusal in REFUSALS {
-        let stats =
-            refuse_with_waiter(refusal, NO_BROKEN_RULES).await.unwrap_or_else(|error| panic!("{refusal}: {error}"));
+        let stats = refuse_with_waiter(refusal).await.unwrap_or_else(|error| panic!("{refusal}: {error}"));
         assert_eq!((stats.executions, stats.not_executed), (2, 1), "{refusal}: {stats:?}");
-    }
-}
-
-#[tokio::test]
-async fn control_treating_refusal_as_unknown() {
-    for refusal in REFUSALS {
-        assert_caught(refuse_with_waiter(refusal, "refused_is_ambiguous").await, "some did not complete");
     }
 }
 
@@ -77,9 +67,9 @@ async fn refused_stream_is_recorded_as_failed() {
 }
 
 /// Triggers each abort, then retries without a fault.
-async fn abort_and_retry(aborts: &[&[(&str, &str)]], broken_rules: &'static str) -> Result<Stats, String> {
+async fn abort_and_retry(aborts: &[&[(&str, &str)]], on_unknown: &str) -> Result<Stats, String> {
     let fixture = Fixture::http2().await;
-    let gateway = fixture.gateway().break_rules(broken_rules).start().await;
+    let gateway = fixture.gateway().set("on_unknown", on_unknown).start().await;
     for (number, script) in aborts.iter().enumerate() {
         let key = number.to_string();
         fixture.send(gateway.address, &key, script).await;
@@ -90,13 +80,13 @@ async fn abort_and_retry(aborts: &[&[(&str, &str)]], broken_rules: &'static str)
 
 #[tokio::test]
 async fn aborted_stream_is_unknown_and_not_retried() {
-    let stats = abort_and_retry(&ABORTS, NO_BROKEN_RULES).await.expect("history should be consistent");
+    let stats = abort_and_retry(&ABORTS, "hold").await.expect("history should be consistent");
     assert_eq!(stats.executions as usize, ABORTS.len());
     assert_eq!(stats.unknown, ABORTS.len());
     assert_eq!(stats.unknown_responses, 2 * ABORTS.len(), "both the request and its retry get `outcome-unknown`");
 }
 
 #[tokio::test]
-async fn control_treating_cancel_as_refusal() {
-    assert_caught(abort_and_retry(&ABORTS[..1], "assume_cancel_not_executed").await, "executed 2 times");
+async fn control_retrying_aborted_stream() {
+    assert_caught(abort_and_retry(&ABORTS[..1], "retry").await, "executed 2 times");
 }

@@ -2,8 +2,7 @@
 //! process until its response is final.
 //!
 //! Each round kills one gateway while it handles a batch of keys. `Fixture::check` then compares the
-//! responses with the upstream's executions and the records. To show that a violation would be noticed,
-//! each `control_*` test enables a deliberate bug from `oncekey_store::fault` (`broken_rules`).
+//! responses with the upstream's executions and the records.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -12,7 +11,7 @@ use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use oncekey_testkit::{Http2Client, by_tier};
 
-use super::fixture::{Fixture, Gateway, NO_BROKEN_RULES, Records};
+use super::fixture::{Fixture, Gateway, Records};
 use super::history::{SCOPE, Stats, assert_caught, assert_eventually_duplicates};
 
 /// Returns the rounds per kill point on SQLite. `2 * KEYS` rounds interrupt each key with both
@@ -83,8 +82,8 @@ impl Round {
     }
 
     /// Kills the gateway during requests, retries them on a new process and checks the history.
-    /// Only the new process breaks `broken_rules`.
-    async fn run(self, broken_rules: &str) -> Result<Stats, String> {
+    /// `on_unknown` is the setting of the new process.
+    async fn run(self, on_unknown: &str) -> Result<Stats, String> {
         let mut builder = self.fixture.gateway();
         if let KillPoint::At(name) = self.point {
             builder = builder.fault(&format!("{name}@{}=kill", self.interrupted + 1));
@@ -94,7 +93,7 @@ impl Round {
         drop(gateway);
 
         // The long lease keeps the new gateway's own claims from expiring on a busy machine.
-        let successor = self.fixture.gateway().set("lease", "1m").break_rules(broken_rules).start().await;
+        let successor = self.fixture.gateway().set("lease", "1m").set("on_unknown", on_unknown).start().await;
         // The first retry may execute the operation. The checker needs the second to see its replay.
         for _ in 0..2 {
             join_all(self.keys.iter().map(|key| self.fixture.send(successor.address, key, &[]))).await;
@@ -165,14 +164,14 @@ impl Round {
     }
 }
 
-async fn run_round(point: KillPoint, number: usize, broken_rules: &str) -> Result<Stats, String> {
-    Round::new(point, number, Fixture::new().await).run(broken_rules).await
+async fn run_round(point: KillPoint, number: usize, on_unknown: &str) -> Result<Stats, String> {
+    Round::new(point, number, Fixture::new().await).run(on_unknown).await
 }
 
 /// Runs a round with HTTP/2 on both sides.
-async fn run_http2_round(point: KillPoint, number: usize, broken_rules: &str) -> Result<Stats, String> {
+async fn run_http2_round(point: KillPoint, number: usize, on_unknown: &str) -> Result<Stats, String> {
     let round = Round::new(point, number, Fixture::http2().await);
-    Round { http2: true, ..round }.run(broken_rules).await
+    Round { http2: true, ..round }.run(on_unknown).await
 }
 
 /// Runs `count` rounds per kill point, several at a time. Panics on a violation.
@@ -186,7 +185,7 @@ async fn run_rounds(
     let numbers = first..first + count;
     let cases = points.iter().flat_map(|point| numbers.clone().map(|number| (*point, number)));
     let run = async |(point, number)| {
-        round(point, number, NO_BROKEN_RULES).await.unwrap_or_else(|error| panic!("{point:?}, round {number}: {error}"))
+        round(point, number, "hold").await.unwrap_or_else(|error| panic!("{point:?}, round {number}: {error}"))
     };
     stream::iter(cases).map(&run).buffer_unordered(CONCURRENT_ROUNDS).collect().await
 }
@@ -254,15 +253,15 @@ async fn kill_over_http2_causes_no_duplicates() {
 
 #[tokio::test]
 async fn control_executing_expired_claim_over_http2() {
-    assert_caught(run_http2_round(KillPoint::AfterSend, 0, "execute_unknown").await, "executed 2 times");
+    assert_caught(run_http2_round(KillPoint::AfterSend, 0, "retry").await, "executed 2 times");
 }
 
 #[tokio::test]
 async fn control_executing_expired_claim() {
     let cases = [(KillPoint::AfterSend, 0), (KillPoint::AfterSend, 1), (KillPoint::At("before_record"), 0)];
     let (results, ()) = tokio::join!(
-        join_all(cases.map(|(point, number)| run_round(point, number, "execute_unknown"))),
-        assert_eventually_duplicates(async || run_round(KillPoint::UnderLoad, 0, "execute_unknown").await),
+        join_all(cases.map(|(point, number)| run_round(point, number, "retry"))),
+        assert_eventually_duplicates(async || run_round(KillPoint::UnderLoad, 0, "retry").await),
     );
     for result in results {
         assert_caught(result, "executed 2 times");
@@ -284,7 +283,7 @@ pub(super) async fn assert_survives_kills(rounds: usize, fixture: impl AsyncFn()
     let names = ["before_claim", "after_claim", "before_record", "before_reply"];
     let points: Vec<_> =
         names.map(KillPoint::At).into_iter().chain([KillPoint::AfterSend, KillPoint::UnderLoad]).collect();
-    let round = async |point, number, broken_rules| Round::new(point, number, fixture().await).run(broken_rules).await;
+    let round = async |point, number, on_unknown| Round::new(point, number, fixture().await).run(on_unknown).await;
     for stats in run_rounds(&points, rounds, round).await {
         assert_eq!((stats.completed + stats.unknown, stats.unavailable), (stats.keys, 0), "{stats:?}");
     }
@@ -292,15 +291,15 @@ pub(super) async fn assert_survives_kills(rounds: usize, fixture: impl AsyncFn()
 
 /// Runs a negative control in which the killed gateway's successor executes expired claims.
 pub(super) async fn assert_reexecution_caught(fixture: Fixture) {
-    let result = Round::new(KillPoint::AfterSend, 0, fixture).run("execute_unknown").await;
+    let result = Round::new(KillPoint::AfterSend, 0, fixture).run("retry").await;
     assert_caught(result, "executed 2 times");
 }
 
 /// Kills the owner during execution while a duplicate waits on another gateway.
-async fn kill_while_peer_waits(broken_rules: &str) -> Result<Stats, String> {
+async fn kill_while_peer_waits() -> Result<Stats, String> {
     let fixture = Fixture::new().await;
     let mut owner = fixture.gateway().start().await;
-    let peer = fixture.gateway().break_rules(broken_rules).start().await;
+    let peer = fixture.gateway().start().await;
     let key = "waited-for";
     let address = owner.address;
     let wait_and_kill = async {
@@ -321,22 +320,17 @@ async fn kill_while_peer_waits(broken_rules: &str) -> Result<Stats, String> {
 
 #[tokio::test]
 async fn remote_waiter_gets_unknown_after_owner_is_killed() {
-    let stats = kill_while_peer_waits(NO_BROKEN_RULES).await.expect("history should be consistent");
+    let stats = kill_while_peer_waits().await.expect("history should be consistent");
     // Both keys executed once. The waiter and the later retry each got `outcome-unknown`.
     assert_eq!(stats.executions, 2, "{stats:?}");
     assert_eq!(stats.unknown, 1, "{stats:?}");
     assert_eq!(stats.unknown_responses, 2, "{stats:?}");
 }
 
-#[tokio::test]
-async fn control_waiter_executing_expired_claim() {
-    assert_caught(kill_while_peer_waits("execute_unknown").await, "executed 2 times");
-}
-
 /// Kills the gateway while it is blocked just before recording an outcome.
-async fn kill_before_recording(broken_rules: &'static str) -> Result<Stats, String> {
+async fn kill_before_recording() -> Result<Stats, String> {
     let fixture = Fixture::new().await;
-    let mut gateway = fixture.gateway().break_rules(broken_rules).fault("before_record=hang").start().await;
+    let mut gateway = fixture.gateway().fault("before_record=hang").start().await;
     let address = gateway.address;
     let request = fixture.send(address, "early", &[]);
     let kill = async {
@@ -346,14 +340,8 @@ async fn kill_before_recording(broken_rules: &'static str) -> Result<Stats, Stri
         fixture.send(address, "later", &[]).await;
         gateway.process.kill9().await.expect("SIGKILL");
     };
-    // A correct gateway never responds, so only the kill ends the request. A broken one responds early,
-    // and the client must have that response before the kill for the checker to see it.
-    if broken_rules.is_empty() {
-        tokio::join!(request, kill);
-    } else {
-        request.await;
-        kill.await;
-    }
+    // The gateway must not respond, so only the kill ends the request.
+    tokio::join!(request, kill);
     let successor = fixture.gateway().start().await;
     for key in ["early", "early", "later"] {
         fixture.send(successor.address, key, &[]).await;
@@ -363,13 +351,8 @@ async fn kill_before_recording(broken_rules: &'static str) -> Result<Stats, Stri
 
 #[tokio::test]
 async fn outcome_is_recorded_before_response() {
-    let stats = kill_before_recording(NO_BROKEN_RULES).await.expect("history should be consistent");
+    let stats = kill_before_recording().await.expect("history should be consistent");
     assert_eq!(stats.unknown, 1, "{stats:?}");
     assert_eq!(stats.completed, 1, "{stats:?}");
     assert_eq!(stats.no_response, 1, "{stats:?}");
-}
-
-#[tokio::test]
-async fn control_responding_before_recording() {
-    assert_caught(kill_before_recording("respond_before_record").await, "unknown after a response was sent");
 }

@@ -3,16 +3,14 @@
 //! The *owner* is the gateway that holds the claim. It checks the claim twice, before connecting and
 //! before sending, so the fault points `before_send@2` and `after_check@2` surround the second check.
 //!
-//! The owner resumes after the peer has reported an unknown outcome, and must not cause a second
-//! execution. `Fixture::check` then compares the responses with the upstream's executions and the
-//! records. To show that a violation would be noticed, each `control_*` test enables a deliberate bug
-//! from `oncekey_store::fault` (`broken_rules`).
+//! The owner resumes after the peer has reported an unknown outcome, and must not cause a second execution.
+//! `Fixture::check` then compares the responses with the upstream's executions and the records.
 
 use futures_util::future::join_all;
 use oncekey_testkit::TestResponse;
 
 use super::fixture::{Fixture, Gateway};
-use super::history::{Stats, assert_caught};
+use super::history::Stats;
 
 const KEY: &str = "paused";
 
@@ -21,26 +19,19 @@ struct Scenario {
     peer: Gateway,
 }
 
-/// The rules that each gateway breaks in a negative control. Empty means none.
-#[derive(Clone, Copy, Default)]
-pub(super) struct BrokenRules {
-    pub(super) owner: &'static str,
-    pub(super) peer: &'static str,
-}
-
 impl Scenario {
     /// Starts a scenario on SQLite and an owner that pauses at `point`.
-    async fn with_pause_at(point: &str, broken_rules: BrokenRules) -> (Self, Gateway) {
-        Self::start(Fixture::new().await, Some(point), broken_rules).await
+    async fn with_pause_at(point: &str) -> (Self, Gateway) {
+        Self::start(Fixture::new().await, Some(point)).await
     }
 
-    async fn start(fixture: Fixture, pause_at: Option<&str>, broken_rules: BrokenRules) -> (Self, Gateway) {
-        let mut owner = fixture.gateway().break_rules(broken_rules.owner);
+    async fn start(fixture: Fixture, pause_at: Option<&str>) -> (Self, Gateway) {
+        let mut owner = fixture.gateway();
         if let Some(point) = pause_at {
             owner = owner.fault(&format!("{point}=stop"));
         }
         let owner = owner.start().await;
-        let peer = fixture.gateway().break_rules(broken_rules.peer).start().await;
+        let peer = fixture.gateway().start().await;
         (Self { fixture, peer }, owner)
     }
 
@@ -86,8 +77,8 @@ struct Resumed {
 }
 
 /// Pauses the owner before it sends, until its claim expires and is marked unknown.
-async fn mark_unknown_before_send(point: &str, broken_rules: BrokenRules) -> Resumed {
-    let (scenario, mut owner) = Scenario::with_pause_at(point, broken_rules).await;
+async fn mark_unknown_before_send(point: &str) -> Resumed {
+    let (scenario, mut owner) = Scenario::with_pause_at(point).await;
     let response = scenario.while_paused(&mut owner, async {
         scenario.retry_on_peer(Some("outcome-unknown")).await;
         scenario.peer.sweep().await;
@@ -100,7 +91,7 @@ async fn mark_unknown_before_send(point: &str, broken_rules: BrokenRules) -> Res
 async fn resumed_owner_does_not_send_after_marked_unknown() {
     // Pause before connecting and just before the first byte.
     join_all(["before_send", "before_send@2"].map(async |point| {
-        let resumed = mark_unknown_before_send(point, BrokenRules::default()).await;
+        let resumed = mark_unknown_before_send(point).await;
         assert_eq!(resumed.executions, 0, "{point}");
         assert_eq!(resumed.owner_response.problem(), Some("upstream-unreachable"), "{point}");
         let stats = resumed.checked.expect("history should be consistent");
@@ -110,16 +101,9 @@ async fn resumed_owner_does_not_send_after_marked_unknown() {
     .await;
 }
 
-#[tokio::test]
-async fn control_sending_after_marked_unknown() {
-    let broken_rules = BrokenRules { owner: "send_after_lease", ..BrokenRules::default() };
-    let resumed = mark_unknown_before_send("before_send@2", broken_rules).await;
-    assert_eq!(resumed.executions, 1, "the broken gateway should send the request");
-}
-
 /// Pauses the owner before it sends. An operator resolves the record as failed, and the peer executes it.
-async fn execute_on_peer_before_send(broken_rules: BrokenRules) -> Result<Stats, String> {
-    let (scenario, mut owner) = Scenario::with_pause_at("before_send@2", broken_rules).await;
+async fn execute_on_peer_before_send() -> Result<Stats, String> {
+    let (scenario, mut owner) = Scenario::with_pause_at("before_send@2").await;
     let resumed = scenario.while_paused(&mut owner, async {
         scenario.retry_on_peer(Some("outcome-unknown")).await;
         scenario.peer.resolve_failed(KEY).await;
@@ -132,30 +116,19 @@ async fn execute_on_peer_before_send(broken_rules: BrokenRules) -> Result<Stats,
 
 #[tokio::test]
 async fn resumed_owner_does_not_send_after_peer_executed() {
-    let stats = execute_on_peer_before_send(BrokenRules::default()).await.expect("history should be consistent");
+    let stats = execute_on_peer_before_send().await.expect("history should be consistent");
     assert_eq!((stats.executions, stats.completed), (1, 1));
 }
 
-#[tokio::test]
-async fn control_sending_after_peer_executed() {
-    let broken_rules = BrokenRules { owner: "send_after_lease", ..BrokenRules::default() };
-    assert_caught(execute_on_peer_before_send(broken_rules).await, "executed 2 times");
-}
-
-async fn retry_during_pause(point: &str, broken_rules: BrokenRules) -> Result<Stats, String> {
-    retry_during_pause_on(Fixture::new().await, point, broken_rules).await
+async fn retry_during_pause(point: &str) -> Result<Stats, String> {
+    retry_during_pause_on(Fixture::new().await, point).await
 }
 
 /// Pauses the owner at `point` and retries on the peer, which reports an unknown outcome.
-pub(super) async fn retry_during_pause_on(
-    fixture: Fixture,
-    point: &str,
-    broken_rules: BrokenRules,
-) -> Result<Stats, String> {
-    let (scenario, mut owner) = Scenario::start(fixture, Some(point), broken_rules).await;
+pub(super) async fn retry_during_pause_on(fixture: Fixture, point: &str) -> Result<Stats, String> {
+    let (scenario, mut owner) = Scenario::start(fixture, Some(point)).await;
     let response = scenario.while_paused(&mut owner, async {
-        let expected = broken_rules.peer.is_empty().then_some("outcome-unknown");
-        scenario.retry_on_peer(expected).await;
+        scenario.retry_on_peer(Some("outcome-unknown")).await;
     });
     let response = response.await;
     assert_eq!(response.status, 201, "{response:?}");
@@ -167,7 +140,7 @@ async fn late_outcome_of_expired_claim_is_replayed() {
     // Pause before the second claim check, just after it, and after the upstream has responded. No
     // sweep or operator changes the record here, so the resumed owner can still send and record.
     join_all(["before_send@2", "after_check@2", "before_record"].map(async |point| {
-        let stats = retry_during_pause(point, BrokenRules::default()).await.expect("history should be consistent");
+        let stats = retry_during_pause(point).await.expect("history should be consistent");
         assert_eq!(stats.executions, 1, "{point}");
         assert_eq!(stats.completed, 1, "{point}");
         assert_eq!(stats.unknown_responses, 1, "{point}");
@@ -175,24 +148,15 @@ async fn late_outcome_of_expired_claim_is_replayed() {
     .await;
 }
 
-#[tokio::test]
-async fn control_executing_expired_claim() {
-    let broken_rules = BrokenRules { peer: "execute_unknown", ..BrokenRules::default() };
-    join_all(["after_check@2", "before_record"].map(async |point| {
-        assert_caught(retry_during_pause(point, broken_rules).await, "executed 2 times");
-    }))
-    .await;
-}
-
 /// Pauses the owner while `x-test-gate` holds its request at the upstream. The gate opens, and the
 /// upstream responds, before the owner resumes.
-async fn pause_after_send(broken_rules: BrokenRules) -> Result<Stats, String> {
-    let (scenario, mut owner) = Scenario::start(Fixture::new().await, None, broken_rules).await;
+async fn pause_after_send() -> Result<Stats, String> {
+    let (scenario, mut owner) = Scenario::start(Fixture::new().await, None).await;
     let address = owner.address;
     let paused = async {
         scenario.fixture.upstream.wait_for_requests(1).await;
         scenario.fixture.pause(&mut owner);
-        scenario.retry_on_peer(broken_rules.peer.is_empty().then_some("outcome-unknown")).await;
+        scenario.retry_on_peer(Some("outcome-unknown")).await;
         scenario.fixture.upstream.open_gate("response");
         owner.process.resume().expect("SIGCONT");
     };
@@ -203,14 +167,8 @@ async fn pause_after_send(broken_rules: BrokenRules) -> Result<Stats, String> {
 
 #[tokio::test]
 async fn response_received_while_paused_is_replayed() {
-    let stats = pause_after_send(BrokenRules::default()).await.expect("history should be consistent");
+    let stats = pause_after_send().await.expect("history should be consistent");
     assert_eq!(stats.executions, 1);
     assert_eq!(stats.completed, 1);
     assert_eq!(stats.unknown_responses, 1);
-}
-
-#[tokio::test]
-async fn control_executing_expired_claim_after_send() {
-    let broken_rules = BrokenRules { peer: "execute_unknown", ..BrokenRules::default() };
-    assert_caught(pause_after_send(broken_rules).await, "executed 2 times");
 }

@@ -1,8 +1,5 @@
 //! Queued operations on two gateways that are killed repeatedly. No operation is lost or takes
 //! effect twice, and retries agree with status polls.
-//!
-//! A `control_*` test makes the scenario unsafe on purpose, to show that the violation is detected.
-//! `broken_rules` selects deliberate bugs from `oncekey_store::fault`.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -14,7 +11,7 @@ use futures_util::stream::{self, StreamExt as _};
 use oncekey_testkit::{Client, TestRequest, TestResponse, try_wait_until};
 use tokio::time::{sleep, timeout};
 
-use super::fixture::{Fixture, Gateway, GatewayBuilder, NO_BROKEN_RULES};
+use super::fixture::{Fixture, Gateway, GatewayBuilder};
 use super::history::{SCOPE, request};
 use crate::server::RedisVariant;
 
@@ -53,8 +50,8 @@ async fn send_to_any(addresses: [SocketAddr; 2], request: &TestRequest) -> Resul
 }
 
 /// Enqueues operations while the gateways are killed repeatedly, then checks each outcome.
-async fn enqueue_under_kills(fixture: &Fixture, on_unknown: &str, broken_rules: &str) -> Result<Stats, String> {
-    let builder = fixture.gateway().set("async", "allowed").set("on_unknown", on_unknown).break_rules(broken_rules);
+async fn enqueue_under_kills(fixture: &Fixture, on_unknown: &str) -> Result<Stats, String> {
+    let builder = fixture.gateway().set("async", "allowed").set("on_unknown", on_unknown);
     // Frequent sweeps mark a killed gateway's claims unknown without waiting for a client's retry.
     // `max_attempts` is high so that an operation interrupted by several kills is not given up.
     let builder = builder.set("sweep_interval", "1s").set("async_workers", "8").set("max_attempts", "100");
@@ -153,7 +150,7 @@ async fn wait_for_outcome(
 
 /// With `hold`, each operation runs at most once. Those interrupted by a kill become unknown.
 async fn assert_at_most_once(fixture: Fixture) {
-    let stats = enqueue_under_kills(&fixture, "hold", NO_BROKEN_RULES).await.unwrap_or_else(|error| panic!("{error}"));
+    let stats = enqueue_under_kills(&fixture, "hold").await.unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(stats.completed + stats.unknown, operation_count(), "{stats:?}");
     assert_eq!(fixture.upstream.total() as usize, fixture.upstream.requests().len());
     assert!(stats.kills >= 3 && stats.completed > operation_count() / 2, "{stats:?}");
@@ -183,13 +180,13 @@ async fn queue_survives_kills_with_redis_lock() {
 #[tokio::test]
 async fn retry_policy_completes_all_operations() {
     let fixture = Fixture::idempotent().await;
-    let stats = enqueue_under_kills(&fixture, "retry", NO_BROKEN_RULES).await.unwrap_or_else(|error| panic!("{error}"));
+    let stats = enqueue_under_kills(&fixture, "retry").await.unwrap_or_else(|error| panic!("{error}"));
     assert_eq!((stats.completed, stats.unknown), (operation_count(), 0), "{stats:?}");
 }
 
 #[tokio::test]
-async fn control_acknowledging_before_storing() {
-    let error = enqueue_under_kills(&Fixture::new().await, "hold", "accept_without_storing")
+async fn control_queue_in_memory() {
+    let error = enqueue_under_kills(&Fixture::on_store("memory:".to_owned()).await, "hold")
         .await
         .expect_err("violation should be detected");
     assert!(error.contains("was queued and then lost"), "unexpected violation: {error}");

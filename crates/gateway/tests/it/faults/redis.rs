@@ -1,17 +1,13 @@
 //! Concurrency, kills, failover and data loss with Redis, Valkey, Sentinel and Redis Cluster.
 //! Results are checked by [`super::history`].
-//!
-//! To show that a violation would be noticed, each `control_*` test enables a deliberate bug from
-//! `oncekey_store::fault`, such as `grant_every_claim`.
 
 use std::sync::Arc;
 
 use futures_util::future::join_all;
 use oncekey_testkit::{FaultProxy, RedisServer, by_tier};
 
-use super::concurrency::{Workload, assert_executes_once, run_rounds};
-use super::fixture::{Fixture, NO_BROKEN_RULES};
-use super::history::assert_caught;
+use super::concurrency::{Workload, assert_executes_once};
+use super::fixture::Fixture;
 use super::kills::{assert_reexecution_caught, assert_survives_kills};
 use crate::server::{RedisVariant, blocking, start_redis};
 
@@ -24,25 +20,16 @@ async fn concurrent_requests_execute_once() {
     let workload = Workload { gateways: 2, clients: 128, rounds: by_tier(4, 40) };
     for variant in VARIANTS {
         let fixture = Fixture::on_redis(variant).await;
-        assert_executes_once(&fixture, workload, NO_BROKEN_RULES).await;
+        assert_executes_once(&fixture, workload).await;
     }
 }
 
 #[tokio::test]
-async fn store_deduplicates_without_single_flight() {
-    let workload = Workload { gateways: 2, clients: 32, rounds: by_tier(4, 10) };
+async fn store_deduplicates_with_one_client_per_gateway() {
+    let workload = Workload { gateways: 6, clients: 6, rounds: by_tier(4, 10) };
     for variant in VARIANTS {
         let fixture = Fixture::on_redis(variant).await;
-        assert_executes_once(&fixture, workload, "disable_single_flight").await;
-    }
-}
-
-#[tokio::test]
-async fn control_detects_duplicate_execution() {
-    for variant in VARIANTS {
-        let fixture = Fixture::on_redis(variant).await;
-        let workload = Workload { gateways: 2, clients: 64, rounds: 10 };
-        assert_caught(run_rounds(&fixture, workload, "grant_every_claim").await, "executed ");
+        assert_executes_once(&fixture, workload).await;
     }
 }
 

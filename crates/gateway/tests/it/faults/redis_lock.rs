@@ -1,9 +1,8 @@
 //! PostgreSQL with `redis_lock`. PostgreSQL grants all claims, so faults in Redis are harmless.
 //!
-//! Most tests damage Redis, retry a key and count the upstream's executions. The `x-test-gate` header
-//! keeps a request running at the upstream until the test opens the gate, so that the fault happens
-//! during execution. To show that a violation would be noticed, each `control_*` test enables a
-//! deliberate bug from `oncekey_store::fault` (`broken_rules`).
+//! Most tests damage Redis, retry a key and count the upstream's executions. The `x-test-gate` header keeps
+//! a request running at the upstream until the test opens the gate, so that the fault happens during
+//! execution.
 
 use std::io;
 use std::sync::Arc;
@@ -12,7 +11,7 @@ use oncekey_testkit::{RedisCluster, RedisRelease, RedisServer, by_tier};
 use tokio::task::spawn_blocking;
 
 use super::concurrency::{Workload, assert_executes_once, run_rounds};
-use super::fixture::{Fixture, NO_BROKEN_RULES};
+use super::fixture::Fixture;
 use super::kills::{assert_reexecution_caught, assert_survives_kills};
 use super::redis::{flush, restart};
 use crate::server::{RedisVariant, blocking, start_postgres, start_redis};
@@ -30,16 +29,16 @@ async fn concurrent_requests_execute_once() {
     let workload = Workload { gateways: 2, clients: 128, rounds: by_tier(4, 20) };
     for variant in variants() {
         let fixture = Fixture::on_locked_postgres(variant).await;
-        assert_executes_once(&fixture, workload, NO_BROKEN_RULES).await;
+        assert_executes_once(&fixture, workload).await;
     }
 }
 
 #[tokio::test]
-async fn store_deduplicates_without_single_flight() {
-    let workload = Workload { gateways: 2, clients: 32, rounds: by_tier(4, 10) };
+async fn store_deduplicates_with_one_client_per_gateway() {
+    let workload = Workload { gateways: 6, clients: 6, rounds: by_tier(4, 10) };
     for variant in variants() {
         let fixture = Fixture::on_locked_postgres(variant).await;
-        assert_executes_once(&fixture, workload, "disable_single_flight").await;
+        assert_executes_once(&fixture, workload).await;
     }
 }
 
@@ -73,7 +72,7 @@ async fn cluster_failover_and_resharding_cause_no_duplicates() {
         }
     });
     let workload = Workload { gateways: 2, clients: 64, rounds: KEYS };
-    let (stats, fault_result) = tokio::join!(run_rounds(&fixture, workload, NO_BROKEN_RULES), fault);
+    let (stats, fault_result) = tokio::join!(run_rounds(&fixture, workload), fault);
     fault_result.expect("join task").expect("inject fault");
     let stats = stats.expect("history should be consistent");
     assert_eq!((stats.completed, stats.replays), (KEYS, KEYS * workload.clients));
@@ -132,7 +131,7 @@ async fn flushing_and_killing_redis_under_load_is_invisible_to_clients() {
                 blocking(move || fault(&server)).await.expect("inject fault");
             }
         };
-        tokio::join!(assert_executes_once(&fixture, workload, NO_BROKEN_RULES), inject);
+        tokio::join!(assert_executes_once(&fixture, workload), inject);
     }
 }
 

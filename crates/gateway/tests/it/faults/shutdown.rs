@@ -1,11 +1,9 @@
 //! Graceful shutdown on SIGTERM. Running operations are finished and recorded. Those that exceed
-//! the drain timeout are marked unknown immediately.
+//! `shutdown_timeout` are marked unknown immediately.
 //!
-//! The `x-test-gate` header keeps a request running at the upstream until the test opens the gate, so
-//! that the signal arrives during execution. The keys are retried on a new process. `Fixture::check`
-//! then compares the responses with the upstream's executions and the records. To show that a violation
-//! would be noticed, each `control_*` test enables a deliberate bug from `oncekey_store::fault`
-//! (`broken_rules`).
+//! The `x-test-gate` header keeps a request running at the upstream until the test opens the gate, so that
+//! the signal arrives during execution. The keys are retried on a new process. `Fixture::check` then
+//! compares the responses with the upstream's executions and the records.
 
 use std::time::Duration;
 
@@ -13,14 +11,14 @@ use futures_util::future::join_all;
 use oncekey_testkit::{Client, RawClient, TEST_TIMEOUT, wait_until};
 use tokio::net::TcpStream;
 
-use super::fixture::{Fixture, Gateway, GatewayBuilder, NO_BROKEN_RULES, Records};
+use super::fixture::{Fixture, Gateway, GatewayBuilder, Records};
 use super::history::{Stats, assert_caught};
 
 const KEYS: [&str; 4] = ["one", "two", "three", "four"];
 
 /// The lease outlasts the test, so a record is unknown only if it was explicitly marked.
-fn configure(fixture: &Fixture, broken_rules: &str) -> GatewayBuilder {
-    fixture.gateway().break_rules(broken_rules).set("lease", "1h").set("duplicate_wait", "100ms")
+fn configure(fixture: &Fixture) -> GatewayBuilder {
+    fixture.gateway().set("lease", "1h").set("duplicate_wait", "100ms")
 }
 
 async fn wait_for_listener_close(gateway: &Gateway) {
@@ -29,24 +27,23 @@ async fn wait_for_listener_close(gateway: &Gateway) {
 
 /// Retries every key on a new process.
 async fn retry_all(fixture: &Fixture) -> Result<Stats, String> {
-    let successor = configure(fixture, NO_BROKEN_RULES).start().await;
+    let successor = configure(fixture).start().await;
     for _ in 0..2 {
         join_all(KEYS.map(|key| fixture.send(successor.address, key, &[]))).await;
     }
     fixture.check(&successor.records().await)
 }
 
-/// Sends SIGTERM while requests are running, then lets them finish.
-async fn drain(broken_rules: &str) -> Result<Stats, String> {
+/// Sends SIGTERM while requests are running, then lets them finish if the gateway `waits` for them.
+async fn drain(waits: bool) -> Result<Stats, String> {
     let fixture = Fixture::new().await;
-    let mut gateway = configure(&fixture, broken_rules).start().await;
+    let mut gateway = configure(&fixture).set("shutdown_timeout", if waits { "70s" } else { "0s" }).start().await;
     let address = gateway.address;
     let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "response")]));
     let shutdown = async {
         fixture.upstream.wait_for_requests(4).await;
         gateway.process.terminate().expect("signal process");
-        if !broken_rules.is_empty() {
-            // The broken gateway exits without draining, so leave the requests blocked.
+        if !waits {
             return gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
         }
         gateway.wait_for_status("/readyz", 503).await;
@@ -69,7 +66,7 @@ async fn drain(broken_rules: &str) -> Result<Stats, String> {
 
 #[tokio::test]
 async fn shutdown_finishes_running_requests() {
-    let stats = drain(NO_BROKEN_RULES).await.expect("history should be consistent");
+    let stats = drain(true).await.expect("history should be consistent");
     assert_eq!(stats.executions, 4);
     assert_eq!(stats.completed, 4);
     assert_eq!(stats.no_response, 0);
@@ -77,13 +74,13 @@ async fn shutdown_finishes_running_requests() {
 
 #[tokio::test]
 async fn control_exiting_without_drain() {
-    assert_caught(drain("no_drain").await, "processing");
+    assert_caught(drain(false).await, "only 0 of 4 outcomes");
 }
 
 /// Sends SIGTERM while requests are running that never finish.
-async fn exceed_shutdown_timeout(broken_rules: &str) -> Result<Stats, String> {
+async fn exceed_shutdown_timeout() -> Result<Stats, String> {
     let fixture = Fixture::new().await;
-    let mut gateway = configure(&fixture, broken_rules).set("shutdown_timeout", "1s").start().await;
+    let mut gateway = configure(&fixture).set("shutdown_timeout", "1s").start().await;
     let address = gateway.address;
     let requests = KEYS.map(|key| fixture.send(address, key, &[("x-test-gate", "never")]));
     let shutdown = async {
@@ -107,16 +104,11 @@ fn check_all_unknown(records: &Records) -> Result<(), String> {
 
 #[tokio::test]
 async fn shutdown_timeout_marks_running_operations_unknown() {
-    let stats = exceed_shutdown_timeout(NO_BROKEN_RULES).await.expect("history should be consistent");
+    let stats = exceed_shutdown_timeout().await.expect("history should be consistent");
     // Clients get a response before their connections close.
     assert_eq!(stats.executions, 4);
     assert_eq!(stats.unknown, 4);
     assert_eq!(stats.no_response, 0);
-}
-
-#[tokio::test]
-async fn control_leaving_claims_on_exit() {
-    assert_caught(exceed_shutdown_timeout("no_drain").await, "is processing after shutdown");
 }
 
 #[tokio::test]
@@ -131,7 +123,7 @@ async fn second_sigterm_exits_immediately() {
         gateway.wait_for_status("/readyz", 503).await;
         wait_for_listener_close(&gateway).await;
         gateway.process.terminate().expect("signal process");
-        // Well below the default drain timeout of 70 seconds.
+        // Well below the default `shutdown_timeout` of 70 seconds.
         gateway.process.wait_for_exit(Duration::from_secs(10)).await.expect("process should exit immediately")
     };
     let (_, exit) = tokio::join!(join_all(requests), shutdown);
@@ -147,7 +139,7 @@ async fn second_sigterm_exits_immediately() {
 #[tokio::test]
 async fn accepts_connections_during_shutdown_delay() {
     let fixture = Fixture::new().await;
-    let mut gateway = configure(&fixture, NO_BROKEN_RULES).set("shutdown_delay", "3s").start().await;
+    let mut gateway = configure(&fixture).set("shutdown_delay", "3s").start().await;
     gateway.process.terminate().expect("signal process");
     gateway.wait_for_status("/readyz", 503).await;
     let response = fixture.send(gateway.address, KEYS[0], &[]).await.expect("a new connection is served");
@@ -160,7 +152,7 @@ async fn accepts_connections_during_shutdown_delay() {
 #[tokio::test]
 async fn idle_connections_do_not_delay_shutdown() {
     let fixture = Fixture::new().await;
-    let mut gateway = configure(&fixture, NO_BROKEN_RULES).start().await;
+    let mut gateway = configure(&fixture).start().await;
     let kept_alive = Client::new(gateway.address);
     fixture.history.send_on(&kept_alive, KEYS[0], &[]).await.expect("response");
     let _idle = RawClient::connect(gateway.address).await.expect("connect");

@@ -1,16 +1,14 @@
 //! Store connections are cut repeatedly under load. The gateway uses the claim token to learn
 //! whether a write was applied, so no operation runs twice.
 //!
-//! `Fixture::check` verifies that responses, executions and records agree (see `faults::history`). A
-//! `control_*` test makes the scenario unsafe on purpose, to show that the violation is detected.
-//! `broken_rules` selects deliberate bugs from `oncekey_store::fault`.
+//! `Fixture::check` verifies that responses, executions and records agree (see `faults::history`).
 
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CloseMode, Direction, FaultProxy};
 
-use super::fixture::{Fixture, NO_BROKEN_RULES};
-use super::history::{Stats, assert_eventually_duplicates};
+use super::fixture::Fixture;
+use super::history::Stats;
 
 /// Number of keys. Each is sent to both gateways concurrently.
 const KEYS: usize = 60;
@@ -20,11 +18,11 @@ const KEYS: usize = 60;
 const CUTS: u64 = 12;
 const BYTES_PER_CUT: u64 = 2_500;
 
-async fn cut_repeatedly(broken_rules: &str) -> Result<Stats, String> {
+async fn cut_repeatedly() -> Result<Stats, String> {
     let proxy = FaultProxy::start(POSTGRES_15.address()).await;
     let fixture = Fixture::on_postgres_at(proxy.address()).await;
-    let gateway_a = fixture.gateway().break_rules(broken_rules).start().await;
-    let gateway_b = fixture.gateway().break_rules(broken_rules).start().await;
+    let gateway_a = fixture.gateway().start().await;
+    let gateway_b = fixture.gateway().start().await;
     let keys: Vec<_> = (0..KEYS).map(|key| format!("key-{key}")).collect();
     let start = proxy.bytes(Direction::Down);
     let script: &[_] = &[("x-test-delay-ms", "5")];
@@ -47,12 +45,7 @@ async fn cut_repeatedly(broken_rules: &str) -> Result<Stats, String> {
 
 #[tokio::test]
 async fn store_disconnects_cause_no_duplicates() {
-    let stats = cut_repeatedly(NO_BROKEN_RULES).await.expect("history should be consistent");
+    let stats = cut_repeatedly().await.expect("history should be consistent");
     assert_eq!(stats.keys, KEYS);
     assert_eq!(stats.completed + stats.unknown, KEYS, "{stats:?}");
-}
-
-#[tokio::test]
-async fn control_executing_without_claim() {
-    assert_eventually_duplicates(async || cut_repeatedly("execute_unclaimed").await).await;
 }

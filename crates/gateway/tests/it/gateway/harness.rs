@@ -32,12 +32,7 @@ pub(crate) struct Gateway {
 impl Gateway {
     /// Starts a gateway with TOML `settings` and waits until it is ready.
     pub(crate) async fn start(upstream: &str, settings: &str) -> Self {
-        Self::start_broken("", upstream, settings).await
-    }
-
-    /// Starts a gateway that breaks the given rules, if any (see `oncekey_store::fault`).
-    pub(crate) async fn start_broken(rules: &str, upstream: &str, settings: &str) -> Self {
-        Self::start_with_env(&[("ONCEKEYTEST_BREAK", rules)], upstream, settings).await
+        Self::start_with_env(&[], upstream, settings).await
     }
 
     /// Starts a gateway with environment variables.

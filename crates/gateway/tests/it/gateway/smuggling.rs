@@ -2,13 +2,12 @@
 //! a separate request or not at all. The tests check what reaches the upstream, on new connections
 //! and after each kind of response that can leave a request body unread.
 //!
-//! The `control_*` test enables a deliberate bug from `oncekey_store::fault`, to show that it is
-//! detected. `x-test-gate` holds the upstream's response until the test opens the named gate.
+//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 mod cases;
 mod http2;
 
-use oncekey_testkit::{CountingUpstream, RecordedRequest};
+use oncekey_testkit::{CountingUpstream, RawClient, RecordedRequest};
 
 use self::cases::{Case, NextRequest, cases};
 use super::harness::{Gateway, order, raw_order};
@@ -56,22 +55,22 @@ impl Prelude {
 }
 
 /// Sends each case after each prelude and returns the violations.
-async fn find_violations(broken_rules: &str, preludes: &[Prelude]) -> Vec<String> {
+async fn find_violations() -> Vec<String> {
     let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start_broken(broken_rules, &upstream.url(), SETTINGS).await;
+    let gateway = Gateway::start(&upstream.url(), SETTINGS).await;
     // The preludes need a completed key (`completed`) and a running one (`slow`).
     gateway.exchange(raw_order("completed", &[])).await;
     let running = gateway.send_in_background(&order("slow").header("x-test-gate", "slow"));
     upstream.wait_for_requests(2).await;
     let mut violations = Vec::new();
-    for &prelude in preludes {
+    for prelude in ALL_PRELUDES {
         for (number, case) in cases().iter().enumerate() {
             // At the start of a connection, the preface validly begins HTTP/2 and is no attack.
             if case.is_http2_preface && prelude == Prelude::Nothing {
                 continue;
             }
             let key = format!("{prelude:?}-{number}");
-            if let Some(violation) = check_case(&gateway, &upstream, prelude, case, &key).await {
+            if let Some(violation) = check_case(gateway.raw().await, &upstream, prelude, case, &key).await {
                 violations.push(format!("{} ({prelude:?}): {violation}", case.label));
             }
         }
@@ -83,7 +82,7 @@ async fn find_violations(broken_rules: &str, preludes: &[Prelude]) -> Vec<String
 
 /// Sends one case followed by `POISON` on a new connection. Returns the violation, if any.
 async fn check_case(
-    gateway: &Gateway,
+    mut client: RawClient,
     upstream: &CountingUpstream,
     prelude: Prelude,
     case: &Case,
@@ -92,7 +91,6 @@ async fn check_case(
     let baseline = upstream.total();
     let (prefix, prelude_status) = prelude.request();
     let request = case.request(key);
-    let mut client = gateway.raw().await;
     // The write fails if the gateway closes early, but its responses can still be read.
     let _ = client.write([&prefix[..], &request, POISON.as_bytes()].concat()).await;
     // Half-close so that the gateway does not wait for more input.
@@ -140,23 +138,15 @@ async fn check_case(
 
 #[tokio::test]
 async fn ambiguous_requests_cannot_smuggle() {
-    let violations = find_violations("", &ALL_PRELUDES).await;
+    let violations = find_violations().await;
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
 
-#[cfg(feature = "fault-points")]
 #[tokio::test]
-async fn control_lenient_framing() {
-    for (broken_rules, prelude, expected) in [
-        ("trust_content_length", Prelude::Nothing, "both framings"),
-        ("leave_unread_body", Prelude::TooLarge, "a plain order (TooLarge)"),
-        ("skip_request_validation", Prelude::Nothing, "two hosts"),
-    ] {
-        let violations = find_violations(broken_rules, &[prelude]).await;
-        assert!(
-            violations.iter().any(|violation| violation.starts_with(expected)),
-            "{broken_rules}: {}",
-            violations.join("\n")
-        );
-    }
+async fn control_without_gateway() {
+    let upstream = CountingUpstream::start().await;
+    let case = cases().into_iter().find(|case| case.label == "two hosts").expect("case exists");
+    let client = RawClient::connect(upstream.address()).await.expect("connect");
+    let violation = check_case(client, &upstream, Prelude::Nothing, &case, "k").await.expect("a violation");
+    assert!(violation.starts_with("upstream received"), "{violation}");
 }

@@ -3,8 +3,6 @@
 //! The *caller* is the call that the leader executes, and the *waiters* are its concurrent duplicates
 //! on this node. The outcome is written as an `Event`. `Release` deletes the record to free the key.
 //! `Revert` returns it to `unknown` after a retry that sent nothing, and does not count that attempt.
-//!
-//! `fault::broken` is false except in tests, which use it to inject a named bug.
 
 use std::sync::Arc;
 
@@ -201,11 +199,6 @@ pub(super) async fn record<A>(cx: &mut Context<A>, granted: Granted, completion:
     let id = cx.id();
     let recorder = &cx.node.recorder;
     let span = spans::record(&cx.span, id, event);
-    if fault::broken("respond_before_record")
-        && let Some(reply) = caller.take()
-    {
-        cx.caller.send(reply);
-    }
     fault::point("before_record").await;
     let first_write = timeout(cx.policy.timing.record_timeout, recorder.write(id, token, outcome.clone()));
     let first_write = first_write.instrument(span.clone()).await;

@@ -15,7 +15,7 @@ use http::{HeaderMap, Method, Request, Response, Uri, Version};
 use http_body::Body;
 use http_body_util::BodyExt;
 use oncekey::RequestBody;
-use oncekey::engine::{NotExecuted, fault};
+use oncekey::engine::NotExecuted;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use super::body::{RecvBody, StreamResources};
@@ -79,13 +79,10 @@ fn content_length(headers: &HeaderMap) -> Option<u64> {
 /// After a 1xx response (`got_informational`), the upstream has started processing, so no error
 /// counts as proof.
 fn not_executed(error: &Error, got_informational: bool) -> Option<NotExecuted> {
-    // `fault::broken` is false in production. Tests use it to introduce a bug and prove that they
-    // detect it.
-    if got_informational || !error.is_remote() || fault::broken("refused_is_ambiguous") {
+    if got_informational || !error.is_remote() {
         return None;
     }
-    let reset = |reason| error.is_reset() && error.reason() == Some(reason);
-    if reset(Reason::REFUSED_STREAM) || (reset(Reason::CANCEL) && fault::broken("assume_cancel_not_executed")) {
+    if error.is_reset() && error.reason() == Some(Reason::REFUSED_STREAM) {
         Some(NotExecuted::because("the upstream refused the stream"))
     } else if error.is_go_away() {
         Some(NotExecuted::because("the upstream sent GOAWAY before accepting the stream"))

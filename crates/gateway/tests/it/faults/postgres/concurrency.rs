@@ -1,15 +1,11 @@
 //! Concurrent requests on two gateways execute once per key, even with few server connections.
-//!
-//! To show that a duplicate would be noticed, the `control_*` test enables a deliberate bug from
-//! `oncekey_store::fault`.
 
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{Client, Pooler, by_tier};
 
-use crate::faults::concurrency::{Workload, assert_executes_once, run_rounds};
-use crate::faults::fixture::{Fixture, NO_BROKEN_RULES};
-use crate::faults::history::assert_caught;
+use crate::faults::concurrency::{Workload, assert_executes_once};
+use crate::faults::fixture::Fixture;
 use crate::server::{blocking, database};
 
 /// Returns the number of keys, which `ONCEKEYTEST_KEYS` overrides. `by_tier` picks the larger number
@@ -23,19 +19,13 @@ fn key_count() -> usize {
 #[tokio::test]
 async fn concurrent_requests_execute_once() {
     let workload = Workload { gateways: 2, clients: 128, rounds: key_count() };
-    assert_executes_once(&Fixture::on_postgres().await, workload, NO_BROKEN_RULES).await;
+    assert_executes_once(&Fixture::on_postgres().await, workload).await;
 }
 
 #[tokio::test]
-async fn store_deduplicates_without_single_flight() {
-    let workload = Workload { gateways: 2, clients: 32, rounds: by_tier(6, 20) };
-    assert_executes_once(&Fixture::on_postgres().await, workload, "disable_single_flight").await;
-}
-
-#[tokio::test]
-async fn control_detects_duplicate_execution() {
-    let workload = Workload { gateways: 2, clients: 64, rounds: 10 };
-    assert_caught(run_rounds(&Fixture::on_postgres().await, workload, "grant_every_claim").await, "executed ");
+async fn store_deduplicates_with_one_client_per_gateway() {
+    let workload = Workload { gateways: 6, clients: 6, rounds: by_tier(6, 20) };
+    assert_executes_once(&Fixture::on_postgres().await, workload).await;
 }
 
 /// Half of the clients share one key. All get a response, and new claims do not starve outcome writes.

@@ -1,15 +1,14 @@
 //! Connections are cut under load, just before or after claims, outcomes and sweeps commit. The
 //! runtime is multi-threaded so that the proxy keeps running while a test blocks on `records list`.
 //!
-//! After a cut, the gateway cannot tell whether its write committed. It must still execute each key
-//! once and record the outcome. To show that a violation would be noticed, the `control_*` tests delete
-//! records or enable a deliberate bug from `oncekey_store::fault` (`broken_rules`).
+//! After a cut, the gateway cannot tell whether its write committed. It must still execute each key once
+//! and record the outcome.
 
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CommitFaultProxy, CutPoint, by_tier};
 
 use super::load;
-use crate::faults::fixture::{Fixture, NO_BROKEN_RULES};
+use crate::faults::fixture::Fixture;
 use crate::faults::history::{Stats, assert_caught};
 use crate::server::database;
 
@@ -26,27 +25,18 @@ fn cut_count() -> u32 {
     by_tier(8, 24)
 }
 
-/// Number of cuts within which a negative control must be caught.
-const CONTROL_CUTS: u32 = 8;
-
 /// Runs load on two gateways and cuts every third matching statement.
-async fn cut_under_load(statements: &[&'static str], at: CutPoint, broken_rules: &str) -> Result<Stats, String> {
+async fn cut_under_load(statements: &[&'static str], at: CutPoint) -> Result<Stats, String> {
     let proxy = CommitFaultProxy::start(POSTGRES_15.address()).await;
     let fixture = Fixture::on_store(proxy.url(&database().await)).await;
-    let mut builder = fixture.gateway().set("lease", "30s").set("sweep_interval", "100ms").break_rules(broken_rules);
-    let mut cuts = cut_count();
-    if !broken_rules.is_empty() {
-        // A broken gateway leaves claims that never get an outcome. Retries get no final response until
-        // those claims expire, so shorten the timeouts.
-        builder = builder.set("lease", "5s").set("upstream_timeout", "2s").set("duplicate_wait", "1s");
-        cuts = CONTROL_CUTS;
-    }
+    let builder = fixture.gateway().set("lease", "30s").set("sweep_interval", "100ms");
     // Start the gateways sequentially, before any cuts are enabled.
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     for statement in statements {
         proxy.cut_every(3, statement, at);
     }
-    let keys = load::run_during(&fixture, &[gateway_a.address, gateway_b.address], proxy.wait_for_cuts(cuts)).await;
+    let keys =
+        load::run_during(&fixture, &[gateway_a.address, gateway_b.address], proxy.wait_for_cuts(cut_count())).await;
     proxy.clear_faults();
     let retried = load::retry(&fixture, &[&gateway_a, &gateway_b], &keys).await;
     // A history violation is a more useful error than a missing response.
@@ -58,7 +48,7 @@ async fn cut_under_load(statements: &[&'static str], at: CutPoint, broken_rules:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_claim_executes_once() {
     for at in [CutPoint::BeforeCommit, CutPoint::AfterCommit] {
-        let stats = cut_under_load(&[CLAIM], at, NO_BROKEN_RULES).await.expect("history should be consistent");
+        let stats = cut_under_load(&[CLAIM], at).await.expect("history should be consistent");
         assert_eq!(stats.executions as usize, stats.keys, "{at:?}");
     }
 }
@@ -66,7 +56,7 @@ async fn interrupted_claim_executes_once() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_outcome_is_recorded() {
     for at in [CutPoint::BeforeCommit, CutPoint::AfterCommit] {
-        let stats = cut_under_load(&[OUTCOME], at, NO_BROKEN_RULES).await.expect("history should be consistent");
+        let stats = cut_under_load(&[OUTCOME], at).await.expect("history should be consistent");
         assert_eq!(stats.executions as usize, stats.keys, "{at:?}");
     }
 }
@@ -74,9 +64,7 @@ async fn interrupted_outcome_is_recorded() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_sweep_preserves_records() {
     for at in [CutPoint::BeforeCommit, CutPoint::AfterCommit] {
-        let stats = cut_under_load(&[MARK_UNKNOWN, DELETE_EXPIRED], at, NO_BROKEN_RULES)
-            .await
-            .expect("history should be consistent");
+        let stats = cut_under_load(&[MARK_UNKNOWN, DELETE_EXPIRED], at).await.expect("history should be consistent");
         assert_eq!(stats.executions as usize, stats.keys, "{at:?}");
     }
 }
@@ -99,26 +87,4 @@ async fn control_sweeping_live_records() {
     let keys = load::run_during(&fixture, &[gateway_a.address, gateway_b.address], sweep).await;
     load::retry(&fixture, &[&gateway_a, &gateway_b], &keys).await.expect("retries should get a final response");
     assert_caught(fixture.check(&fixture.records()), "executed 2 times");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn control_assuming_unacknowledged_claim_succeeded() {
-    assert_caught(cut_under_load(&[CLAIM], CutPoint::BeforeCommit, "grant_lost_claims").await, "executed 2 times");
-}
-
-/// With a new token, the gateway mistakes its own committed claim for another's and never executes.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn control_retrying_claim_with_new_token() {
-    assert_caught(
-        cut_under_load(&[CLAIM], CutPoint::AfterCommit, "retry_with_new_token").await,
-        "some did not complete",
-    );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn control_dropping_unacknowledged_outcome() {
-    assert_caught(
-        cut_under_load(&[OUTCOME], CutPoint::BeforeCommit, "forget_outcomes").await,
-        "unknown after a response was sent",
-    );
 }

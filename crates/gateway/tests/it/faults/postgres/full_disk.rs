@@ -2,15 +2,14 @@
 //! written once space is available. Only the tables are on the small file system, because a full
 //! WAL disk would crash the server.
 //!
-//! The `x-test-gate` header keeps a request running at the upstream until the test opens the gate, so
-//! that the disk fills between its claim and its outcome. To show that a violation would be noticed,
-//! each `control_*` test enables a deliberate bug from `oncekey_store::fault` (`broken_rules`).
+//! The `x-test-gate` header keeps a request running at the upstream until the test opens the gate, so that
+//! the disk fills between its claim and its outcome.
 
 use futures_util::future::join_all;
 use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT};
 use tokio::task::spawn_blocking;
 
-use crate::faults::fixture::{Fixture, Gateway, NO_BROKEN_RULES};
+use crate::faults::fixture::{Fixture, Gateway};
 use crate::faults::history::{Stats, all_created, assert_caught};
 use crate::gateway::harness::assert_problem;
 
@@ -52,16 +51,14 @@ async fn claim_until_rejected(fixture: &Fixture, gateway: &Gateway) -> Result<Ve
 }
 
 /// Gateway A is running operations when the disk fills, and gateway B receives new ones afterwards.
-async fn run_with_full_disk(release: Release, broken_in_a: &str, broken_in_b: &str) -> Result<Stats, String> {
+async fn run_with_full_disk(release: Release, fail_open: bool) -> Result<Stats, String> {
     let server = spawn_blocking(move || PostgresServer::start_on_small_disk(release, DISK_BYTES));
     let server = server.await.expect("join task").expect("start server");
     let fixture = Fixture::on_store(server.url(&server.database_on_small_disk().await.expect("create database"))).await;
-    // A lost outcome shows only when its claim expires, so that control uses a short lease. The short
-    // `record_timeout` lets the gateway respond while it cannot record the outcome.
-    let lease = if broken_in_a.is_empty() { "1m" } else { "5s" };
-    let builder = fixture.gateway().set("lease", lease).set("record_timeout", "300ms");
-    let gateway_a = builder.clone().break_rules(broken_in_a).start().await;
-    let gateway_b = builder.break_rules(broken_in_b).start().await;
+    // The short `record_timeout` lets the gateway respond while it cannot record the outcome.
+    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "300ms");
+    let gateway_a = builder.start().await;
+    let gateway_b = builder.set("fail_open", &fail_open.to_string()).start().await;
 
     let mut keys: Vec<_> = (0..RUNNING).map(|number| format!("running-{number}")).collect();
     let requests = join_all(keys.iter().map(|key| fixture.send(gateway_a.address, key, LARGE_RESPONSE)));
@@ -80,10 +77,6 @@ async fn run_with_full_disk(release: Release, broken_in_a: &str, broken_in_b: &s
     assert_eq!(pending, RUNNING as usize, "no outcome should be recorded yet");
 
     server.fill_disk(false).await.expect("free disk space");
-    if !broken_in_a.is_empty() {
-        // Stop the owner so that its unrecorded claims expire.
-        drop(gateway_a);
-    }
     for key in &keys {
         let retry = async {
             loop {
@@ -103,24 +96,12 @@ async fn run_with_full_disk(release: Release, broken_in_a: &str, broken_in_b: &s
 #[tokio::test]
 async fn full_disk_rejects_claims_and_preserves_outcomes() {
     for release in Release::for_tier() {
-        let stats =
-            run_with_full_disk(release, NO_BROKEN_RULES, NO_BROKEN_RULES).await.expect("history should be consistent");
+        let stats = run_with_full_disk(release, false).await.expect("history should be consistent");
         assert_eq!(stats.executions as usize, stats.keys, "{release:?}");
     }
 }
 
 #[tokio::test]
-async fn control_dropping_unrecorded_outcome() {
-    assert_caught(
-        run_with_full_disk(Release::V15, "forget_outcomes", NO_BROKEN_RULES).await,
-        "unknown after a response was sent",
-    );
-}
-
-#[tokio::test]
-async fn control_executing_without_claim() {
-    assert_caught(
-        run_with_full_disk(Release::V15, NO_BROKEN_RULES, "execute_unclaimed").await,
-        "executed without a claim",
-    );
+async fn control_failing_open() {
+    assert_caught(run_with_full_disk(Release::V15, true).await, "executed without a claim");
 }

@@ -1,29 +1,25 @@
 //! The gateways' role temporarily loses privileges. Pending outcomes are recorded afterwards.
 //!
-//! The `x-test-gate` header keeps a request running at the upstream until the test opens the gate, so
-//! that the privilege is revoked between its claim and its outcome. To show that a violation would be
-//! noticed, each `control_*` test enables a deliberate bug from `oncekey_store::fault`
-//! (`broken_rules`).
+//! The `x-test-gate` header keeps a request running at the upstream until the test opens the gate, so that
+//! the privilege is revoked between its claim and its outcome.
 
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
 
-use crate::faults::fixture::{Fixture, NO_BROKEN_RULES};
-use crate::faults::history::{Stats, all_created, assert_caught};
+use crate::faults::fixture::Fixture;
+use crate::faults::history::{Stats, all_created};
 use crate::server::database;
 
 /// Revokes `UPDATE` while eight executions finish.
-async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
+async fn revoke_before_recording() -> Result<Stats, String> {
     let database = database().await;
     let role = format!("role_of_{database}");
     let sql = async |sql: String| POSTGRES_15.execute(&database, &sql).await.expect("execute SQL");
     sql(format!("CREATE ROLE {role} LOGIN; CREATE SCHEMA oncekey AUTHORIZATION {role}")).await;
     let url = POSTGRES_15.url(&database).replace("//postgres@", &format!("//{role}@"));
     let fixture = Fixture::on_store(url).await;
-    // A lost outcome shows only when its claim expires, so the control uses a short lease. The short
-    // `record_timeout` lets the gateway respond while it cannot record the outcome.
-    let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
-    let builder = fixture.gateway().set("lease", lease).set("record_timeout", "300ms").break_rules(broken_rules);
+    // The short `record_timeout` lets the gateway respond while it cannot record the outcome.
+    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "300ms");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     // The role owns the tables it created. Change the owner so that access depends on grants.
     sql(format!(
@@ -46,10 +42,6 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
         assert_eq!(gateway_a.records().await.state(key), "processing", "nothing was recorded yet");
     }
     sql(format!("GRANT UPDATE ON oncekey.idempotency_keys TO {role}")).await;
-    if !broken_rules.is_empty() {
-        // Stop the gateway that dropped the outcomes, so that its claims expire and become unknown.
-        drop(gateway_a);
-    }
     for key in &keys {
         fixture.send(gateway_b.address, key, &[]).await;
     }
@@ -58,13 +50,8 @@ async fn revoke_before_recording(broken_rules: &str) -> Result<Stats, String> {
 
 #[tokio::test]
 async fn outcomes_are_recorded_after_privilege_is_restored() {
-    let stats = revoke_before_recording(NO_BROKEN_RULES).await.expect("history should be consistent");
+    let stats = revoke_before_recording().await.expect("history should be consistent");
     assert_eq!(stats.executions, 8);
     assert_eq!(stats.completed, 8);
     assert_eq!(stats.replays, 8);
-}
-
-#[tokio::test]
-async fn control_dropping_unrecorded_outcome() {
-    assert_caught(revoke_before_recording("forget_outcomes").await, "unknown after a response was sent");
 }

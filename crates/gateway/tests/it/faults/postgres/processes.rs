@@ -1,17 +1,16 @@
 //! Gateways are killed or paused while a peer shares their server. See `kills` for kills at each
 //! step of an execution.
 //!
-//! Every key is retried after the fault. `Fixture::check` then compares the responses with the
-//! upstream's executions and the records. To show that a violation would be noticed, each `control_*`
-//! test enables a deliberate bug from `oncekey_store::fault` (`broken_rules`).
+//! Every key is retried after the fault. `Fixture::check` then compares the responses with the upstream's
+//! executions and the records.
 
 use futures_util::future::join_all;
 use oncekey_testkit::by_tier;
 
 use super::load;
 use crate::faults::fixture::Fixture;
-use crate::faults::history::{SCOPE, assert_caught};
-use crate::faults::pauses::{BrokenRules, retry_during_pause_on};
+use crate::faults::history::SCOPE;
+use crate::faults::pauses::retry_during_pause_on;
 
 /// Returns the kills or pauses per test. `by_tier` picks the larger number under
 /// `cargo xtask test --full`.
@@ -89,20 +88,11 @@ async fn late_outcome_is_recorded_after_pause() {
     // Pause just before and just after the second (`@2`) and last check of the claim, and after the
     // upstream has responded.
     join_all(["before_send@2", "after_check@2", "before_record"].map(async |point| {
-        let result = retry_during_pause_on(Fixture::on_postgres().await, point, BrokenRules::default()).await;
+        let result = retry_during_pause_on(Fixture::on_postgres().await, point).await;
         let stats = result.unwrap_or_else(|error| panic!("{point}: {error}"));
         assert_eq!(stats.executions, 1, "{point}");
         assert_eq!(stats.completed, 1, "{point}");
         assert_eq!(stats.unknown_responses, 1, "{point}");
     }))
     .await;
-}
-
-#[tokio::test]
-async fn control_executing_expired_claim() {
-    let broken_rules = BrokenRules { peer: "execute_unknown", ..BrokenRules::default() };
-    assert_caught(
-        retry_during_pause_on(Fixture::on_postgres().await, "after_check@2", broken_rules).await,
-        "executed 2 times",
-    );
 }

@@ -1,17 +1,15 @@
 //! The server hangs for longer than `store_timeout`. No request runs without a claim, abandoned
 //! claims never execute, and no outcome is lost.
 //!
-//! The first gateway is executing requests when the server stops, because `x-test-gate` holds them at
-//! the upstream. The second receives new keys during the stall and must reject them. To show that a
-//! violation would be noticed, each `control_*` test enables a deliberate bug from
-//! `oncekey_store::fault` (`broken_rules`).
+//! The first gateway is executing requests when the server stops, because `x-test-gate` holds them at the
+//! upstream. The second receives new keys during the stall and must reject them.
 
 use std::sync::Arc;
 
 use futures_util::future::join_all;
 use oncekey_testkit::{PostgresServer, wait_until};
 
-use crate::faults::fixture::{Fixture, NO_BROKEN_RULES};
+use crate::faults::fixture::Fixture;
 use crate::faults::history::{Stats, all_created, assert_caught};
 use crate::gateway::harness::assert_problem;
 use crate::server::{blocking, start_postgres};
@@ -24,12 +22,13 @@ async fn set_paused(server: &Arc<PostgresServer>, paused: bool) {
     blocking(move || server.pause(paused)).await.expect("signal server");
 }
 
-async fn stall_server(broken_rules: &str) -> Result<Stats, String> {
+async fn stall_server(fail_open: bool) -> Result<Stats, String> {
     let server = start_postgres("").await;
     let fixture = Fixture::on_store(server.url(&server.database().await.expect("create database"))).await;
     // The lease outlasts the stall. The short timeouts let both gateways respond during it: the first
     // without having recorded its outcomes, and the second with 503.
-    let builder = fixture.gateway().set("lease", "5m").set("record_timeout", "300ms").break_rules(broken_rules);
+    let builder =
+        fixture.gateway().set("lease", "5m").set("record_timeout", "300ms").set("fail_open", &fail_open.to_string());
     let (gateway_a, gateway_b) = (builder.start().await, builder.set("store_timeout", "500ms").start().await);
     let keys_with_prefix = |prefix: &str| (0..RUNNING).map(|number| format!("{prefix}-{number}")).collect::<Vec<_>>();
     let (running_keys, new_keys) = (keys_with_prefix("running"), keys_with_prefix("new"));
@@ -70,11 +69,11 @@ async fn stall_server(broken_rules: &str) -> Result<Stats, String> {
 
 #[tokio::test]
 async fn stall_rejects_claims_and_preserves_outcomes() {
-    let stats = stall_server(NO_BROKEN_RULES).await.expect("history should be consistent");
+    let stats = stall_server(false).await.expect("history should be consistent");
     assert_eq!(stats.executions as usize, stats.keys);
 }
 
 #[tokio::test]
-async fn control_executing_without_claim() {
-    assert_caught(stall_server("execute_unclaimed").await, "executed without a claim");
+async fn control_failing_open() {
+    assert_caught(stall_server(true).await, "executed without a claim");
 }

@@ -2,16 +2,15 @@
 //! just before a claim or outcome commits.
 //!
 //! The gateway must retry the interrupted write, so that each key executes once and its outcome is
-//! recorded. To show that a violation would be noticed, each `control_*` test enables a deliberate bug
-//! from `oncekey_store::fault` (`broken_rules`).
+//! recorded.
 
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{by_tier, wait_until};
 
 use super::load;
-use crate::faults::fixture::{Fixture, NO_BROKEN_RULES};
-use crate::faults::history::{Stats, assert_caught};
+use crate::faults::fixture::Fixture;
+use crate::faults::history::Stats;
 use crate::server::database;
 
 /// `by_tier` picks the larger number under `cargo xtask test --full`.
@@ -73,11 +72,9 @@ enum Write {
 }
 
 /// Terminates the connection before `write` commits.
-async fn terminate_before_commit(write: Write, broken_rules: &str) -> Result<Stats, String> {
+async fn terminate_before_commit(write: Write) -> Result<Stats, String> {
     let (fixture, database) = new_fixture().await;
-    // A lost outcome shows only when its claim expires, so the controls use a short lease.
-    let lease = if broken_rules.is_empty() { "1m" } else { "5s" };
-    let builder = fixture.gateway().set("lease", lease).set("record_timeout", "1s").break_rules(broken_rules);
+    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1s");
     let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
     // Make the gateway prepare its statements with another key. If it lost the connection while
     // preparing, it would know that nothing was written, and this test needs it to be unsure.
@@ -111,10 +108,6 @@ async fn terminate_before_commit(write: Write, broken_rules: &str) -> Result<Sta
         };
         tokio::join!(fixture.send(gateway_a.address, "key", &script), record);
     }
-    if broken_rules == "forget_outcomes" {
-        // Stop the owner so that its unrecorded claim expires.
-        drop(gateway_a);
-    }
     join_all((0..2).map(|_| fixture.send(gateway_b.address, "key", &[]))).await;
     fixture.check(&fixture.records())?.all_completed()
 }
@@ -122,20 +115,7 @@ async fn terminate_before_commit(write: Write, broken_rules: &str) -> Result<Sta
 #[tokio::test]
 async fn terminated_write_is_retried() {
     for write in [Write::Claim, Write::Outcome] {
-        let stats = terminate_before_commit(write, NO_BROKEN_RULES).await.expect("history should be consistent");
+        let stats = terminate_before_commit(write).await.expect("history should be consistent");
         assert_eq!((stats.executions, stats.completed), (2, 2), "{write:?}");
     }
-}
-
-#[tokio::test]
-async fn control_assuming_terminated_claim_succeeded() {
-    assert_caught(terminate_before_commit(Write::Claim, "grant_lost_claims").await, "executed 2 times");
-}
-
-#[tokio::test]
-async fn control_dropping_unrecorded_outcome() {
-    assert_caught(
-        terminate_before_commit(Write::Outcome, "forget_outcomes").await,
-        "unknown after a response was sent",
-    );
 }

@@ -4,23 +4,21 @@
 //! checks its claim before connecting and before sending, so the fault points `before_send@2` and
 //! `after_check@2` surround the second check.
 //!
-//! The tests kill or pause the gateway that holds the claim (the owner) and let another take over. To
-//! show that a violation would be noticed, the `control_*` tests use a non-idempotent upstream or
-//! enable a deliberate bug from `oncekey_store::fault` (`broken_rules`).
+//! The tests kill or pause the gateway that holds the claim (the owner) and let another take over.
 
 use futures_util::future::join_all;
 use oncekey_testkit::TestResponse;
 
 use super::{CrashLoop, KEY};
-use crate::faults::fixture::{Fixture, Gateway, GatewayBuilder, NO_BROKEN_RULES};
+use crate::faults::fixture::{Fixture, Gateway, GatewayBuilder};
 use crate::faults::history::{SCOPE, Stats, assert_caught};
 
 /// Fault points around each step of an execution.
 const KILL_POINTS: [&str; 7] =
     ["before_claim", "after_claim", "before_send", "before_send@2", "after_check@2", "before_record", "before_reply"];
 
-fn configure(fixture: &Fixture, broken_rules: &str) -> GatewayBuilder {
-    fixture.gateway().set("on_unknown", "retry").break_rules(broken_rules)
+fn configure(fixture: &Fixture) -> GatewayBuilder {
+    fixture.gateway().set("on_unknown", "retry")
 }
 
 /// The result of a series of kills.
@@ -46,7 +44,7 @@ async fn operation_takes_effect_once_despite_kills() {
     join_all(KILL_POINTS.map(async |point| {
         // Three attempts may be killed, and the fourth finishes.
         let fixture = Fixture::idempotent().await.with_max_executions(4);
-        let builder = configure(&fixture, NO_BROKEN_RULES);
+        let builder = configure(&fixture);
         let result = kill_repeatedly(fixture, &builder, point, 3).await;
         let stats = result.checked.and_then(Stats::all_completed).unwrap_or_else(|error| panic!("{point}: {error}"));
         let (executions, attempts) = match point {
@@ -64,20 +62,20 @@ async fn operation_takes_effect_once_despite_kills() {
 #[tokio::test]
 async fn control_non_idempotent_upstream() {
     let fixture = Fixture::new().await.with_max_executions(2);
-    let builder = configure(&fixture, NO_BROKEN_RULES);
+    let builder = configure(&fixture);
     assert_caught(kill_repeatedly(fixture, &builder, "before_record", 1).await.checked, "took effect 2 times");
 }
 
 /// Kills each gateway after it executes, for more rounds than `max_attempts` allows.
-async fn kill_past_max_attempts(broken_rules: &str) -> AfterKills {
+async fn kill_past_max_attempts(max_attempts: &str) -> AfterKills {
     let fixture = Fixture::idempotent().await.with_max_executions(2);
-    let builder = configure(&fixture, broken_rules).set("max_attempts", "2");
+    let builder = configure(&fixture).set("max_attempts", max_attempts);
     kill_repeatedly(fixture, &builder, "before_record", 4).await
 }
 
 #[tokio::test]
 async fn outcome_stays_unknown_after_max_attempts() {
-    let result = kill_past_max_attempts(NO_BROKEN_RULES).await;
+    let result = kill_past_max_attempts("2").await;
     let stats = result.checked.expect("history should be consistent");
     assert_eq!(stats.executions, 2, "{stats:?}");
     assert_eq!(stats.unknown, 1, "{stats:?}");
@@ -85,8 +83,8 @@ async fn outcome_stays_unknown_after_max_attempts() {
 }
 
 #[tokio::test]
-async fn control_ignoring_max_attempts() {
-    assert_caught(kill_past_max_attempts("endless_attempts").await.checked, "executed 3 times");
+async fn control_allowing_another_attempt() {
+    assert_caught(kill_past_max_attempts("3").await.checked, "executed 3 times");
 }
 
 struct PauseScenario {
@@ -96,15 +94,15 @@ struct PauseScenario {
 
 impl PauseScenario {
     /// Starts a scenario and an owner that pauses at the fault point `pause_at`, if any.
-    async fn new(fixture: Fixture, pause_at: Option<&str>, broken_rules: &str) -> (Self, Gateway) {
+    async fn new(fixture: Fixture, pause_at: Option<&str>) -> (Self, Gateway) {
         // `take_over` expects its first retry to wait on a valid claim and get `outcome-unknown`. With
         // a shorter lease, the claim might already have expired, and that retry would execute.
-        let builder = |broken_rules| configure(&fixture, broken_rules).set("lease", "4s");
-        let mut owner = builder(broken_rules);
+        let builder = || configure(&fixture).set("lease", "4s");
+        let mut owner = builder();
         if let Some(point) = pause_at {
             owner = owner.fault(&format!("{point}=stop"));
         }
-        let (owner, peer) = (owner.start().await, builder(NO_BROKEN_RULES).start().await);
+        let (owner, peer) = (owner.start().await, builder().start().await);
         (Self { fixture, peer }, owner)
     }
 
@@ -138,32 +136,26 @@ impl PauseScenario {
 }
 
 /// Pauses the owner before its first byte while the peer executes.
-async fn take_over_before_send(point: &str, broken_rules: &str) -> Result<Stats, String> {
-    let (scenario, mut owner) = PauseScenario::new(Fixture::new().await, Some(point), broken_rules).await;
+async fn take_over_before_send(point: &str) -> Result<Stats, String> {
+    let (scenario, mut owner) = PauseScenario::new(Fixture::new().await, Some(point)).await;
     let response = scenario.take_over_at_pause(&mut owner).await;
     let response = response.expect("owner response");
-    assert!(!broken_rules.is_empty() || response.is_replay(), "{response:?}");
+    assert!(response.is_replay(), "{response:?}");
     scenario.check(&owner).await
 }
 
 #[tokio::test]
 async fn resumed_owner_does_not_send_after_takeover() {
     for point in ["before_send", "before_send@2"] {
-        let stats = take_over_before_send(point, NO_BROKEN_RULES).await.expect("history should be consistent");
+        let stats = take_over_before_send(point).await.expect("history should be consistent");
         assert_eq!((stats.executions, stats.completed), (1, 1), "{point}");
     }
-}
-
-#[tokio::test]
-async fn control_sending_without_lease_check() {
-    assert_caught(take_over_before_send("before_send@2", "send_after_lease").await, "took effect 2 times");
 }
 
 /// Pauses the owner between its last claim check and the first byte. It cannot notice the takeover
 /// there, so both gateways send the request and only the upstream can prevent a second effect.
 async fn take_over_after_check(fixture: Fixture) -> Result<Stats, String> {
-    let (scenario, mut owner) =
-        PauseScenario::new(fixture.with_max_executions(2), Some("after_check@2"), NO_BROKEN_RULES).await;
+    let (scenario, mut owner) = PauseScenario::new(fixture.with_max_executions(2), Some("after_check@2")).await;
     let response = scenario.take_over_at_pause(&mut owner).await;
     assert!(response.is_some_and(|response| response.is_replay()), "late outcome should be rejected");
     scenario.check(&owner).await
@@ -183,7 +175,7 @@ async fn control_takeover_race_with_non_idempotent_upstream() {
 #[tokio::test]
 async fn late_response_is_discarded_after_takeover() {
     let fixture = Fixture::idempotent().await.with_max_executions(2);
-    let (scenario, mut owner) = PauseScenario::new(fixture, None, NO_BROKEN_RULES).await;
+    let (scenario, mut owner) = PauseScenario::new(fixture, None).await;
     // `x-test-gate` holds the upstream's response to the owner until the peer has taken over.
     let address = owner.address;
     let takeover = async {
