@@ -220,10 +220,9 @@ impl Gateway {
         self.admin.readiness.send_replace(Readiness::Draining);
         let config = self.loaded.config.shutdown;
         systemd::notify_stopping(config.delay.saturating_add(config.timeout));
-        let limit = config.timeout;
         self.drain.begin(config.delay).await;
-        let deadline = Instant::now() + limit;
-        self.drain.wait_for_connections(limit).await;
+        let deadline = Instant::now() + config.timeout;
+        self.drain.wait_for_connections(config.timeout).await;
         let executions = self.engine.shutdown(deadline.saturating_duration_since(Instant::now())).await;
         // The engine has aborted any executions that were still running. Keep the connections open a
         // little longer, so that their clients receive `outcome-unknown` instead of a disconnect.

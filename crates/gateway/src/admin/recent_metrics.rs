@@ -263,7 +263,7 @@ mod tests {
     fn sample_sums_across_routes() {
         let sample = parse_sample(TEXT);
         assert_eq!(sample.requests["executed"].to_bits(), 5f64.to_bits());
-        assert_eq!(sample.requests["fail_open"].to_bits(), 7f64.to_bits());
+        assert_eq!(sample.requests["unmatched"].to_bits(), 7f64.to_bits());
         assert_eq!(sample.sums["wait_sum"].to_bits(), 0.5f64.to_bits());
         assert_eq!(sample.store_up, Some(true));
     }

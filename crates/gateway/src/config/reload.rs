@@ -172,7 +172,7 @@ mod tests {
     fn invalid_file_is_rejected() {
         let error =
             reload_with("", "shutdown_timeout = \"5m\"\n[defaults]\nduplicate_wait = 3\n").expect_err("invalid config");
-        assert!(error.starts_with("oncekey.toml:3:8: defaults.duplicate_wait: 3 needs a unit"), "{error}");
+        assert!(error.starts_with("oncekey.toml:3:18: defaults.duplicate_wait: 3 needs a unit"), "{error}");
         assert!(reload_with("", "not toml").expect_err("invalid config").contains("invalid TOML"));
     }
 

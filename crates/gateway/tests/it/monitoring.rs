@@ -158,7 +158,13 @@ fn is_metric_name(name: &str) -> bool {
     let is_prefix = name.ends_with('_');
     // Unlike recording rules, Redis keys and URL credentials have no underscore or second colon.
     let is_single_word = !name.contains('_') && name.matches(':').count() == 1;
-    !(is_rust_path || is_prefix || is_single_word || name.starts_with("oncekey:problem:") || SQL_NAMES.contains(&name))
+    let is_wheel = name == "oncekey_cli";
+    !(is_rust_path
+        || is_wheel
+        || is_prefix
+        || is_single_word
+        || name.starts_with("oncekey:problem:")
+        || SQL_NAMES.contains(&name))
 }
 
 #[tokio::test]

@@ -9,14 +9,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use oncekey_core::{Cause, EffectiveState, Event, RecordId, Timestamp, Token, effective_state};
+use oncekey_core::{Cause, EffectiveState, Event, RecordId, Token, effective_state};
 use oncekey_store::{Claim, ClaimResult, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, StoreHandle};
-use tokio::time::error::Elapsed;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::engine::late_claims::LateClaim;
 use crate::engine::metered::store_errors;
-use crate::engine::random;
 use crate::engine::recorder::{AbandonAction, ExecutionId, Recorder};
 
 /// The delay before retrying an ambiguous claim.

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use oncekey_core::policy::{OnUnknown, Policy, RecoveryAction, ResponseClass};
+use oncekey_core::policy::{Policy, RecoveryAction, ResponseClass};
 use oncekey_core::{Cause, EffectiveState, State, effective_state};
 use oncekey_store::{ExpectedRecord, RecordSnapshot};
 
@@ -197,7 +197,7 @@ mod tests {
                 Given::ClockAhead => trust_clock = false,
                 Given::Enqueue => mode = ExecutionMode::Enqueue(QueuedRequest("request".into())),
                 Given::Worker => mode = ExecutionMode::Dequeued,
-                Given::RetryPolicy => policy.on_unknown = OnUnknown::Retry,
+                Given::RetryPolicy => policy.on_unknown = oncekey_core::policy::OnUnknown::Retry,
             }
         }
         let refingerprint = |recipe: &Recipe| Fingerprint::from_parts(digest, recipe.clone());

@@ -48,7 +48,7 @@ fn invalid_combinations_are_rejected() {
         ),
         (
             "[defaults]\nerror_headers = { X-Key = \"k\" }\n[[route]]\nkey_header = \"X-Key\"",
-            "oncekey.toml:2:18: defaults.error_headers: must not include the key header, which every response echoes",
+            "oncekey.toml:2:17: defaults.error_headers: must not include the key header, which every response echoes",
         ),
         (
             "[[route]]\nscope = [\"jwt:sub\"]",
@@ -64,12 +64,12 @@ fn invalid_combinations_are_rejected() {
         ),
         (
             "[defaults]\nmin_guarantee = \"at_most_once\"\n[[route]]\non_unknown = \"retry\"",
-            "oncekey.toml:2:11: defaults.min_guarantee: cannot require at_most_once: on_unknown = \"retry\" limits \
+            "oncekey.toml:2:17: defaults.min_guarantee: cannot require at_most_once: on_unknown = \"retry\" limits \
              the guarantee to best_effort",
         ),
         (
             "[defaults]\nmin_guarantee = \"at_most_once_until_failover\"\nfail_open = true",
-            "oncekey.toml:2:11: defaults.min_guarantee: cannot require at_most_once_until_failover: fail_open \
+            "oncekey.toml:2:17: defaults.min_guarantee: cannot require at_most_once_until_failover: fail_open \
              = \"open\" limits the guarantee to best_effort",
         ),
         ("[tls]\ncert = \"a.pem\"", "oncekey.toml:2:8: tls.cert: requires `tls.key`"),
@@ -139,7 +139,7 @@ fn risky_settings_produce_warnings() {
         ),
         (
             "shutdown_timeout = \"59s\"",
-            "oncekey.toml:1:9: shutdown_timeout: shorter than `response_timeout`: shutdown may disconnect waiting clients",
+            "oncekey.toml:1:20: shutdown_timeout: shorter than `response_timeout`: shutdown may disconnect waiting clients",
         ),
         (
             "listen = \"0.0.0.0:8080\"\n[defaults]\nscope = ['header:X-Account-Id']",
@@ -148,7 +148,7 @@ fn risky_settings_produce_warnings() {
         ),
         (
             "[[route]]\nfail_open = true",
-            "oncekey.toml:2:18: route.fail_open: requests are executed without a record \
+            "oncekey.toml:2:13: route.fail_open: requests are executed without a record \
              while the store is unavailable, so every retry executes again",
         ),
         (
@@ -190,7 +190,7 @@ fn risky_settings_produce_warnings() {
         ),
         (
             "max_buffer_size = \"1MiB\"\n[[route]]\nmax_request_size = \"2MiB\"",
-            "oncekey.toml:3:15: route.max_request_size: larger than `max_buffer_size`: a single body can exceed \
+            "oncekey.toml:3:20: route.max_request_size: larger than `max_buffer_size`: a single body can exceed \
              that memory limit",
         ),
         (
@@ -200,7 +200,7 @@ fn risky_settings_produce_warnings() {
         ),
         (
             "[defaults]\nduplicate_wait = \"2m\"",
-            "oncekey.toml:2:8: defaults.duplicate_wait: longer than `response_timeout`: duplicates wait longer than the first request",
+            "oncekey.toml:2:18: defaults.duplicate_wait: longer than `response_timeout`: duplicates wait longer than the first request",
         ),
         (
             "[defaults]\non_unknown = \"retry\"\nmax_attempts = 1",

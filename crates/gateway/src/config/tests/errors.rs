@@ -79,7 +79,7 @@ const CASES: &[(&str, &str)] = &[
     ("[[route]]\nfingerprint.header = []", "2:13: route.fingerprint.header: no such setting; did you mean `headers`?"),
     (
         "max_buffer_size = \"1MB/s\"",
-        "1:16: max_buffer_size: `1MB/s` is not a whole number of B, KB, MB, GB, KiB, MiB or GiB; allowed: a size from 64KiB to 1024GiB",
+        "1:19: max_buffer_size: `1MB/s` is not a whole number of B, KB, MB, GB, KiB, MiB or GiB; allowed: a size from 64KiB to 1024GiB",
     ),
     ("max_inflight = 99999999999999999999", "1:16: max_inflight: the number is too large"),
     ("auto_migrate = \"true\"", "1:16: auto_migrate: expected true or false, not a string; allowed: true, false"),
@@ -148,11 +148,11 @@ const CASES: &[(&str, &str)] = &[
     ),
     (
         "[defaults]\nmin_guarantee = \"once\"",
-        "2:11: defaults.min_guarantee: `once` is not a valid value; allowed: best_effort, at_most_once_until_failover, at_most_once, exactly_once",
+        "2:17: defaults.min_guarantee: `once` is not a valid value; allowed: best_effort, at_most_once_until_failover, at_most_once, exactly_once",
     ),
     (
         "[defaults]\nduplicate_wait = \"ü\"",
-        "2:8: defaults.duplicate_wait: `ü` is not a valid duration; allowed: a duration from 0s to 1h",
+        "2:18: defaults.duplicate_wait: `ü` is not a valid duration; allowed: a duration from 0s to 1h",
     ),
 ];
 
@@ -248,18 +248,18 @@ fn invalid_response_headers_are_explained() {
     let cases = [
         (
             "[defaults]\nerror_headers = { \"Content-Length\" = \"0\" }",
-            "2:18: defaults.error_headers: `Content-Length` is a reserved header",
+            "2:17: defaults.error_headers: `Content-Length` is a reserved header",
         ),
         (
             "[[route]]\nerror_headers = [\"X-A: 1\", \"Oncekey-Problem: none\"]",
-            "2:29: route.error_headers: `Oncekey-Problem` is a reserved header",
+            "2:28: route.error_headers: `Oncekey-Problem` is a reserved header",
         ),
-        ("[[route]]\nerror_headers = [\"X-A\"]", "2:19: route.error_headers: `X-A` has no colon"),
+        ("[[route]]\nerror_headers = [\"X-A\"]", "2:18: route.error_headers: `X-A` has no colon"),
         (
             "[[route]]\nerror_headers = { X-A = \"a\\r\\nX-B: b\" }",
-            "2:18: route.error_headers: `X-A` needs a value of visible ASCII characters",
+            "2:17: route.error_headers: `X-A` needs a value of visible ASCII characters",
         ),
-        ("[[route]]\nerror_headers = { X-A = 1 }", "2:18: route.error_headers: `X-A`: expected a string, not a number"),
+        ("[[route]]\nerror_headers = { X-A = 1 }", "2:17: route.error_headers: `X-A`: expected a string, not a number"),
     ];
     assert_errors(
         &cases,
@@ -298,14 +298,14 @@ fn invalid_route_paths_are_explained() {
 
 #[test]
 fn all_errors_are_reported_in_file_order() {
-    let text = "lease = 1\n[defaults]\nfoo = 1\n[[route]]\nwait = true\nasync = \"later\"\n";
+    let text = "lease = 1\n[defaults]\nfoo = 1\n[[route]]\nduplicate_wait = true\nasync = \"later\"\n";
     let environment = Environment::from([("ONCEKEY_TTL", "2")]);
     let error = load_with(text, environment, Vec::new()).expect_err("invalid config");
     let starts: Vec<_> = error.lines().map(|line| line.split(": ").take(2).collect::<Vec<_>>().join(" ")).collect();
     let expected = [
         "oncekey.toml:1:9 lease",
         "oncekey.toml:3:1 defaults.foo",
-        "oncekey.toml:5:8 route.duplicate_wait",
+        "oncekey.toml:5:18 route.duplicate_wait",
         "oncekey.toml:6:9 route.async",
         "environment ONCEKEY_TTL ttl",
     ];
@@ -334,8 +334,8 @@ fn syntax_errors_are_limited() {
 #[test]
 fn columns_count_characters() {
     assert!(load_error("namespace = \"ü\" # ü\n").starts_with("oncekey.toml:1:13:"));
-    assert!(load_error("sweep = { interval = \"1s\", ü = 1 }").starts_with("oncekey.toml:1:25: invalid TOML"));
-    assert!(load_error("sweep = { interval = \"1s\", \"ü\" = 1, \"x\" = 2 }").contains("oncekey.toml:1:34: sweep.x:"));
+    assert!(load_error("sweep = { interval = \"1s\", ü = 1 }").starts_with("oncekey.toml:1:28: invalid TOML"));
+    assert!(load_error("sweep = { interval = \"1s\", \"ü\" = 1, \"x\" = 2 }").contains("oncekey.toml:1:37: sweep.x:"));
 }
 
 #[test]

@@ -31,7 +31,7 @@ async fn resolve_purge_and_sweep_are_audited() {
     let mut entries = response.json()["audit"].as_array().unwrap().clone();
     // The call ID is generated, so check only its length.
     for entry in &mut entries {
-        let call = entry.as_object_mut().unwrap().remove("call").unwrap();
+        let call = entry.as_object_mut().unwrap().remove("call_id").unwrap();
         assert_eq!(call.as_str().unwrap().len(), 16);
     }
     let at = "2025-11-30T10:53:20.000000Z";

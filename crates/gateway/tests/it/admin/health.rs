@@ -137,10 +137,9 @@ async fn invalid_metrics_parameters_name_the_allowed_values() {
 }
 
 #[tokio::test]
-async fn mismatches_list_scopes_that_reused_keys() {
+async fn key_reuse_lists_scopes_that_reused_keys() {
     let fixture = fixture().await;
-    // The fixture reports one scope that reused a key. `over` is the most by which `count` may be too
-    // high.
+    // The fixture reports one scope that reused a key.
     let scopes = fixture.get("/api/v1/key-reuse").await.json();
     assert_eq!(scopes, serde_json::json!({"scopes":[{"scope":"acc-1","count":3,"max_overcount":1}]}));
 }

@@ -226,6 +226,6 @@ async fn validator_detects_schema_violations() {
         assert!(validate(&document, &schema, &invalid).is_err(), "{invalid}");
     }
     let mut incomplete = valid;
-    incomplete.as_object_mut().unwrap().remove("retry");
+    incomplete.as_object_mut().unwrap().remove("retry_message");
     assert!(validate(&document, &schema, &incomplete).is_err());
 }

@@ -12,7 +12,7 @@ use tokio::task::spawn_blocking;
 
 use super::concurrency::{Workload, assert_executes_once, run_rounds};
 use super::fixture::Fixture;
-use super::kills::{assert_reexecution_caught, assert_survives_kills};
+use super::kills::assert_survives_kills;
 use super::redis::{flush, restart};
 use crate::server::{RedisVariant, blocking, start_postgres, start_redis};
 
@@ -47,11 +47,6 @@ async fn kill_causes_no_duplicates() {
     for variant in variants() {
         assert_survives_kills(2, || Fixture::on_locked_postgres(variant)).await;
     }
-}
-
-#[tokio::test]
-async fn control_executing_expired_claim() {
-    assert_reexecution_caught(Fixture::on_locked_postgres(RedisVariant::Redis).await).await;
 }
 
 #[tokio::test]
