@@ -122,7 +122,7 @@ pub use route::scope::{InvalidScope, ScopeExtractor};
 pub use route::table::{RouteError, Routes};
 pub use route::{AsyncMode, ResponseOptions, Route};
 pub use telemetry::Observers;
-pub use telemetry::mismatches::ScopeMismatches;
+pub use telemetry::mismatches::ScopeKeyReuse;
 pub use telemetry::spans::ReplaySpan;
 pub use telemetry::unmatched::UnmatchedPath;
 
@@ -130,7 +130,7 @@ pub use telemetry::unmatched::UnmatchedPath;
 pub mod policy {
     pub use crate::{AllowedOrigin, Cors, InvalidOriginError, ResponseOptions};
     pub use oncekey_core::fingerprint::Field;
-    pub use oncekey_core::policy::{OnStoreError, OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
+    pub use oncekey_core::policy::{OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
     pub use oncekey_core::problem::{ProblemFormat, Profile};
     pub use oncekey_core::{KeyFormat, KeySource, Recipe, ScopeSource};
 }

@@ -18,7 +18,7 @@ use utoipa::ToSchema;
 use crate::admin::access::Access;
 use crate::admin::recent_metrics::RecentMetrics;
 use crate::admin::response::ApiError;
-use crate::admin::view::{Guarantees, ScopeMismatches, UnmatchedPath};
+use crate::admin::view::{Guarantees, ScopeKeyReuse, UnmatchedPath};
 
 /// The number of API calls that run at once. Additional calls wait. Each call may buffer 16 MiB,
 /// and admin calls must not starve application traffic.
@@ -73,7 +73,7 @@ pub struct NodeHooks {
     pub is_store_time_trusted: Box<dyn Fn(Timestamp) -> bool + Send + Sync>,
     /// Returns the scopes that most often reused a key for a different request since startup, highest
     /// count first. The argument is the maximum number of scopes.
-    pub mismatches: Box<dyn Fn(usize) -> Vec<ScopeMismatches> + Send + Sync>,
+    pub key_reuse: Box<dyn Fn(usize) -> Vec<ScopeKeyReuse> + Send + Sync>,
     /// Returns the paths of keyed writes that matched no route, highest count first.
     pub unmatched: Box<dyn Fn() -> Vec<UnmatchedPath> + Send + Sync>,
 }

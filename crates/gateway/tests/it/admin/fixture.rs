@@ -16,7 +16,7 @@ use oncekey_core::response::RecordedBody;
 use oncekey_core::{
     Cause, Event, Fingerprint, GuaranteeLevel, OwnerId, Recipe, RecordId, RecordedResponse, State, Timestamp, Token,
 };
-use oncekey_gateway::admin::view::{Guarantees, ScopeMismatches, UnmatchedPath};
+use oncekey_gateway::admin::view::{Guarantees, ScopeKeyReuse, UnmatchedPath};
 use oncekey_gateway::admin::{Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, router};
 use oncekey_store::{Claim, ClaimResult, ManualClock, MemoryStore, Outcome, Store, SystemClock};
 use oncekey_testkit::store::FaultyStore;
@@ -81,8 +81,8 @@ fn node_hooks(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBo
             Box::new(move |_| trusts_clock.load(Ordering::Relaxed))
         },
         trusts_clock: Box::new(move || trusts_clock.load(Ordering::Relaxed)),
-        mismatches: Box::new(|limit| {
-            let entry = ScopeMismatches { scope: "acc-1".to_owned(), count: 3, max_overcount: 1 };
+        key_reuse: Box::new(|limit| {
+            let entry = ScopeKeyReuse { scope: "acc-1".to_owned(), count: 3, max_overcount: 1 };
             std::iter::repeat_n(entry, limit.min(1)).collect()
         }),
         unmatched: Box::new(|| {
@@ -153,11 +153,11 @@ impl Fixture {
     }
 
     pub(crate) async fn resolve(&self, id: RecordId, body: &str) -> TestResponse {
-        self.send(Method::POST, &format!("/api/records/{id}/resolve"), body).await
+        self.send(Method::POST, &format!("/api/v1/records/{id}/resolve"), body).await
     }
 
     pub(crate) async fn purge(&self, id: RecordId, body: &str) -> TestResponse {
-        self.send(Method::DELETE, &format!("/api/records/{id}"), body).await
+        self.send(Method::DELETE, &format!("/api/v1/records/{id}"), body).await
     }
 
     /// Sends a request as a local program would.
