@@ -5,11 +5,6 @@
 
 use std::sync::Arc;
 
-use crate::admin::{
-    Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, Tokens, install_metrics, publish_build, publish_reload,
-    router, run_metrics_upkeep,
-};
-use crate::config::Config;
 use axum::Router;
 use http::Response;
 use metrics_exporter_prometheus::PrometheusHandle;
@@ -19,7 +14,12 @@ use oncekey_store::Clock;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
-use crate::error::GatewayError;
+use crate::admin::{
+    Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, Tokens, install_metrics, publish_build, publish_reload,
+    router, run_metrics_upkeep,
+};
+use crate::config::Config;
+use crate::error::Error;
 use crate::guarantees::GuaranteeMonitor;
 use crate::process::Background;
 
@@ -39,11 +39,11 @@ pub(crate) struct AdminServer {
 impl AdminServer {
     /// Installs the metrics recorder and serves health checks, so that waiting for the store is not
     /// mistaken for a hang.
-    pub(crate) fn start(listener: TcpListener, tokens: Tokens, background: Background) -> Result<Self, GatewayError> {
-        let metrics = install_metrics().map_err(GatewayError::other)?;
+    pub(crate) fn start(listener: TcpListener, tokens: Tokens, background: Background) -> Result<Self, Error> {
+        let metrics = install_metrics().map_err(Error::failed)?;
         publish_build(VERSION);
         publish_reload(true);
-        let loopback = listener.local_addr().map_err(GatewayError::other)?.ip().is_loopback();
+        let loopback = listener.local_addr().map_err(Error::failed)?.ip().is_loopback();
         let access = watch::Sender::new(admin_access(tokens, loopback)?);
         let router = watch::Sender::new(crate::admin::startup_router());
         background.spawn_graceful(|stop| crate::admin::serve(listener, router.subscribe(), stop));
@@ -59,7 +59,7 @@ impl AdminServer {
         guarantees: &GuaranteeMonitor,
         clock: Arc<dyn Clock>,
         has_proxy: bool,
-    ) -> Result<(), GatewayError> {
+    ) -> Result<(), Error> {
         let recent = RecentMetrics::new(clock);
         let sampler = Arc::clone(&recent).run(self.metrics.clone(), self.readiness.subscribe(), guarantees.subscribe());
         self.background.spawn(sampler);
@@ -74,7 +74,7 @@ impl AdminServer {
             node: node_hooks(engine, observers),
             version: VERSION.to_owned(),
             has_proxy,
-            store: engine.store().admin().cloned().map_err(GatewayError::config)?,
+            store: engine.store().admin().cloned().map_err(Error::usage)?,
         };
         drop(self.router.send_replace(router(options)));
         Ok(())
@@ -82,8 +82,8 @@ impl AdminServer {
 }
 
 /// Builds the admin API's access policy. Fails if the two tokens are equal.
-pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, GatewayError> {
-    let to_error = |error| GatewayError::config(format_args!("admin.read_token: {error}"));
+pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, Error> {
+    let to_error = |error| Error::usage(format_args!("admin.read_token: {error}"));
     Access::new(tokens, loopback).map_err(to_error)
 }
 

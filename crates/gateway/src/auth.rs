@@ -6,7 +6,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::config::AuthConfig;
 use bytes::{Bytes, BytesMut};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http::{HeaderMap, Response, StatusCode};
@@ -15,7 +14,8 @@ use oncekey_proxy::tls;
 use reqwest::{Client, Url, redirect};
 use tokio::sync::Semaphore;
 
-use crate::error::GatewayError;
+use crate::config::AuthConfig;
+use crate::error::Error;
 use crate::traces;
 
 /// The size limit for the authentication service's response body. A larger body is dropped. The
@@ -28,8 +28,8 @@ const MAX_CONCURRENT_CALLS: usize = 512;
 /// application servers, so that a call rarely uses a connection that the server is closing.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(crate) fn forward_auth(config: &AuthConfig) -> Result<ForwardAuth, GatewayError> {
-    let to_error = |error| GatewayError::other(format_args!("auth.url: cannot create an HTTP client: {error}"));
+pub(crate) fn forward_auth(config: &AuthConfig) -> Result<ForwardAuth, Error> {
+    let to_error = |error| Error::failed(format_args!("auth.url: cannot create an HTTP client: {error}"));
     let client = Arc::new(AuthClient::new(config).map_err(to_error)?);
     let auth = ForwardAuth::new(move |headers| {
         let client = Arc::clone(&client);

@@ -10,14 +10,14 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::admin::Tokens;
-use crate::config::{ConfigError, Environment, LoadedConfig, Sources, load};
 use oncekey_proxy::tls::Tls;
 use tokio::net::TcpSocket;
 use tokio::runtime::Handle;
 
+use crate::admin::Tokens;
 use crate::admin_server::admin_access;
-use crate::error::{ErrorKind, GatewayError};
+use crate::config::{ConfigError, Environment, LoadedConfig, Sources, load};
+use crate::error::{Error, ExitStatus};
 use crate::files::{FileError, check_jwks_file, load_tls};
 use crate::traces::Traces;
 use crate::{auth, jwt, service};
@@ -42,11 +42,7 @@ pub async fn run(sources: &Sources) -> Report {
 ///
 /// A missing secret or file is passed to `warn`, because configurations are often checked on machines
 /// without the secrets. A file that exists but is invalid is an error.
-pub fn files(
-    loaded: &mut LoadedConfig,
-    environment: &Environment,
-    mut warn: impl FnMut(String),
-) -> Result<(), GatewayError> {
+pub fn files(loaded: &mut LoadedConfig, environment: &Environment, mut warn: impl FnMut(String)) -> Result<(), Error> {
     let secrets = [loaded.admin_tokens(environment).map(drop), loaded.read_encryption_keys(environment)];
     for error in secrets.into_iter().filter_map(Result::err) {
         warn(format!("{error}; `serve` needs it"));
@@ -88,7 +84,7 @@ async fn check_all(mut loaded: LoadedConfig, sources: &Sources, report: &mut Rep
 
 fn report_errors(report: &mut Report, check: &'static str, error: ConfigError, hint: &'static str) {
     for diagnostic in error.0 {
-        report.fail(check, ErrorKind::Config, diagnostic, hint);
+        report.fail(check, ExitStatus::Usage, diagnostic, hint);
     }
 }
 
@@ -141,14 +137,14 @@ fn check_listener(setting: &'static str, address: SocketAddr, report: &mut Repor
     if error.kind() == io::ErrorKind::AddrInUse {
         report.warn(setting, message, Some("this is expected if the gateway is already running"));
     } else {
-        report.fail(setting, ErrorKind::Other, message, "use a local address and a port that this user may bind");
+        report.fail(setting, ExitStatus::Failed, message, "use a local address and a port that this user may bind");
     }
 }
 
 /// Checks that the trace exporter can be set up. It sends nothing.
 fn check_traces(environment: &Environment, report: &mut Report) {
     if let Err(error) = Traces::start(environment, &Handle::current()).map(Traces::shutdown) {
-        report.fail("traces", ErrorKind::Config, error, "correct the OTEL_* environment variables");
+        report.fail("traces", ExitStatus::Usage, error, "correct the OTEL_* environment variables");
     }
 }
 
@@ -179,7 +175,7 @@ async fn check_upstream(loaded: &LoadedConfig, tls: &Tls, report: &mut Report) {
             Ok(()) => report.ok("upstream", format_args!("{url} accepts connections")),
             Err(error) => {
                 let hint = "start the upstream, or check `upstream` and `upstream_tls`";
-                report.fail("upstream", ErrorKind::Unavailable, format_args!("{url}: {error}"), hint);
+                report.fail("upstream", ExitStatus::Unavailable, format_args!("{url}: {error}"), hint);
             }
         }
     }
@@ -194,7 +190,7 @@ async fn check_auth(loaded: &LoadedConfig, report: &mut Report) {
             report.ok("auth.url", format_args!("a request without credentials gets {status}"));
         }
         Ok(status) => report.warn("auth.url", format_args!("a request without credentials gets {status}"), Some(hint)),
-        Err(error) => report.fail("auth.url", ErrorKind::Unavailable, error, hint),
+        Err(error) => report.fail("auth.url", ExitStatus::Unavailable, error, hint),
     }
 }
 

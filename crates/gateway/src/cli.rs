@@ -5,7 +5,6 @@ mod check;
 mod commands;
 mod console;
 mod demo;
-mod exit;
 mod explain;
 mod logging;
 mod manual;
@@ -16,27 +15,24 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use crate::config::Environment;
+use crate::error::{Error, ExitStatus};
 use crate::traces::Traces;
-
 use arguments::Arguments;
-use exit::{CliError, ExitStatus};
 
 /// How long an abandoned blocking read may delay process exit.
 const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs the command in the process's arguments.
 pub fn main() -> ExitCode {
-    let arguments = match Arguments::parse_args(std::env::args_os()) {
-        Ok(arguments) => arguments,
-        Err(error) => return print_clap_error(&error).into(),
-    };
-    match run(arguments) {
-        Ok(()) => ExitStatus::Success.into(),
-        Err(error) => {
+    let status = match Arguments::parse_args(std::env::args_os()).map(run) {
+        Ok(Ok(())) => ExitStatus::Success,
+        Ok(Err(error)) => {
             eprintln!("{error}");
-            error.exit_status().into()
+            error.status
         }
-    }
+        Err(error) => print_clap_error(&error),
+    };
+    ExitCode::from(status as u8)
 }
 
 /// Prints a clap error. `--help` and `--version` succeed; anything else is a usage error.
@@ -47,14 +43,14 @@ fn print_clap_error(error: &clap::Error) -> ExitStatus {
     if is_usage_error { ExitStatus::Usage } else { ExitStatus::Success }
 }
 
-fn run(arguments: Arguments) -> Result<(), CliError> {
+fn run(arguments: Arguments) -> Result<(), Error> {
     let environment = Environment::from_process();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
-        .map_err(|error| CliError::failed(format_args!("cannot start the async runtime: {error}")))?;
+        .map_err(|error| Error::failed(format_args!("cannot start the async runtime: {error}")))?;
     let traces = if arguments.command.is_server() {
-        Traces::start(&environment, runtime.handle()).map_err(CliError::usage)?
+        Traces::start(&environment, runtime.handle()).map_err(Error::usage)?
     } else {
         Traces::disabled()
     };

@@ -37,8 +37,9 @@ mod values;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::admin::{AdminToken, Tokens};
 use oncekey_store::encryption::Keys;
+
+use crate::admin::{AdminToken, Tokens};
 
 pub use address::{HttpUrl, PostgresUrl, RedisUrl, StoreUrl, UpstreamUrl};
 pub use config::{

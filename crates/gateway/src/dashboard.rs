@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::admin::{Access, Readiness};
-use crate::config::{Sources, StoreConfig, StoreUrl};
 use oncekey::Observers;
 use oncekey::engine::{Engine, Settings};
 use oncekey_store::{Clock, SystemClock};
 
+use crate::admin::{Access, Readiness};
 use crate::admin_server::{AdminServer, VERSION};
-use crate::error::GatewayError;
+use crate::config::{Sources, StoreConfig, StoreUrl};
+use crate::error::Error;
 use crate::guarantees::GuaranteeMonitor;
 use crate::lifecycle::bind;
 use crate::options::engine_settings;
@@ -23,12 +23,12 @@ use crate::{store_factory, systemd};
 ///
 /// Returns an error only if startup fails. Call it once per process, because it installs the global
 /// metrics recorder.
-pub async fn serve_dashboard(sources: Sources) -> Result<(), GatewayError> {
+pub async fn serve_dashboard(sources: Sources) -> Result<(), Error> {
     let mut loaded = crate::config::load(&sources)?;
     loaded.read_encryption_keys(&sources.environment)?;
     let config = &loaded.config;
     if !matches!(config.store.url, StoreUrl::Postgres(_)) {
-        return Err(GatewayError::config(format_args!(
+        return Err(Error::usage(format_args!(
             "dashboard requires a postgres:// store, but the store is {}; pass your application's database with \
              --store. A gateway serves its own dashboard on its admin address.",
             config.store.url
@@ -37,7 +37,7 @@ pub async fn serve_dashboard(sources: Sources) -> Result<(), GatewayError> {
     let tokens = loaded.admin_tokens(&sources.environment)?;
     let mut signals = Signals::listen()?;
     let listener = bind("admin.listen", config.admin.listen).await?;
-    let address = listener.local_addr().map_err(GatewayError::other)?;
+    let address = listener.local_addr().map_err(Error::failed)?;
     let background = Background::default();
     let admin = AdminServer::start(listener, tokens, background.clone())?;
     if matches!(*admin.access.borrow(), Access::HealthOnly) {

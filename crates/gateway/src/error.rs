@@ -1,65 +1,62 @@
-//! The error type for starting, reloading and checking a gateway.
+//! The error type of all commands, and their exit statuses.
 
 use std::fmt;
 
-use crate::config::ConfigError;
 use oncekey_store::StoreError;
+
+use crate::config::ConfigError;
 
 /// A failure with a message for the operator. The message may have several lines.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{message}")]
-pub struct GatewayError {
-    kind: ErrorKind,
+pub struct Error {
+    pub(crate) status: ExitStatus,
     message: String,
 }
 
-/// Classifies a failure by what the operator can do about it.
+/// The exit statuses of `oncekey`, which tell the operator what to do about a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ErrorKind {
-    /// The configuration is invalid or does not suit the store. Retrying will not help.
-    Config,
-    /// A required service is unreachable, or the store needs a migration. Retrying may help.
-    Unavailable,
+pub(crate) enum ExitStatus {
+    Success = 0,
     /// Any other failure, such as a port in use or corrupt data.
-    Other,
+    Failed = 1,
+    /// The arguments or the configuration are invalid, or do not suit the store. Retrying will not help.
+    Usage = 64,
+    /// A required service is unreachable, or the store needs a migration. Retrying may help.
+    Unavailable = 69,
 }
 
-impl GatewayError {
-    /// Returns the kind of failure.
-    pub fn kind(&self) -> ErrorKind {
-        self.kind
+impl Error {
+    pub(crate) fn new(status: ExitStatus, message: impl fmt::Display) -> Self {
+        Self { status, message: message.to_string() }
     }
 
-    pub(crate) fn new(kind: ErrorKind, message: impl fmt::Display) -> Self {
-        Self { kind, message: message.to_string() }
+    pub(crate) fn failed(message: impl fmt::Display) -> Self {
+        Self::new(ExitStatus::Failed, message)
     }
 
-    pub(crate) fn config(message: impl fmt::Display) -> Self {
-        Self::new(ErrorKind::Config, message)
+    pub(crate) fn usage(message: impl fmt::Display) -> Self {
+        Self::new(ExitStatus::Usage, message)
     }
 
     pub(crate) fn unavailable(message: impl fmt::Display) -> Self {
-        Self::new(ErrorKind::Unavailable, message)
-    }
-
-    pub(crate) fn other(message: impl fmt::Display) -> Self {
-        Self::new(ErrorKind::Other, message)
+        Self::new(ExitStatus::Unavailable, message)
     }
 }
 
-impl From<ConfigError> for GatewayError {
+impl From<ConfigError> for Error {
     fn from(error: ConfigError) -> Self {
-        Self::config(error)
+        Self::usage(error)
     }
 }
 
-impl From<StoreError> for GatewayError {
+impl From<StoreError> for Error {
     fn from(error: StoreError) -> Self {
         match error {
             StoreError::Misconfigured(_) if needs_migration(&error) => Self::unavailable(error),
-            StoreError::Misconfigured(_) => Self::config(error),
+            StoreError::Misconfigured(_) => Self::usage(error),
             StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_) => Self::unavailable(error),
-            StoreError::Corrupt(_) => Self::other(error),
+            StoreError::Corrupt(_) => Self::failed(error),
         }
     }
 }

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::admin::Tokens;
-use crate::config::{ConfigError, Diagnostic, Environment, Jwks, LoadedConfig, TlsConfig, UpstreamTlsConfig};
 use oncekey_proxy::tls::{ListenerTls, ListenerTlsOptions, Tls, TlsDiagnostic, UpstreamTls, UpstreamTlsOptions};
 
+use crate::admin::Tokens;
+use crate::config::{ConfigError, Diagnostic, Environment, Jwks, LoadedConfig, TlsConfig, UpstreamTlsConfig};
 use crate::jwt;
 
 /// The secrets and certificates that are read at startup and on every reload.

@@ -10,16 +10,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::admin::view::Guarantees;
-use crate::admin::{publish_assumed, publish_guarantee};
-use crate::config::{Config, RouteConfig};
 use oncekey_core::GuaranteeLevel;
 use oncekey_core::policy::GuaranteeLimit;
 use oncekey_store::{Guarantee, StoreHandle};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::error::GatewayError;
+use crate::admin::view::Guarantees;
+use crate::admin::{publish_assumed, publish_guarantee};
+use crate::config::{Config, RouteConfig};
+use crate::error::Error;
 
 /// How often the store's durability settings are polled.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
@@ -90,20 +90,20 @@ fn transactional_level(store: GuaranteeLevel) -> GuaranteeLevel {
 
 impl GuaranteeMonitor {
     /// Computes and logs the levels. Fails if a route's `min_guarantee` is not met.
-    pub(crate) async fn new(store: StoreHandle, config: &Config) -> Result<Self, GatewayError> {
+    pub(crate) async fn new(store: StoreHandle, config: &Config) -> Result<Self, Error> {
         let guarantees = Self::read(store, config).await?;
         guarantees.set_routes(&config.routes)?;
         Ok(guarantees)
     }
 
     /// Computes the level of the records that applications write through the SQL interface.
-    pub(crate) async fn for_sql_interface(store: StoreHandle, config: &Config) -> Result<Self, GatewayError> {
+    pub(crate) async fn for_sql_interface(store: StoreHandle, config: &Config) -> Result<Self, Error> {
         let guarantees = Self::read(store, config).await?;
         guarantees.apply(&mut guarantees.inputs.lock(), Routes { is_sql_interface: true, ..Routes::default() });
         Ok(guarantees)
     }
 
-    async fn read(store: StoreHandle, config: &Config) -> Result<Self, GatewayError> {
+    async fn read(store: StoreHandle, config: &Config) -> Result<Self, Error> {
         let assumed = config.store.assume_guarantee;
         let guarantee = store.guarantee().await?.assume(assumed);
         let (current, _) = watch::channel(compute_levels(&Routes::default(), &guarantee));
@@ -112,7 +112,7 @@ impl GuaranteeMonitor {
 
     /// Replaces the routes and logs their levels. Fails without changing anything if the store's
     /// last reported guarantee does not meet a route's `min_guarantee`.
-    pub(crate) fn set_routes(&self, routes: &[RouteConfig]) -> Result<(), GatewayError> {
+    pub(crate) fn set_routes(&self, routes: &[RouteConfig]) -> Result<(), Error> {
         let mut inputs = self.inputs.lock();
         check_requirements(routes, &inputs.guarantee)?;
         self.apply(&mut inputs, Routes::new(routes));
@@ -196,12 +196,12 @@ fn compute_levels(routes: &Routes, store: &Guarantee) -> Guarantees {
 }
 
 /// Fails on the first route whose `min_guarantee` is not met.
-pub(crate) fn check_requirements(routes: &[RouteConfig], guarantee: &Guarantee) -> Result<(), GatewayError> {
+pub(crate) fn check_requirements(routes: &[RouteConfig], guarantee: &Guarantee) -> Result<(), Error> {
     routes.iter().filter(|route| !route.is_shadow()).try_for_each(|route| check_requirement(route, guarantee))
 }
 
 /// Checks one route. The error names the store or route setting that lowers the level.
-fn check_requirement(config: &RouteConfig, guarantee: &Guarantee) -> Result<(), GatewayError> {
+fn check_requirement(config: &RouteConfig, guarantee: &Guarantee) -> Result<(), Error> {
     let Some(required) = config.min_guarantee else { return Ok(()) };
     let route_limits = RouteLimits::new(config);
     if route_limits.level(guarantee.level) >= required {
@@ -209,14 +209,14 @@ fn check_requirement(config: &RouteConfig, guarantee: &Guarantee) -> Result<(), 
     }
     let RouteLimits { route, limits, .. } = route_limits;
     if guarantee.level < required {
-        return Err(GatewayError::config(format_args!(
+        return Err(Error::usage(format_args!(
             "route {route}: min_guarantee = \"{required}\", but the store only guarantees {}. {}",
             guarantee.level,
             guarantee.limits.join(" ")
         )));
     }
     match limits.iter().find(|limit| limit.level < required) {
-        Some(GuaranteeLimit { level, setting }) => Err(GatewayError::config(format_args!(
+        Some(GuaranteeLimit { level, setting }) => Err(Error::usage(format_args!(
             "route {route}: min_guarantee = \"{required}\", but {setting} limits the guarantee to {level}"
         ))),
         None => Ok(()),

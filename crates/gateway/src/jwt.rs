@@ -13,11 +13,11 @@ mod verify;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::config::{Jwks, JwtConfig};
 use oncekey_store::{Clock, SystemClock};
 use tokio::time::{Instant, sleep};
 
-use crate::error::GatewayError;
+use crate::config::{Jwks, JwtConfig};
+use crate::error::Error;
 use crate::process::Background;
 use fetch::Fetcher;
 pub(crate) use fetch::read_file;
@@ -28,7 +28,7 @@ pub(crate) use verify::JwtVerifier;
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Checks that the key set can be loaded and has a usable key. A URL is retried until `timeout`.
-pub(crate) async fn check_jwks(config: &JwtConfig, timeout: Duration) -> Result<(), GatewayError> {
+pub(crate) async fn check_jwks(config: &JwtConfig, timeout: Duration) -> Result<(), Error> {
     start(config, Arc::new(SystemClock), timeout).await.map(drop)
 }
 
@@ -39,8 +39,8 @@ async fn start(
     config: &JwtConfig,
     clock: Arc<dyn Clock>,
     timeout: Duration,
-) -> Result<(Arc<JwtVerifier>, Refresher), GatewayError> {
-    let fetcher = Fetcher::new(&config.jwks).map_err(GatewayError::other)?;
+) -> Result<(Arc<JwtVerifier>, Refresher), Error> {
+    let fetcher = Fetcher::new(&config.jwks).map_err(Error::failed)?;
     let deadline = Instant::now() + timeout;
     let (text, keys) = loop {
         let result = fetcher.fetch().await.and_then(|text| KeySet::parse(&text).map(|keys| (text, keys)));
@@ -49,10 +49,10 @@ async fn start(
             Err(error) => {
                 let message = format!("jwt.jwks: {}: {error}", config.jwks);
                 if matches!(config.jwks, Jwks::File(_)) {
-                    return Err(GatewayError::config(message));
+                    return Err(Error::usage(message));
                 }
                 if Instant::now() >= deadline {
-                    return Err(GatewayError::unavailable(message));
+                    return Err(Error::unavailable(message));
                 }
                 tracing::warn!("{message}; retrying");
             }
@@ -86,7 +86,7 @@ impl VerifierCache {
         &self,
         config: Option<&JwtConfig>,
         timeout: Duration,
-    ) -> Result<Option<Arc<JwtVerifier>>, GatewayError> {
+    ) -> Result<Option<Arc<JwtVerifier>>, Error> {
         let Some(config) = config else { return Ok(None) };
         if let Some((_, verifier)) = self.current.as_ref().filter(|(current, _)| current == config) {
             verifier.request_refresh();

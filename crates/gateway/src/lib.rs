@@ -19,7 +19,7 @@
 //! ```no_run
 //! use oncekey_gateway::config::{Environment, Sources};
 //!
-//! # async fn example() -> Result<(), oncekey_gateway::GatewayError> {
+//! # async fn example() -> Result<(), oncekey_gateway::Error> {
 //! let sources = Sources {
 //!     file: Some("oncekey.toml".into()),
 //!     environment: Environment::from_process(),
@@ -51,7 +51,6 @@ mod systemd;
 pub mod traces;
 
 pub use dashboard::serve_dashboard;
-pub use error::{ErrorKind, GatewayError};
 pub use guarantees::guarantee_levels;
 pub use lifecycle::{Listeners, serve, serve_on};
 pub use scopes::offline_route;

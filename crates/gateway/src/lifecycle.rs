@@ -4,8 +4,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::admin::{Readiness, publish_reload};
-use crate::config::{Config, ConfigError, LoadedConfig, ReloadedConfig, RouteConfig, Sources};
 use http::Response;
 use oncekey::engine::{Engine, fault};
 use oncekey::{Observers, ResponseBody};
@@ -18,8 +16,10 @@ use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
+use crate::admin::{Readiness, publish_reload};
 use crate::admin_server::{AdminServer, VERSION, admin_access};
-use crate::error::GatewayError;
+use crate::config::{Config, ConfigError, LoadedConfig, ReloadedConfig, RouteConfig, Sources};
+use crate::error::Error;
 use crate::files::Credentials;
 use crate::guarantees::GuaranteeMonitor;
 use crate::jwt::VerifierCache;
@@ -43,15 +43,15 @@ pub struct Listeners {
 }
 
 impl Listeners {
-    async fn bind(config: &Config) -> Result<Self, GatewayError> {
+    async fn bind(config: &Config) -> Result<Self, Error> {
         let proxy = bind("listen", config.listen).await?;
         let admin = bind("admin.listen", config.admin.listen).await?;
         Ok(Self { proxy, admin })
     }
 }
 
-pub(crate) async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, GatewayError> {
-    let to_error = |error| GatewayError::other(format_args!("{setting}: cannot listen on {address}: {error}"));
+pub(crate) async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, Error> {
+    let to_error = |error| Error::failed(format_args!("{setting}: cannot listen on {address}: {error}"));
     TcpListener::bind(address).await.map_err(to_error)
 }
 
@@ -60,7 +60,7 @@ pub(crate) async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListen
 ///
 /// Returns an error only if startup fails. Call it once per process, because it installs the global
 /// metrics recorder. Dropping the future does not stop the gateway's tasks.
-pub async fn serve(sources: Sources) -> Result<(), GatewayError> {
+pub async fn serve(sources: Sources) -> Result<(), Error> {
     let (loaded, credentials) = load_credentials(crate::config::load(&sources)?, &sources)?;
     let listeners = Listeners::bind(&loaded.config).await?;
     run(&sources, loaded, credentials, listeners, Signals::listen()?.with_reload()?).await
@@ -68,7 +68,7 @@ pub async fn serve(sources: Sources) -> Result<(), GatewayError> {
 
 /// Like [`serve`], but uses sockets that are already bound and never reloads. SIGHUP terminates the process.
 /// The text `toml` takes the place of a configuration file.
-pub async fn serve_on(toml: &str, sources: Sources, listeners: Listeners) -> Result<(), GatewayError> {
+pub async fn serve_on(toml: &str, sources: Sources, listeners: Listeners) -> Result<(), Error> {
     let signals = Signals::listen()?;
     let (loaded, credentials) = load_credentials(crate::config::load_str(toml, &sources)?, &sources)?;
     run(&sources, loaded, credentials, listeners, signals).await
@@ -89,7 +89,7 @@ async fn run(
     credentials: Credentials,
     listeners: Listeners,
     mut signals: Signals,
-) -> Result<(), GatewayError> {
+) -> Result<(), Error> {
     raise_descriptor_limit();
     let Some(mut gateway) = Box::pin(Gateway::start(loaded, credentials, listeners, &mut signals)).await? else {
         return Ok(());
@@ -131,7 +131,7 @@ impl Gateway {
         credentials: Credentials,
         listeners: Listeners,
         signals: &mut Signals,
-    ) -> Result<Option<Self>, GatewayError> {
+    ) -> Result<Option<Self>, Error> {
         let config = &loaded.config;
         let Credentials { admin_tokens, tls, .. } = credentials;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
@@ -140,7 +140,7 @@ impl Gateway {
 
         let open_store = Box::pin(store_factory::open_for_gateway(&config.store, Arc::clone(&clock)));
         let Some(store) = signals.run_until_shutdown(open_store).await.transpose()? else { return Ok(None) };
-        let store_admin = store.admin().map_err(GatewayError::config)?;
+        let store_admin = store.admin().map_err(Error::usage)?;
         let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), config).await?);
         let engine = Engine::start(store.clone(), Arc::clone(&clock), engine_settings(config)).await?;
         let observers = Observers::default();
@@ -171,19 +171,18 @@ impl Gateway {
 
     /// Reloads the configuration atomically: an error or cancellation keeps the previous one. Requests
     /// and executions finish under the configuration they started with.
-    async fn reload(&mut self, sources: Sources) -> Result<(), GatewayError> {
+    async fn reload(&mut self, sources: Sources) -> Result<(), Error> {
         let running = self.loaded.clone();
         let read_files = spawn_blocking(move || {
             let reloaded = crate::config::reload(&sources, &running)?;
             Credentials::load(&reloaded.loaded, &sources.environment).map(|credentials| (reloaded, credentials))
         });
-        let (ReloadedConfig { loaded, needs_restart }, credentials) =
-            read_files.await.map_err(GatewayError::other)??;
+        let (ReloadedConfig { loaded, needs_restart }, credentials) = read_files.await.map_err(Error::failed)??;
         let config = &loaded.config;
         reload::check_encryption(&self.loaded.config, config, &needs_restart)?;
         if self.factory.has_workers() {
             let store = self.engine.store();
-            reload::check_queue(&self.loaded.config, config, &**store.admin().map_err(GatewayError::config)?).await?;
+            reload::check_queue(&self.loaded.config, config, &**store.admin().map_err(Error::usage)?).await?;
         }
         let access = admin_access(credentials.admin_tokens, self.admin.loopback)?;
         let verifier = self.verifiers.prepare(config.jwt.as_ref(), JWKS_TIMEOUT).await?;
@@ -236,7 +235,7 @@ impl Gateway {
     }
 }
 
-fn report_reload(result: Result<(), GatewayError>) {
+fn report_reload(result: Result<(), Error>) {
     publish_reload(result.is_ok());
     systemd::notify_reloaded(result.is_ok());
     let Err(error) = result else { return tracing::info!("the configuration was reloaded") };

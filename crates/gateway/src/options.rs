@@ -1,8 +1,9 @@
 //! Derives the options of the server and the engine from the configuration.
 
-use crate::config::Config;
 use oncekey::engine::Settings;
 use oncekey_proxy::server::ServerOptions;
+
+use crate::config::Config;
 
 /// The `max_buffer_size` memory limit is split into this many equal shares.
 const MEMORY_SHARES: u64 = 8;

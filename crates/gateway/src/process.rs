@@ -5,7 +5,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 use tokio_util::task::TaskTracker;
 
-use crate::error::GatewayError;
+use crate::error::Error;
 
 /// Tasks that run until the gateway has drained. Clones share the same tasks.
 #[derive(Clone, Default)]
@@ -54,8 +54,8 @@ pub(crate) enum SignalAction {
 
 impl Signals {
     /// Installs the handlers for the shutdown signals.
-    pub(crate) fn listen() -> Result<Self, GatewayError> {
-        let listen = |kind| signal(kind).map_err(GatewayError::other);
+    pub(crate) fn listen() -> Result<Self, Error> {
+        let listen = |kind| signal(kind).map_err(Error::failed);
         Ok(Self {
             terminate: listen(SignalKind::terminate())?,
             interrupt: listen(SignalKind::interrupt())?,
@@ -64,8 +64,8 @@ impl Signals {
     }
 
     /// Also installs the SIGHUP handler.
-    pub(crate) fn with_reload(self) -> Result<Self, GatewayError> {
-        Ok(Self { hangup: Some(signal(SignalKind::hangup()).map_err(GatewayError::other)?), ..self })
+    pub(crate) fn with_reload(self) -> Result<Self, Error> {
+        Ok(Self { hangup: Some(signal(SignalKind::hangup()).map_err(Error::failed)?), ..self })
     }
 
     /// Waits for the next signal. Shutdown takes priority over reload.

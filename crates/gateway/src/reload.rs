@@ -3,23 +3,23 @@
 //! Routes are compared by *endpoint*, which is a route paired with one of its methods. A route's name
 //! is its path pattern, or `*` if it matches every path.
 
-use crate::config::{Config, RouteConfig};
 use http::Method;
 use oncekey_core::{KeyFormat, State};
 use oncekey_store::{Filter, StoreAdmin, StoreError};
 use tokio::time::timeout;
 
-use crate::error::GatewayError;
+use crate::config::{Config, RouteConfig};
+use crate::error::Error;
 
 const PAGE_SIZE: u32 = 100;
 
 /// Fails if one reload both enables encryption and makes a route asynchronous. The route would start
 /// queuing requests at once, but encryption starts only after a restart, so their credentials would be
 /// stored in plaintext. `needs_restart` lists the changed settings that the reload cannot apply.
-pub(crate) fn check_encryption(old: &Config, new: &Config, needs_restart: &[&str]) -> Result<(), GatewayError> {
+pub(crate) fn check_encryption(old: &Config, new: &Config, needs_restart: &[&str]) -> Result<(), Error> {
     let encryption_is_pending = old.store.encryption.is_none() && needs_restart.contains(&"encryption.keys");
     if encryption_is_pending && let Some((_, route)) = async_only_in(new, old).next() {
-        return Err(GatewayError::config(format_args!(
+        return Err(Error::usage(format_args!(
             "route {} would queue requests unencrypted, because `encryption.keys` needs a restart; restart the gateway",
             route.route.name()
         )));
@@ -28,7 +28,7 @@ pub(crate) fn check_encryption(old: &Config, new: &Config, needs_restart: &[&str
 }
 
 /// Fails if a removed route has queued operations, or if the store cannot confirm that it has none.
-pub(crate) async fn check_queue(old: &Config, new: &Config, store: &dyn StoreAdmin) -> Result<(), GatewayError> {
+pub(crate) async fn check_queue(old: &Config, new: &Config, store: &dyn StoreAdmin) -> Result<(), Error> {
     let removed: Vec<_> =
         endpoints(old).filter(|(method, route)| find_same_route(new, method, route).is_none()).collect();
     let time_limit = old.store.start_timeout.max(old.store.timeout);
@@ -40,7 +40,7 @@ pub(crate) async fn check_queue(old: &Config, new: &Config, store: &dyn StoreAdm
             Ok(Err(error)) => format!("the search for its queued operations failed: {error}"),
             Err(_) => "the search for its queued operations timed out".to_owned(),
         };
-        return Err(GatewayError::config(format_args!("cannot remove route {method} {name}: {problem}")));
+        return Err(Error::usage(format_args!("cannot remove route {method} {name}: {problem}")));
     }
     Ok(())
 }

@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
-use crate::config::{RouteConfig, ScopeConfig};
 use http::request;
 use oncekey::{InvalidScope, Route, ScopeExtractor};
 use oncekey_proxy::server::TlsInfo;
 
+use crate::config::{RouteConfig, ScopeConfig};
 use crate::jwt::JwtVerifier;
 
 /// Returns the route with its scope extractors. `verifier` is required if it has a `jwt:` source.

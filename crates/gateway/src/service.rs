@@ -3,7 +3,6 @@
 
 use std::sync::{Arc, Once};
 
-use crate::config::{Config, RouteConfig, UpstreamHost, UpstreamHttp, UpstreamUrl};
 use http::Response;
 use http::header::COOKIE;
 use oncekey::engine::{Engine, NotExecuted};
@@ -17,7 +16,8 @@ use oncekey_proxy::{Drain, upstream};
 use oncekey_store::{Clock, SystemClock};
 use tower::Layer;
 
-use crate::error::GatewayError;
+use crate::config::{Config, RouteConfig, UpstreamHost, UpstreamHttp, UpstreamUrl};
+use crate::error::Error;
 use crate::jwt::JwtVerifier;
 use crate::options::body_budget;
 use crate::traces::{self, Traced};
@@ -80,9 +80,9 @@ impl ServiceFactory {
         config: &Config,
         verifier: Option<&Arc<JwtVerifier>>,
         tls: &Tls,
-    ) -> Result<Handler<Service>, GatewayError> {
+    ) -> Result<Handler<Service>, Error> {
         let routes = config.routes.iter().map(|route_config| scopes::route(route_config, verifier)).collect();
-        let routes = Routes::new(routes).map_err(GatewayError::config)?;
+        let routes = Routes::new(routes).map_err(Error::usage)?;
         let errors = error_responses(config)?;
         let upstream = build_upstream(config, &config.upstream.urls, tls, Arc::clone(&self.clock), self.drain.clone());
         let auth = config.auth.as_ref().map(auth::forward_auth).transpose()?;
@@ -92,7 +92,7 @@ impl ServiceFactory {
             .with_access_log(config.access_log)
             .with_cors(config.cors.clone())
             .with_routes(routes)
-            .map_err(GatewayError::config)?
+            .map_err(Error::usage)?
             .layer(upstream);
         Ok(Handler { service: Traced { inner: service }, errors })
     }
@@ -100,11 +100,11 @@ impl ServiceFactory {
 
 /// Builds the settings for errors that the proxy server generates outside the layer. The server needs
 /// the routes only if one of them has a different profile, the preset that selects the error format.
-fn error_responses(config: &Config) -> Result<ErrorResponses, GatewayError> {
+fn error_responses(config: &Config) -> Result<ErrorResponses, Error> {
     let routes: Vec<_> = config.routes.iter().map(|route_config| route_config.route.clone()).collect();
     let profile = config.response_options.format().profile;
     let profiles_differ = routes.iter().any(|route| route.get_response_options().format().profile != profile);
-    let routes = profiles_differ.then(|| Routes::new(routes)).transpose().map_err(GatewayError::config)?;
+    let routes = profiles_differ.then(|| Routes::new(routes)).transpose().map_err(Error::usage)?;
     Ok(ErrorResponses {
         response_options: config.response_options.clone(),
         retry_after: config.retry_after,

@@ -4,7 +4,6 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
 use oncekey_postgres::{PostgresOptions, PostgresStore};
 use oncekey_redis::{RedisLocks, RedisOptions, RedisStore};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};
@@ -14,14 +13,15 @@ use oncekey_store::{Clock, MemoryStore, StoreAdmin, StoreError, StoreHandle, Sys
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use crate::error::GatewayError;
+use crate::config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
+use crate::error::Error;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Opens the gateway's store, migrating its schema if `auto_migrate` is set.
 ///
 /// An unavailable store is retried until `start_timeout`. A misconfigured store fails immediately.
-pub(crate) async fn open_for_gateway(config: &StoreConfig, clock: Arc<dyn Clock>) -> Result<StoreHandle, GatewayError> {
+pub(crate) async fn open_for_gateway(config: &StoreConfig, clock: Arc<dyn Clock>) -> Result<StoreHandle, Error> {
     if matches!(config.url, StoreUrl::Memory) {
         tracing::warn!("store memory: all records are lost when the process exits");
     }
@@ -40,37 +40,37 @@ pub(crate) async fn open_for_gateway(config: &StoreConfig, clock: Arc<dyn Clock>
 }
 
 /// Opens the store for an operator command. It must exist and have the current schema.
-async fn open_for_operator(config: &StoreConfig) -> Result<StoreHandle, GatewayError> {
+async fn open_for_operator(config: &StoreConfig) -> Result<StoreHandle, Error> {
     match &config.url {
         StoreUrl::Memory => return Err(memory_store_error()),
         StoreUrl::Sqlite(path) if !path.exists() => {
-            return Err(GatewayError::unavailable(format_args!(
+            return Err(Error::unavailable(format_args!(
                 "Store {} does not exist; select the gateway's store with --store, --config or ONCEKEY_STORE.",
                 config.url
             )));
         }
         StoreUrl::Sqlite(_) | StoreUrl::Postgres(_) | StoreUrl::Redis(_) => {}
     }
-    open_existing(config).await.map_err(GatewayError::from)
+    open_existing(config).await.map_err(Error::from)
 }
 
 /// Opens the administrative interface. Fails unless the store exists and has the current schema.
-pub async fn open_admin(config: &StoreConfig) -> Result<Arc<dyn StoreAdmin>, GatewayError> {
-    open_for_operator(config).await?.admin().cloned().map_err(GatewayError::config)
+pub async fn open_admin(config: &StoreConfig) -> Result<Arc<dyn StoreAdmin>, Error> {
+    open_for_operator(config).await?.admin().cloned().map_err(Error::usage)
 }
 
 /// Opens the store for `copy`, without its locks and encryption. Fails unless the store
 /// exists and has the current schema.
-pub async fn open_for_copy(config: &StoreConfig) -> Result<Arc<dyn StoreTransfer>, GatewayError> {
+pub async fn open_for_copy(config: &StoreConfig) -> Result<Arc<dyn StoreTransfer>, Error> {
     Ok(match &config.url {
         StoreUrl::Memory => return Err(memory_store_error()),
         StoreUrl::Sqlite(path) if !path.exists() => {
-            return Err(GatewayError::unavailable(format_args!("Store {} does not exist.", config.url)));
+            return Err(Error::unavailable(format_args!("Store {} does not exist.", config.url)));
         }
         StoreUrl::Sqlite(path) => {
             let options = SqliteOptions::new(path).with_namespace(config.namespace.clone());
             let task = spawn_blocking(move || SqliteStore::open(options, Arc::new(SystemClock)));
-            Arc::new(task.await.map_err(GatewayError::other)??)
+            Arc::new(task.await.map_err(Error::failed)??)
         }
         StoreUrl::Postgres(url) => Arc::new(PostgresStore::open(postgres_options(url, config)?).await?),
         StoreUrl::Redis(url) => Arc::new(RedisStore::open(redis_options(url, config)?).await?),
@@ -105,13 +105,13 @@ fn require_keys(encryption: &EncryptionConfig) -> Result<Arc<Keys>, StoreError> 
 }
 
 /// Creates or upgrades the schema. Returns the old and new versions.
-pub async fn migrate(config: &StoreConfig) -> Result<(u32, u32), GatewayError> {
+pub async fn migrate(config: &StoreConfig) -> Result<(u32, u32), Error> {
     match &config.url {
         StoreUrl::Memory => Err(memory_store_error()),
         StoreUrl::Sqlite(path) => {
             let options = SqliteOptions::new(path);
             let task = spawn_blocking(move || oncekey_sqlite::migrate(&options));
-            let migrated = task.await.map_err(GatewayError::other)??;
+            let migrated = task.await.map_err(Error::failed)??;
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Postgres(url) => {
@@ -126,18 +126,18 @@ pub async fn migrate(config: &StoreConfig) -> Result<(u32, u32), GatewayError> {
 }
 
 /// Returns the schema SQL for running the migration manually.
-pub fn migration_sql(config: &StoreConfig) -> Result<String, GatewayError> {
+pub fn migration_sql(config: &StoreConfig) -> Result<String, Error> {
     match &config.url {
         StoreUrl::Postgres(url) => Ok(oncekey_postgres::migration_sql(&postgres_options(url, config)?)),
-        StoreUrl::Sqlite(_) | StoreUrl::Redis(_) | StoreUrl::Memory => Err(GatewayError::config(format_args!(
+        StoreUrl::Sqlite(_) | StoreUrl::Redis(_) | StoreUrl::Memory => Err(Error::usage(format_args!(
             "--print-sql requires a postgres:// store, but the store is {}.",
             config.url
         ))),
     }
 }
 
-fn memory_store_error() -> GatewayError {
-    GatewayError::config("A memory: store exists only inside the gateway process; use the gateway's admin API.")
+fn memory_store_error() -> Error {
+    Error::usage("A memory: store exists only inside the gateway process; use the gateway's admin API.")
 }
 
 /// Builds the PostgreSQL connection options.

@@ -13,7 +13,6 @@ mod variables;
 
 use std::time::Duration;
 
-use crate::config::Environment;
 use opentelemetry::trace::TracerProvider as _;
 use opentelemetry_sdk::trace::SdkTracerProvider;
 use tokio::runtime::Handle;
@@ -22,6 +21,8 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, filter_fn};
 use tracing_subscriber::layer::{Filter, Identity};
 use tracing_subscriber::registry::LookupSpan;
+
+use crate::config::Environment;
 
 pub(crate) use context::{execution_context, inject};
 pub(crate) use request::Traced;

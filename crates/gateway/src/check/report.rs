@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::error::{ErrorKind, GatewayError};
+use crate::error::{Error, ExitStatus};
 
 /// The results of [`run`](super::run). Serializes to the output of `oncekey check --json`.
 #[derive(Debug, Default, Serialize)]
@@ -25,7 +25,7 @@ pub struct CheckResult {
     /// A suggested fix.
     pub hint: Option<&'static str>,
     #[serde(skip)]
-    failure: Option<ErrorKind>,
+    failure: Option<ExitStatus>,
 }
 
 /// Whether a check passed.
@@ -52,7 +52,7 @@ impl Report {
     pub(super) fn fail(
         &mut self,
         check: &'static str,
-        failure: ErrorKind,
+        failure: ExitStatus,
         found: impl fmt::Display,
         hint: &'static str,
     ) {
@@ -60,9 +60,9 @@ impl Report {
     }
 
     /// Reports a failure whose kind and message come from `error`.
-    pub(super) fn error(&mut self, check: &'static str, error: impl Into<GatewayError>, hint: &'static str) {
+    pub(super) fn error(&mut self, check: &'static str, error: impl Into<Error>, hint: &'static str) {
         let error = error.into();
-        self.fail(check, error.kind(), error, hint);
+        self.fail(check, error.status, error, hint);
     }
 
     fn add(
@@ -71,16 +71,16 @@ impl Report {
         result: Status,
         found: impl fmt::Display,
         hint: Option<&'static str>,
-        failure: Option<ErrorKind>,
+        failure: Option<ExitStatus>,
     ) {
         self.checks.push(CheckResult { check, result, found: found.to_string(), hint, failure });
     }
 
     /// Fails if any check failed. Errors that need manual action take priority over transient ones.
-    pub fn into_result(self) -> Result<(), GatewayError> {
+    pub fn into_result(self) -> Result<(), Error> {
         let failures: Vec<_> = self.checks.iter().filter_map(|check| check.failure).collect();
-        let by_priority = [ErrorKind::Config, ErrorKind::Unavailable, ErrorKind::Other];
+        let by_priority = [ExitStatus::Usage, ExitStatus::Unavailable, ExitStatus::Failed];
         let Some(kind) = by_priority.into_iter().find(|kind| failures.contains(kind)) else { return Ok(()) };
-        Err(GatewayError::new(kind, format_args!("{} of {} checks failed", failures.len(), self.checks.len())))
+        Err(Error::new(kind, format_args!("{} of {} checks failed", failures.len(), self.checks.len())))
     }
 }

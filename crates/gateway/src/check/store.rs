@@ -8,7 +8,6 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::config::{Config, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
 use oncekey_core::Timestamp;
 use oncekey_postgres::{FunctionStatus, inspect_functions};
 use oncekey_store::{Clock as _, Guarantee, MemoryStore, Store, StoreError, StoreHandle, SystemClock};
@@ -16,7 +15,8 @@ use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
 use super::report::Report;
-use crate::error::{ErrorKind, needs_migration};
+use crate::config::{Config, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
+use crate::error::{ExitStatus, needs_migration};
 use crate::guarantees::{check_requirements, guarantee_levels};
 use crate::store_factory;
 
@@ -72,7 +72,7 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> Optio
     let check_access = |path: &Path, mode| access(path, mode).map_err(io::Error::from);
     if let Err(error) = check_access(directory, Access::WRITE_OK | Access::EXEC_OK) {
         let message = format!("{}: directory {} is not writable: {error}", config.url, directory.display());
-        report.fail(PERMISSIONS_CHECK, ErrorKind::Config, message, hint);
+        report.fail(PERMISSIONS_CHECK, ExitStatus::Usage, message, hint);
         return None;
     }
     for suffix in ["", "-wal", "-shm"] {
@@ -82,7 +82,7 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> Optio
         if let Err(error) = check_access(&file, Access::READ_OK | Access::WRITE_OK)
             && (error.kind() != io::ErrorKind::NotFound || file.is_symlink())
         {
-            report.fail(PERMISSIONS_CHECK, ErrorKind::Config, format_args!("{}{suffix}: {error}", config.url), hint);
+            report.fail(PERMISSIONS_CHECK, ExitStatus::Usage, format_args!("{}{suffix}: {error}", config.url), hint);
             return None;
         }
     }
@@ -111,7 +111,7 @@ async fn check_postgres(url: &PostgresUrl, config: &Config, report: &mut Report)
     ] {
         if is_needed && !missing.is_empty() {
             let message = format!("the role lacks {}{purpose}", missing.join(", "));
-            report.fail(PERMISSIONS_CHECK, ErrorKind::Config, message, "GRANT them to the role");
+            report.fail(PERMISSIONS_CHECK, ExitStatus::Usage, message, "GRANT them to the role");
             is_usable = false;
         }
     }
@@ -157,7 +157,7 @@ async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) 
         report.ok(PERMISSIONS_CHECK, "the user has all required permissions");
     } else {
         let message = format!("the user lacks {}", info.missing.join(", "));
-        report.fail(PERMISSIONS_CHECK, ErrorKind::Config, message, REDIS_PERMISSION_HINT);
+        report.fail(PERMISSIONS_CHECK, ExitStatus::Usage, message, REDIS_PERMISSION_HINT);
     }
     check_clock(sent_at, info.now, received_at, report);
     info.missing.is_empty().then_some(info.guarantee)
@@ -218,7 +218,7 @@ async fn open_store(config: &StoreConfig, report: &mut Report) -> Option<StoreHa
         Ok(Err(error)) => error,
         Err(_) => {
             let message = format!("{}: no response within store_timeout", config.url);
-            report.fail("store", ErrorKind::Unavailable, message, "check the store and the network");
+            report.fail("store", ExitStatus::Unavailable, message, "check the store and the network");
             return None;
         }
     };
@@ -234,11 +234,11 @@ async fn open_store(config: &StoreConfig, report: &mut Report) -> Option<StoreHa
 async fn check_in_service(config: &StoreConfig, report: &mut Report) {
     let check = async {
         let marker = store_factory::open_for_copy(config).await?.copy_marker().await?;
-        marker.map_or(Ok(()), |marker| marker.check_in_service()).map_err(crate::GatewayError::from)
+        marker.map_or(Ok(()), |marker| marker.check_in_service()).map_err(crate::error::Error::from)
     };
     // A timeout is ignored here, because the guarantee check that follows reports it.
     if let Ok(Err(error)) = timeout(config.timeout, check).await {
-        report.fail("store", error.kind(), error, "finish the copy, and use its destination");
+        report.fail("store", error.status, error, "finish the copy, and use its destination");
     }
 }
 
@@ -247,7 +247,7 @@ fn report_migration_needed(config: &StoreConfig, message: String, report: &mut R
     if config.auto_migrate {
         report.warn("store", message, Some("`serve` migrates the schema at startup; `oncekey migrate` does it now"));
     } else {
-        report.fail("store", ErrorKind::Unavailable, message, "run `oncekey migrate`, or set auto_migrate = true");
+        report.fail("store", ExitStatus::Unavailable, message, "run `oncekey migrate`, or set auto_migrate = true");
     }
 }
 
@@ -267,7 +267,7 @@ async fn check_sql_functions(config: &StoreConfig, report: &mut Report) {
         Ok(FunctionStatus::Broken(reason)) => {
             report.fail(
                 CHECK,
-                ErrorKind::Config,
+                ExitStatus::Usage,
                 reason,
                 "recreate it from the output of `oncekey migrate --print-sql`",
             );
@@ -288,7 +288,7 @@ fn check_guarantee(result: Result<Guarantee, StoreError>, config: &Config, repor
         report.warn(GUARANTEE_CHECK, limit, None);
     }
     if let Err(error) = check_requirements(&config.routes, &guarantee) {
-        report.fail(GUARANTEE_CHECK, ErrorKind::Config, error, "change the limiting setting, or lower `min_guarantee`");
+        report.fail(GUARANTEE_CHECK, ExitStatus::Usage, error, "change the limiting setting, or lower `min_guarantee`");
     }
 }
 

@@ -6,10 +6,11 @@ use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use crate::config::{Environment, Flag, Purpose, Sources};
 use clap::error::ErrorKind;
 use clap::{Args, CommandFactory as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+
+use crate::config::{Environment, Flag, Purpose, Sources};
 
 pub(crate) use records::{
     AuditArguments, ChangeArguments, RecordFilter, RecordSelector, RecordsCommand, ResolveAs, Selection,

@@ -1,13 +1,12 @@
 //! Checks of the configuration and deployment: `oncekey check` and `oncekey check-config`.
 
 use crate::check::{self, CheckResult, Report, Status};
-use crate::config::{Sources, load};
-
 use crate::cli::console::{Console, escape, table};
-use crate::cli::exit::CliError;
+use crate::config::{Sources, load};
+use crate::error::Error;
 
 /// Prints the effective configuration to stdout and warnings to stderr. Uses no network.
-pub(crate) fn config(sources: &Sources, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) fn config(sources: &Sources, console: &mut Console<'_>) -> Result<(), Error> {
     let mut loaded = load(sources)?;
     let mut warn = |warning: String| console.note(&format!("warning: {warning}"));
     loaded.warnings.iter().map(ToString::to_string).for_each(&mut warn);
@@ -16,7 +15,7 @@ pub(crate) fn config(sources: &Sources, console: &mut Console<'_>) -> Result<(),
 }
 
 /// Runs all checks and prints the results. Fails if `serve` could not start or work.
-pub(crate) async fn run(sources: &Sources, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) async fn run(sources: &Sources, console: &mut Console<'_>) -> Result<(), Error> {
     let report = check::run(sources).await;
     if console.json {
         console.print_json(&report)?;

@@ -4,21 +4,21 @@ use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::admin::changes::{self, RecordAction};
-use crate::admin::resolution::{self, parse_response, validate_reason};
-use crate::config::{Config, Environment, Sources, StoreConfig, load};
-use crate::{GatewayError, store_factory};
 use oncekey_store::{AuditFilter, Filter, Operator, StoreAdmin};
 
+use crate::admin::changes::{self, RecordAction};
+use crate::admin::resolution::{self, parse_response, validate_reason};
 use crate::cli::arguments::{
     AuditArguments, ChangeArguments, Command, CopyArguments, RecordFilter, RecordsCommand, ResolveAs, Selection,
 };
 use crate::cli::console::Console;
-use crate::cli::exit::CliError;
 use crate::cli::{check, demo, explain, manual, operator, verify};
+use crate::config::{Config, Environment, Sources, StoreConfig, load};
+use crate::error::Error;
+use crate::store_factory;
 
 /// Runs the selected command on the standard streams.
-pub(crate) async fn run(command: Command, environment: Environment) -> Result<(), CliError> {
+pub(crate) async fn run(command: Command, environment: Environment) -> Result<(), Error> {
     let mut input = std::io::stdin().is_terminal().then(|| BufReader::new(std::io::stdin()));
     let console = &mut Console {
         stdout: &mut std::io::stdout(),
@@ -73,13 +73,13 @@ pub(crate) async fn run(command: Command, environment: Environment) -> Result<()
 }
 
 /// Loads the configuration and reads the store's encryption keys.
-fn load_with_keys(sources: &Sources) -> Result<Config, CliError> {
+fn load_with_keys(sources: &Sources) -> Result<Config, Error> {
     let mut loaded = load(sources)?;
     loaded.read_encryption_keys(&sources.environment)?;
     Ok(loaded.config)
 }
 
-async fn migrate(config: &StoreConfig, print_sql: bool, console: &mut Console<'_>) -> Result<(), CliError> {
+async fn migrate(config: &StoreConfig, print_sql: bool, console: &mut Console<'_>) -> Result<(), Error> {
     if print_sql {
         return console.print(&store_factory::migration_sql(config)?).map(drop);
     }
@@ -94,7 +94,7 @@ async fn migrate(config: &StoreConfig, print_sql: bool, console: &mut Console<'_
     Ok(())
 }
 
-async fn copy(arguments: CopyArguments, environment: &Environment, console: &mut Console<'_>) -> Result<(), CliError> {
+async fn copy(arguments: CopyArguments, environment: &Environment, console: &mut Console<'_>) -> Result<(), Error> {
     let store =
         |flag, url| load(&CopyArguments::sources(flag, url, environment.clone())).map(|loaded| loaded.config.store);
     if arguments.reactivate.is_some() {
@@ -104,19 +104,19 @@ async fn copy(arguments: CopyArguments, environment: &Environment, console: &mut
 }
 
 /// Builds the operator details for the audit log.
-fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, CliError> {
-    let reason = validate_reason(reason).map_err(|error| CliError::usage(format_args!("--reason: {error}")))?;
-    changes::operator(user, "cli", None, reason).map_err(CliError::failed)
+fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, Error> {
+    let reason = validate_reason(reason).map_err(|error| Error::usage(format_args!("--reason: {error}")))?;
+    changes::operator(user, "cli", None, reason).map_err(Error::failed)
 }
 
 /// Runs a `records` subcommand on behalf of `user`.
 /// `store` is awaited after validating the arguments, so that usage errors are reported first.
 pub(crate) async fn records(
     command: RecordsCommand,
-    store: impl Future<Output = Result<Arc<dyn StoreAdmin>, GatewayError>>,
+    store: impl Future<Output = Result<Arc<dyn StoreAdmin>, Error>>,
     user: String,
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     match command {
         RecordsCommand::List { filter, .. } => {
             let store = store.await?;
@@ -156,20 +156,20 @@ fn record_selection(selection: Selection) -> operator::Selection {
     }
 }
 
-fn change_options(change: ChangeArguments, user: String) -> Result<operator::ChangeOptions, CliError> {
+fn change_options(change: ChangeArguments, user: String) -> Result<operator::ChangeOptions, Error> {
     let ChangeArguments { dry_run, yes, reason } = change;
     Ok(operator::ChangeOptions { dry_run, yes, operator: audit_operator(user, reason)? })
 }
 
-fn read_resolution(outcome: ResolveAs, response: Option<&Path>) -> Result<resolution::ResolveRequest, CliError> {
+fn read_resolution(outcome: ResolveAs, response: Option<&Path>) -> Result<resolution::ResolveRequest, Error> {
     let response = match (outcome, response) {
         (ResolveAs::Failed, _) => None,
         (ResolveAs::Completed, None) => {
-            return Err(CliError::usage("--as completed requires --response FILE with the response to replay"));
+            return Err(Error::usage("--as completed requires --response FILE with the response to replay"));
         }
         (ResolveAs::Completed, Some(file)) => {
             let file_error =
-                |message: &dyn std::fmt::Display| CliError::usage(format_args!("{}: {message}", file.display()));
+                |message: &dyn std::fmt::Display| Error::usage(format_args!("{}: {message}", file.display()));
             let json = std::fs::read(file).map_err(|error| file_error(&error))?;
             Some(parse_response(&json).map_err(|error| file_error(&error))?.into())
         }

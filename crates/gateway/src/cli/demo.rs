@@ -7,22 +7,22 @@ mod traffic;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use crate::Listeners;
-use crate::config::{Environment, Flag, Purpose, Sources};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::Listeners;
 use crate::cli::arguments::DemoArguments;
 use crate::cli::console::Console;
-use crate::cli::exit::CliError;
+use crate::config::{Environment, Flag, Purpose, Sources};
+use crate::error::Error;
 
 /// The demo's store, in the working directory.
 const STORE: &str = "sqlite:oncekey-demo.db";
 
 /// Runs the demo until a shutdown signal arrives. Only the store file is left behind.
-pub(crate) async fn run(arguments: &DemoArguments, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) async fn run(arguments: &DemoArguments, console: &mut Console<'_>) -> Result<(), Error> {
     let proxy = listen("gateway", arguments.listen, 8080).await?;
     let api = listen("orders API", arguments.api, 3000).await?;
     let admin = listen("dashboard", arguments.admin, 9464).await?;
@@ -63,10 +63,10 @@ pub(crate) async fn run(arguments: &DemoArguments, console: &mut Console<'_>) ->
 
 /// Generates traffic until `stopping` is cancelled. A shutdown signal cancels it at once, so that the
 /// gateway has nothing to wait for while it drains.
-fn spawn_traffic(tasks: &TaskTracker, gateway: SocketAddr, stopping: CancellationToken) -> Result<(), CliError> {
+fn spawn_traffic(tasks: &TaskTracker, gateway: SocketAddr, stopping: CancellationToken) -> Result<(), Error> {
     let generator = traffic::Generator::new(gateway)?;
-    let mut interrupt = signal(SignalKind::interrupt()).map_err(CliError::failed)?;
-    let mut terminate = signal(SignalKind::terminate()).map_err(CliError::failed)?;
+    let mut interrupt = signal(SignalKind::interrupt()).map_err(Error::failed)?;
+    let mut terminate = signal(SignalKind::terminate()).map_err(Error::failed)?;
     tasks.spawn(async move {
         tokio::select! {
             () = generator.run() => {}
@@ -79,15 +79,15 @@ fn spawn_traffic(tasks: &TaskTracker, gateway: SocketAddr, stopping: Cancellatio
     Ok(())
 }
 
-fn random_token() -> Result<String, CliError> {
+fn random_token() -> Result<String, Error> {
     let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(CliError::failed)?;
+    getrandom::fill(&mut bytes).map_err(Error::failed)?;
     Ok(format!("{:032x}", u128::from_be_bytes(bytes)))
 }
 
 /// Generates a new key for each run, because records outlive the demo but orders do not.
-fn fresh_key() -> Result<String, CliError> {
-    let suffix = getrandom::u32().map_err(CliError::failed)? & 0xffff;
+fn fresh_key() -> Result<String, Error> {
+    let suffix = getrandom::u32().map_err(Error::failed)? & 0xffff;
     Ok(format!("order-{suffix:04x}"))
 }
 
@@ -99,21 +99,21 @@ struct BoundListener {
 }
 
 /// Listens on the requested address. Without one, it tries `default_port` and then a free port.
-async fn listen(name: &str, requested: Option<SocketAddr>, default_port: u16) -> Result<BoundListener, CliError> {
+async fn listen(name: &str, requested: Option<SocketAddr>, default_port: u16) -> Result<BoundListener, Error> {
     let address = requested.unwrap_or((Ipv4Addr::LOCALHOST, default_port).into());
     let listener = match TcpListener::bind(address).await {
         Ok(listener) => listener,
         Err(error) if requested.is_some() => {
-            return Err(CliError::failed(format_args!(
+            return Err(Error::failed(format_args!(
                 "cannot listen on {address} for the {name}: {error}; choose another address, or port 0 for a free port"
             )));
         }
         Err(error) => {
             eprintln!("cannot bind port {default_port} for the {name} ({error}); using a free port");
-            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(CliError::failed)?
+            TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(Error::failed)?
         }
     };
-    let bound = listener.local_addr().map_err(CliError::failed)?;
+    let bound = listener.local_addr().map_err(Error::failed)?;
     let ip = match bound.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),

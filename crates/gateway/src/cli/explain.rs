@@ -12,7 +12,6 @@ mod tests;
 
 use std::path::PathBuf;
 
-use crate::config::Config;
 use bytes::Bytes;
 use http::request;
 use oncekey::{Inspection, Route, Routes};
@@ -21,14 +20,15 @@ use oncekey_core::problem::{Code, Problem, ProblemFormat};
 use oncekey_core::{Identity, Namespace, Recipe};
 
 use crate::cli::console::Console;
-use crate::cli::exit::CliError;
+use crate::config::Config;
+use crate::error::Error;
 use file::ParsedRequest;
 
 /// Explains one request or compares two. Fails with status 1 if the gateway would reject a request
 /// or if the second is not a retry of the first.
-pub(crate) async fn run(files: &[PathBuf], config: &Config, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) async fn run(files: &[PathBuf], config: &Config, console: &mut Console<'_>) -> Result<(), Error> {
     let routes = config.routes.iter().map(crate::offline_route).collect();
-    let routes = Routes::new(routes).map_err(CliError::usage)?;
+    let routes = Routes::new(routes).map_err(Error::usage)?;
     let mut requests = Vec::new();
     for path in files {
         let request = file::read(path).await?;
@@ -48,7 +48,7 @@ pub(crate) async fn run(files: &[PathBuf], config: &Config, console: &mut Consol
 }
 
 /// Prints the report. Like the gateway, it fingerprints the second request with the recipe of the first.
-fn explain(requests: &[Explanation<'_>], console: &mut Console<'_>) -> Result<(), CliError> {
+fn explain(requests: &[Explanation<'_>], console: &mut Console<'_>) -> Result<(), Error> {
     let bodies: Vec<_> = requests.iter().map(Explanation::body).collect();
     let recipe = requests.first().map(Explanation::recipe).unwrap_or_default();
     let canonical_forms: Vec<_> =
@@ -68,7 +68,7 @@ fn explain(requests: &[Explanation<'_>], console: &mut Console<'_>) -> Result<()
     } else {
         console.print(&report.to_text())?
     };
-    result.map_err(CliError::failed)
+    result.map_err(Error::failed)
 }
 
 /// Returns the reason why the command fails, if any. `differences` is `None` unless two requests were

@@ -2,8 +2,6 @@
 
 use std::io::{IsTerminal as _, stderr};
 
-use crate::config::Environment;
-use crate::traces::{self, Traces, WithTraceId};
 use tracing::{Level, Metadata, Subscriber};
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, filter_fn};
 use tracing_subscriber::layer::{Filter, SubscriberExt as _};
@@ -11,18 +9,20 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _};
 
 use crate::cli::arguments::{LogFormat, LogLevel, LoggingArguments};
-use crate::cli::exit::CliError;
+use crate::config::Environment;
+use crate::error::Error;
+use crate::traces::{self, Traces, WithTraceId};
 
 /// Installs the global subscriber. Call once per process.
 ///
 /// `--log-level` overrides `RUST_LOG`, and the default is `info`. An invalid `RUST_LOG` is a usage
 /// error, because ignoring it would hide logs that the user asked for. Spans go to `traces` and are
 /// not logged.
-pub(crate) fn init(arguments: LoggingArguments, environment: &Environment, traces: &Traces) -> Result<(), CliError> {
-    let filter = env_filter(arguments.log_level, environment).map_err(CliError::usage)?;
+pub(crate) fn init(arguments: LoggingArguments, environment: &Environment, traces: &Traces) -> Result<(), Error> {
+    let filter = env_filter(arguments.log_level, environment).map_err(Error::usage)?;
     let format = arguments.log_format.unwrap_or(if stderr().is_terminal() { LogFormat::Text } else { LogFormat::Json });
     let started = subscriber(filter, format, traces).try_init();
-    started.map_err(|error| CliError::failed(format_args!("cannot initialize logging: {error}")))
+    started.map_err(|error| Error::failed(format_args!("cannot initialize logging: {error}")))
 }
 
 /// Combines the trace ID, log and span export layers.

@@ -9,7 +9,7 @@ use clap_mangen::Man;
 
 use crate::cli::arguments::Arguments;
 use crate::cli::console::Console;
-use crate::cli::exit::CliError;
+use crate::error::Error;
 
 /// Additional roff sections for the main page.
 const EXTRA_SECTIONS: &str = r#".SH "EXIT STATUS"
@@ -34,21 +34,21 @@ SIGHUP reloads the configuration.
 "#;
 
 /// Prints the completion script for `shell`.
-pub(crate) fn print_completions(shell: Shell, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) fn print_completions(shell: Shell, console: &mut Console<'_>) -> Result<(), Error> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut Arguments::command(), "oncekey", &mut script);
     print(script, console)
 }
 
 /// Prints the main man page, or writes a page for each command into `dir`.
-pub(crate) fn write_pages(dir: Option<&Path>, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) fn write_pages(dir: Option<&Path>, console: &mut Console<'_>) -> Result<(), Error> {
     let mut program = Arguments::command().disable_help_subcommand(true);
     program.build();
     let Some(dir) = dir else {
-        let (_, page) = render_page(&program).map_err(CliError::failed)?;
+        let (_, page) = render_page(&program).map_err(Error::failed)?;
         return print(page, console);
     };
-    let write_error = |error: io::Error| CliError::failed(format_args!("cannot write to {}: {error}", dir.display()));
+    let write_error = |error: io::Error| Error::failed(format_args!("cannot write to {}: {error}", dir.display()));
     std::fs::create_dir_all(dir).map_err(write_error)?;
     let mut commands = vec![&program];
     while let Some(command) = commands.pop() {
@@ -70,6 +70,6 @@ fn render_page(command: &Command) -> io::Result<(String, Vec<u8>)> {
     Ok((man.get_filename(), page))
 }
 
-fn print(text: Vec<u8>, console: &mut Console<'_>) -> Result<(), CliError> {
-    console.print(&String::from_utf8(text).map_err(CliError::failed)?).map(drop)
+fn print(text: Vec<u8>, console: &mut Console<'_>) -> Result<(), Error> {
+    console.print(&String::from_utf8(text).map_err(Error::failed)?).map(drop)
 }

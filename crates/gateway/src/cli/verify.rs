@@ -10,8 +10,8 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use oncekey_verify::{Profile, Status, Verifier};
 
 use crate::cli::console::Console;
-use crate::cli::exit::CliError;
 use crate::cli::explain::file;
+use crate::error::Error;
 
 /// Arguments of `verify`.
 #[derive(Clone, Debug, Args)]
@@ -48,7 +48,7 @@ fn profile_parser() -> impl TypedValueParser<Value = Profile> {
 }
 
 /// Runs the checks. Fails with status 1 if a check fails, or else with 69 if the server is unreachable.
-pub(crate) async fn run(arguments: VerifyArguments, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) async fn run(arguments: VerifyArguments, console: &mut Console<'_>) -> Result<(), Error> {
     let mut builder = Verifier::builder(arguments.url).allow_remote(arguments.yes);
     if let Some(path) = &arguments.request {
         builder = builder.request(read_request(path).await?);
@@ -57,11 +57,11 @@ pub(crate) async fn run(arguments: VerifyArguments, console: &mut Console<'_>) -
         builder = builder.profile(profile);
     }
     let verifier = arguments.headers.into_iter().fold(builder, oncekey_verify::Builder::header).build();
-    let verifier = verifier.map_err(CliError::usage)?;
+    let verifier = verifier.map_err(Error::usage)?;
     // Create the file first, so that a wrong path is reported before any write is sent.
     let junit = arguments.junit.map(|path| {
         File::create(&path)
-            .map_err(|error| CliError::usage(format_args!("{}: cannot create file: {error}", path.display())))
+            .map_err(|error| Error::usage(format_args!("{}: cannot create file: {error}", path.display())))
     });
     let junit = junit.transpose()?;
 
@@ -74,21 +74,21 @@ pub(crate) async fn run(arguments: VerifyArguments, console: &mut Console<'_>) -
     }
     if let Some(mut file) = junit {
         file.write_all(report.to_junit().as_bytes())
-            .map_err(|error| CliError::failed(format_args!("cannot write the JUnit report: {error}")))?;
+            .map_err(|error| Error::failed(format_args!("cannot write the JUnit report: {error}")))?;
     }
     let inconclusive = report.count(Status::Inconclusive);
     match (report.count(Status::Fail), &report.error) {
         (0, None) if arguments.strict && inconclusive > 0 => {
-            Err(CliError::failed(format_args!("{inconclusive} of {} checks were inconclusive", report.checks.len())))
+            Err(Error::failed(format_args!("{inconclusive} of {} checks were inconclusive", report.checks.len())))
         }
         (0, None) => Ok(()),
-        (0, Some(error)) => Err(CliError::unavailable(error)),
-        (failed, _) => Err(CliError::failed(format_args!("{failed} of {} checks failed", report.checks.len()))),
+        (0, Some(error)) => Err(Error::unavailable(error)),
+        (failed, _) => Err(Error::failed(format_args!("{failed} of {} checks failed", report.checks.len()))),
     }
 }
 
-async fn read_request(path: &Path) -> Result<http::Request<Bytes>, CliError> {
-    let invalid = |reason| CliError::usage(format_args!("{}: {reason}", path.display()));
+async fn read_request(path: &Path) -> Result<http::Request<Bytes>, Error> {
+    let invalid = |reason| Error::usage(format_args!("{}: {reason}", path.display()));
     let request = file::read(path).await?;
     if let Some(reason) = request.rejection {
         return Err(invalid(reason));

@@ -4,12 +4,12 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::config::Jwks;
 use oncekey_proxy::tls;
 use reqwest::{Client, Url, redirect};
 use tokio::task::spawn_blocking;
 
 use super::keys::MAX_JWKS_BYTES;
+use crate::config::Jwks;
 
 const FETCH_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::config::JwtConfig;
 use arc_swap::ArcSwap;
 use http::header::AUTHORIZATION;
 use http::request;
@@ -14,6 +13,7 @@ use serde_json::{Map, Value};
 use tokio::sync::Notify;
 
 use super::keys::KeySet;
+use crate::config::JwtConfig;
 
 type Claims = Map<String, Value>;
 

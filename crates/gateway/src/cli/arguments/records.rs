@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::config::{Environment, Sources};
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use oncekey_core::{RecordId, State};
 
 use super::StoreArguments;
+use crate::config::{Environment, Sources};
 
 /// Subcommands of `records`.
 #[derive(Debug, Subcommand)]

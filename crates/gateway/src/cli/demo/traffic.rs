@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::simulation::{DELAY_HEADER, FAILURE_HEADER};
-use crate::cli::exit::CliError;
+use crate::error::Error;
 
 /// The gateway's routes and record lifetimes.
 pub(super) const CONFIG: &str = include_str!("traffic.toml");
@@ -80,10 +80,10 @@ pub(super) struct Generator {
 }
 
 impl Generator {
-    pub(super) fn new(gateway: SocketAddr) -> Result<Self, CliError> {
-        let tls = tls::client_config(false).map_err(CliError::failed)?;
+    pub(super) fn new(gateway: SocketAddr) -> Result<Self, Error> {
+        let tls = tls::client_config(false).map_err(Error::failed)?;
         let client = Client::builder().tls_backend_preconfigured(tls).no_proxy().timeout(REQUEST_TIMEOUT).build();
-        Ok(Self { client: client.map_err(CliError::failed)?, gateway })
+        Ok(Self { client: client.map_err(Error::failed)?, gateway })
     }
 
     /// Runs until the future is dropped, which also aborts the running requests.

@@ -16,7 +16,7 @@ use oncekey_proxy::server::validate_http1;
 use parking_lot::Mutex;
 use tokio::io::{join, sink};
 
-use crate::cli::exit::CliError;
+use crate::error::Error;
 
 /// Equal to the largest allowed `max_header_bytes`.
 const MAX_HEAD_BYTES: usize = 1024 * 1024;
@@ -35,15 +35,15 @@ pub(crate) struct ParsedRequest {
 
 /// Reads a request from a file, or from stdin if `path` is `-`. Input that is not HTTP is a usage
 /// error. The read blocks, which is fine because the command has no other tasks.
-pub(crate) async fn read(path: &Path) -> Result<ParsedRequest, CliError> {
-    let unreadable = |error| CliError::usage(format_args!("{}: cannot read file: {error}", path.display()));
+pub(crate) async fn read(path: &Path) -> Result<ParsedRequest, Error> {
+    let unreadable = |error| Error::usage(format_args!("{}: cannot read file: {error}", path.display()));
     let mut bytes = Vec::new();
     if path.as_os_str() == "-" {
         std::io::stdin().read_to_end(&mut bytes).map_err(unreadable)?;
     } else {
         bytes = std::fs::read(path).map_err(unreadable)?;
     }
-    parse(&bytes).await.map_err(|message| CliError::usage(format_args!("{}: {message}", path.display())))
+    parse(&bytes).await.map_err(|message| Error::usage(format_args!("{}: {message}", path.display())))
 }
 
 /// Parses the text of a request. Hyper does not expose its parser, so this serves the text as an

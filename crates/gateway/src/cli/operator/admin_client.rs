@@ -1,12 +1,12 @@
 //! The HTTP client for commands that connect to a gateway's admin listener.
 
-use std::error::Error;
+use std::error::Error as StdError;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use oncekey_proxy::tls;
 use reqwest::{Client, ClientBuilder, Url, redirect};
 
-use crate::cli::exit::CliError;
+use crate::error::Error;
 
 /// Returns the URL of a local listener, replacing a wildcard address with loopback.
 pub(crate) fn local_url(address: SocketAddr) -> Url {
@@ -19,13 +19,13 @@ pub(crate) fn local_url(address: SocketAddr) -> Url {
 }
 
 /// Prepares a client that connects only to `url`. It ignores redirects and proxy variables.
-pub(super) fn client_builder(url: &Url) -> Result<ClientBuilder, CliError> {
-    let tls = tls::client_config(url.scheme() == "https").map_err(CliError::failed)?;
+pub(super) fn client_builder(url: &Url) -> Result<ClientBuilder, Error> {
+    let tls = tls::client_config(url.scheme() == "https").map_err(Error::failed)?;
     Ok(Client::builder().tls_backend_preconfigured(tls).redirect(redirect::Policy::none()).no_proxy())
 }
 
 /// Returns the innermost error, such as "connection refused".
-pub(super) fn root_cause<'a>(mut error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
+pub(super) fn root_cause<'a>(mut error: &'a (dyn StdError + 'static)) -> &'a (dyn StdError + 'static) {
     while let Some(source) = error.source() {
         error = source;
     }

@@ -1,10 +1,10 @@
 //! The `oncekey records audit` command, which prints the audit log.
 
-use crate::admin::audit::{AuditListView, AuditView};
 use oncekey_store::{AuditFilter, StoreAdmin};
 
+use crate::admin::audit::{AuditListView, AuditView};
 use crate::cli::console::{Console, escape, table};
-use crate::cli::exit::CliError;
+use crate::error::Error;
 
 const PAGE_SIZE: u32 = 1000;
 
@@ -14,7 +14,7 @@ pub(crate) async fn audit(
     filter: &AuditFilter,
     limit: u32,
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     let mut entries = Vec::new();
     let mut cursor = None;
     let mut remaining = limit;

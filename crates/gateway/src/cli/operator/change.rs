@@ -1,13 +1,13 @@
 //! Commands that change records: `oncekey records resolve` and `oncekey records purge`.
 
-use crate::admin::changes::{Matches, RecordAction, count_skipped, find_matches};
 use oncekey_core::RecordId;
 use oncekey_store::{ActionResult, Filter, MAX_ADMIN_BATCH, Operator, StoreAdmin};
 
+use crate::admin::changes::{Matches, RecordAction, count_skipped, find_matches};
 use crate::cli::console::Console;
-use crate::cli::exit::CliError;
 use crate::cli::operator::TRUST_STORE_CLOCK;
 use crate::cli::operator::show::read_record;
+use crate::error::Error;
 
 /// The records to change.
 #[derive(Clone, Debug)]
@@ -38,13 +38,13 @@ pub(crate) async fn change(
     action: &RecordAction,
     options: &ChangeOptions,
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     match selection {
         Selection::Id(id) if options.dry_run => dry_run_one(store, *id, action, console).await,
         Selection::Id(id) => change_one(store, *id, action, options, console).await,
         Selection::Matching(filter) => {
             if let Some(reason) = action.validation_error(filter) {
-                return Err(CliError::usage(reason));
+                return Err(Error::usage(reason));
             }
             // Collect the IDs first, so that only the records the user confirmed are changed.
             let matches = find_matches(store, filter, action, TRUST_STORE_CLOCK, usize::MAX).await?;
@@ -55,7 +55,7 @@ pub(crate) async fn change(
             if ids.is_empty() || options.yes || console.confirm(&prompt(action, ids))? {
                 return change_all(store, filter, &matches, action, options, console).await;
             }
-            Err(CliError::failed("Nothing was changed."))
+            Err(Error::failed("Nothing was changed."))
         }
     }
 }
@@ -73,7 +73,7 @@ async fn dry_run_one(
     id: RecordId,
     action: &RecordAction,
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     let (record, _) = read_record(store, id).await?;
     if action.applies_to(&record) {
         return report_dry_run(action, &[id], 0, console);
@@ -85,7 +85,7 @@ async fn dry_run_one(
         (Ok(_), RecordAction::Purge) => ActionResult::Live,
         (Err(()), _) => ActionResult::NotFound,
     };
-    Err(CliError::failed(action.skip_reason(id, result).unwrap_or_default()))
+    Err(Error::failed(action.skip_reason(id, result).unwrap_or_default()))
 }
 
 async fn change_one(
@@ -94,11 +94,11 @@ async fn change_one(
     action: &RecordAction,
     options: &ChangeOptions,
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
-    let command = action.command(options.operator.clone()).map_err(CliError::failed)?;
+) -> Result<(), Error> {
+    let command = action.command(options.operator.clone()).map_err(Error::failed)?;
     let result = store.apply(&[id], &command).await?;
     if let Some(reason) = action.skip_reason(id, result.first().copied().unwrap_or(ActionResult::NotFound)) {
-        return Err(CliError::failed(reason));
+        return Err(Error::failed(reason));
     }
     log_change(action, 1, options);
     report(action, 1, &[id], 0, console)
@@ -111,8 +111,8 @@ async fn change_all(
     action: &RecordAction,
     options: &ChangeOptions,
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
-    let command = action.filtered_command(filter, options.operator.clone()).map_err(CliError::failed)?;
+) -> Result<(), Error> {
+    let command = action.filtered_command(filter, options.operator.clone()).map_err(Error::failed)?;
     let mut changed = Vec::new();
     let mut skipped = matches.skipped;
     let mut store_error = None;
@@ -129,7 +129,7 @@ async fn change_all(
             }
             // Earlier batches are already applied, so report them before failing.
             Err(error) => {
-                store_error = Some(CliError::from(error));
+                store_error = Some(Error::from(error));
                 break;
             }
         }
@@ -158,7 +158,7 @@ fn report(
     changed: &[RecordId],
     skipped: usize,
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     print_ids(action, matched, changed.len(), skipped, changed, console)?;
     if matched != 1 || changed.len() != 1 {
         console.note(&format!("{} of {} changed.", changed.len(), format_count(matched)));
@@ -175,7 +175,7 @@ fn report_dry_run(
     ids: &[RecordId],
     skipped: usize,
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     print_ids(action, ids.len(), 0, skipped, ids, console)?;
     let as_state = action.target_state().map_or_else(String::new, |state| format!(" as {state}"));
     let verb = action.verb();
@@ -193,7 +193,7 @@ fn print_ids(
     skipped: usize,
     ids: &[RecordId],
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     if console.json {
         console.print_json(&action.summary(matched, changed, skipped, ids))?;
     } else {

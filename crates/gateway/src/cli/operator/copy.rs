@@ -11,17 +11,17 @@
 
 use std::time::Duration;
 
-use crate::admin::{SweepView, store_now};
-use crate::config::{StoreConfig, StoreUrl};
-use crate::store_factory;
 use oncekey_core::{Record, State, Timestamp};
 use oncekey_store::transfer::{CopyMarker, CopyStage, ExportPage, ExportedRecord, StoreTransfer};
 use oncekey_store::{AuditFilter, StoreError, change};
 use serde::Serialize;
 use tokio::time::Instant;
 
+use crate::admin::{SweepView, store_now};
 use crate::cli::console::{Console, table};
-use crate::cli::exit::CliError;
+use crate::config::{StoreConfig, StoreUrl};
+use crate::error::Error;
+use crate::store_factory;
 
 const AUDIT_PAGE_SIZE: u32 = 500;
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
@@ -38,9 +38,9 @@ struct CopyView {
 }
 
 /// Copies all namespaces, retires the source and prints the totals.
-pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Console<'_>) -> Result<(), Error> {
     if [from, to].iter().any(|config| config.url == StoreUrl::Memory) {
-        return Err(CliError::usage("A memory: store cannot take part in a copy; use sqlite, postgres or redis."));
+        return Err(Error::usage("A memory: store cannot take part in a copy; use sqlite, postgres or redis."));
     }
     let source = store_factory::open_for_copy(from).await?;
     store_factory::migrate(to).await?;
@@ -66,7 +66,7 @@ pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Con
     }
     print_totals(&totals, console)?;
     if totals.conflicts > 0 {
-        return Err(CliError::failed(format_args!(
+        return Err(Error::failed(format_args!(
             "The copy is incomplete, because conflicting records ({}) were left unchanged. Compare them with \
              `oncekey records show`, purge the unwanted version of each, and run the copy again.",
             totals.conflicts
@@ -86,7 +86,7 @@ pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Con
 }
 
 /// Returns a retired or incomplete store to service.
-pub(crate) async fn reactivate(config: &StoreConfig, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) async fn reactivate(config: &StoreConfig, console: &mut Console<'_>) -> Result<(), Error> {
     let store = store_factory::open_for_copy(config).await?;
     store.set_copy_marker(None).await?;
     console.note(&format!("{} is in service. Do not start gateways on the other store of the copy.", config.url));
@@ -107,7 +107,7 @@ struct CopyStart {
 
 impl Stores<'_> {
     /// Takes both stores out of service, or resumes the copy that did so.
-    async fn begin(&self) -> Result<CopyStart, CliError> {
+    async fn begin(&self) -> Result<CopyStart, Error> {
         let (source, destination) = (self.source.copy_marker().await?, self.destination.copy_marker().await?);
         if let (Some(source), Some(destination)) = (&source, &destination)
             && source.copy_id == destination.copy_id
@@ -130,7 +130,7 @@ impl Stores<'_> {
             marker.check_in_service()?;
         }
         if let Some(marker) = destination.as_ref().filter(|marker| marker.stage != CopyStage::Complete) {
-            return Err(CliError::usage(format_args!(
+            return Err(Error::usage(format_args!(
                 "{} is retired or incomplete after another copy with {}, so its records may be outdated. Copy to \
                  an empty store.",
                 self.destination.describe(),
@@ -139,7 +139,7 @@ impl Stores<'_> {
         }
         self.check_unused().await?;
 
-        let copy_id = getrandom::u64().map_err(CliError::failed)?;
+        let copy_id = getrandom::u64().map_err(Error::failed)?;
         if let Err(error) = self.mark_both(copy_id).await {
             // No data has moved yet. Restore the previous markers, or the failed command would leave
             // the stores out of service.
@@ -150,12 +150,12 @@ impl Stores<'_> {
         Ok(CopyStart { copy_id, already_copied: false })
     }
 
-    async fn mark_both(&self, copy_id: u64) -> Result<(), CliError> {
+    async fn mark_both(&self, copy_id: u64) -> Result<(), Error> {
         self.mark(CopyStage::Retiring, copy_id).await?;
         // If the source's marker appears in the destination, they are the same store. Comparing
         // URLs would not be enough, because different URLs can lead to one store.
         if self.destination.copy_marker().await?.is_some_and(|marker| marker.copy_id == copy_id) {
-            return Err(CliError::usage("--from and --to are the same store."));
+            return Err(Error::usage("--from and --to are the same store."));
         }
         self.mark(CopyStage::Incomplete, copy_id).await?;
         // A gateway may have started between the check in `begin` and the writing of the markers, and
@@ -165,10 +165,10 @@ impl Stores<'_> {
 
     /// Fails if a gateway may still be using either store, since it could change records during the
     /// copy.
-    async fn check_unused(&self) -> Result<(), CliError> {
+    async fn check_unused(&self) -> Result<(), Error> {
         for store in [self.source, self.destination] {
             if store.has_leases().await? {
-                return Err(CliError::failed(format_args!(
+                return Err(Error::failed(format_args!(
                     "A gateway holds a lease on {}. Stop the gateways of all namespaces and try again. The lease \
                      of a killed gateway ends after `lease` (30s by default).",
                     store.describe()
@@ -180,10 +180,10 @@ impl Stores<'_> {
 
     /// Retires the source and then puts the destination in service. Fails if either store has lost this
     /// copy's marker, because its records may then have changed during the copy.
-    async fn finish(&self, copy_id: u64) -> Result<(), CliError> {
+    async fn finish(&self, copy_id: u64) -> Result<(), Error> {
         for store in [self.source, self.destination] {
             if store.copy_marker().await?.is_none_or(|marker| marker.copy_id != copy_id) {
-                return Err(CliError::failed(format_args!(
+                return Err(Error::failed(format_args!(
                     "{} was reactivated, emptied or used by another copy meanwhile. Start over with an empty \
                      destination.",
                     store.describe()
@@ -275,7 +275,7 @@ fn mark_unknown_if_running(record: &mut Record, now: Timestamp) {
     }
 }
 
-fn print_totals(totals: &CopyView, console: &mut Console<'_>) -> Result<bool, CliError> {
+fn print_totals(totals: &CopyView, console: &mut Console<'_>) -> Result<bool, Error> {
     if console.json {
         return console.print_json(totals);
     }

@@ -7,7 +7,7 @@ use reqwest::StatusCode;
 
 use super::admin_client::{client_builder, local_url, root_cause};
 use crate::cli::console::{Console, escape};
-use crate::cli::exit::CliError;
+use crate::error::Error;
 
 /// Shorter than the image's health check timeout, so that the user sees this command's message.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -18,12 +18,12 @@ const MAX_REASON_CHARS: usize = 80;
 /// Succeeds if the admin listener at `address` reports that the gateway is ready.
 ///
 /// Every other result has exit status 1, the only failure status that Docker defines for health checks.
-pub(crate) async fn health(address: SocketAddr, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) async fn health(address: SocketAddr, console: &mut Console<'_>) -> Result<(), Error> {
     let url = local_url(address).join("/readyz").expect("the path is valid");
-    let client = client_builder(&url)?.timeout(TIMEOUT).build().map_err(CliError::failed)?;
+    let client = client_builder(&url)?.timeout(TIMEOUT).build().map_err(Error::failed)?;
     let mut response =
         client.get(url.clone()).send().await.map_err(|error| {
-            CliError::failed(format_args!("cannot reach the gateway at {url}: {}", root_cause(&error)))
+            Error::failed(format_args!("cannot reach the gateway at {url}: {}", root_cause(&error)))
         })?;
     let status = response.status();
     if status == StatusCode::OK {
@@ -31,9 +31,5 @@ pub(crate) async fn health(address: SocketAddr, console: &mut Console<'_>) -> Re
     }
     let body = response.chunk().await.ok().flatten().unwrap_or_default();
     let reason: String = String::from_utf8_lossy(&body).trim().chars().take(MAX_REASON_CHARS).collect();
-    Err(CliError::failed(format_args!(
-        "the gateway is not ready: {url} returned {} {}",
-        status.as_u16(),
-        escape(&reason)
-    )))
+    Err(Error::failed(format_args!("the gateway is not ready: {url} returned {} {}", status.as_u16(), escape(&reason))))
 }

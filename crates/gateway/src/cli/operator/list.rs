@@ -1,11 +1,11 @@
 //! The `oncekey records list` command, which lists the records that match a filter.
 
-use crate::admin::view::RecordView;
 use oncekey_store::{Filter, StoreAdmin};
 
+use crate::admin::view::RecordView;
 use crate::cli::console::{Console, escape, table};
-use crate::cli::exit::CliError;
 use crate::cli::operator::TRUST_STORE_CLOCK;
+use crate::error::Error;
 
 /// Records are read and printed page by page to limit memory use.
 const PAGE_SIZE: u32 = 1000;
@@ -15,7 +15,7 @@ const JSON_OPENING: &str = r#"{"records":["#;
 const JSON_CLOSING: &str = r#"],"next":null}"#;
 
 /// Prints the matching unexpired records in the store's order, as a table or as a single JSON document.
-pub(crate) async fn list(store: &dyn StoreAdmin, filter: &Filter, console: &mut Console<'_>) -> Result<(), CliError> {
+pub(crate) async fn list(store: &dyn StoreAdmin, filter: &Filter, console: &mut Console<'_>) -> Result<(), Error> {
     let mut pages = Pages::new(store, filter);
     let mut is_first_page = true;
     while let Some(records) = pages.next().await? {
@@ -51,7 +51,7 @@ impl<'a> Pages<'a> {
         Self { store, filter, cursor: None, done: false }
     }
 
-    pub(super) async fn next(&mut self) -> Result<Option<Vec<RecordView>>, CliError> {
+    pub(super) async fn next(&mut self) -> Result<Option<Vec<RecordView>>, Error> {
         while !self.done {
             let page = self.store.list(self.filter, self.cursor.take(), PAGE_SIZE).await?;
             self.done = page.next.is_none();
@@ -66,11 +66,11 @@ impl<'a> Pages<'a> {
     }
 }
 
-fn render_json(records: &[RecordView], is_first_page: bool) -> Result<String, CliError> {
+fn render_json(records: &[RecordView], is_first_page: bool) -> Result<String, Error> {
     let mut text = String::new();
     for (index, record) in records.iter().enumerate() {
         text.push_str(if is_first_page && index == 0 { JSON_OPENING } else { ",\n" });
-        text.push_str(&serde_json::to_string(record).map_err(CliError::failed)?);
+        text.push_str(&serde_json::to_string(record).map_err(Error::failed)?);
     }
     Ok(text)
 }

@@ -1,24 +1,20 @@
 //! Store maintenance commands: `oncekey sweep` and `oncekey stats`.
 
-use crate::admin::view::StatsView;
-use crate::admin::{SweepView, store_now};
-use crate::config::RouteConfig;
-use crate::guarantee_levels;
 use oncekey_core::GuaranteeLevel;
 use oncekey_store::{Operator, StoreAdmin, StoreError};
 
+use crate::admin::view::StatsView;
+use crate::admin::{SweepView, store_now};
 use crate::cli::console::{Console, escape, table};
-use crate::cli::exit::CliError;
+use crate::config::RouteConfig;
+use crate::error::Error;
+use crate::guarantee_levels;
 
 /// Deletes all expired records and marks expired claims `unknown`.
 ///
 /// Unlike a running gateway, this command cannot detect clock jumps and always trusts the store's
 /// clock. The sweep is added to the audit log even if it fails partway.
-pub(crate) async fn sweep(
-    store: &dyn StoreAdmin,
-    operator: &Operator,
-    console: &mut Console<'_>,
-) -> Result<(), CliError> {
+pub(crate) async fn sweep(store: &dyn StoreAdmin, operator: &Operator, console: &mut Console<'_>) -> Result<(), Error> {
     let mut totals = SweepView::default();
     let swept = sweep_all(store, &mut totals).await;
     let logged = store.log_sweep(totals.stats(), operator).await;
@@ -45,7 +41,7 @@ pub(crate) async fn stats(
     routes: &[RouteConfig],
     assumed: Option<GuaranteeLevel>,
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     let stats = store.stats().await?;
     let guarantee = store.guarantee().await?.assume(assumed);
     let levels = guarantee_levels(routes, &guarantee);

@@ -1,15 +1,15 @@
 //! The `oncekey records show` command, which prints the details of a record.
 
-use crate::admin::history;
-use crate::admin::view::{BodyView, EventView, RecordDetail, RecordView, ResponseView};
 use oncekey_core::RecordId;
 use oncekey_store::{AuditFilter, Filter, RecordSnapshot, StoreAdmin};
 
+use crate::admin::history;
+use crate::admin::view::{BodyView, EventView, RecordDetail, RecordView, ResponseView};
 use crate::cli::arguments::RecordSelector;
 use crate::cli::console::{Console, escape, escape_lines, table};
-use crate::cli::exit::CliError;
 use crate::cli::operator::TRUST_STORE_CLOCK;
 use crate::cli::operator::list::Pages;
+use crate::error::Error;
 
 /// Prints one record. Fails if there is no match or more than one.
 pub(crate) async fn show(
@@ -17,7 +17,7 @@ pub(crate) async fn show(
     RecordSelector { id, scope, key }: RecordSelector,
     with_response: bool,
     console: &mut Console<'_>,
-) -> Result<(), CliError> {
+) -> Result<(), Error> {
     let id = match id {
         Some(id) => id,
         None => find_unique(store, &Filter { scope, key, ..Filter::default() }).await?,
@@ -40,11 +40,8 @@ pub(crate) async fn show(
 
 /// Reads a record in its effective state. An expired record is treated as missing. The effective state
 /// applies expiry by the store's clock, even if no sweep has updated the record yet.
-pub(super) async fn read_record(
-    store: &dyn StoreAdmin,
-    id: RecordId,
-) -> Result<(RecordView, RecordSnapshot), CliError> {
-    let not_found = || CliError::failed(format_args!("Record {id} does not exist or has expired."));
+pub(super) async fn read_record(store: &dyn StoreAdmin, id: RecordId) -> Result<(RecordView, RecordSnapshot), Error> {
+    let not_found = || Error::failed(format_args!("Record {id} does not exist or has expired."));
     let snapshot = store.get(id).await?.ok_or_else(not_found)?;
     let view = RecordView::from_snapshot(&snapshot, TRUST_STORE_CLOCK).ok_or_else(not_found)?;
     Ok((view, snapshot))
@@ -52,18 +49,16 @@ pub(super) async fn read_record(
 
 /// Returns the ID of the only matching record. A scope value and key can match several records,
 /// because equal values from different sources are different scopes.
-async fn find_unique(store: &dyn StoreAdmin, filter: &Filter) -> Result<RecordId, CliError> {
+async fn find_unique(store: &dyn StoreAdmin, filter: &Filter) -> Result<RecordId, Error> {
     let mut pages = Pages::new(store, filter);
     let mut ids = Vec::new();
     while let Some(records) = pages.next().await? {
         ids.extend(records.into_iter().map(|record| record.identity.id));
     }
     match ids.as_slice() {
-        [] => Err(CliError::failed("No unexpired record has this scope and key.")),
-        [id] => id.parse().map_err(CliError::failed),
-        several => {
-            Err(CliError::failed(format_args!("Several records match; select one by ID: {}", several.join(", "))))
-        }
+        [] => Err(Error::failed("No unexpired record has this scope and key.")),
+        [id] => id.parse().map_err(Error::failed),
+        several => Err(Error::failed(format_args!("Several records match; select one by ID: {}", several.join(", ")))),
     }
 }
 

@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::cli::arguments::{Arguments, Command};
 use crate::cli::commands;
 use crate::cli::console::Console;
-use crate::cli::exit::{CliError, ExitStatus};
+use crate::error::{Error, ExitStatus};
 
 fn fixture() -> Fixture {
     Fixture::new(|clock| Arc::new(MemoryStore::new(clock)))
@@ -74,14 +74,14 @@ const TEXT: TestConsole = TestConsole { json: false, input: None };
 const JSON: TestConsole = TestConsole { json: true, input: None };
 
 impl TestConsole {
-    async fn run(self, command: impl AsyncFnOnce(&mut Console<'_>) -> Result<(), CliError>) -> Output {
+    async fn run(self, command: impl AsyncFnOnce(&mut Console<'_>) -> Result<(), Error>) -> Output {
         let mut stdout = Vec::new();
         let mut stderr = Vec::new();
         let mut input = self.input.map(str::as_bytes);
         let stdin = input.as_mut().map(|input| input as &mut dyn std::io::BufRead);
         let result = command(&mut Console { stdout: &mut stdout, stderr: &mut stderr, stdin, json: self.json }).await;
         Output {
-            status: result.as_ref().err().map_or(ExitStatus::Success, CliError::exit_status),
+            status: result.as_ref().err().map_or(ExitStatus::Success, |error| error.status),
             error: result.err().map(|error| error.to_string()).unwrap_or_default(),
             stdout: String::from_utf8(stdout).unwrap(),
             stderr: String::from_utf8(stderr).unwrap(),

@@ -112,14 +112,14 @@ async fn redirects_are_not_followed() {
 async fn startup_fails_without_keys() {
     let server = JwksServer::start(&[]).await;
     let empty = check_jwks(&server.config(), Duration::ZERO).await.expect_err("no keys");
-    assert_eq!(empty.kind(), crate::ErrorKind::Unavailable);
+    assert_eq!(empty.status, crate::error::ExitStatus::Unavailable);
     let config = server.config();
     drop(server);
     let unreachable = check_jwks(&config, Duration::ZERO).await.expect_err("server is down");
-    assert_eq!(unreachable.kind(), crate::ErrorKind::Unavailable);
+    assert_eq!(unreachable.status, crate::error::ExitStatus::Unavailable);
     let file = JwtConfig { jwks: "file:/nowhere/jwks.json".parse().unwrap(), ..config };
     let missing = check_jwks(&file, Duration::from_mins(1)).await.expect_err("no file");
-    assert_eq!(missing.kind(), crate::ErrorKind::Config);
+    assert_eq!(missing.status, crate::error::ExitStatus::Usage);
     assert!(missing.to_string().starts_with("jwt.jwks: file:/nowhere/jwks.json: cannot read file"), "{missing}");
 }
 

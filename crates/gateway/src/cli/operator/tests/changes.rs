@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
 use super::{faulty_fixture, fixture, insert_record, records, state, try_records};
-use crate::cli::exit::ExitStatus;
+use crate::error::ExitStatus;
 
 const RETRY_HINT: &str = "The next retry of the same request executes again.";
 const PURGE_HINT: &str = "The next request with a purged key executes as a new operation.";

@@ -6,8 +6,8 @@ use oncekey_testkit::store::{Fault, Op, samples};
 use serde_json::json;
 
 use super::{JSON, TEXT, faulty_fixture, fixture, insert_record, try_records};
-use crate::cli::exit::ExitStatus;
 use crate::cli::operator::{stats, sweep};
+use crate::error::ExitStatus;
 
 #[tokio::test]
 async fn store_errors_map_to_exit_statuses() {

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::{TEXT, fixture, insert_record, records, try_records};
 use crate::cli::console::Console;
-use crate::cli::exit::ExitStatus;
 use crate::cli::operator::list;
+use crate::error::ExitStatus;
 
 #[tokio::test]
 async fn list_prints_newest_claim_first() {
