@@ -125,9 +125,9 @@ async function repeatsBulkCallUntilDoneOrStopped(page) {
     await page.locator("#change-apply").click();
   };
   responses = [
-    { matched: 10_000, changed: 9_999, more: true },
-    { matched: 10_000, changed: 10_000, more: true },
-    { matched: 7, changed: 6, more: false },
+    { matched: 10_000, changed: 9_999, has_more: true },
+    { matched: 10_000, changed: 10_000, has_more: true },
+    { matched: 7, changed: 6, has_more: false },
   ];
   await startBulkChange();
   await page.locator("#change-result", { hasText: "Changed 20,005 of 20,006 records." }).waitFor();
@@ -137,8 +137,8 @@ async function repeatsBulkCallUntilDoneOrStopped(page) {
   let release;
   lastResponseGate = new Promise((resolve) => { release = resolve; });
   responses = [
-    { matched: 10_000, changed: 10_000, more: true },
-    { matched: 10_000, changed: 10_000, more: true },
+    { matched: 10_000, changed: 10_000, has_more: true },
+    { matched: 10_000, changed: 10_000, has_more: true },
   ];
   await startBulkChange();
   await page.locator("#change-result", { hasText: "Changed 10,000 records so far…" }).waitFor();

@@ -95,7 +95,7 @@ pub(crate) async fn acquire_claim(
     let id = claim.identity.id();
     let deadline = Instant::now() + timeout;
     // Dropping this future also abandons the claim.
-    let mut guard =
+    let guard =
         ClaimGuard { recorder, id, token: claim.token, executing: None, on_drop: purpose.abandon_action(&claim) };
     // After one ambiguous failure, a later error does not prove that the claim was not applied.
     let mut ambiguous = false;

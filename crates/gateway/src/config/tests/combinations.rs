@@ -70,7 +70,7 @@ fn invalid_combinations_are_rejected() {
         (
             "[defaults]\nmin_guarantee = \"at_most_once_until_failover\"\nfail_open = true",
             "oncekey.toml:2:17: defaults.min_guarantee: cannot require at_most_once_until_failover: fail_open \
-             = \"open\" limits the guarantee to best_effort",
+             = true limits the guarantee to best_effort",
         ),
         ("[tls]\ncert = \"a.pem\"", "oncekey.toml:2:8: tls.cert: requires `tls.key`"),
         ("[tls]\nkey = \"a.key\"", "oncekey.toml:2:7: tls.key: requires `tls.cert`"),

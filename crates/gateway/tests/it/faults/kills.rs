@@ -94,8 +94,9 @@ impl Round {
 
         // The long lease keeps the new gateway's own claims from expiring on a busy machine.
         let successor = self.fixture.gateway().set("lease", "1m").set("on_unknown", on_unknown).start().await;
-        // The first retry may execute the operation. The checker needs the second to see its replay.
-        for _ in 0..2 {
+        // The first retry may execute the operation, or the second one if `on_unknown` allows it. The checker
+        // needs the last to see its replay.
+        for _ in 0..3 {
             join_all(self.keys.iter().map(|key| self.fixture.send(successor.address, key, &[]))).await;
         }
         let records = successor.records().await;

@@ -212,7 +212,7 @@ async fn running_operation_cannot_be_purged_or_resolved() {
 
 #[tokio::test]
 async fn sweep_deletes_only_expired_records() {
-    let settings = "[sweep]\nevery = \"1d\"\n[[route]]\npath = \"/orders\"\nttl = \"100ms\"\n[[route]]\n";
+    let settings = "[sweep]\ninterval = \"1d\"\n[[route]]\npath = \"/orders\"\nttl = \"100ms\"\n[[route]]\n";
     let (upstream, gateway) = setup(settings).await;
     gateway.send(&order("short")).await;
     gateway.send(&TestRequest::post("/kept").scope("acc-1").key("long")).await;

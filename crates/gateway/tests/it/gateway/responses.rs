@@ -244,7 +244,7 @@ async fn truncated_stream_is_neither_replayed_nor_executed_again() {
     assert_eq!((retry.status, retry.values("oncekey-problem")), (409, vec!["response-not-stored"]));
     let problem: serde_json::Value = serde_json::from_slice(&retry.body).expect("JSON");
     assert_eq!(problem["original_status"], 201);
-    assert_eq!(problem["retry_message"], "never");
+    assert_eq!(problem["retry"], "never");
     assert_eq!(upstream.executions("acc-1", "k"), 1);
     gateway.stop().await;
 }

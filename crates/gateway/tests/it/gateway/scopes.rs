@@ -111,7 +111,7 @@ async fn jwt_scope_survives_token_renewal() {
         let response = gateway.send(&request).await;
         assert_eq!(response.problem(), Some("scope-invalid"), "should not fall back to the header");
         assert!(response.json()["detail"].as_str().expect("detail should exist").contains(expected));
-        assert_eq!(response.json()["retry_message"], "same-key", "client should retry with the same key");
+        assert_eq!(response.json()["retry"], "same-key", "client should retry with the same key");
     }
     assert!(!gateway.send(&order("k")).await.is_replay(), "header scope should be separate");
     assert_eq!(upstream.total(), 3);

@@ -27,7 +27,7 @@ async fn record_without_key_is_unreadable_and_never_rerun() {
             for _ in 0..2 {
                 let response = node.send(&order(key)).await;
                 assert_problem(&response, 500, "record-unreadable");
-                assert_eq!(response.json()["retry_message"], "never");
+                assert_eq!(response.json()["retry"], "never");
             }
         }
         let records = node.admin_get("/api/v1/records").await.json();
