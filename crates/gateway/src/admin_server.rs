@@ -6,10 +6,9 @@
 use std::sync::Arc;
 
 use axum::Router;
-use http::Response;
 use metrics_exporter_prometheus::PrometheusHandle;
 use oncekey::engine::Engine;
-use oncekey::{Observers, ResponseBody, ScopeKeyReuse, UnmatchedPath};
+use oncekey::{Observers, ScopeKeyReuse, UnmatchedPath};
 use oncekey_store::Clock;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -54,7 +53,7 @@ impl AdminServer {
     pub(crate) fn enable_api(
         &self,
         config: &Config,
-        engine: &Engine<Response<ResponseBody>>,
+        engine: &Engine,
         observers: &Observers,
         guarantees: &GuaranteeMonitor,
         clock: Arc<dyn Clock>,
@@ -87,7 +86,7 @@ pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, Err
     Access::new(tokens, loopback).map_err(to_error)
 }
 
-fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) -> NodeHooks {
+fn node_hooks(engine: &Engine, observers: &Observers) -> NodeHooks {
     let to_view = |entry: ScopeKeyReuse| crate::admin::view::ScopeKeyReuse {
         scope: entry.scope.value().to_owned(),
         count: entry.count,

@@ -4,9 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::Response;
+use oncekey::Observers;
 use oncekey::engine::Engine;
-use oncekey::{Observers, ResponseBody};
 use oncekey_proxy::server::SharedHandler;
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::{Drain, server, tls};
@@ -112,7 +111,7 @@ async fn run(
 struct Gateway {
     /// The current configuration.
     loaded: LoadedConfig,
-    engine: Engine<Response<ResponseBody>>,
+    engine: Engine,
     factory: ServiceFactory,
     handler: SharedHandler<Service>,
     /// Shared with the task that watches the certificate files.

@@ -3,10 +3,9 @@
 
 use std::sync::{Arc, Once};
 
-use http::Response;
 use http::header::COOKIE;
 use oncekey::engine::{Engine, NotExecuted};
-use oncekey::{Idempotency, IdempotencyLayer, Observers, ResponseBody, Routes};
+use oncekey::{Idempotency, IdempotencyLayer, Observers, Routes};
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{
@@ -36,7 +35,7 @@ pub(crate) struct ServiceFactory {
 
 impl ServiceFactory {
     pub(crate) fn new(
-        engine: Engine<Response<ResponseBody>>,
+        engine: Engine,
         config: &Config,
         clock: Arc<dyn Clock>,
         drain: Drain,
@@ -51,12 +50,7 @@ impl ServiceFactory {
 
     /// Starts the queue workers, unless they are already running. Each operation runs on the
     /// service that is current when a worker reserves it.
-    pub(crate) fn spawn_workers(
-        &self,
-        engine: &Engine<Response<ResponseBody>>,
-        workers: usize,
-        current: &SharedHandler<Service>,
-    ) {
+    pub(crate) fn spawn_workers(&self, engine: &Engine, workers: usize, current: &SharedHandler<Service>) {
         let current = current.clone();
         self.workers_started.call_once(|| {
             let rebuild_call = move |operation: &_| {

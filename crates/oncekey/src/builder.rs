@@ -13,7 +13,7 @@ use oncekey_store::{StoreError, StoreHandle, SystemClock};
 use tower::util::MapRequest;
 use tower::{Layer as _, Service};
 
-use crate::body::{BodyError, RequestBody, ResponseBody};
+use crate::body::{BodyError, RequestBody};
 use crate::layer::IdempotencyLayer;
 use crate::request::auth::ForwardAuth;
 use crate::request::uri::original_uri;
@@ -164,7 +164,7 @@ enum Workers {
     Local { count: usize, resume: Box<MakeResumeFn> },
 }
 
-type MakeResumeFn = dyn FnOnce(&IdempotencyLayer) -> ResumeFn<Response<ResponseBody>> + Send;
+type MakeResumeFn = dyn FnOnce(&IdempotencyLayer) -> ResumeFn + Send;
 
 impl OncekeyBuilder {
     /// Adds a route. Requests that match no route pass through unprotected. If no route is added,

@@ -1,48 +1,19 @@
-//! The idempotency engine: claims, executes, records and replays operations on any store,
-//! independently of HTTP.
+//! Claims, executes, records and replays operations on any store.
 //!
-//! An [`Engine`] takes a [`Call`] (an identity, a fingerprint and a handler) and returns a
-//! [`CallOutcome`]. Concurrent calls for one record cause one execution. Within a process, they
-//! wait for a single leader. Across processes, the store grants a single claim.
-//!
-//! # Terms
-//!
-//! A *node* is one running process. The concurrent calls for one record on a node form a *flight*.
-//! One of them, the *leader*, calls the store and runs the handler. The others are *followers*,
-//! also called *waiters*.
-//!
-//! A *claim* is the exclusive right to execute an operation. It stays valid while its node renews a
-//! *lease* with heartbeats. Each claim has a random token, and a write with an outdated token is
-//! rejected, or *fenced*.
-//!
-//! # The path of a call
+//! A *node* is one running process, with one [`Engine`]. The concurrent calls for one record on a node
+//! form a *flight*. One of them, the *leader*, calls the store and runs its handler. The others, the
+//! *followers*, wait for its reply. Across nodes, the store grants a single *claim*: the exclusive right
+//! to execute the operation.
 //!
 //! | Step | Module |
 //! |---|---|
-//! | Replay or report a mismatch from the cache | `dispatcher`, `replay_cache` |
-//! | Become the leader, or wait for it | `dispatcher`, `single_flight` |
-//! | Take a permit and claim | `leader`, `claim` |
-//! | If a record exists, choose the next action | `decide` |
-//! | Run the handler and record its outcome | `leader::execute`, `leader::sql_completion` |
-//! | Reply, or try again for a waiter if nothing ran | `leader` |
+//! | Replay from the cache, or join the flight | this one, `flight`, `follower` |
+//! | Claim, execute and record | `leader`, with `writer` for the store calls |
+//! | What to do about an existing record | `decide`, a pure function |
+//! | What to write and reply after an attempt | `settle`, a pure function |
 //!
-//! # Cancellation
-//!
-//! The leader runs in its own task. If the caller goes away, execution continues and the outcome is
-//! recorded for the next retry. Callers therefore cannot cancel a handler: it runs until it
-//! finishes or reaches `upstream_timeout`.
-//!
-//! # Unknown outcomes
-//!
-//! Under the `hold` policy, an operation with an unknown outcome is never executed again. Under
-//! `retry`, a retry can take over the record with a new token, which fences off the
-//! earlier execution's outcome.
-//!
-//! No policy prevents a process from being paused for longer than the lease between its last claim
-//! check and its first byte. Under `hold`, this causes a spurious `unknown`. Under the other
-//! policies, it can cause a second execution with the same key.
-//!
-//! # Tracing
+//! The leader runs in its own task. If its caller goes away, the handler runs on until it finishes or
+//! reaches `upstream_timeout`, and the outcome is recorded for the next retry.
 //!
 //! Each step is a `tracing` span with the target [`SPAN_TARGET`], nested in the caller's span.
 
@@ -50,42 +21,219 @@ mod attempt;
 mod backlog;
 mod backoff;
 mod call;
-mod claim;
 mod decide;
-mod dispatcher;
-#[expect(clippy::module_inception, reason = "holds the type of the same name")]
-mod engine;
+mod flight;
+mod follower;
 mod gauges;
 mod late_claims;
 mod leader;
-mod limiter;
-mod metered;
+mod lease;
+mod lock;
 mod node;
 mod poller;
 mod random;
-mod recorder;
 mod replay_cache;
-mod replay_counts;
 mod settings;
-mod shutdown;
-mod single_flight;
+mod settle;
 mod spans;
-mod stopwatch;
 mod store_time;
+mod timers;
+mod transactional;
 mod waiters;
 mod worker;
+mod writer;
 
-pub use attempt::{Attempt, NotExecuted};
-pub use call::{
-    Call, CallOutcome, ExecutionMode, ExecutionResult, FailOpenHandler, FailOpenResult, Handler, SharedOutcome,
-    StreamCapture,
-};
-pub use engine::Engine;
-pub use limiter::{FairLimiter, FairPermit, OVERLOAD_TIMEOUT, ScopeId};
-pub use node::sweep;
-pub use settings::Settings;
-pub use shutdown::ShutdownSignal;
-pub use spans::SPAN_TARGET;
-pub use stopwatch::{Stopwatch, StopwatchGuard};
-pub use waiters::DisconnectSignal;
-pub use worker::ResumeFn;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use oncekey_core::{OwnerId, RecordId, Timestamp};
+use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep_until, timeout_at};
+use tracing::Span;
+
+pub use self::attempt::{Attempt, NotExecuted};
+pub use self::call::{Call, CallResult, Classified, Execution, ExecutionMode, Failure, Handler, Reply};
+use self::flight::{LeaderGuard, Phase, Role};
+use self::follower::Follower;
+use self::leader::{Caller, Leader};
+use self::node::Node;
+pub use self::node::sweep;
+use self::poller::PollResult;
+pub use self::settings::Settings;
+pub use self::spans::SPAN_TARGET;
+pub use self::timers::Timers;
+pub use self::waiters::DisconnectSignal;
+pub use self::worker::ResumeFn;
+pub use crate::body::stream::ResponseStream;
+pub use crate::shutdown::ShutdownSignal;
+
+/// The delay after a failed poll in [`Engine::wait_for_record`].
+const POLL_RETRY_DELAY: Duration = Duration::from_millis(500);
+
+/// Executes each operation at most once. Clones share their state.
+#[derive(Clone)]
+pub struct Engine {
+    node: Arc<Node>,
+}
+
+impl Engine {
+    /// Registers this process with the store and starts the background tasks. Must be called within
+    /// a Tokio runtime. On error, no tasks are left running.
+    pub async fn start(
+        store: impl Into<StoreHandle>,
+        clock: Arc<dyn Clock>,
+        settings: Settings,
+    ) -> Result<Self, StoreError> {
+        Ok(Self { node: Node::start(store.into(), clock, settings).await? })
+    }
+
+    /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.
+    ///
+    /// A duplicate returns within the policy's `duplicate_wait`, and the call that executes returns within
+    /// `response_timeout`. A call that fails open returns when its handler finishes.
+    pub fn run(&self, call: Call) -> impl Future<Output = CallResult> + Send {
+        // Boxed so that the call does not enlarge each future that it passes through.
+        let call = Box::new(call);
+        async move {
+            let id = call.identity.id();
+            let result = self.lead_or_follow(call).await;
+            if matches!(result, CallResult::Reply(Reply::Replayed { .. })) {
+                self.node.cache.count_replay(id);
+            }
+            result
+        }
+    }
+
+    async fn lead_or_follow(&self, call: Box<Call>) -> CallResult {
+        let arrived = Instant::now();
+        let mut follower = None;
+        let guard = loop {
+            if let Some(reply) = self.node.cache.reply_to(&call, self.node.clock.elapsed()) {
+                return reply.into();
+            }
+            match self.node.flights.join(call.identity.id(), &call.fingerprint) {
+                Role::Leader(guard) => break guard,
+                // If the leader has no reply to share, its followers join again and one of them leads.
+                Role::Follower(flight) => {
+                    let follower = follower.get_or_insert_with(|| Follower::new(&self.node, &call, arrived));
+                    if let Some(reply) = Box::pin(follower.wait(&flight)).await {
+                        return reply.into();
+                    }
+                }
+            }
+        };
+        let has_waited = follower.is_some_and(|follower| follower.has_waited);
+        self.lead(guard, call, arrived, has_waited).await
+    }
+
+    /// Spawns the leader and waits for its result.
+    async fn lead(&self, guard: LeaderGuard, call: Box<Call>, arrived: Instant, has_waited: bool) -> CallResult {
+        let deadline = Instant::now() + call.policy.timing.response_timeout;
+        let flight = Arc::clone(&guard.flight);
+        let recoverable = call.policy.can_recover(0);
+        let is_transactional = call.policy.transactional;
+        let (sender, mut receiver) = oneshot::channel();
+        let caller = Caller { sender: Some(sender), arrived, has_waited, span: Span::current() };
+        let (node, policy) = (Arc::clone(&self.node), Arc::clone(&call.policy));
+        // Boxed early because spawning would copy this large future several times.
+        let leader = Box::pin(async move { Leader::new(&node, guard, &policy, caller).run(call, None).await });
+        self.node.executions.spawn(leader);
+        let result = match timeout_at(deadline, &mut receiver).await {
+            Ok(result) => result,
+            Err(_) => match flight.state() {
+                (Phase::AwaitingPermit, _) => return Reply::Overloaded.into(),
+                // A retry could not get this response, so keep waiting, up to `upstream_timeout`.
+                (Phase::FailingOpen | Phase::Ended(_), _) => receiver.await,
+                (_, fingerprint) if is_transactional => {
+                    let committed = Box::pin(transactional::find_commit(&self.node, flight.id, &fingerprint)).await;
+                    return committed.unwrap_or(Reply::InProgress).into();
+                }
+                _ => return Reply::InProgress.into(),
+            },
+        };
+        // A closed channel means that the leader panicked. Its claim is marked unknown.
+        result.unwrap_or(Reply::Unknown { recoverable }.into())
+    }
+
+    /// Starts executing queued operations, at most `workers` at a time. Call this only once.
+    pub fn spawn_workers(&self, workers: usize, resume: ResumeFn) {
+        self.set_workers(workers);
+        self.node.spawn_background(worker::run(Arc::clone(&self.node), resume));
+    }
+
+    /// Changes the limit given to [`spawn_workers`](Self::spawn_workers). Running operations finish.
+    /// With zero, this node starts no queued operations.
+    pub fn set_workers(&self, workers: usize) {
+        self.node.workers.store(workers, Ordering::Relaxed);
+        self.node.enqueued.notify_one();
+    }
+
+    /// Returns the record once `is_done` accepts it or `deadline` passes. Waiting holds no store
+    /// connection. Returns immediately if the waiter limit is reached.
+    pub(crate) async fn wait_for_record(
+        &self,
+        id: RecordId,
+        deadline: Instant,
+        is_done: impl Fn(&RecordSnapshot) -> bool + Send + Sync,
+    ) -> Result<Option<RecordSnapshot>, StoreError> {
+        let node = &self.node;
+        let snapshot = node.read(id).await?;
+        let unfinished = snapshot.as_ref().filter(|found| !is_done(found) && Instant::now() < deadline);
+        let slot = unfinished.and_then(|found| node.waiters.try_acquire(found.record.identity.scope().into(), None));
+        let Some(mut slot) = slot else { return Ok(snapshot) };
+        loop {
+            match slot.hold_during(timeout_at(deadline, node.poller.poll(id))).await {
+                Ok(PollResult::Found(snapshot)) if !is_done(&snapshot) => {}
+                Ok(PollResult::Unavailable) => sleep_until(deadline.min(Instant::now() + POLL_RETRY_DELAY)).await,
+                Ok(PollResult::Found(_) | PollResult::Missing) | Err(_) => return node.read(id).await,
+            }
+        }
+    }
+
+    /// Applies new values for `max_inflight`, `max_waiters_total`, `max_queue_size`, `replay_cache_ttl`,
+    /// `sweep_interval` and `sweep_batch_size`. Lower limits take effect as running and waiting calls finish.
+    pub fn reconfigure(&self, settings: &Settings) {
+        self.node.reconfigure(settings);
+    }
+
+    /// Returns the store.
+    pub fn store(&self) -> StoreHandle {
+        self.node.store.clone()
+    }
+
+    /// Returns the owner ID of this process.
+    pub fn owner(&self) -> OwnerId {
+        self.node.lease.owner
+    }
+
+    /// Returns the number of calls waiting for another call's execution.
+    pub fn waiters(&self) -> usize {
+        self.node.waiters.count()
+    }
+
+    /// Removes a record from the replay cache. Call this after resolving or purging it.
+    pub fn invalidate(&self, id: RecordId) {
+        self.node.cache.invalidate(id);
+    }
+
+    /// Returns whether the store's clock agreed with this node's elapsed time when the node last read
+    /// it. Records do not expire while that clock is ahead.
+    pub fn trusts_clock(&self) -> bool {
+        self.node.lease.store_time.is_trusted()
+    }
+
+    /// Like [`trusts_clock`](Self::trusts_clock), but checks `now`, a reading that the caller has just
+    /// taken from the store's clock. This detects a jump that the node has not seen yet. Sweeping with
+    /// an untrusted reading can delete unexpired records.
+    pub fn is_store_time_trusted(&self, now: Timestamp) -> bool {
+        self.node.lease.store_time.would_trust(now, self.node.clock.elapsed())
+    }
+
+    /// Waits up to `time_limit` for running executions, marks the rest unknown and releases the lease.
+    /// Returns the number of aborted executions. Stop submitting calls first.
+    pub async fn shutdown(&self, time_limit: Duration) -> usize {
+        self.node.shutdown(time_limit).await
+    }
+}

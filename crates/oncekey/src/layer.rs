@@ -19,13 +19,12 @@ use crate::request::auth::{ForwardAuth, WithoutForgedTrailers, remove_forged_hea
 use crate::request::key::{has_body_key, is_keyed_write, read_head_key};
 use crate::request::uri::{find_route, original_uri};
 use crate::response::cors::Cors;
-use crate::response::grpc;
 use crate::response::redirects::RecentRedirects;
 use crate::route::table::{RouteError, Routes};
-use crate::service::keyed::{RequestContext, resume};
+use crate::service::keyed::{KeyedExchange, resume};
 use crate::service::operations::{self, OperationQuery};
-use crate::service::shadow::{self, ShadowContext};
-use crate::service::{InnerService, LayerState, pass_through};
+use crate::service::shadow;
+use crate::service::{InnerService, LayerState, MatchedRoute, pass_through};
 use crate::telemetry::Observers;
 use crate::telemetry::access_log::AccessLogEntry;
 use crate::telemetry::metrics::{OutcomeLabel, RouteMetrics, UnmatchedKeys};
@@ -57,7 +56,7 @@ impl IdempotencyLayer {
     /// let layer = IdempotencyLayer::new(engine, 64 * 1024 * 1024).with_routes(routes)?;
     /// # Ok(()) }
     /// ```
-    pub fn new(engine: Engine<Response<ResponseBody>>, max_buffer_size: u64) -> Self {
+    pub fn new(engine: Engine, max_buffer_size: u64) -> Self {
         let shared = LayerState {
             namespace: engine.store().namespace().clone(),
             engine,
@@ -220,7 +219,7 @@ impl<S> Idempotency<S> {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unmatched, &span);
             return Box::pin(async move { Ok(shared.serve_operation(head, query).await) });
         }
-        let Some(route_index) = find_route(&shared.routes, &head) else {
+        let Some(index) = find_route(&shared.routes, &head) else {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unmatched, &span);
             if is_keyed_write(&head, &shared.routes) {
                 shared.unmatched_keys.record(&head.method, path);
@@ -228,36 +227,21 @@ impl<S> Idempotency<S> {
             }
             return pass_through(inner, Request::from_parts(head, body));
         };
-        let route = shared.routes.get(route_index);
+        let route = MatchedRoute { layer: shared, index };
         if route.is_shadow() {
             span.finish(route.name(), "shadow");
-            let context = ShadowContext { shared, route_index };
-            return shadow::handle(inner, head, body, context);
+            return Box::pin(shadow::handle(route, inner, head, body));
         }
-        let is_grpc = grpc::is_grpc(&head.headers);
-        if has_body_key(route) {
-            let context = RequestContext { shared, route_index, is_grpc, span };
-            return Box::pin(context.handle_body_key(inner.clone(), Box::new(head), body));
+        // A key in the body is read later, once the body has arrived.
+        let key = if has_body_key(&route) { None } else { read_head_key(&head, &route).transpose() };
+        if key.is_none() && !has_body_key(&route) {
+            route.metrics().record_request(OutcomeLabel::NoKey, &span);
+            return pass_through(inner, Request::from_parts(head, body));
         }
-        match read_head_key(&head, route) {
-            Ok(None) => {
-                shared.metrics[route_index].record_request(OutcomeLabel::NoKey, &span);
-                pass_through(inner, Request::from_parts(head, body))
-            }
-            Err(problem) => {
-                let rejection = RequestContext { shared, route_index, is_grpc, span }.reject(&problem);
-                Box::pin(async move { Ok(rejection) })
-            }
-            Ok(Some((key, sent_key))) => {
-                let context = RequestContext { shared, route_index, is_grpc, span };
-                // A ready service may hold a concurrency permit, which would block other requests while
-                // this one uploads or waits for a duplicate. A clone holds none, and the executor polls
-                // its readiness before calling it.
-                let unready = inner.clone();
-                drop(inner);
-                Box::pin(context.handle(unready, Box::new(head), body, key, sent_key))
-            }
-        }
+        // A ready service may hold a concurrency permit, which would block other requests while this one
+        // uploads or waits for a duplicate. A clone holds none, and is polled for readiness when it is needed.
+        let exchange = KeyedExchange::new(route, &head, span);
+        Box::pin(exchange.handle(inner.clone(), Box::new(head), body, key))
     }
 }
 
@@ -271,8 +255,8 @@ where
 {
     /// Returns the callback for [`Engine::spawn_workers`].
     /// It runs queued operations on the inner service with this layer's routes.
-    pub fn resume(&self) -> ResumeFn<Response<ResponseBody>> {
+    pub fn resume(&self) -> ResumeFn {
         let (shared, inner) = (Arc::clone(&self.shared), self.inner.clone());
-        Arc::new(move |reserved| resume(&shared, inner.clone(), reserved))
+        Arc::new(move |reserved| resume(Arc::clone(&shared), inner.clone(), reserved))
     }
 }

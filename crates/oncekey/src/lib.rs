@@ -97,15 +97,17 @@
 //! store is always available.
 
 // Each module imports only the modules before it in this order:
-// engine, body, route, telemetry, response, request, service, layer, builder.
+// shutdown, limiter, body, engine, route, telemetry, response, request, service, layer, builder.
 mod body;
 mod builder;
 pub mod engine;
 mod layer;
+mod limiter;
 mod request;
 mod response;
 mod route;
 mod service;
+mod shutdown;
 mod telemetry;
 
 pub use body::{BodyError, RequestBody, ResponseBody};

@@ -27,7 +27,7 @@ pub(crate) const OPERATION_ID: HeaderName = HeaderName::from_static("oncekey-ope
 const PROBLEM: HeaderName = HeaderName::from_static("oncekey-problem");
 pub(crate) const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
 /// Marks the response to a request that failed open. The value gives the reason.
-const UNGUARDED: HeaderName = HeaderName::from_static("oncekey-unguarded");
+pub(crate) const UNGUARDED: HeaderName = HeaderName::from_static("oncekey-unguarded");
 const STRIPE_SHOULD_RETRY: HeaderName = HeaderName::from_static("stripe-should-retry");
 
 pub(crate) const RESPOND_ASYNC: &str = "respond-async";
@@ -59,18 +59,11 @@ impl SentKey {
     }
 }
 
-/// Adds the key, exactly as the client sent it, and the operation ID.
-pub(crate) fn add_identity_headers(headers: &mut HeaderMap, sent: &SentKey, id: RecordId) {
-    sent.echo(headers);
-    headers.insert(OPERATION_ID, id.into());
-}
-
 pub(crate) fn header_value(text: impl std::fmt::Display) -> HeaderValue {
     HeaderValue::try_from(text.to_string()).expect("IDs, numbers and URIs are valid header values")
 }
 
-/// Builds the response for the request that executed. The caller adds the identity headers, because
-/// a waiter that takes over may have spelled the key differently.
+/// Builds the response for the request that executed.
 pub(crate) fn original_response(mut head: response::Parts, body: ResponseBody) -> Response<ResponseBody> {
     // For a buffered body, the server sets `Content-Length` and `trailers::announce` sets `Trailer`.
     if body.is_whole() {
@@ -80,13 +73,11 @@ pub(crate) fn original_response(mut head: response::Parts, body: ResponseBody) -
     Response::from_parts(head, body)
 }
 
-/// Builds a replay, or returns the problem that prevents it. `sent` is `None` for a lookup by
-/// operation ID.
+/// Builds a replay, or returns the problem that prevents it.
 pub(crate) fn replay_response(
     recorded: &RecordedResponse,
     pool: &MemoryPool,
     scope: &Scope,
-    sent: Option<&SentKey>,
     id: RecordId,
 ) -> Result<Response<ResponseBody>, Problem> {
     let body = match &recorded.body {
@@ -104,12 +95,7 @@ pub(crate) fn replay_response(
     let mut response = Response::new(ResponseBody::budgeted(body, permit).with_trailers(recorded.trailers.clone()));
     *response.status_mut() = recorded.status;
     *response.headers_mut() = recorded.headers.clone();
-    match sent {
-        Some(sent) => add_identity_headers(response.headers_mut(), sent, id),
-        None => {
-            response.headers_mut().insert(OPERATION_ID, id.into());
-        }
-    }
+    response.headers_mut().insert(OPERATION_ID, id.into());
     response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
     Ok(response)
 }
@@ -181,22 +167,10 @@ pub(crate) fn accepted_response(
     response
 }
 
-/// Returns the problem for a request that failed open and got no response. It has no operation ID
-/// because there is no record.
-pub(crate) fn fail_open_unknown() -> Problem {
-    Problem::unrecorded_unknown("it was not recorded because the store is unavailable")
-}
-
 /// Removes `Oncekey-Unguarded` and `Oncekey-Claim` from an unprotected response. Only oncekey may set them.
 pub(crate) fn remove_own_headers(headers: &mut HeaderMap) {
     claim_header::remove(headers);
     if headers.contains_key(UNGUARDED) {
         retain(headers, |name| name != UNGUARDED);
     }
-}
-
-/// Adds `Oncekey-Unguarded` and echoes the key.
-pub(crate) fn add_fail_open_marker(headers: &mut HeaderMap, sent: &SentKey) {
-    sent.echo(headers);
-    headers.insert(UNGUARDED, HeaderValue::from_static("store-unavailable"));
 }

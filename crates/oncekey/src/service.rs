@@ -5,21 +5,25 @@ pub(crate) mod keyed;
 pub(crate) mod operations;
 pub(crate) mod shadow;
 
+use std::ops::Deref;
 use std::sync::Arc;
 
-use crate::engine::Engine;
 use futures_util::future::BoxFuture;
 use http::{Request, Response, request};
 use oncekey_core::Namespace;
+use oncekey_core::fingerprint::decode_buffer_size;
 use tower::Service;
 
 use crate::body::budget::MemoryBudget;
 use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody};
+use crate::engine::Engine;
+use crate::request::BufferedRequest;
 use crate::request::auth::ForwardAuth;
 use crate::request::duplicates::SharedBodies;
 use crate::response::cors::Cors;
 use crate::response::redirects::RecentRedirects;
 use crate::response::remove_own_headers;
+use crate::route::Route;
 use crate::route::table::Routes;
 use crate::telemetry::Observers;
 use crate::telemetry::metrics::{RouteMetrics, UnmatchedKeys};
@@ -46,7 +50,7 @@ where
 
 #[derive(Clone)]
 pub(crate) struct LayerState {
-    pub(crate) engine: Engine<Response<ResponseBody>>,
+    pub(crate) engine: Engine,
     pub(crate) namespace: Namespace,
     pub(crate) routes: Arc<Routes>,
     pub(crate) auth: Option<ForwardAuth>,
@@ -64,6 +68,58 @@ pub(crate) struct LayerState {
     /// The path prefix of the operation status endpoints.
     pub(crate) operations_path: Arc<str>,
     pub(crate) before_enqueue: Arc<EnqueueHook>,
+}
+
+/// Bodies up to this many bytes take a millisecond or two and are parsed inline.
+const INLINE_PARSE_LIMIT: u64 = 256 * 1024;
+
+/// The route that a request matched, in the layer that received the request.
+#[derive(Clone)]
+pub(crate) struct MatchedRoute {
+    pub(crate) layer: Arc<LayerState>,
+    pub(crate) index: usize,
+}
+
+impl Deref for MatchedRoute {
+    type Target = Route;
+
+    fn deref(&self) -> &Route {
+        self.layer.routes.get(self.index)
+    }
+}
+
+impl MatchedRoute {
+    pub(crate) fn metrics(&self) -> &RouteMetrics {
+        &self.layer.metrics[self.index]
+    }
+
+    /// Applies `parse` to a request and returns both. A large body is parsed on the blocking thread pool,
+    /// because it would delay the other tasks on this thread.
+    ///
+    /// If the future is dropped, the request's memory is released when the blocking task ends. The body
+    /// size limit keeps that delay short.
+    async fn parse<T: Send + 'static>(
+        &self,
+        request: BufferedRequest,
+        parse: fn(&BufferedRequest, &Route) -> T,
+    ) -> (T, BufferedRequest) {
+        let decoded_size = decode_buffer_size(&request.head.headers, self.max_request_size);
+        if decoded_size.max(request.body.bytes.len() as u64) <= INLINE_PARSE_LIMIT {
+            return (parse(&request, self), request);
+        }
+        let (route, cpu_permit) = (self.clone(), Box::pin(self.layer.budget.acquire_fingerprint_permit()).await);
+        let task = tokio::task::spawn_blocking(move || {
+            let _cpu_permit = cpu_permit;
+            (parse(&request, &route), request)
+        });
+        match task.await.map_err(tokio::task::JoinError::try_into_panic) {
+            Ok(parsed) => parsed,
+            // Propagate the panic as if the work had run inline.
+            Err(Ok(panic)) => std::panic::resume_unwind(panic),
+            // The runtime is shutting down and will drop this task.
+            Err(Err(_)) => std::future::pending().await,
+        }
+    }
 }
 
 /// Edits a request before it is queued.

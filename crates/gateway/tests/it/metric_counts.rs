@@ -177,7 +177,7 @@ async fn sweep_expired(fixture: &mut Fixture) {
     // Advance far enough for every record to expire, including the unknown ones.
     fixture.clock.advance(Duration::from_hours(31 * 24));
     let now = fixture.store.heartbeat(samples::owner(), Duration::from_secs(30)).await.expect("send heartbeat");
-    oncekey::engine::sweep(&*fixture.engine.store(), now, 50).await.expect("sweep");
+    oncekey::engine::sweep(&fixture.engine.store(), now, 50).await.expect("sweep");
     assert_eq!(fixture.store.stats().await.expect("stats").records.values().sum::<u64>(), 0);
     fixture.expected.swept += stored;
 }

@@ -3,12 +3,13 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
-use crate::engine::{FairLimiter, FairPermit, ScopeId};
 use bytes::Bytes;
 use metrics::Gauge;
 use oncekey_core::Scope;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use crate::limiter::{FairLimiter, FairPermit, ScopeId};
 
 /// Bodies up to this many bytes count as connection overhead and need no permit.
 pub(crate) const SMALL_BODY_LIMIT: u64 = 64 * 1024;

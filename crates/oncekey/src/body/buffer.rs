@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::engine::{FairPermit, OVERLOAD_TIMEOUT};
 use bytes::Bytes;
 use http_body::Body;
 use http_body_util::BodyExt;
@@ -10,7 +9,9 @@ use oncekey_core::problem::{Code, Problem};
 use tokio::time::{Instant, timeout_at};
 
 use crate::body::budget::{MemoryPermit, SMALL_BODY_LIMIT, chargeable, into_shared};
+use crate::limiter::{FairPermit, OVERLOAD_TIMEOUT};
 
+#[derive(Clone)]
 pub(crate) struct BufferedBody {
     pub(crate) bytes: Bytes,
     pub(crate) permit: Option<MemoryPermit>,

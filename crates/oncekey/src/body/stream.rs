@@ -1,10 +1,11 @@
 //! Streams a response to the client, and keeps reading it if the client disconnects.
 
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
-use crate::engine::StreamCapture;
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use http::HeaderMap;
 use http_body::{Body, Frame};
 use http_body_util::{BodyExt, StreamBody};
@@ -20,6 +21,29 @@ use crate::body::{BodyError, CHUNK_SIZE, InnerBody, ResponseBody, trailers};
 const CHANNEL_CAPACITY: usize = 2;
 
 type FrameResult = Result<Frame<Bytes>, BodyError>;
+
+/// The rest of a response whose body is still arriving.
+pub struct ResponseStream {
+    /// Feeds the client's body. It runs to completion even if the client disconnects.
+    pub(crate) pump: BoxFuture<'static, ()>,
+    /// Supplies the body for the record. Without it, the response is recorded without its body.
+    pub(crate) capture: Option<StreamCapture>,
+}
+
+impl ResponseStream {
+    /// Creates a stream that `pump` feeds, and that is recorded without its body.
+    pub fn new(pump: impl Future<Output = ()> + Send + 'static) -> Self {
+        Self { pump: Box::pin(pump), capture: None }
+    }
+}
+
+/// Delays the recording of a streamed response until its body is known (protocol rule R7).
+pub(crate) struct StreamCapture {
+    /// Receives the response with its body, unless the body fails or exceeds a limit.
+    pub(crate) response: oneshot::Receiver<Arc<RecordedResponse>>,
+    /// Dropped when the end of the stream may be delivered.
+    pub(crate) recorded: oneshot::Sender<()>,
+}
 
 /// The frames that were buffered before the switch to streaming.
 #[derive(Default)]
@@ -65,18 +89,18 @@ impl Body for ChannelBody {
     }
 }
 
-/// Returns the client's body and a future that feeds it `prefix` followed by `body`.
+/// Returns the client's body and the stream that feeds it `prefix` followed by `body`.
 ///
-/// If the client disconnects, the future discards frames until `deadline`, so that an upstream that
+/// If the client disconnects, the stream discards frames until `deadline`, so that an upstream that
 /// works while responding can finish.
 pub(crate) fn stream<R: InnerBody>(
     prefix: BufferedPrefix,
     body: R,
     deadline: Instant,
-) -> (ResponseBody, impl Future<Output = ()> + Send) {
+) -> (ResponseBody, ResponseStream) {
     let (sender, frames) = mpsc::channel(CHANNEL_CAPACITY);
     let client_body = ResponseBody::streaming(ChannelBody { frames, permit: None, ended: false });
-    (client_body, pump(sender, prefix, body, deadline))
+    (client_body, ResponseStream::new(pump(sender, prefix, body, deadline)))
 }
 
 /// The limits for copying a streamed response into its record.
@@ -95,8 +119,8 @@ pub(crate) fn stream_and_capture(
     body: impl InnerBody,
     limits: CaptureLimits,
     deadline: Instant,
-    to_record: impl FnOnce(Bytes, &HeaderMap) -> RecordedResponse + Send,
-) -> (ResponseBody, StreamCapture, impl Future<Output = ()> + Send) {
+    to_record: impl FnOnce(Bytes, &HeaderMap) -> Arc<RecordedResponse> + Send + 'static,
+) -> (ResponseBody, ResponseStream) {
     let (sender, frames) = mpsc::channel(CHANNEL_CAPACITY);
     let (mut response_sender, response) = oneshot::channel();
     let (recorded, wait_for_record) = oneshot::channel();
@@ -128,10 +152,10 @@ pub(crate) fn stream_and_capture(
         pump(sender, prefix, body, deadline).await;
     };
     let client_body = ResponseBody::streaming(ChannelBody { frames, permit: None, ended: false });
-    (client_body, StreamCapture { response, recorded }, continuation)
+    (client_body, ResponseStream { pump: Box::pin(continuation), capture: Some(StreamCapture { response, recorded }) })
 }
 
-fn failed_body(error: BodyError) -> ResponseBody {
+pub(crate) fn failed_body(error: BodyError) -> ResponseBody {
     ResponseBody::streaming(StreamBody::new(futures_util::stream::iter([FrameResult::Err(error)])))
 }
 
@@ -254,9 +278,9 @@ mod tests {
 
     #[tokio::test]
     async fn complete_stream_ends_cleanly() {
-        let (mut body, continuation) =
+        let (mut body, ResponseStream { pump, .. }) =
             stream(BufferedPrefix::default(), Full::new(Bytes::from_static(b"all")), far_deadline());
-        let (frame, ()) = tokio::join!(body.frame(), continuation);
+        let (frame, ()) = tokio::join!(body.frame(), pump);
         assert_eq!(frame.unwrap().unwrap().into_data().unwrap(), "all");
         assert!(body.frame().await.is_none());
     }
@@ -267,10 +291,10 @@ mod tests {
     async fn abandoned_stream_ends_with_error() {
         let endless = StreamBody::new(futures_util::stream::pending::<Result<Frame<Bytes>, Infallible>>());
         let prefix = BufferedPrefix { frames: vec![Frame::data(Bytes::from_static(b"some"))], permit: None };
-        let (mut body, continuation) = stream(prefix, endless, far_deadline());
+        let (mut body, ResponseStream { pump, .. }) = stream(prefix, endless, far_deadline());
         let frame = tokio::select! {
             frame = body.frame() => frame,
-            () = continuation => unreachable!("the upstream body never ends"),
+            () = pump => unreachable!("the upstream body never ends"),
         };
         assert_eq!(frame.unwrap().unwrap().into_data().unwrap(), "some");
         assert!(body.frame().await.unwrap().is_err());

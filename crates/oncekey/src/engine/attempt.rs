@@ -7,15 +7,18 @@ use std::time::Duration;
 use http::HeaderValue;
 use oncekey_core::policy::Policy;
 use oncekey_core::sql::Schema;
-use oncekey_core::{EffectiveState, OwnerId, RecordId, State, Token, claim_header, effective_state};
-use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle, fault};
+use oncekey_core::{RecordId, State, Token, claim_header};
+use oncekey_store::fault;
+
+use super::decide::is_running;
+use super::lease::Lease;
 
 /// Proof that no part of the operation was executed. An error with this type in its source chain
 /// leaves the record `failed`. Any other error leaves the outcome unknown.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("nothing was executed: {reason}")]
 pub struct NotExecuted {
-    reason: String,
+    pub(super) reason: String,
 }
 
 impl NotExecuted {
@@ -41,7 +44,11 @@ pub struct Attempt {
     pub previous_state: Option<State>,
     /// The route's policy.
     pub policy: Arc<Policy>,
-    pub(crate) claim: Arc<ConfirmedClaim>,
+    pub(super) token: Token,
+    pub(super) lease: Arc<Lease>,
+    /// This node's elapsed time just before the last heartbeat that preceded the claim. The claim is
+    /// valid for one lease period from then.
+    pub(super) heartbeat_at: Duration,
 }
 
 impl std::fmt::Debug for Attempt {
@@ -50,27 +57,15 @@ impl std::fmt::Debug for Attempt {
     }
 }
 
-/// A granted claim and the state needed to revalidate it.
-pub(crate) struct ConfirmedClaim {
-    pub(crate) store: StoreHandle,
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) token: Token,
-    pub(crate) owner: OwnerId,
-    /// [`Clock::elapsed`] just before the last heartbeat that preceded the claim. The claim is
-    /// valid for one lease period from this time.
-    pub(crate) heartbeat_at: Duration,
-    pub(crate) lease: Duration,
-}
-
 impl Attempt {
     /// Returns the claim to pass to `oncekey.complete`, or `None` if the route is not transactional.
     pub fn claim_header(&self) -> Option<HeaderValue> {
-        self.policy.transactional.then(|| claim_header::encode(self.id, self.claim.token, &self.policy.recording))
+        self.policy.transactional.then(|| claim_header::encode(self.id, self.token, &self.policy.recording))
     }
 
     /// Returns the PostgreSQL schema that holds the record, or `None` for any other store.
     pub fn sql_schema(&self) -> Option<&Schema> {
-        self.claim.store.sql_schema()
+        self.lease.store.sql_schema()
     }
 
     /// Checks that this attempt may still execute. Call it immediately before sending the first
@@ -85,45 +80,33 @@ impl Attempt {
     /// another node may take over, and the operation then executes twice with the same key.
     pub async fn begin(&self) -> Result<(), NotExecuted> {
         fault::point("before_send").await;
-        self.claim.confirm(self.id).await?;
+        if !self.lease.is_recent(self.heartbeat_at) {
+            // Box this rarely needed future so that it does not enlarge the future of every execution.
+            Box::pin(self.revalidate()).await?;
+        }
         fault::point("after_check").await;
         Ok(())
     }
-}
 
-impl ConfirmedClaim {
-    async fn confirm(&self, id: RecordId) -> Result<(), NotExecuted> {
-        let since_heartbeat = self.clock.elapsed().saturating_sub(self.heartbeat_at);
-        if since_heartbeat < self.lease {
-            return Ok(());
-        }
-        let requested_at = self.clock.elapsed();
-        // Box this rarely needed future so that it does not enlarge the future of every execution.
-        let read = Box::pin(tokio::time::timeout(self.lease, self.renew_and_read(id))).await;
-        // The process can also be paused during the read, so measure freshness from its start.
-        let fresh = self.clock.elapsed().saturating_sub(requested_at) < self.lease;
-        match read {
-            Ok(Ok(Some(snapshot))) if fresh && self.is_valid(&snapshot) => Ok(()),
-            Ok(Ok(_)) if fresh => Err(NotExecuted::because("the claim expired before the request was sent")),
-            Ok(_) | Err(_) => {
-                Err(NotExecuted::because("the claim is older than the lease and the store did not revalidate it"))
-            }
-        }
-    }
-
-    /// Renews the lease before reading, so that a claim found valid stays valid for a full lease.
-    /// An expired claim is unsafe under any policy, because an operator or a node with a newer
+    /// Renews the lease before reading the record, so that a claim found valid stays valid for a full
+    /// lease. An expired claim is unsafe under any policy, because an operator or a node with a newer
     /// policy can take it over.
-    async fn renew_and_read(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        self.store.heartbeat(self.owner, self.lease).await?;
-        self.store.get(id).await
-    }
-
-    fn is_valid(&self, snapshot: &RecordSnapshot) -> bool {
-        let record = &snapshot.record;
-        // Record expiry is irrelevant here, so the clock need not be trusted.
-        let trust_clock = false;
-        let state = effective_state(record, snapshot.now, snapshot.owner_alive, trust_clock);
-        record.token == self.token && state == EffectiveState::Processing
+    async fn revalidate(&self) -> Result<(), NotExecuted> {
+        let Lease { store, clock, owner, duration, .. } = &*self.lease;
+        let requested_at = clock.elapsed();
+        let renew_and_read = async {
+            store.heartbeat(*owner, *duration).await?;
+            store.get(self.id).await
+        };
+        match tokio::time::timeout(*duration, renew_and_read).await {
+            // The process can also be paused during the read, so measure freshness from its start.
+            Ok(Ok(found)) if self.lease.is_recent(requested_at) => {
+                let is_valid = found.is_some_and(|found| found.record.token == self.token && is_running(&found));
+                is_valid
+                    .then_some(())
+                    .ok_or_else(|| NotExecuted::because("the claim expired before the request was sent"))
+            }
+            _ => Err(NotExecuted::because("the claim is older than the lease and the store did not revalidate it")),
+        }
     }
 }

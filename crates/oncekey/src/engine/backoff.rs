@@ -5,7 +5,7 @@ use std::time::Duration;
 use http::header::RETRY_AFTER;
 use oncekey_core::RecordedResponse;
 
-use crate::engine::random;
+use super::random;
 
 const INITIAL_CONTENTION_DELAY: Duration = Duration::from_millis(10);
 const MAX_CONTENTION_DELAY: Duration = Duration::from_millis(200);
@@ -18,24 +18,20 @@ const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);
 const MAX_DOUBLINGS: u32 = 16;
 
 /// Returns the delay before the next look for a commit, after `tries` looks have found none.
-pub(crate) fn contention(tries: u32) -> Duration {
+pub(super) fn contention(tries: u32) -> Duration {
     exponential(INITIAL_CONTENTION_DELAY, tries, MAX_CONTENTION_DELAY)
 }
 
 /// Returns the delay for a queued operation whose attempt never reached the upstream.
-pub(crate) fn after_unreachable() -> Duration {
+pub(super) fn after_unreachable() -> Duration {
     jitter(UNREACHABLE_DELAY)
 }
 
-/// Returns the delay for a queued operation after a failed `attempt`, counted from 1.
-pub(crate) fn after_attempt(attempt: u32) -> Duration {
-    exponential(INITIAL_ATTEMPT_DELAY, attempt.saturating_sub(1), MAX_ATTEMPT_DELAY)
-}
-
-/// Like [`after_attempt`], but extended to `Retry-After` if the response gives it in seconds.
-pub(crate) fn after_response(attempt: u32, response: &RecordedResponse) -> Duration {
-    let requested = retry_after(response).unwrap_or_default();
-    after_attempt(attempt).max(requested).min(MAX_RETRY_AFTER)
+/// Returns the delay for a queued operation after a failed `attempt`, counted from 1. It is extended to
+/// the `Retry-After` of the attempt's response, if that is given in seconds.
+pub(super) fn after_attempt(attempt: u32, response: Option<&RecordedResponse>) -> Duration {
+    let requested = response.and_then(retry_after).unwrap_or_default().min(MAX_RETRY_AFTER);
+    exponential(INITIAL_ATTEMPT_DELAY, attempt.saturating_sub(1), MAX_ATTEMPT_DELAY).max(requested)
 }
 
 fn retry_after(response: &RecordedResponse) -> Option<Duration> {
@@ -49,7 +45,7 @@ fn exponential(initial: Duration, doublings: u32, max: Duration) -> Duration {
 }
 
 /// Returns 50–100% of `max`.
-pub(crate) fn jitter(max: Duration) -> Duration {
+pub(super) fn jitter(max: Duration) -> Duration {
     let [random_byte, ..] = random::bits();
     let half = max / 2;
     half + half * u32::from(random_byte) / u32::from(u8::MAX)
@@ -72,7 +68,7 @@ mod tests {
             let status = StatusCode::TOO_MANY_REQUESTS;
             let response =
                 RecordedResponse::new(status, &headers, RecordedBody::NotStored, &RecordingPolicy::default());
-            assert!(seconds.contains(&after_response(1, &response).as_secs()), "{retry_after}");
+            assert!(seconds.contains(&after_attempt(1, Some(&response)).as_secs()), "{retry_after}");
         }
     }
 }

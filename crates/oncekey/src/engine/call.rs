@@ -1,181 +1,127 @@
 //! The engine's input and output types.
-//!
-//! A *recipe* is the version and settings with which a fingerprint was computed. Each record keeps
-//! its own, which can differ from the route's current one. The type parameter `A` is the response
-//! that the executing call receives. Duplicates receive a `RecordedResponse` instead.
 
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use http::Response;
 use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::record::Origin;
-use oncekey_core::{Cause, Fingerprint, Identity, Recipe, RecordedResponse};
+use oncekey_core::{Cause, Fingerprint, Identity, Recipe, RecordedResponse, Token};
 use oncekey_store::QueuedRequest;
-use tokio::sync::oneshot;
 
-use crate::engine::attempt::{Attempt, NotExecuted};
-use crate::engine::stopwatch::Stopwatch;
+use super::attempt::{Attempt, NotExecuted};
+use super::timers::Timers;
+use crate::body::ResponseBody;
+use crate::body::stream::ResponseStream;
 
 /// A request for an operation, to be executed at most once.
-pub struct Call<A> {
+pub struct Call {
     /// Namespace, scope and key.
     pub identity: Identity,
-    /// The request's fingerprint under the route's current recipe.
+    /// The request's fingerprint under the route's current settings.
     pub fingerprint: Fingerprint,
-    /// Computes the fingerprint under an existing record's recipe.
-    pub refingerprint: Arc<dyn Fn(&Recipe) -> Fingerprint + Send + Sync>,
     /// Request details shown to operators.
     pub origin: Origin,
     /// The route's policy.
     pub policy: Arc<Policy>,
-    /// Executes the operation, once per granted claim.
-    pub handler: Handler<A>,
-    /// Runs the request without a claim if the store is unavailable at claim time. With `None`, the
-    /// request is rejected instead.
-    pub fail_open: Option<FailOpenHandler<A>>,
     /// Whether to execute or enqueue the operation.
     pub mode: ExecutionMode,
-    /// Measures the time spent waiting for another call's execution.
-    pub wait_timer: Arc<Stopwatch>,
+    /// The request, and the service that executes it.
+    pub handler: Box<dyn Handler>,
+    /// Measures the time spent executing and waiting.
+    pub timers: Arc<Timers>,
 }
 
-impl<A> Call<A> {
-    pub(crate) fn matcher(&self) -> RequestMatcher<'_> {
-        RequestMatcher { fingerprint: &self.fingerprint, refingerprint: &*self.refingerprint }
-    }
-}
-
-/// Compares a request with stored fingerprints.
-#[derive(Clone, Copy)]
-pub(crate) struct RequestMatcher<'a> {
-    pub(crate) fingerprint: &'a Fingerprint,
-    pub(crate) refingerprint: &'a (dyn Fn(&Recipe) -> Fingerprint + Send + Sync),
-}
-
-impl RequestMatcher<'_> {
-    /// Returns whether the request matches `stored` under that fingerprint's recipe.
-    pub(crate) fn matches(&self, stored: &Fingerprint) -> bool {
+impl Call {
+    /// Returns whether the request matches `stored`. Each fingerprint keeps the settings with which it
+    /// was computed, its *recipe*, so changing a route's settings never makes a retry look different.
+    pub(super) fn matches(&self, stored: &Fingerprint) -> bool {
         if self.fingerprint.recipe() == stored.recipe() {
-            self.fingerprint == stored
+            self.fingerprint == *stored
         } else {
-            (self.refingerprint)(stored.recipe()) == *stored
+            self.handler.fingerprint(stored.recipe()) == *stored
         }
     }
 }
 
 /// When an operation is executed.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub enum ExecutionMode {
     /// Execute now while the caller waits.
-    #[default]
     Immediate,
     /// Enqueue this request without calling the handler. The caller immediately gets `Accepted` or
     /// the existing outcome.
     Enqueue(QueuedRequest),
-    /// Execute a queued operation and requeue it if the attempt is retryable. Only
-    /// [`Engine::spawn_workers`](crate::engine::Engine::spawn_workers) uses this mode.
-    Dequeued,
+    /// Execute the queued operation that a worker reserved when its record had this token.
+    Dequeued(Token),
 }
 
-/// Executes an operation. The future runs until `upstream_timeout` even if the caller goes away.
-pub type Handler<A> = Arc<dyn Fn(Attempt) -> BoxFuture<'static, ExecutionResult<A>> + Send + Sync>;
+/// Owns a request and sends it at most once. Its futures run until `upstream_timeout`, even if the
+/// caller goes away.
+pub trait Handler: Send + Sync {
+    /// Computes the request's fingerprint under an existing record's recipe.
+    fn fingerprint(&self, recipe: &Recipe) -> Fingerprint;
 
-/// Runs a request without a claim or a record. It is called once, and the future is not dropped
-/// before `upstream_timeout`.
-pub type FailOpenHandler<A> = Arc<dyn Fn() -> BoxFuture<'static, FailOpenResult<A>> + Send + Sync>;
+    /// Executes the request under a claim.
+    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>>;
 
-/// The result of running a request without a claim.
-pub enum FailOpenResult<A> {
-    /// The handler returned a response.
-    Responded(A),
-    /// Nothing was executed.
-    NotExecuted(NotExecuted),
-    /// The request may have been executed. The reason is logged.
-    Ambiguous(String),
+    /// Sends the request without a claim, because the store is unavailable and the route fails open.
+    fn forward(self: Box<Self>) -> BoxFuture<'static, Result<Response<ResponseBody>, Failure>>;
 }
 
-/// The result of a handler.
-pub enum ExecutionResult<A> {
-    /// The handler returned a complete response.
-    Responded {
-        /// The response for the original caller.
-        original: A,
-        /// The response to record and replay.
-        response: RecordedResponse,
-        /// The classification that determines the record's state.
-        class: ResponseClass,
-        /// Whether the response is a success or the handler declared its `class`. If an earlier
-        /// attempt has an unknown outcome, only such a response takes the record out of `unknown`.
-        conclusive: bool,
-    },
-    /// The response is streamed. Without a `capture`, it is recorded without its body before
-    /// `original` is returned.
-    Streaming {
-        /// The response for the original caller.
-        original: A,
-        /// The response to record, without a body.
-        response: RecordedResponse,
-        /// The classification of the response head.
-        class: ResponseClass,
-        /// See [`ExecutionResult::Responded`].
-        conclusive: bool,
-        /// Reads the rest of the response. Runs to completion even if `original` is dropped.
-        continuation: BoxFuture<'static, ()>,
-        /// Lets `continuation` supply the body for the record.
-        capture: Option<StreamCapture>,
-    },
+/// The response to an attempt.
+pub struct Execution {
+    /// The response for the call that executed.
+    pub original: Response<ResponseBody>,
+    /// The response to record, and what it says about the operation.
+    pub classified: Classified,
+    /// Set if the body is still arriving.
+    pub stream: Option<ResponseStream>,
+}
+
+/// A response and what it says about its operation.
+pub struct Classified {
+    /// The response to record and replay.
+    pub response: Arc<RecordedResponse>,
+    /// The class that follows from its status, or that the handler declared.
+    pub class: ResponseClass,
+    /// Whether the response is a success or the handler declared its `class`. If an earlier
+    /// attempt has an unknown outcome, only such a response takes the record out of `unknown`.
+    pub conclusive: bool,
+}
+
+/// The reason why an attempt has no response.
+pub enum Failure {
     /// Nothing was executed.
-    NotExecuted(NotExecuted),
+    NotSent(NotExecuted),
     /// The operation may have been executed. The cause is stored, and the details are logged.
-    Ambiguous(Cause, String),
+    Lost(Cause, String),
 }
 
-/// Delays the recording of a streamed response until its body is known (protocol rule R7).
-///
-/// It is dropped unused on a transactional route, and if the response does not complete the operation.
-#[derive(Debug)]
-pub struct StreamCapture {
-    /// Receives the response with its body. If the sender is dropped, `upstream_timeout` passes or
-    /// the node shuts down, the response is recorded without its body.
-    pub response: oneshot::Receiver<RecordedResponse>,
-    /// Dropped when the end of the stream may be delivered: once the outcome is recorded, or after
-    /// `record_timeout`.
-    pub recorded: oneshot::Sender<()>,
-}
-
-/// The outcome of a call.
-pub enum CallOutcome<A> {
+/// The result of a call.
+pub enum CallResult {
     /// This call's handler ran and responded.
     Executed {
         /// The original response.
-        original: A,
-        /// The classification of the response.
+        original: Response<ResponseBody>,
+        /// The effect of the response on the record.
         class: ResponseClass,
     },
-    /// The store failed, and the request ran without a claim or a record.
-    FailOpen(FailOpenResult<A>),
+    /// The store failed, and the request was forwarded without a claim or a record.
+    FailedOpen(Result<Response<ResponseBody>, Failure>),
     /// This call has no response of its own.
-    Shared(SharedOutcome),
+    Reply(Reply),
 }
 
-impl<A> CallOutcome<A> {
-    /// Returns whether `response` rejects a queued request permanently, so that the worker should
-    /// not retry it. Only the client can follow a redirect or renew credentials (protocol rule L8).
-    pub(crate) fn is_final_rejection(&self, response: &RecordedResponse) -> bool {
-        matches!(self, Self::Executed { class: ResponseClass::Released, .. })
-            || matches!(response.status.as_u16(), 401 | 403)
+impl From<Reply> for CallResult {
+    fn from(reply: Reply) -> Self {
+        Self::Reply(reply)
     }
 }
 
-impl<A> From<SharedOutcome> for CallOutcome<A> {
-    fn from(outcome: SharedOutcome) -> Self {
-        Self::Shared(outcome)
-    }
-}
-
-/// An outcome that can be given to any number of concurrent calls.
+/// A result that can be given to any number of concurrent calls.
 #[derive(Clone, Debug)]
-pub enum SharedOutcome {
+pub enum Reply {
     /// Another call executed the operation.
     Replayed {
         /// The recorded response.
@@ -196,8 +142,7 @@ pub enum SharedOutcome {
     KeyReused,
     /// The operation may have been executed.
     Unknown {
-        /// Whether a retry can determine the outcome, either through the policy or by finding out
-        /// whether a transaction committed.
+        /// Whether a retry can determine the outcome.
         recoverable: bool,
     },
     /// Nothing was or will be executed for this call.
@@ -206,8 +151,30 @@ pub enum SharedOutcome {
     NotCommitted,
     /// The concurrency limit was reached or the queue is full. Nothing was claimed.
     Overloaded,
-    /// The store failed before anything was executed.
+    /// The store failed before anything was executed, or before a commit was confirmed.
     StoreUnavailable,
     /// The record exists but cannot be read.
     Unreadable,
+}
+
+/// How a leader answers its own call and its followers.
+#[derive(Clone, Debug)]
+pub(super) struct Replies {
+    pub(super) reply: Reply,
+    /// If set, the leader's call gets the original response instead of `reply`.
+    pub(super) original: Option<ResponseClass>,
+    /// Whether the followers get `reply`. Otherwise they start again, and one of them leads.
+    pub(super) is_shared: bool,
+}
+
+impl Replies {
+    /// Gives `reply` to every call of the flight.
+    pub(super) const fn shared(reply: Reply) -> Self {
+        Self { reply, original: None, is_shared: true }
+    }
+
+    /// Gives `reply` only to the leader's call.
+    pub(super) const fn private(reply: Reply) -> Self {
+        Self { reply, original: None, is_shared: false }
+    }
 }

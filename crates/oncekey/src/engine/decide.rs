@@ -7,98 +7,100 @@
 use std::sync::Arc;
 
 use oncekey_core::policy::{Policy, RecoveryAction, ResponseClass};
-use oncekey_core::{Cause, EffectiveState, State, effective_state};
+use oncekey_core::{Cause, EffectiveState, effective_state};
 use oncekey_store::{ExpectedRecord, RecordSnapshot};
 
-use crate::engine::call::{ExecutionMode, RequestMatcher, SharedOutcome};
+use super::call::{ExecutionMode, Reply};
 
 /// The facts about a call that affect its [`Decision`].
 #[derive(Clone, Copy)]
-pub(crate) struct DecisionContext<'a> {
-    pub(crate) request: RequestMatcher<'a>,
-    pub(crate) mode: &'a ExecutionMode,
+pub(super) struct DecisionContext<'a> {
+    /// Whether the record belongs to this request. For a worker, whether it is the reserved record.
+    pub(super) is_same_request: bool,
+    pub(super) mode: &'a ExecutionMode,
     /// Whether the time in the snapshot may be used to expire the record.
-    pub(crate) trust_clock: bool,
+    pub(super) trust_clock: bool,
     /// Whether the call waited for the record's latest execution.
-    pub(crate) waited: bool,
+    pub(super) waited: bool,
 }
 
 #[derive(Debug)]
-pub(crate) enum Decision {
+pub(super) enum Decision {
     /// Reply without executing.
-    Reply(SharedOutcome),
-    /// The record belongs to a different request. `recipe_differs` means that it was fingerprinted with
-    /// other settings than the route now uses. Under those settings, the calls that wait for this one
-    /// may still match the record, so each must be compared separately.
-    Mismatch { recipe_differs: bool },
+    Reply(Reply),
     /// Replace the record with a new claim.
-    Reclaim(ExpectedRecord),
+    Reclaim(Reclaim),
     /// Another node is executing the operation.
     WaitForOwner,
 }
 
-impl Decision {
-    /// Returns whether this decision waits for or takes over an execution that may have
-    /// taken effect. If the store fails afterwards, the call must not run without a claim.
-    pub(crate) fn may_have_run(&self) -> bool {
-        match self {
-            Self::WaitForOwner => true,
-            Self::Reclaim(expected) => is_takeover(expected),
-            Self::Reply(_) | Self::Mismatch { .. } => false,
-        }
-    }
+/// The record that a new claim replaces.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reclaim {
+    pub(super) expected: ExpectedRecord,
+    /// Why an earlier attempt may have taken effect. The claim carries it, or a failed retry would turn
+    /// an `unknown` record into a `failed` one.
+    pub(super) cause: Option<Cause>,
+    /// Whether the outcome of the record's latest attempt is unknown.
+    pub(super) is_takeover: bool,
+    pub(super) attempts: u32,
 }
 
-/// Returns whether the last attempt of a record that is being replaced may have taken effect.
-pub(crate) fn is_takeover(expected: &ExpectedRecord) -> bool {
-    !expected.expired && matches!(expected.state, State::Processing | State::Unknown)
+/// Returns whether a live owner is executing the record.
+pub(super) fn is_running(found: &RecordSnapshot) -> bool {
+    // A running record never expires, so the clock need not be trusted.
+    effective_state(&found.record, found.now, found.owner_alive, false) == EffectiveState::Processing
 }
 
 /// Chooses the next action for a call that found a record. Does no I/O, clock reads or logging.
 ///
 /// The order of the checks matters. An expired record is replaced even if it is unreadable, an
 /// unreadable record is never compared, and a different request learns nothing about the record.
-pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &Policy) -> Decision {
+pub(super) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &Policy) -> Decision {
     use EffectiveState::{Abandoned, Absent, Completed, Failed, Processing, Queued, Unknown};
 
     let record = &found.record;
     let state = effective_state(record, found.now, found.owner_alive, cx.trust_clock);
     let expected = ExpectedRecord { token: record.token, state: record.state, expired: state == Absent };
-    let is_worker = matches!(cx.mode, ExecutionMode::Dequeued);
-    let accepted = Decision::Reply(SharedOutcome::Accepted { newly_queued: false });
+    let cause = record.uncertainty().filter(|_| state != Absent);
+    let is_takeover = cause.is_some() && state != Queued;
+    let reclaim = Decision::Reclaim(Reclaim { expected, cause, is_takeover, attempts: record.attempts });
+    let is_worker = matches!(cx.mode, ExecutionMode::Dequeued(_));
+    let accepted = Decision::Reply(Reply::Accepted { newly_queued: false });
     let replay = |response| {
         let response = Arc::clone(response);
-        Decision::Reply(SharedOutcome::Replayed { response, waited: cx.waited, retryable: state == Failed })
+        Decision::Reply(Reply::Replayed { response, waited: cx.waited, retryable: state == Failed })
     };
 
     match (state, &found.response) {
+        // The record changed after the worker reserved it. It may have been purged and its key reused, so
+        // claiming it would execute the purged request, which the worker still has in memory.
+        _ if is_worker && !cx.is_same_request => Decision::Reply(Reply::InProgress),
         // Replacing an expired record starts a new operation. A worker has only the expired operation's
         // request, which may already have run, so it must not do that.
-        (Absent, _) if is_worker => Decision::Reply(SharedOutcome::Unknown { recoverable: false }),
-        (Absent, _) => Decision::Reclaim(expected),
-        _ if found.is_encrypted() => Decision::Reply(SharedOutcome::Unreadable),
+        (Absent, _) if is_worker => Decision::Reply(Reply::Unknown { recoverable: false }),
+        (Absent, _) => reclaim,
+        _ if found.is_encrypted() => Decision::Reply(Reply::Unreadable),
 
         // A worker starts queued records, recovers unknown ones and leaves the rest alone.
-        (Queued, _) if is_worker => Decision::Reclaim(expected),
-        (Processing | Completed | Failed, _) if is_worker => Decision::Reply(SharedOutcome::InProgress),
+        (Queued, _) if is_worker => reclaim,
+        (Processing | Completed | Failed, _) if is_worker => Decision::Reply(Reply::InProgress),
 
-        _ if !cx.request.matches(&record.fingerprint) => {
-            Decision::Mismatch { recipe_differs: cx.request.fingerprint.recipe() != record.fingerprint.recipe() }
-        }
+        _ if !cx.is_same_request => Decision::Reply(Reply::KeyReused),
 
         (Completed, Some(response)) => replay(response),
-        (Completed, None) => Decision::Reply(SharedOutcome::Unreadable),
+        (Completed, None) => Decision::Reply(Reply::Unreadable),
 
         // A response such as a 401 normally deletes the record. A queued operation keeps it so that
         // its client can poll, but other calls must execute instead of replaying it.
         (Failed, Some(response)) if policy.recording.listed_class(response.status) == Some(ResponseClass::Released) => {
-            Decision::Reclaim(expected)
+            reclaim
         }
         // Waiters share the failed response. Later calls execute again.
         (Failed, Some(response)) if cx.waited => replay(response),
         // Both are safe to execute again, whatever `on_unknown` says. An abandoned transaction has not
         // committed, and it no longer can once the new claim replaces its token.
-        (Failed | Abandoned, _) => Decision::Reclaim(expected),
+        (Failed | Abandoned, _) => reclaim,
 
         (Queued, _) => accepted,
         (Processing, _) if matches!(cx.mode, ExecutionMode::Enqueue(_)) => accepted,
@@ -107,17 +109,17 @@ pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
         // The application sent a 2xx without completing the record, so it may have written outside
         // the transaction. A retry is unsafe whatever `on_unknown` says (protocol rule X5).
         (Unknown, _) if record.cause == Some(Cause::NotCommitted) => {
-            Decision::Reply(SharedOutcome::Unknown { recoverable: false })
+            Decision::Reply(Reply::Unknown { recoverable: false })
         }
         // A call that waited for the execution only reports the unknown outcome. Recovery under
         // `on_unknown` is left to the client's next retry (protocol rule E7).
         (Unknown, _) if cx.waited => {
-            Decision::Reply(SharedOutcome::Unknown { recoverable: policy.can_recover(record.attempts) })
+            Decision::Reply(Reply::Unknown { recoverable: policy.can_recover(record.attempts) })
         }
         (Unknown, _) => match policy.recovery_action(record, cx.trust_clock) {
-            RecoveryAction::Execute => Decision::Reclaim(expected),
-            RecoveryAction::Wait => Decision::Reply(SharedOutcome::Unknown { recoverable: true }),
-            RecoveryAction::Hold => Decision::Reply(SharedOutcome::Unknown { recoverable: false }),
+            RecoveryAction::Execute => reclaim,
+            RecoveryAction::Wait => Decision::Reply(Reply::Unknown { recoverable: true }),
+            RecoveryAction::Hold => Decision::Reply(Reply::Unknown { recoverable: false }),
         },
     }
 }
@@ -125,8 +127,9 @@ pub(crate) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
 #[cfg(test)]
 mod tests {
 
+    use oncekey_core::policy::OnUnknown;
     use oncekey_core::record::Times;
-    use oncekey_core::{Fingerprint, OwnerId, Recipe, Record};
+    use oncekey_core::{Fingerprint, OwnerId, Record, State};
     use oncekey_store::QueuedRequest;
     use oncekey_testkit::store::{START, samples};
 
@@ -144,7 +147,6 @@ mod tests {
         Uncertain(Cause),
         LastAttempt,
         OtherRequest,
-        OtherRecipe,
         Waited,
         ClockAhead,
         Enqueue,
@@ -175,8 +177,7 @@ mod tests {
 
     fn describe_decision(state: State, given: &[Given]) -> &'static str {
         let mut found = snapshot(state);
-        let mut digest = *found.record.fingerprint.digest();
-        let mut recipe = found.record.fingerprint.recipe().clone();
+        let mut is_same_request = true;
         let mut policy = Policy::default();
         let mut mode = ExecutionMode::Immediate;
         let mut trust_clock = true;
@@ -191,35 +192,31 @@ mod tests {
                 Given::Transactional => found.record.transactional = true,
                 Given::Uncertain(cause) => found.record.cause = Some(cause),
                 Given::LastAttempt => found.record.attempts = policy.max_attempts,
-                Given::OtherRequest => digest[0] ^= 1,
-                Given::OtherRecipe => recipe = Recipe::default(),
+                Given::OtherRequest => is_same_request = false,
                 Given::Waited => waited = true,
                 Given::ClockAhead => trust_clock = false,
                 Given::Enqueue => mode = ExecutionMode::Enqueue(QueuedRequest("request".into())),
-                Given::Worker => mode = ExecutionMode::Dequeued,
-                Given::RetryPolicy => policy.on_unknown = oncekey_core::policy::OnUnknown::Retry,
+                Given::Worker => mode = ExecutionMode::Dequeued(found.record.token),
+                Given::RetryPolicy => policy.on_unknown = OnUnknown::Retry,
             }
         }
-        let refingerprint = |recipe: &Recipe| Fingerprint::from_parts(digest, recipe.clone());
-        let request = RequestMatcher { fingerprint: &refingerprint(&recipe), refingerprint: &refingerprint };
-        let decision = decide(&found, &DecisionContext { request, mode: &mode, trust_clock, waited }, &policy);
-        if let Decision::Reclaim(expected) = &decision {
+        let decision = decide(&found, &DecisionContext { is_same_request, mode: &mode, trust_clock, waited }, &policy);
+        if let Decision::Reclaim(Reclaim { expected, .. }) = &decision {
             assert_eq!((expected.token, expected.state), (found.record.token, state));
         }
         match decision {
-            Decision::Reply(SharedOutcome::Replayed { retryable: true, .. }) => "share failure",
-            Decision::Reply(SharedOutcome::Replayed { waited: true, .. }) => "share response",
-            Decision::Reply(SharedOutcome::Replayed { .. }) => "replay",
-            Decision::Reply(SharedOutcome::Accepted { newly_queued: false }) => "accepted",
-            Decision::Reply(SharedOutcome::InProgress) => "in progress",
-            Decision::Reply(SharedOutcome::Unreadable) => "unreadable",
-            Decision::Reply(SharedOutcome::Unknown { recoverable: true }) => "recoverable unknown",
-            Decision::Reply(SharedOutcome::Unknown { recoverable: false }) => "unknown",
+            Decision::Reply(Reply::Replayed { retryable: true, .. }) => "share failure",
+            Decision::Reply(Reply::Replayed { waited: true, .. }) => "share response",
+            Decision::Reply(Reply::Replayed { .. }) => "replay",
+            Decision::Reply(Reply::Accepted { newly_queued: false }) => "accepted",
+            Decision::Reply(Reply::InProgress) => "in progress",
+            Decision::Reply(Reply::Unreadable) => "unreadable",
+            Decision::Reply(Reply::Unknown { recoverable: true }) => "recoverable unknown",
+            Decision::Reply(Reply::Unknown { recoverable: false }) => "unknown",
+            Decision::Reply(Reply::KeyReused) => "key reused",
             Decision::Reply(other) => panic!("unexpected reply {other:?}"),
-            Decision::Mismatch { recipe_differs: true } => "mismatch under other recipe",
-            Decision::Mismatch { recipe_differs: false } => "mismatch",
-            Decision::Reclaim(_) if decision.may_have_run() => "take over",
-            Decision::Reclaim(ExpectedRecord { expired: true, .. }) => "new operation",
+            Decision::Reclaim(reclaim) if reclaim.is_takeover => "take over",
+            Decision::Reclaim(reclaim) if reclaim.expected.expired => "new operation",
             Decision::Reclaim(_) => "retry",
             Decision::WaitForOwner => "wait",
         }
@@ -252,14 +249,12 @@ mod tests {
             // An unreadable record is neither compared nor executed.
             (Failed, &[Encrypted, OtherRequest], "unreadable"),
             (Processing, &[Encrypted, Queued, Worker], "unreadable"),
-            // Requests are compared under the record's recipe, in every state.
-            (Completed, &[OtherRecipe], "replay"),
-            (Completed, &[OtherRequest, OtherRecipe], "mismatch under other recipe"),
-            (Completed, &[OtherRequest], "mismatch"),
-            (Failed, &[OtherRequest], "mismatch"),
-            (Processing, &[OtherRequest], "mismatch"),
-            (Processing, &[OtherRequest, Queued], "mismatch"),
-            (Unknown, &[OtherRequest, RetryPolicy], "mismatch"),
+            // Requests are compared in every state.
+            (Completed, &[OtherRequest], "key reused"),
+            (Failed, &[OtherRequest], "key reused"),
+            (Processing, &[OtherRequest], "key reused"),
+            (Processing, &[OtherRequest, Queued], "key reused"),
+            (Unknown, &[OtherRequest, RetryPolicy], "key reused"),
             // Unknown outcomes follow the policy.
             (Unknown, &[], "unknown"),
             (Unknown, &[Waited], "unknown"),
@@ -271,14 +266,15 @@ mod tests {
             (Processing, &[OwnerDead, RetryPolicy, ClockAhead], "recoverable unknown"),
             // A transactional attempt needs no policy, unless the record has another reason to be unknown.
             (Processing, &[Transactional], "wait"),
-            (Processing, &[Transactional, OwnerDead, LastAttempt, ClockAhead, Waited], "take over"),
-            (Processing, &[Transactional, OwnerDead, Worker], "take over"),
-            (Processing, &[Transactional, OwnerDead, OtherRequest], "mismatch"),
+            (Processing, &[Transactional, OwnerDead, LastAttempt, ClockAhead, Waited], "retry"),
+            (Processing, &[Transactional, OwnerDead, Worker], "retry"),
+            (Processing, &[Transactional, OwnerDead, OtherRequest], "key reused"),
             (Processing, &[Transactional, OwnerDead, Uncertain(Cause::Timeout)], "unknown"),
             (Unknown, &[Uncertain(Cause::NotCommitted), RetryPolicy], "unknown"),
             (Unknown, &[Uncertain(Cause::NotCommitted), RetryPolicy, Waited], "unknown"),
             // Workers act only on queued and unknown records.
-            (Processing, &[Worker, Queued], "take over"),
+            (Processing, &[Worker, Queued], "retry"),
+            (Processing, &[Worker, Queued, OtherRequest], "in progress"),
             (Processing, &[Worker], "in progress"),
             (Completed, &[Worker], "in progress"),
             (Failed, &[Worker], "in progress"),

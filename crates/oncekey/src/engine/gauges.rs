@@ -2,80 +2,49 @@
 
 use std::time::Duration;
 
-use metrics::{Gauge, gauge};
+use metrics::gauge;
 use oncekey_core::State;
-use oncekey_store::{Gauges, StoreAdmin, StoreHandle};
+use oncekey_store::StoreHandle;
 use tokio::time::{sleep, timeout};
 
-use crate::engine::recorder::Recorder;
+use super::flight::Flights;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Generous, because the query may have to wait for a long sweep.
 const QUERY_TIMEOUT: Duration = Duration::from_mins(1);
 
-pub(crate) struct GaugeUpdater {
-    records: [(State, Gauge); 4],
-    bytes: Gauge,
-    oldest_processing: Gauge,
-    sweep_lag: Gauge,
-    /// The number of unfinished queued operations.
-    backlog: Gauge,
-    oldest_queued: Gauge,
-}
-
-impl GaugeUpdater {
-    pub(crate) fn new() -> Self {
-        Self {
-            backlog: gauge!("oncekey_queue_length"),
-            oldest_queued: gauge!("oncekey_queue_oldest_age_seconds"),
-            records: State::ALL.map(|state| (state, gauge!("oncekey_records", "state" => state.name()))),
-            bytes: gauge!("oncekey_store_size_bytes"),
-            oldest_processing: gauge!("oncekey_processing_oldest_age_seconds"),
-            sweep_lag: gauge!("oncekey_sweep_lag_seconds"),
-        }
-    }
-
-    /// Polls forever. The gauges retain their last values while the store is unavailable.
-    pub(crate) async fn run(&self, store: &StoreHandle, recorder: &Recorder) {
+/// Registers the gauges, and returns the task that updates them. They retain their last values while the
+/// store is unavailable.
+pub(super) fn updater(store: StoreHandle, flights: Flights) -> impl Future<Output = ()> + Send {
+    let records = State::ALL.map(|state| (state, gauge!("oncekey_records", "state" => state.name())));
+    let size = gauge!("oncekey_store_size_bytes");
+    let queue_length = gauge!("oncekey_queue_length");
+    let oldest_queued = gauge!("oncekey_queue_oldest_age_seconds");
+    let oldest_processing = gauge!("oncekey_processing_oldest_age_seconds");
+    let sweep_lag = gauge!("oncekey_sweep_lag_seconds");
+    async move {
         loop {
-            let oldest_in_store = match store.admin() {
-                Ok(admin) => self.poll(&**admin).await,
-                Err(_) => None,
-            };
+            let mut oldest_claim = None;
+            match timeout(QUERY_TIMEOUT, store.stats()).await {
+                Ok(Ok(stats)) => {
+                    for (state, gauge) in &records {
+                        gauge.set(to_f64(stats.stats.records.get(state.name()).copied().unwrap_or(0)));
+                    }
+                    size.set(to_f64(stats.stats.bytes));
+                    queue_length.set(to_f64(stats.backlog));
+                    oldest_queued.set(stats.oldest_queued.unwrap_or_default());
+                    sweep_lag.set(stats.oldest_expired.unwrap_or_default());
+                    oldest_claim = stats.oldest_processing;
+                }
+                Ok(Err(error)) => tracing::debug!(%error, "cannot read store gauges"),
+                Err(_) => tracing::debug!("reading store gauges timed out"),
+            }
             // Include local claims, because the store may be unavailable or only sample its records.
-            let oldest = oldest_in_store.max(recorder.oldest_claim()).unwrap_or_default();
-            self.oldest_processing.set(oldest.as_secs_f64());
+            let oldest_local = flights.executions().into_iter().min().map(|started| started.elapsed());
+            oldest_processing.set(oldest_claim.max(oldest_local).unwrap_or_default());
             sleep(POLL_INTERVAL).await;
         }
-    }
-
-    /// Publishes the store's gauges and returns the age of its oldest claim.
-    async fn poll(&self, store: &dyn StoreAdmin) -> Option<Duration> {
-        match timeout(QUERY_TIMEOUT, store.gauges()).await {
-            Ok(Ok(gauges)) => {
-                self.publish(&gauges);
-                gauges.oldest_processing
-            }
-            Ok(Err(error)) => {
-                tracing::debug!(%error, "cannot read store gauges");
-                None
-            }
-            Err(_) => {
-                tracing::debug!("reading store gauges timed out");
-                None
-            }
-        }
-    }
-
-    fn publish(&self, gauges: &Gauges) {
-        for (state, gauge) in &self.records {
-            gauge.set(to_f64(gauges.stats.records.get(state.name()).copied().unwrap_or(0)));
-        }
-        self.bytes.set(to_f64(gauges.stats.bytes));
-        self.backlog.set(to_f64(gauges.backlog));
-        self.oldest_queued.set(gauges.oldest_queued.unwrap_or_default().as_secs_f64());
-        self.sweep_lag.set(gauges.oldest_expired.unwrap_or_default().as_secs_f64());
     }
 }
 

@@ -8,11 +8,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use oncekey_core::{Event, Record, RecordId, State, Timestamp, Token, transition};
-use oncekey_store::{StoreError, StoreHandle};
+use oncekey_store::{Outcome, RetrySchedule, StoreError, StoreHandle};
 use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
-
-use crate::engine::recorder::AbandonAction;
 
 /// How long a claim is watched. With default settings, Linux retransmits for about 15 minutes.
 const WATCH_FOR: Duration = Duration::from_hours(1);
@@ -25,26 +23,45 @@ const MAX_WATCHED: usize = 50_000;
 /// Records per query.
 const BATCH_SIZE: usize = 500;
 
+/// How to end an abandoned claim.
+#[derive(Clone, Copy)]
+pub(super) enum Cleanup {
+    /// Record `Fail` or `Revert` if nothing was executed, or `MarkUnknown` if the execution was lost.
+    Record(Event),
+    /// Return the operation to the queue.
+    Requeue(RetrySchedule),
+}
+
+impl Cleanup {
+    /// Makes the write once. It has no effect unless the record has `token`.
+    pub(super) async fn apply(self, store: &StoreHandle, id: RecordId, token: Token) -> Result<(), StoreError> {
+        match self {
+            Self::Record(event) => store.finish(id, token, Outcome { event, response: None }).await.map(drop),
+            Self::Requeue(schedule) => store.reschedule(id, token, schedule).await.map(drop),
+        }
+    }
+}
+
 /// A claim with an unacknowledged write (a *copy*) that may still reach the store.
 #[derive(Clone, Copy)]
-pub(crate) struct LateClaim {
+pub(super) struct LateClaim {
     id: RecordId,
     token: Token,
-    action: AbandonAction,
+    cleanup: Cleanup,
     /// When the outcome was written, if it left a record that must be kept.
     recorded_at: Option<Timestamp>,
 }
 
 impl LateClaim {
     /// Describes a claim under which nothing was or will be executed.
-    pub(crate) fn abandoned(id: RecordId, token: Token, action: AbandonAction) -> Self {
-        Self { id, token, action, recorded_at: None }
+    pub(super) fn abandoned(id: RecordId, token: Token, cleanup: Cleanup) -> Self {
+        Self { id, token, cleanup, recorded_at: None }
     }
 
     /// Describes a claim that ended with `event` at the store time `at`. Returns `None` if the
     /// operation may have taken effect and `at` is unknown. Without that time, the real record
     /// could be mistaken for a late copy and deleted.
-    pub(crate) fn finished(id: RecordId, token: Token, event: Event, at: Option<Timestamp>) -> Option<Self> {
+    pub(super) fn finished(id: RecordId, token: Token, event: Event, at: Option<Timestamp>) -> Option<Self> {
         // After `Release` or `Fail`, a retry may execute anyway, so deleting the wrong record cannot
         // cause an extra execution. Those two events therefore do not need the time.
         let recorded_at = match event {
@@ -52,13 +69,13 @@ impl LateClaim {
             Event::Fail => at,
             _ => Some(at?),
         };
-        Some(Self { id, token, action: AbandonAction::Record(Event::Release), recorded_at })
+        Some(Self { id, token, cleanup: Cleanup::Record(Event::Release), recorded_at })
     }
 
     fn has_arrived(&self, record: &Record) -> bool {
-        let is_open = match self.action {
-            AbandonAction::Record(event) => transition(Some(record.state), event, true).is_ok(),
-            AbandonAction::Requeue(_) => record.state == State::Processing && !record.is_queued(),
+        let is_open = match self.cleanup {
+            Cleanup::Record(event) => transition(Some(record.state), event, true).is_ok(),
+            Cleanup::Requeue(_) => record.state == State::Processing && !record.is_queued(),
         };
         // A record created before the outcome was written is the original, not a late copy. It can
         // be `processing` again if a failover lost the outcome, and must not be deleted.
@@ -68,18 +85,18 @@ impl LateClaim {
 }
 
 /// The claims that a node watches. The list is empty unless store calls have failed.
-pub(crate) struct LateClaims {
+pub(super) struct LateClaims {
     store: StoreHandle,
     watched: Mutex<Vec<(Instant, LateClaim)>>,
 }
 
 impl LateClaims {
-    pub(crate) fn new(store: StoreHandle) -> Self {
+    pub(super) fn new(store: StoreHandle) -> Self {
         Self { store, watched: Mutex::default() }
     }
 
     /// Watches a claim. It stays on the list after it is found, because there may be several copies.
-    pub(crate) fn watch(&self, claim: LateClaim) {
+    pub(super) fn watch(&self, claim: LateClaim) {
         let mut watched = self.watched.lock();
         if watched.len() < MAX_WATCHED {
             watched.push((Instant::now(), claim));
@@ -89,7 +106,7 @@ impl LateClaims {
     }
 
     /// Checks the watched claims three times per `lease`, until the future is dropped.
-    pub(crate) async fn run(&self, lease: Duration) {
+    pub(super) async fn run(&self, lease: Duration) {
         let mut ticks = interval(lease / 3);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -106,12 +123,12 @@ impl LateClaims {
 
     async fn check(&self, batch: &[LateClaim]) -> Result<(), StoreError> {
         let ids: Vec<_> = batch.iter().map(|claim| claim.id).collect();
-        let found = self.store.get_metadata(&ids).await?;
+        let found = self.store.get_many(&ids).await?;
         let mut writes = Vec::new();
         for claim in batch {
             if found.iter().any(|snapshot| claim.has_arrived(&snapshot.record)) {
                 tracing::warn!(operation = %claim.id, "ending a claim that reached the store late");
-                writes.push(claim.action.apply(&self.store, claim.id, claim.token));
+                writes.push(claim.cleanup.apply(&self.store, claim.id, claim.token));
             }
         }
         join_all(writes).await.into_iter().collect()

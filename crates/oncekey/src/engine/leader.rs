@@ -1,570 +1,650 @@
-//! The leader, which claims and executes an operation on behalf of its *flight*: all concurrent
-//! calls for that record on this node.
+//! The leader, which claims, executes and records an operation on behalf of its *flight*: all
+//! concurrent calls for that record on this node.
 //!
-//! Each round takes a permit and asks the store for a claim. A granted claim is executed and
-//! recorded. If a record exists instead, [`decide`] chooses between replying, waiting and claiming
-//! again.
-//!
-//! The leader executes the request of one call, its *caller*, and shares the outcome with the others,
-//! the *waiters*. If the outcome applies only to the caller, as a 401 does, the leader *hands over*:
-//! the oldest waiter becomes the leader and executes its own request.
+//! This module does the I/O and keeps the time limits. The decisions are made by [`decide`], if a record
+//! already exists, and by [`settle`], once an attempt has ended.
 //!
 //! The leader's future is allocated for every request, and is as large as the largest future that it
-//! awaits. To keep it small, the leader boxes the steps that an ordinary first execution does not need.
+//! awaits. To keep it small, the steps that an ordinary first execution does not need are boxed.
 
-mod context;
-mod execute;
-mod fail_open;
-mod lock;
-mod sql_completion;
-
-use std::ops::ControlFlow::{self, Break, Continue};
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{Cause, OwnerId, State, Token};
-use oncekey_store::{
-    Claim, ClaimResult, ExpectedRecord, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, fault,
-};
+use futures_util::FutureExt as _;
+use http::Response;
+use oncekey_core::policy::Policy;
+use oncekey_core::{Cause, Event, OwnerId, RecordId, State};
+use oncekey_store::{Claim, Outcome, RecordSnapshot, RetrySchedule, StoreError, WriteResult, fault};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{Instrument as _, Span};
 
-use self::context::{Caller, Context, Next, Replies};
-use self::execute::Granted;
-use crate::engine::attempt::{Attempt, ConfirmedClaim};
-use crate::engine::call::{Call, CallOutcome, ExecutionMode, Handler, SharedOutcome};
-use crate::engine::claim::{ClaimError, ClaimGuard, ClaimPurpose, ClaimReply, acquire_claim};
-use crate::engine::decide::{Decision, DecisionContext, decide, is_takeover};
-use crate::engine::limiter::{FairPermit, OVERLOAD_TIMEOUT};
-use crate::engine::node::Node;
-use crate::engine::poller::PollResult;
-use crate::engine::replay_cache::RecordLifetime;
-use crate::engine::single_flight::{LeaderGuard, Phase};
-use crate::engine::{backoff, random, spans};
+use super::attempt::{Attempt, NotExecuted};
+use super::call::{Call, CallResult, Execution, ExecutionMode, Failure, Replies, Reply};
+use super::decide::{Decision, DecisionContext, Reclaim, decide, is_running};
+use super::flight::{LeaderGuard, Phase};
+use super::late_claims::Cleanup;
+use super::node::Node;
+use super::poller::PollResult;
+use super::settle::{Granted, Settlement, committed_response, settle, settle_fenced};
+use super::transactional::{self, MISSING_COMMIT, Report};
+use super::writer::{ClaimError, Claimed, OpenClaim};
+use super::{backoff, lock, random, spans};
+use crate::body::ResponseBody;
+use crate::limiter::{FairPermit, OVERLOAD_TIMEOUT};
 
-/// The number of claims after which a leader reports "in progress". Each lost claim means that
-/// another node made progress on the record.
-const MAX_CLAIMS: u32 = 100;
-
-/// How long a poll of another node's record may take before the leader checks on its waiters.
+/// How long a poll of another node's record may take before the leader checks on its caller.
 const POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
-const POLL_RETRY_DELAY: Duration = Duration::from_millis(100);
+/// The pause after a failed poll, or before a claim that the store has just refused.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-pub(crate) struct Leader<A> {
-    cx: Context<A>,
-    /// Dropped after the last execution to free the body, because recording can take a long time.
-    call: Option<Box<Call<A>>>,
-}
-
-/// A record reserved by a worker. The leader starts from it as if a claim had returned it.
-pub(crate) struct Reservation {
-    pub(crate) snapshot: Box<RecordSnapshot>,
-    /// This node's elapsed time from before the record was read.
-    pub(crate) requested_at: Duration,
-}
-
-/// Whether the leader read a record before or after waiting for another node's execution.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum ReadTime {
-    BeforeWait,
-    AfterWait,
-}
-
-/// State carried over from earlier claim attempts.
-#[derive(Default)]
-struct RetryState {
-    claims: u32,
-    /// The record that the next claim replaces.
-    replaces: Option<ExpectedRecord>,
-    /// Why an earlier attempt of that record may have taken effect.
-    cause: Option<Cause>,
-    /// Whether the last record found was queued.
-    was_queued: bool,
-    /// See [`oncekey_core::Record::is_safe_to_retry`].
-    was_safe_to_retry: bool,
-    /// The attempt count of the last record found.
-    attempts: u32,
-    /// See [`Decision::may_have_run`]. Once set, it is never cleared.
+pub(super) struct Leader<'a> {
+    node: &'a Node,
+    guard: LeaderGuard,
+    id: RecordId,
+    policy: &'a Arc<Policy>,
+    caller: Caller,
+    /// The upstream's response, until it is sent to the caller.
+    original: Option<Response<ResponseBody>>,
+    /// Whether the leader has seen that the operation may have run. It then never fails open.
     may_have_run: bool,
-    /// The token of the record that a worker reserved. The worker may claim no other record.
-    reserved: Option<Token>,
 }
 
-impl RetryState {
-    /// Returns whether the next claim starts a new operation instead of retrying one.
-    fn creates_record(&self) -> bool {
-        self.replaces.is_none_or(|expected| expected.expired)
-    }
+/// The call that the leader works for.
+pub(super) struct Caller {
+    /// `None` once the result is sent, and for a worker.
+    pub(super) sender: Option<oneshot::Sender<CallResult>>,
+    pub(super) arrived: Instant,
+    /// Whether the call has waited for an execution of its operation.
+    pub(super) has_waited: bool,
+    /// The parent of the leader's spans. It is never entered, so that it ends with the response.
+    pub(super) span: Span,
 }
 
-impl<A: Send + 'static> Leader<A> {
-    /// Returns the leader and the receiver for the outcome of `call`.
-    pub(crate) fn new(
-        node: Arc<Node>,
-        guard: LeaderGuard<A>,
-        call: Box<Call<A>>,
-        arrived: Instant,
-        span: Span,
-    ) -> (Self, oneshot::Receiver<CallOutcome<A>>) {
-        let (reply, receiver) = oneshot::channel();
-        let caller = Caller { reply: Some(reply), arrived, wait_timer: Arc::clone(&call.wait_timer) };
-        let cx = Context { node, guard, policy: Arc::clone(&call.policy), caller, span };
-        (Self { cx, call: Some(call) }, receiver)
+impl Caller {
+    fn is_listening(&self) -> bool {
+        self.sender.as_ref().is_some_and(|sender| !sender.is_closed())
     }
 
-    /// Drives the flight until it ends or is handed over, and returns the shareable form of the outcome.
-    /// Must run in a task that callers cannot cancel.
-    pub(crate) async fn run(mut self, mut reservation: Option<Reservation>) -> SharedOutcome {
-        let reserved = reservation.as_ref().map(|reservation| reservation.snapshot.record.token);
-        let mut retry = RetryState { reserved, ..RetryState::default() };
-        if self.cx.node.store.locks().is_some()
-            && let Break(replies) = Box::pin(self.wait_if_locked(&mut retry)).await
-        {
-            return self.finish(replies);
+    /// Sends at most one result. A closed receiver is fine, because a retry reads the record.
+    fn send(&mut self, result: CallResult) {
+        if let Some(sender) = self.sender.take() {
+            let _ = sender.send(result);
         }
-        while retry.claims < MAX_CLAIMS {
-            retry.claims += 1;
-            if let Break(replies) = self.round(&mut retry, reservation.take()).await {
-                return self.finish(replies);
+    }
+}
+
+/// A record, and this node's elapsed time from before it was read.
+pub(super) struct Found {
+    pub(super) snapshot: Box<RecordSnapshot>,
+    pub(super) requested_at: Duration,
+}
+
+/// Everything that the leader holds while it executes.
+struct Grant<'a> {
+    claim: OpenClaim<'a>,
+    granted: Granted,
+    /// This node's elapsed time from before the claim, and from before the heartbeat that preceded it.
+    requested_at: Duration,
+    heartbeat_at: Duration,
+    _permit: FairPermit,
+}
+
+/// The store's reply to a settlement.
+enum Written {
+    Outcome(WriteResult),
+    Requeued,
+    Unconfirmed,
+}
+
+impl<'a> Leader<'a> {
+    pub(super) fn new(node: &'a Node, guard: LeaderGuard, policy: &'a Arc<Policy>, caller: Caller) -> Self {
+        let (id, may_have_run) = (guard.flight.id, caller.has_waited);
+        Self { node, guard, id, policy, caller, original: None, may_have_run }
+    }
+
+    /// Drives the flight to its end. A worker passes the record that it reserved, and uses the returned
+    /// reply. Must run in a task that callers cannot cancel.
+    pub(super) async fn run(mut self, call: Box<Call>, reserved: Option<Found>) -> Reply {
+        let mut result = None;
+        let replies = match self.acquire(&call, reserved).await {
+            Ok(grant) if self.node.store.locks().is_some() => Box::pin(self.execute_with_lock(grant, call)).await,
+            Ok(grant) => self.execute(grant, call).await,
+            Err(Replies { reply: Reply::StoreUnavailable, .. }) if self.may_fail_open(&call) => {
+                result = Box::pin(self.fail_open(call)).await;
+                Replies::shared(if result.is_some() { Reply::InProgress } else { Reply::StoreUnavailable })
             }
-        }
-        self.finish(SharedOutcome::InProgress.into())
-    }
-
-    async fn round(&mut self, retry: &mut RetryState, reservation: Option<Reservation>) -> ControlFlow<Replies<A>> {
-        let mut permit = self.cx.node.inflight.empty_permit(self.call().identity.scope().into());
-        if !permit.try_grow(1, 1) {
-            Box::pin(self.wait_for_permit(&mut permit, retry)).await?;
-        }
-        if self.cx.guard.flight.is_awaiting_permit() {
-            self.cx.guard.flight.set_phase(Phase::Claiming);
-        }
-        let next = match reservation {
-            Some(Reservation { snapshot, requested_at }) => Next::Decide { snapshot, requested_at },
-            None => self.claim(retry).await,
+            Err(replies) => replies,
         };
-        match next {
-            Next::Finish(replies) => Break(replies),
-            Next::Decide { snapshot, requested_at } => {
-                Box::pin(self.on_existing(&snapshot, requested_at, retry, permit)).await
-            }
-            Next::TryFailOpen if retry.may_have_run => Break(SharedOutcome::StoreUnavailable.into()),
-            Next::TryFailOpen => Break(Box::pin(fail_open::run_if_allowed(&self.cx, self.call())).await),
-        }
-    }
-
-    fn finish(mut self, Replies { caller, waiters, hand_over }: Replies<A>) -> SharedOutcome {
-        if caller.is_none() && self.cx.caller.needs_reply() && matches!(waiters, SharedOutcome::Replayed { .. }) {
-            self.cx.node.replays.count(self.cx.id());
-        }
+        let result = result.unwrap_or_else(|| self.result_for_caller(&replies));
         // End the flight before replying. After a released key, the client may send a different
-        // request at once, which would be a mismatch if it joined this flight.
-        if hand_over {
-            self.cx.guard.hand_over();
-        } else {
-            self.cx.guard.finish(waiters.clone());
+        // request at once, which would be rejected if it joined this flight.
+        self.guard.finish(replies.is_shared.then(|| replies.reply.clone()));
+        self.caller.send(result);
+        replies.reply
+    }
+
+    fn result_for_caller(&mut self, replies: &Replies) -> CallResult {
+        match (self.original.take(), replies.original) {
+            (Some(original), Some(class)) => CallResult::Executed { original, class },
+            _ => replies.reply.clone().into(),
         }
-        self.cx.caller.send(caller.unwrap_or_else(|| waiters.clone().into()));
-        waiters
     }
 
-    fn call(&self) -> &Call<A> {
-        self.call.as_ref().expect("the call is dropped only after its last execution")
+    /// Answers the caller before the flight ends.
+    fn respond_early(&mut self, replies: &Replies) {
+        let result = self.result_for_caller(replies);
+        self.caller.send(result);
     }
+}
 
-    /// Waits without claiming if a lock shows that another node is executing the same request.
-    async fn wait_if_locked(&mut self, retry: &mut RetryState) -> ControlFlow<Replies<A>> {
-        let call = self.call();
-        if !matches!(call.mode, ExecutionMode::Immediate)
-            || !lock::is_held_for(&self.cx.node.store, self.cx.id(), &call.fingerprint).await
+/// # Claiming
+///
+/// An `Err` ends the flight without an execution.
+impl<'a> Leader<'a> {
+    /// Asks for a claim until it is granted or the record provides a reply. Every further round means that
+    /// another node has changed the record, and the caller's wait limits their number.
+    async fn acquire(&mut self, call: &Call, mut found: Option<Found>) -> Result<Grant<'a>, Replies> {
+        if matches!(call.mode, ExecutionMode::Immediate)
+            && self.node.store.locks().is_some()
+            && Box::pin(lock::is_held_for(&self.node.store, self.id, &call.fingerprint)).await
         {
-            return Continue(());
+            Box::pin(self.wait_for_owner(call)).await?;
         }
-        retry.may_have_run = true;
-        // Not `Running`: followers answer from that phase, and the lock may be stale.
-        self.cx.guard.flight.set_phase(Phase::Claiming);
-        self.wait_for_owner().await
-    }
-
-    /// Waits for an execution permit. It reads the record first, because replays and mismatches must
-    /// not wait for one.
-    async fn wait_for_permit(&self, permit: &mut FairPermit, retry: &mut RetryState) -> ControlFlow<Replies<A>> {
-        let node = &self.cx.node;
-        let mut deadline = self.cx.caller.arrived + self.cx.policy.timing.response_timeout;
-        // Only clients get the short overload timeout. If a worker gave up, its operation would stay
-        // reserved, and no other worker could start it until the reservation expired.
-        if !matches!(self.call().mode, ExecutionMode::Dequeued) {
-            deadline = deadline.min(Instant::now() + OVERLOAD_TIMEOUT);
-        }
-        let requested_at = node.clock.elapsed();
-        if let Ok(Ok(Some(snapshot))) = timeout_at(deadline, node.read(self.cx.id())).await {
-            match self.decide_and_cache(&snapshot, requested_at, ReadTime::BeforeWait) {
-                Decision::Reply(outcome) => return Break(outcome.into()),
-                Decision::Mismatch { recipe_differs } => return Break(Self::mismatch(recipe_differs)),
-                decision => retry.may_have_run |= decision.may_have_run(),
+        let mut replaces = None;
+        loop {
+            if let Some(found) = found.take() {
+                replaces = Box::pin(self.on_existing(call, &found, replaces.is_some())).await?;
+            }
+            let mut permit = self.node.inflight.empty_permit(call.identity.scope().into());
+            if !permit.try_grow(1, 1) {
+                Box::pin(self.wait_for_permit(call, &mut permit)).await?;
+            }
+            fault::point("before_claim").await;
+            let (heartbeat_at, requested_at) = (self.node.lease.renewed_at(), self.node.clock.elapsed());
+            let claimed = match call.mode {
+                ExecutionMode::Enqueue(_) => Claimed::Exists(Box::pin(self.enqueue(call, replaces)).await?),
+                _ => self.claim(call, replaces).await?,
+            };
+            match claimed {
+                Claimed::Exists(snapshot) => found = Some(Found { snapshot, requested_at }),
+                Claimed::Granted(claim) => {
+                    let granted = Granted {
+                        token: claim.token,
+                        number: claim.number,
+                        earlier_cause: replaces.and_then(|reclaim| reclaim.cause),
+                        is_queued: matches!(call.mode, ExecutionMode::Dequeued(_)),
+                    };
+                    if replaces.is_some_and(|reclaim| reclaim.is_takeover) {
+                        self.node.counters.takeovers.increment(1);
+                        tracing::warn!(
+                            parent: &self.caller.span, operation = %self.id, attempt = claim.number,
+                            "taking over an operation with an unknown outcome and executing it again"
+                        );
+                    }
+                    return Ok(Grant { claim, granted, requested_at, heartbeat_at, _permit: permit });
+                }
             }
         }
-        match timeout_at(deadline, permit.grow(1)).await {
-            Ok(true) => Continue(()),
-            Ok(false) | Err(_) => Break(SharedOutcome::Overloaded.into()),
-        }
     }
 
-    /// Requests a claim. If it is granted, enqueues or executes the operation.
-    async fn claim(&mut self, retry: &mut RetryState) -> Next<A> {
-        let call = self.call();
-        fault::point("before_claim").await;
-        let ExecutionMode::Enqueue(request) = &call.mode else { return self.execute(retry).await };
-        // If this node's lease has expired, `oncekey copy` may have moved the records to another store,
-        // and a write to the old store would be lost. An execution checks the lease in `Attempt::begin`.
-        if !self.cx.node.confirm_store_in_service().await {
-            return Next::TryFailOpen;
-        }
-        Box::pin(self.enqueue(request.clone(), retry)).await
-    }
-
-    /// Stores the record and its request for a worker (protocol rule L2).
-    async fn enqueue(&self, request: QueuedRequest, retry: &RetryState) -> Next<A> {
-        let accepted = SharedOutcome::Accepted { newly_queued: true };
-        let node = &self.cx.node;
-        let Ok(queue) = node.store.queue() else { return Next::reply(SharedOutcome::StoreUnavailable) };
-        let Some(space) = node.backlog.reserve(&**queue, self.call().identity.scope(), request.0.len() as u64).await
-        else {
-            return self.on_full_queue(retry).await;
-        };
-        let claim = Box::new(Claim { owner: OwnerId::UNASSIGNED, ..self.new_claim(retry) });
-        let requested_at = self.cx.node.clock.elapsed();
-        match self.request_claim(claim, ClaimPurpose::Enqueue(request)).await.map(|reply| reply.result) {
-            Ok(ClaimResult::Granted { .. }) => space.keep(),
-            Ok(ClaimResult::Exists(snapshot)) => return Next::Decide { snapshot, requested_at },
-            Err(error) => return error.into(),
-        }
-        self.publish_fingerprint(retry);
-        self.cx.node.enqueued.notify_one();
-        Next::reply(accepted)
-    }
-
-    /// Rejects a request that needs queue space. A duplicate needs none and is served from its record.
-    async fn on_full_queue(&self, retry: &RetryState) -> Next<A> {
-        let requested_at = self.cx.node.clock.elapsed();
-        match self.cx.node.read(self.cx.id()).await {
-            Ok(Some(found)) if retry.replaces.is_none() => Next::Decide { snapshot: Box::new(found), requested_at },
-            Ok(_) => Next::reply(SharedOutcome::Overloaded),
-            Err(StoreError::Corrupt(_)) => Next::reply(SharedOutcome::Unreadable),
-            Err(_) => Next::reply(SharedOutcome::StoreUnavailable),
-        }
-    }
-
-    /// Makes the claim durable, runs the handler and records the outcome.
-    async fn execute(&mut self, retry: &RetryState) -> Next<A> {
-        let is_dequeued = matches!(self.call().mode, ExecutionMode::Dequeued);
-        let purpose = if is_dequeued {
-            ClaimPurpose::Dequeue(RetrySchedule { delay: backoff::after_unreachable(), attempts: retry.attempts })
-        } else {
-            ClaimPurpose::Execute
-        };
-        let claim = Box::new(Claim { transactional: self.cx.policy.transactional, ..self.new_claim(retry) });
-        let (token, claim_lifetime) = (claim.token, claim.lifetimes.run);
-        let abandon_action = purpose.abandon_action(&claim);
-        let heartbeat_at = self.cx.node.last_heartbeat();
-        let requested_at = self.cx.node.clock.elapsed();
-        let (number, was_resent) = match self.request_claim(claim, purpose).await {
-            Ok(ClaimReply { result: ClaimResult::Granted { attempt, .. }, was_resent }) => (attempt, was_resent),
-            Ok(ClaimReply { result: ClaimResult::Exists(snapshot), .. }) => {
-                return Next::Decide { snapshot, requested_at };
+    async fn claim(&mut self, call: &Call, replaces: Option<Reclaim>) -> Result<Claimed<'a>, Replies> {
+        let node = self.node;
+        let cause = replaces.and_then(|reclaim| reclaim.cause);
+        // How to end the claim if it is written but never executed.
+        let (request, cleanup) = match &call.mode {
+            ExecutionMode::Immediate => (None, Some(Cleanup::Record(cause.map_or(Event::Fail, Event::Revert)))),
+            ExecutionMode::Dequeued(_) => {
+                let attempts = replaces.map_or(0, |reclaim| reclaim.attempts);
+                (None, Some(Cleanup::Requeue(RetrySchedule { delay: backoff::after_unreachable(), attempts })))
             }
-            Err(error) => return error.into(),
+            // A retry may already have found the queued record and received a 202. Ending it would cancel
+            // an operation that the client expects to run.
+            ExecutionMode::Enqueue(request) => (Some(request.clone()), None),
         };
-
-        let node = Arc::clone(&self.cx.node);
-        let mut claim_guard = ClaimGuard::executing(&node.recorder, self.cx.id(), token);
-        self.cx.guard.recoverable = self.cx.policy.can_recover(number);
-        if self.cx.policy.transactional {
-            // If the leader is dropped, the guard normally marks the record unknown. On this route,
-            // ending the claim stops the application's transaction from committing. The attempt then
-            // has no effect, so the guard can end it as if it had never started.
-            claim_guard.set_action(abandon_action);
-            self.cx.guard.recoverable = true;
-        }
-        let confirmed = ConfirmedClaim {
-            store: node.store.clone(),
-            clock: Arc::clone(&node.clock),
-            token,
-            owner: node.owner,
-            heartbeat_at,
-            lease: node.settings.lease,
-        };
-        let attempt = self.start_attempt(number, Arc::new(confirmed), retry).await;
-        let handler = Arc::clone(&self.call().handler);
-        let granted = Granted { token, number, cause: retry.cause, is_dequeued, was_resent };
-        let next = match node.store.locks() {
-            None => self.run_attempt(granted, handler, attempt).await,
-            Some(locks) => {
-                let value = lock::new_value(&node.store, &self.cx.guard.flight.fingerprint());
-                let is_claim_valid =
-                    || node.has_lease() && node.clock.elapsed().saturating_sub(requested_at) < claim_lifetime;
-                let id = self.cx.id();
-                Box::pin(lock::hold(locks, id, &value, is_claim_valid, self.run_attempt(granted, handler, attempt)))
-                    .await
-            }
-        };
-        claim_guard.disarm();
-        fault::point("before_reply").await;
-        next
-    }
-
-    async fn run_attempt(&mut self, granted: Granted, handler: Handler<A>, attempt: Attempt) -> Next<A> {
-        if self.cx.policy.transactional {
-            Box::pin(self.run_and_find_commit(granted, handler, attempt)).await
-        } else {
-            self.run_and_record(granted, handler, attempt).await
-        }
-    }
-
-    async fn run_and_record(&mut self, granted: Granted, handler: Handler<A>, attempt: Attempt) -> Next<A> {
-        let completion = execute::run(&mut self.cx, granted, handler, attempt).await;
-        self.call = None;
-        // `reschedule` returns `Some(false)` if the claim was fenced, and `None` if the store did not
-        // confirm the write. Treat `None` as requeued: if the write was applied, recording a failure
-        // would cancel the queued operation.
-        if granted.is_dequeued
-            && let Some(schedule) = completion.retry_schedule(granted.number, &self.cx.policy)
-            && self.cx.node.recorder.reschedule(self.cx.id(), granted.token, schedule).await != Some(false)
-        {
-            tracing::info!(operation = %self.cx.id(), attempts = schedule.attempts, "queued operation rescheduled");
-            Next::Finish(completion.into_requeued())
-        } else {
-            execute::record(&mut self.cx, granted, completion).await
-        }
-    }
-
-    async fn run_and_find_commit(&mut self, granted: Granted, handler: Handler<A>, attempt: Attempt) -> Next<A> {
-        let uncommitted = sql_completion::run(&self.cx, granted, handler, attempt).await;
-        self.call = None;
-        Next::Finish(sql_completion::finish(&mut self.cx, granted, uncommitted).await)
-    }
-
-    fn new_claim(&self, retry: &RetryState) -> Claim {
-        let call = self.call();
-        Claim {
+        let claim = Box::new(Claim {
             identity: call.identity.clone(),
             token: random::token(),
-            owner: self.cx.node.owner,
+            owner: if request.is_some() { OwnerId::UNASSIGNED } else { node.lease.owner },
             fingerprint: call.fingerprint.clone(),
             origin: call.origin.clone(),
-            lifetimes: call.policy.timing.lifetimes(self.cx.node.settings.lease),
-            replaces: retry.replaces,
-            cause: retry.cause,
-            must_exist: retry.reserved.is_some(),
-            transactional: false,
+            lifetimes: self.policy.timing.lifetimes(node.settings.lease),
+            replaces: replaces.map(|reclaim| reclaim.expected),
+            cause,
+            must_exist: matches!(call.mode, ExecutionMode::Dequeued(_)),
+            transactional: self.policy.transactional && request.is_none(),
+            request,
+        });
+        let span = spans::claim(&self.caller.span, self.id);
+        let result = node.writer.claim(claim, cleanup).instrument(span.clone()).await;
+        spans::on_claim(&span, &result);
+        // A retried record keeps its original fingerprint.
+        if matches!(result, Ok(Claimed::Granted(_))) && replaces.is_none_or(|reclaim| reclaim.expected.expired) {
+            self.guard.flight.set_fingerprint(&call.fingerprint);
         }
+        self.may_have_run |= matches!(result, Err(ClaimError::Expired));
+        result.map_err(|error| {
+            Replies::shared(match error {
+                ClaimError::Unavailable | ClaimError::Expired => Reply::StoreUnavailable,
+                ClaimError::Cancelled => Reply::InProgress,
+                ClaimError::Unreadable => Reply::Unreadable,
+            })
+        })
     }
 
-    async fn request_claim(&self, claim: Box<Claim>, purpose: ClaimPurpose) -> Result<ClaimReply, ClaimError> {
-        let node = &self.cx.node;
-        let span = spans::claim(&self.cx.span, self.cx.id());
-        let pending = acquire_claim(&node.store, &node.recorder, claim, purpose, node.settings.store_timeout);
-        let result = pending.instrument(span.clone()).await;
-        spans::on_claim(&span, result.as_ref().map(|reply| &reply.result));
-        result
-    }
-
-    /// Tells the waiters that a claim was granted, and describes the attempt for the handler.
-    async fn start_attempt(&self, number: u32, claim: Arc<ConfirmedClaim>, retry: &RetryState) -> Attempt {
-        let id = self.cx.id();
-        let mut previous_state = retry.replaces.filter(|expected| !expected.expired).map(|expected| expected.state);
-        if retry.was_queued || retry.was_safe_to_retry {
-            // The replaced record may say `processing`, but no attempt can still take effect: the
-            // operation was waiting in the queue, or this claim has stopped the previous transaction
-            // from committing. So report how the previous attempt ended, and do not warn about an
-            // unknown outcome.
-            previous_state = if number <= 1 {
-                None
-            } else if retry.cause.is_some() {
-                Some(State::Unknown)
-            } else {
-                Some(State::Failed)
-            };
-        } else if retry.replaces.as_ref().is_some_and(is_takeover) {
-            self.cx.node.takeovers.increment(1);
-            tracing::warn!(
-                parent: &self.cx.span, operation = %id, attempt = number,
-                "taking over an operation with an unknown outcome and executing it again"
-            );
+    /// Stores the record and its request for a worker (protocol rule L2), or returns the existing record.
+    async fn enqueue(&mut self, call: &Call, replaces: Option<Reclaim>) -> Result<Box<RecordSnapshot>, Replies> {
+        let node = self.node;
+        // Without a lease, `oncekey copy` may have moved the records to another store, and a write to the
+        // old one would be lost. An execution makes the same check in `Attempt::begin`.
+        if !node.lease.is_valid() && node.lease.renew().await.is_err() {
+            return Err(Replies::shared(Reply::StoreUnavailable));
         }
-        fault::point("after_claim").await;
-        self.publish_fingerprint(retry);
-        self.cx.guard.flight.set_phase(Phase::Running);
-        Attempt { id, number, previous_state, policy: Arc::clone(&self.cx.policy), claim }
-    }
-
-    /// Sets the flight's fingerprint if the claim created a record. A retried record keeps its original one.
-    fn publish_fingerprint(&self, retry: &RetryState) {
-        if retry.creates_record() {
-            self.cx.guard.flight.set_fingerprint(&self.call().fingerprint);
-        }
-    }
-
-    /// Acts on the record that prevented a claim.
-    async fn on_existing(
-        &mut self,
-        snapshot: &RecordSnapshot,
-        requested_at: Duration,
-        retry: &mut RetryState,
-        permit: FairPermit,
-    ) -> ControlFlow<Replies<A>> {
-        // A different token means that the record changed after the worker reserved it. It may have
-        // been purged and its key reused. Claiming it would then execute the purged request, which the
-        // worker still has in memory.
-        if retry.reserved.is_some_and(|token| token != snapshot.record.token) {
-            return Break(SharedOutcome::InProgress.into());
-        }
-        let decision = self.decide_and_cache(snapshot, requested_at, ReadTime::BeforeWait);
-        retry.may_have_run |= decision.may_have_run();
-        retry.was_queued = snapshot.record.is_queued();
-        retry.was_safe_to_retry = snapshot.record.is_safe_to_retry();
-        retry.attempts = snapshot.record.attempts;
-        // If an earlier attempt may have taken effect, the next claim must carry that fact. Otherwise a
-        // failed retry would turn an `unknown` record into a `failed` one. This does not apply if the
-        // record has expired.
-        let is_retry = matches!(decision, Decision::Reclaim(ExpectedRecord { expired: false, .. }));
-        retry.cause = if is_retry { snapshot.record.uncertainty() } else { None };
-        retry.replaces = match decision {
-            Decision::Reply(outcome) => return Break(outcome.into()),
-            Decision::Mismatch { recipe_differs } => return Break(Self::mismatch(recipe_differs)),
-            // The store refused to replace an unchanged record, so the application's open
-            // transaction must have locked its row.
-            Decision::Reclaim(expected) if snapshot.record.transactional && retry.replaces == Some(expected) => {
-                drop(permit);
-                // This round does not count towards `MAX_CLAIMS`. The wait ends when the caller times out.
-                retry.claims -= 1;
-                self.wait_for_application().await?;
-                Some(expected)
-            }
-            Decision::Reclaim(expected) => Some(expected),
-            Decision::WaitForOwner => {
-                drop(permit); // Nothing executes on this node.
-                self.cx.guard.flight.set_phase(Phase::Running);
-                self.wait_for_owner().await?;
-                None
-            }
+        let bytes = if let ExecutionMode::Enqueue(request) = &call.mode { request.0.len() } else { 0 };
+        let Some(space) = node.backlog.reserve(&node.store, call.identity.scope(), bytes as u64).await else {
+            // A duplicate needs no space and is served from its record.
+            let existing = self.read().await?.filter(|_| replaces.is_none());
+            return existing.map(|found| found.snapshot).ok_or(Replies::shared(Reply::Overloaded));
         };
-        Continue(())
+        if let Claimed::Exists(snapshot) = self.claim(call, replaces).await? {
+            return Ok(snapshot);
+        }
+        space.keep();
+        node.enqueued.notify_one();
+        Err(Replies::shared(Reply::Accepted { newly_queued: true }))
     }
 
-    /// Calls [`decide`] and updates the flight and the replay cache from the record.
-    /// `requested_at` is this node's elapsed time from before the record was read.
-    fn decide_and_cache(&self, snapshot: &RecordSnapshot, requested_at: Duration, read_time: ReadTime) -> Decision {
-        let Context { node, guard, policy, .. } = &self.cx;
-        let call = self.call();
-        let record = &snapshot.record;
-        let trust_clock = node.store_time.observe(snapshot.now, requested_at);
-        let waited = read_time == ReadTime::AfterWait;
-        let facts = DecisionContext { request: call.matcher(), mode: &call.mode, trust_clock, waited };
-        let decision = decide(snapshot, &facts, policy);
-        match &decision {
-            Decision::Reply(SharedOutcome::Unreadable) if snapshot.is_encrypted() => {
-                tracing::error!(operation = %guard.id, "cannot read record: its encryption key is missing or it is corrupt");
+    /// Waits for an execution permit. It reads the record first, because a replay must not wait for one.
+    async fn wait_for_permit(&mut self, call: &Call, permit: &mut FairPermit) -> Result<(), Replies> {
+        self.guard.flight.set_phase(Phase::AwaitingPermit);
+        let mut deadline = self.caller.arrived + self.policy.timing.response_timeout;
+        // Only clients get the short overload timeout. If a worker gave up, its operation would stay
+        // reserved, and no other worker could start it until the reservation expired.
+        if !matches!(call.mode, ExecutionMode::Dequeued(_)) {
+            deadline = deadline.min(Instant::now() + OVERLOAD_TIMEOUT);
+        }
+        if let Ok(Ok(Some(found))) = timeout_at(deadline, self.read()).await {
+            self.decide(call, &found)?;
+        }
+        if timeout_at(deadline, permit.grow(1)).await != Ok(true) {
+            return Err(Replies::shared(Reply::Overloaded));
+        }
+        self.guard.flight.set_phase(Phase::Claiming);
+        Ok(())
+    }
+
+    /// Acts on the record that prevented a claim. Returns what the next claim replaces. `was_refused` means
+    /// that the last claim already tried to replace a record.
+    async fn on_existing(&mut self, call: &Call, found: &Found, was_refused: bool) -> Result<Option<Reclaim>, Replies> {
+        let Some(reclaim) = self.decide(call, found)? else {
+            self.guard.flight.set_phase(Phase::RunningElsewhere);
+            self.wait_for_owner(call).await?;
+            return Ok(None);
+        };
+        // Usually an application's open transaction has locked the row. A worker does not wait for that,
+        // because it reserves the operation again later.
+        if was_refused {
+            self.check_caller_waits()?;
+            if found.snapshot.record.transactional {
+                self.guard.flight.set_phase(Phase::RunningElsewhere);
             }
-            // The record is not known to match this call. If the flight adopted its fingerprint,
-            // calls that match the record would join and receive an outcome that is not theirs.
-            Decision::Mismatch { .. }
-            | Decision::Reclaim(ExpectedRecord { expired: true, .. })
-            | Decision::Reply(SharedOutcome::InProgress) => {}
-            _ => guard.flight.set_fingerprint(&record.fingerprint),
+            let _timer = call.timers.start_wait();
+            sleep(RETRY_DELAY).await;
         }
-        if let Decision::Reply(SharedOutcome::Replayed { response, retryable: false, .. }) = &decision
-            && let Some(expires) = record.times.expires
-        {
-            let lifetime = RecordLifetime { remaining: expires.since(snapshot.now), read_at: requested_at };
-            node.cache.put(guard.id, record.fingerprint.clone(), Arc::clone(response), lifetime);
-        }
-        decision
+        Ok(Some(reclaim))
     }
 
-    /// Rejects the caller as a mismatch. `recipe_differs` means that the record was fingerprinted with
-    /// other settings than the route now uses. A waiter that equals the caller under the new settings
-    /// may still match the record under the old ones, so the leader hands over instead of rejecting it
-    /// too.
-    fn mismatch(recipe_differs: bool) -> Replies<A> {
-        Replies { hand_over: recipe_differs, ..SharedOutcome::KeyReused.into() }
-    }
-
-    /// Pauses before another attempt to replace a record that an application has locked. Workers do
-    /// not wait, because they reserve the operation again later.
-    async fn wait_for_application(&mut self) -> ControlFlow<Replies<A>> {
-        if matches!(self.call().mode, ExecutionMode::Dequeued)
-            || self.cx.node.abort.is_cancelled()
-            || self.cx.expire_caller()
-        {
-            return Break(Replies::hand_over(SharedOutcome::InProgress));
-        }
-        self.cx.guard.flight.set_phase(Phase::Running);
-        let _timer = self.cx.caller.wait_timer.start();
-        sleep(POLL_RETRY_DELAY).await;
-        Continue(())
-    }
-
-    /// Waits for another node's execution (protocol rule W1). Continues if the record can be
-    /// claimed again and the caller is still waiting.
-    async fn wait_for_owner(&mut self) -> ControlFlow<Replies<A>> {
-        let span = spans::wait(&self.cx.span, self.cx.id());
-        let outcome = self.poll_until_finished().instrument(span.clone()).await;
-        spans::on_wait(&span, outcome.as_ref());
-        match outcome {
-            Some(outcome) => Break(outcome.into()),
-            None if self.cx.caller.is_listening() => Continue(()),
-            None => Break(Replies::hand_over(SharedOutcome::InProgress)),
+    /// Calls [`decide`], and updates the flight and the replay cache from the record. Returns `None` if
+    /// another node is executing the operation.
+    fn decide(&mut self, call: &Call, found: &Found) -> Result<Option<Reclaim>, Replies> {
+        let Found { snapshot, requested_at } = found;
+        let trust_clock = self.node.lease.store_time.observe(snapshot.now, *requested_at);
+        let is_same_request = match call.mode {
+            ExecutionMode::Dequeued(token) => token == snapshot.record.token,
+            _ => !snapshot.is_encrypted() && call.matches(&snapshot.record.fingerprint),
+        };
+        let context =
+            DecisionContext { is_same_request, mode: &call.mode, trust_clock, waited: self.caller.has_waited };
+        let decision = decide(snapshot, &context, self.policy);
+        // If the flight adopted the fingerprint of another request, calls that match that record would
+        // join and receive a reply that is not theirs.
+        self.guard.flight.set_fingerprint(if is_same_request {
+            &snapshot.record.fingerprint
+        } else {
+            &call.fingerprint
+        });
+        match decision {
+            Decision::WaitForOwner => {
+                self.may_have_run = true;
+                Ok(None)
+            }
+            Decision::Reclaim(reclaim) => {
+                self.may_have_run |= reclaim.cause.is_some();
+                Ok(Some(reclaim))
+            }
+            Decision::Reply(reply) => {
+                match reply {
+                    Reply::Replayed { retryable: false, .. } => self.node.cache.put(snapshot, *requested_at),
+                    Reply::Unreadable if snapshot.is_encrypted() => {
+                        tracing::error!(operation = %self.id, "cannot read record: its encryption key is missing or it is corrupt");
+                    }
+                    _ => {}
+                }
+                // A follower that equals this call under the route's current fingerprint settings may
+                // differ from it under the record's, so it must be compared with the record itself.
+                let is_shared = is_same_request || call.fingerprint.recipe() == snapshot.record.fingerprint.recipe();
+                Err(Replies { reply, original: None, is_shared })
+            }
         }
     }
 
-    /// Polls while any local call is waiting. Returns `None` if the record can be claimed again.
-    async fn poll_until_finished(&mut self) -> Option<SharedOutcome> {
-        let mut timer = Some(self.cx.caller.wait_timer.start());
+    /// Waits for another node's execution (protocol rule W1), until the record can be claimed again.
+    async fn wait_for_owner(&mut self, call: &Call) -> Result<(), Replies> {
+        (self.caller.has_waited, self.may_have_run) = (true, true);
+        let _timer = call.timers.start_wait();
+        let span = spans::wait(&self.caller.span, self.id);
+        let result = self.poll_until_finished(call).instrument(span.clone()).await;
+        spans::on_wait(&span, result.as_ref().err().map(|replies| &replies.reply));
+        result?;
+        self.guard.flight.set_phase(Phase::Claiming);
+        if self.caller.is_listening() { Ok(()) } else { Err(Replies::private(Reply::InProgress)) }
+    }
+
+    async fn poll_until_finished(&mut self, call: &Call) -> Result<(), Replies> {
         let mut next_read = Instant::now() + lock::READ_INTERVAL;
         loop {
-            let deadline = self.cx.caller.needs_reply().then(|| self.cx.wait_deadline());
-            let is_locked = lock::wait_for_unlock(&self.cx.node.store, self.cx.id(), deadline).await;
-            // The lock may be stale, so the record is also read at intervals and when the caller's wait ends.
-            let is_due = Instant::now() >= deadline.map_or(next_read, |deadline| deadline.min(next_read));
-            // An application can commit its response long before its attempt ends and frees the lock.
-            if !is_locked || is_due || self.cx.policy.transactional {
-                next_read = Instant::now() + lock::READ_INTERVAL;
-                let requested_at = self.cx.node.clock.elapsed();
-                match timeout(POLL_TIMEOUT, self.cx.node.poller.poll(self.cx.id())).await {
-                    Ok(PollResult::Unavailable) | Err(_) => sleep(POLL_RETRY_DELAY).await,
-                    Ok(PollResult::Missing) => return None,
-                    Ok(PollResult::Found(snapshot)) => {
-                        match self.decide_and_cache(&snapshot, requested_at, ReadTime::AfterWait) {
-                            Decision::WaitForOwner => self.cx.guard.flight.set_phase(Phase::Running),
-                            _ => return self.read_final_outcome().await,
-                        }
+            let read_at = next_read.min(self.wait_deadline());
+            let is_locked = lock::wait_for_unlock(&self.node.store, self.id, read_at).await;
+            // The lock may be stale, so the record is also read at intervals and when the wait ends. An
+            // application can commit its response long before its attempt ends and frees the lock.
+            if is_locked && Instant::now() < read_at && !self.policy.transactional && self.caller.is_listening() {
+                continue;
+            }
+            next_read = Instant::now() + lock::READ_INTERVAL;
+            let requested_at = self.node.clock.elapsed();
+            match timeout(POLL_TIMEOUT, self.node.poller.poll(self.id)).await {
+                Ok(PollResult::Unavailable) | Err(_) => sleep(RETRY_DELAY).await,
+                Ok(PollResult::Missing) => return Ok(()),
+                Ok(PollResult::Found(snapshot)) if is_running(&snapshot) => {
+                    self.decide(call, &Found { snapshot, requested_at })?;
+                    self.guard.flight.set_phase(Phase::RunningElsewhere);
+                }
+                // Read the record again, because polls do not load the response.
+                Ok(PollResult::Found(_)) => {
+                    let Some(found) = self.read().await? else { return Ok(()) };
+                    if self.decide(call, &found)?.is_some() {
+                        return Ok(());
                     }
                 }
-                if self.cx.expire_caller() {
-                    drop(timer.take());
-                }
             }
-            let is_awaited = self.cx.caller.needs_reply() || self.cx.guard.flight.has_waiters();
-            if !is_awaited || self.cx.node.abort.is_cancelled() {
-                return Some(SharedOutcome::InProgress);
+            self.check_caller_waits()?;
+        }
+    }
+
+    fn wait_deadline(&self) -> Instant {
+        self.caller.arrived + self.policy.timing.duplicate_wait()
+    }
+
+    /// Fails once the caller has stopped waiting. A follower that still waits then takes over.
+    fn check_caller_waits(&self) -> Result<(), Replies> {
+        let waits =
+            self.caller.is_listening() && Instant::now() < self.wait_deadline() && !self.node.abort.is_cancelled();
+        if waits { Ok(()) } else { Err(Replies::private(Reply::InProgress)) }
+    }
+
+    async fn read(&mut self) -> Result<Option<Found>, Replies> {
+        let requested_at = self.node.clock.elapsed();
+        match self.node.read(self.id).await {
+            Ok(snapshot) => Ok(snapshot.map(|snapshot| Found { snapshot: Box::new(snapshot), requested_at })),
+            Err(StoreError::Corrupt(_)) => Err(Replies::shared(Reply::Unreadable)),
+            Err(_) => Err(Replies::shared(Reply::StoreUnavailable)),
+        }
+    }
+}
+
+/// # Executing
+impl<'a> Leader<'a> {
+    /// Runs the handler, settles the attempt and records it.
+    async fn execute(&mut self, grant: Grant<'a>, call: Box<Call>) -> Replies {
+        let Grant { mut claim, granted, heartbeat_at, _permit, .. } = grant;
+        let (node, id, policy) = (self.node, self.id, self.policy);
+        // If the leader is dropped from here on, the operation may have taken effect. A transaction cannot
+        // commit once its claim has ended, so it is still cleaned up as if it had never started.
+        if !policy.transactional {
+            claim.set_cleanup(Cleanup::Record(Event::MarkUnknown(Cause::OwnerLost)));
+        }
+        fault::point("after_claim").await;
+        let started = Instant::now();
+        self.guard.flight.set_phase(Phase::Executing(started));
+
+        let deadline = started + policy.timing.upstream_timeout;
+        let span = spans::execute(&self.caller.span, id, &policy.route, granted.number);
+        let previous_state = if granted.earlier_cause.is_some() { State::Unknown } else { State::Failed };
+        let attempt = Attempt {
+            id,
+            number: granted.number,
+            previous_state: (granted.number > 1).then_some(previous_state),
+            policy: Arc::clone(policy),
+            token: granted.token,
+            lease: Arc::clone(&node.lease),
+            heartbeat_at,
+        };
+        let Call { handler, timers, .. } = *call;
+        let timer = timers.start_execution();
+        let execution =
+            supervise(node, deadline, async { handler.execute(attempt).await }).instrument(span.clone()).await;
+        drop(timer);
+        let (mut result, stream) = match execution {
+            Ok(Execution { original, classified, stream }) => {
+                self.original = Some(original);
+                (Ok(classified), stream)
+            }
+            Err(failure) => (Err(failure), None),
+        };
+        let mut settlement = settle(policy, granted, result.as_ref());
+        spans::on_execute(&span, id, result.as_ref(), settlement.outcome.event);
+
+        // A stream holds back its end until `stream_end` is dropped, once the outcome is recorded.
+        let mut stream_end = None;
+        if let Some(stream) = stream {
+            node.spawn_abortable(stream.pump);
+            if let (Some(capture), Ok(classified)) = (stream.capture, &mut result)
+                && settlement.outcome.event == Event::Complete
+                && !policy.transactional
+            {
+                // The status has shown that the operation completed, so a failure now only loses the body.
+                self.respond_early(&settlement.replies);
+                let captured = supervise(node, deadline, capture.response.map(Ok));
+                if let Ok(Ok(response)) = Box::pin(captured).instrument(span).await {
+                    classified.response = response;
+                    settlement = settle(policy, granted, Ok(classified));
+                }
+                stream_end = Some(capture.recorded);
+            }
+        }
+        let handler_failed = match result {
+            Ok(classified) => classified.response.status.is_server_error(),
+            Err(failure) => matches!(failure, Failure::Lost(..)),
+        };
+        let report = Report { id, route: &policy.route, claim: granted, handler_failed };
+        let replies = self.record(claim, settlement, &report, stream_end).await;
+        fault::point("before_reply").await;
+        replies
+    }
+
+    /// Like [`Self::execute`], while holding the lock that keeps other nodes' duplicates off the store.
+    async fn execute_with_lock(&mut self, grant: Grant<'a>, call: Box<Call>) -> Replies {
+        let node = self.node;
+        let expires_at = grant.requested_at + self.policy.timing.lifetimes(node.settings.lease).run;
+        let is_claim_valid = || node.lease.is_valid() && node.clock.elapsed() < expires_at;
+        let (_, fingerprint) = self.guard.flight.state();
+        lock::hold(&node.store, self.id, &fingerprint, is_claim_valid, self.execute(grant, call)).await
+    }
+
+    /// Writes the settlement before anyone gets a reply. After `record_timeout`, answers the caller and
+    /// keeps trying (protocol rules E2, D3 and X3).
+    async fn record(
+        &mut self,
+        claim: OpenClaim<'a>,
+        mut settlement: Settlement,
+        report: &Report<'_>,
+        stream_end: Option<oneshot::Sender<()>>,
+    ) -> Replies {
+        let (node, id, policy, granted) = (self.node, self.id, self.policy, report.claim);
+        let span = spans::record(&self.caller.span, id, settlement.outcome.event);
+        fault::point("before_record").await;
+        let written = timeout(policy.timing.record_timeout, self.write(granted, &settlement, true));
+        let written = written.instrument(span.clone()).await;
+        drop(stream_end);
+        let written = match written {
+            Ok(written) => written,
+            Err(_) => Box::pin(self.write_after_responding(granted, &mut settlement)).instrument(span.clone()).await,
+        };
+
+        let _entered = span.enter();
+        let event = settlement.outcome.event;
+        let (ended_at, found) = match &written {
+            Written::Outcome(WriteResult::Written { now, .. }) => (Some(*now), None),
+            Written::Outcome(WriteResult::Fenced(found)) => (found.as_ref().map(|found| found.now), found.as_deref()),
+            Written::Requeued | Written::Unconfirmed => (None, None),
+        };
+        claim.close(event, ended_at);
+        let committed = committed_response(policy, granted, found);
+        if policy.transactional && !matches!(written, Written::Unconfirmed) {
+            report.send(node, &settlement, committed.map(AsRef::as_ref));
+        }
+        match written {
+            Written::Outcome(WriteResult::Written { .. }) => {
+                spans::set_outcome(&span, "written");
+                settlement.replies
+            }
+            Written::Outcome(WriteResult::Fenced(_)) => {
+                // Losing the race to the application's commit is normal. So is repeating a release that has
+                // already deleted the record.
+                if policy.transactional || event == Event::Release {
+                    spans::set_outcome(&span, if committed.is_some() { "written" } else { "fenced" });
+                } else {
+                    spans::set_error(&span, "fenced");
+                    node.counters.fenced_writes.increment(1);
+                    tracing::warn!(operation = %id, ?event, "outcome rejected: the record no longer belongs to this claim");
+                }
+                settle_fenced(policy, granted, settlement, &self.guard.flight.state().1, found)
+            }
+            Written::Requeued => {
+                tracing::info!(operation = %id, attempts = settlement.requeue, "queued operation rescheduled");
+                let was_sent = settlement.requeue == Some(granted.number);
+                Replies::private(if was_sent { Reply::Accepted { newly_queued: false } } else { Reply::NotExecuted })
+            }
+            Written::Unconfirmed => {
+                spans::set_error(&span, "given_up");
+                // Only a response that does not depend on the write may be delivered without it.
+                let original = settlement.replies.original.filter(|_| !policy.transactional);
+                let reply = match settlement.replies.reply {
+                    reply if !policy.transactional && !granted.is_queued => reply,
+                    _ => Reply::StoreUnavailable,
+                };
+                Replies { reply, original, is_shared: false }
             }
         }
     }
 
-    /// Reads the record again, because polls do not load the response.
-    async fn read_final_outcome(&self) -> Option<SharedOutcome> {
-        let requested_at = self.cx.node.clock.elapsed();
-        match self.cx.node.read(self.cx.id()).await {
-            Ok(snapshot) => match self.decide_and_cache(&snapshot?, requested_at, ReadTime::AfterWait) {
-                Decision::Reply(outcome) => Some(outcome),
-                Decision::Mismatch { recipe_differs: false } => Some(SharedOutcome::KeyReused),
-                Decision::Mismatch { recipe_differs: true } | Decision::Reclaim(_) | Decision::WaitForOwner => None,
-            },
-            Err(StoreError::Corrupt(_)) => Some(SharedOutcome::Unreadable),
-            Err(_) => Some(SharedOutcome::StoreUnavailable),
+    /// Sends a settlement to the store, and retries on errors for up to `record_retry_timeout`.
+    async fn write(&mut self, granted: Granted, settlement: &Settlement, is_first_try: bool) -> Written {
+        let (node, id, token) = (self.node, self.id, granted.token);
+        // An application may send its 2xx just before it commits, and ending the claim at once could
+        // prevent that commit. Wait for half of the time limit, which leaves the rest for the write.
+        if is_first_try && settlement.outcome.event == MISSING_COMMIT {
+            let ended =
+                timeout(self.policy.timing.record_timeout / 2, transactional::wait_until_ended(node, id, token));
+            if let Ok(found) = Box::pin(ended).await {
+                return Written::Outcome(WriteResult::Fenced(found.map(Box::new)));
+            }
         }
+        if let Some(attempts) = settlement.requeue {
+            let delay = if attempts < granted.number {
+                backoff::after_unreachable()
+            } else {
+                backoff::after_attempt(attempts, settlement.sent.as_deref())
+            };
+            match Box::pin(node.writer.reschedule(id, token, RetrySchedule { delay, attempts })).await {
+                Some(true) => return Written::Requeued,
+                // The write may have been applied, and recording a failure would then cancel the operation.
+                None => return Written::Unconfirmed,
+                // The claim was lost. Writing the outcome shows what happened to the record.
+                Some(false) => {}
+            }
+        }
+        node.writer.finish(id, token, &settlement.outcome).await.map_or(Written::Unconfirmed, Written::Outcome)
     }
+
+    /// Answers the caller although the store has not confirmed the settlement, and keeps writing it.
+    async fn write_after_responding(&mut self, granted: Granted, settlement: &mut Settlement) -> Written {
+        if self.policy.transactional {
+            tracing::warn!(operation = %self.id, "cannot confirm within record_timeout whether the attempt committed");
+            settlement.replies = Replies::private(Reply::StoreUnavailable);
+            // No client has seen the response, so it need not be kept in memory or replayed.
+            let event =
+                if settlement.outcome.event == Event::Complete { Event::Fail } else { settlement.outcome.event };
+            settlement.outcome = Outcome { event, response: None };
+        } else {
+            tracing::warn!(operation = %self.id, "outcome not recorded within record_timeout; responding anyway");
+        }
+        self.respond_early(&settlement.replies);
+        // Hold the body only once, within a limit. The followers read it from the record.
+        if matches!(settlement.replies.reply, Reply::Replayed { .. }) {
+            settlement.replies = Replies::private(Reply::InProgress);
+        }
+        settlement.sent = settlement.sent.take().filter(|_| settlement.requeue.is_some());
+        let node = self.node;
+        let _memory = node.writer.reserve_memory(&mut settlement.outcome);
+        self.write(granted, settlement, false).await
+    }
+
+    /// Queued operations never fail open, because a worker would execute them again.
+    fn may_fail_open(&self, call: &Call) -> bool {
+        self.policy.fail_open && !self.may_have_run && matches!(call.mode, ExecutionMode::Immediate)
+    }
+
+    /// Forwards the request without a claim (protocol rule D1). The flight stays open meanwhile, so that
+    /// no local duplicate runs concurrently. Returns `None` if the caller is gone, since it will retry.
+    async fn fail_open(&mut self, call: Box<Call>) -> Option<CallResult> {
+        // In this phase the caller waits past `response_timeout`. Set it before the check below, or the
+        // caller could time out between the check and the execution.
+        self.guard.flight.set_phase(Phase::FailingOpen);
+        if !self.caller.is_listening() {
+            return None;
+        }
+        let (id, policy) = (self.id, self.policy);
+        tracing::warn!(parent: &self.caller.span, operation = %id, "store unavailable; forwarding without a claim");
+        let span = spans::fail_open(&self.caller.span, id, &policy.route);
+        let Call { handler, timers, .. } = *call;
+        let _timer = timers.start_execution();
+        let deadline = Instant::now() + policy.timing.upstream_timeout;
+        let result = supervise(self.node, deadline, async { handler.forward().await }).instrument(span.clone()).await;
+        spans::on_fail_open(&span, id, result.as_ref().err());
+        Some(CallResult::FailedOpen(result))
+    }
+}
+
+/// Runs application code. A panic, a timeout or a shutdown becomes a [`Failure`].
+async fn supervise<T>(
+    node: &Node,
+    deadline: Instant,
+    handler: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
+    if node.abort.is_cancelled() {
+        return Err(Failure::NotSent(NotExecuted::because("the node is shutting down")));
+    }
+    let (cause, reason) = tokio::select! {
+        biased; // Prefer a finished result over cancellation.
+        result = timeout_at(deadline, AssertUnwindSafe(handler).catch_unwind()) => match result {
+            Ok(Ok(result)) => return result,
+            Ok(Err(_)) => (Cause::HandlerFailed, "the handler panicked"),
+            Err(_) => (Cause::Timeout, "the handler exceeded upstream_timeout"),
+        },
+        () = node.abort.cancelled() => (Cause::Shutdown, "the node shut down during execution"),
+    };
+    Err(Failure::Lost(cause, reason.to_owned()))
 }

@@ -19,24 +19,24 @@ const BATCH_SIZE: usize = 500;
 
 type PollRequest = (RecordId, oneshot::Sender<PollResult>);
 
-pub(crate) enum PollResult {
+pub(super) enum PollResult {
     /// The record, without its response.
     Found(Box<RecordSnapshot>),
     Missing,
     Unavailable,
 }
 
-pub(crate) struct Poller(mpsc::Sender<PollRequest>);
+pub(super) struct Poller(mpsc::Sender<PollRequest>);
 
 impl Poller {
     /// Returns the poller and its background task, which the caller must spawn.
-    pub(crate) fn new(store: StoreHandle) -> (Self, impl Future<Output = ()> + Send + 'static) {
+    pub(super) fn new(store: StoreHandle) -> (Self, impl Future<Output = ()> + Send + 'static) {
         let (sender, receiver) = mpsc::channel(BATCH_SIZE);
         (Self(sender), run(store, receiver))
     }
 
     /// Returns the record as of the next batch.
-    pub(crate) async fn poll(&self, id: RecordId) -> PollResult {
+    pub(super) async fn poll(&self, id: RecordId) -> PollResult {
         let (sender, receiver) = oneshot::channel();
         if self.0.send((id, sender)).await.is_err() {
             return PollResult::Unavailable;
@@ -78,6 +78,6 @@ async fn run(store: StoreHandle, mut requests: mpsc::Receiver<PollRequest>) {
 
 /// Returns the records that exist, or `None` if the query fails or times out.
 async fn read_records(store: &StoreHandle, ids: &[RecordId]) -> Option<HashMap<RecordId, RecordSnapshot>> {
-    let Ok(Ok(snapshots)) = timeout(QUERY_TIMEOUT, store.get_metadata(ids)).await else { return None };
+    let Ok(Ok(snapshots)) = timeout(QUERY_TIMEOUT, store.get_many(ids)).await else { return None };
     Some(snapshots.into_iter().map(|snapshot| (snapshot.record.identity.id(), snapshot)).collect())
 }

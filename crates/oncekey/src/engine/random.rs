@@ -2,7 +2,7 @@
 
 use oncekey_core::Token;
 
-pub(crate) fn token() -> Token {
+pub(super) fn token() -> Token {
     Token::from_bytes(bits())
 }
 
@@ -11,7 +11,7 @@ pub(crate) fn token() -> Token {
 ///
 /// # Panics
 /// Panics if randomness is unavailable, because claims would be indistinguishable.
-pub(crate) fn bits() -> [u8; 16] {
+pub(super) fn bits() -> [u8; 16] {
     let mut bits = [0; 16];
     getrandom::fill(&mut bits).expect("the operating system provides randomness");
     bits

@@ -1,28 +1,37 @@
 //! Caches completed records for at most `replay_cache_ttl` and never past their expiry (protocol rule R8).
 //!
 //! A record is cached when a duplicate first reads it, because most operations have no duplicates.
+//! Replays are counted here too and written in batches, so that a replay needs no store write.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use foldhash::HashMap;
 use oncekey_core::{Fingerprint, RecordId, RecordedResponse};
+use oncekey_store::RecordSnapshot;
 use parking_lot::Mutex;
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 
+use super::call::{Call, Reply};
+
 /// Absorbs retry storms without store calls.
-pub(crate) struct ReplayCache {
+pub(super) struct ReplayCache {
     records: Cache<RecordId, Arc<CachedRecord>, Weight>,
     ttl: Mutex<Duration>,
+    replay_counts: Mutex<HashMap<RecordId, u32>>,
 }
 
-pub(crate) struct CachedRecord {
-    pub(crate) fingerprint: Fingerprint,
-    pub(crate) response: Arc<RecordedResponse>,
+struct CachedRecord {
+    fingerprint: Fingerprint,
+    response: Arc<RecordedResponse>,
     /// Relative to [`oncekey_store::Clock::elapsed`].
     expires_at: Duration,
 }
+
+/// The limit on records with unwritten replay counts. Replays of further records are not counted.
+const MAX_COUNTED_RECORDS: usize = 10_000;
 
 /// Bytes per record in addition to its body and headers.
 const RECORD_OVERHEAD: usize = 1024;
@@ -48,53 +57,60 @@ impl Weighter<RecordId, Arc<CachedRecord>> for Weight {
 }
 
 impl ReplayCache {
-    pub(crate) fn new(ttl: Duration, bytes: u64) -> Self {
+    pub(super) fn new(ttl: Duration, bytes: u64) -> Self {
         let estimated_records = usize::try_from(bytes).unwrap_or(usize::MAX) / TYPICAL_RECORD_BYTES;
-        Self { records: Cache::with_weighter(estimated_records, bytes, Weight), ttl: Mutex::new(ttl) }
+        Self {
+            records: Cache::with_weighter(estimated_records, bytes, Weight),
+            ttl: Mutex::new(ttl),
+            replay_counts: Mutex::default(),
+        }
     }
 
     /// Changes the TTL for future entries only.
-    pub(crate) fn set_ttl(&self, ttl: Duration) {
+    pub(super) fn set_ttl(&self, ttl: Duration) {
         *self.ttl.lock() = ttl;
     }
 
-    /// Returns the record unless its entry has expired at `elapsed`.
-    pub(crate) fn get(&self, id: RecordId, elapsed: Duration) -> Option<Arc<CachedRecord>> {
+    /// Answers a call from its cached record, unless the entry has expired at `elapsed`.
+    pub(super) fn reply_to(&self, call: &Call, elapsed: Duration) -> Option<Reply> {
+        let id = call.identity.id();
         let cached = self.records.get(&id)?;
-        if elapsed < cached.expires_at {
-            return Some(cached);
+        if elapsed >= cached.expires_at {
+            self.records.remove_if(&id, |current| Arc::ptr_eq(current, &cached));
+            return None;
         }
-        self.records.remove_if(&id, |current| Arc::ptr_eq(current, &cached));
-        None
+        let replay = || Reply::Replayed { response: Arc::clone(&cached.response), waited: false, retryable: false };
+        Some(if call.matches(&cached.fingerprint) { replay() } else { Reply::KeyReused })
     }
 
-    /// Caches a completed record for no longer than its remaining lifetime.
-    pub(crate) fn put(
-        &self,
-        id: RecordId,
-        fingerprint: Fingerprint,
-        response: Arc<RecordedResponse>,
-        lifetime: RecordLifetime,
-    ) {
-        let ttl = (*self.ttl.lock()).min(lifetime.remaining);
+    /// Caches a completed record for no longer than its remaining lifetime. `requested_at` is this node's
+    /// elapsed time from before the record was read.
+    pub(super) fn put(&self, found: &RecordSnapshot, requested_at: Duration) {
+        let (Some(response), Some(expires)) = (&found.response, found.record.times.expires) else { return };
+        let ttl = (*self.ttl.lock()).min(expires.since(found.now));
         if ttl > Duration::ZERO {
-            let expires_at = lifetime.read_at.saturating_add(ttl);
-            self.records.insert(id, Arc::new(CachedRecord { fingerprint, response, expires_at }));
+            let (fingerprint, response) = (found.record.fingerprint.clone(), Arc::clone(response));
+            let cached = CachedRecord { fingerprint, response, expires_at: requested_at.saturating_add(ttl) };
+            self.records.insert(found.record.identity.id(), Arc::new(cached));
         }
     }
 
-    pub(crate) fn invalidate(&self, id: RecordId) {
+    pub(super) fn invalidate(&self, id: RecordId) {
         self.records.remove(&id);
     }
-}
 
-/// A record's remaining lifetime at the time it was read.
-#[derive(Clone, Copy)]
-pub(crate) struct RecordLifetime {
-    /// The time until expiry, by the store's clock.
-    pub(crate) remaining: Duration,
-    /// This node's elapsed time from before the read.
-    pub(crate) read_at: Duration,
+    pub(super) fn count_replay(&self, id: RecordId) {
+        let mut counts = self.replay_counts.lock();
+        if counts.len() < MAX_COUNTED_RECORDS || counts.contains_key(&id) {
+            let count = counts.entry(id).or_insert(0);
+            *count = count.saturating_add(1);
+        }
+    }
+
+    /// Returns the counts since the last call.
+    pub(super) fn take_replay_counts(&self) -> Vec<(RecordId, u32)> {
+        std::mem::take(&mut *self.replay_counts.lock()).into_iter().collect()
+    }
 }
 
 #[cfg(test)]
@@ -115,10 +131,10 @@ mod tests {
         let body = RecordedBody::Stored("".into());
         let response = Arc::new(RecordedResponse { status, headers, body, trailers: HeaderMap::new(), trace: None });
         let cache = ReplayCache::new(Duration::from_secs(1), 1024 * 1024);
-        let lifetime = RecordLifetime { remaining: Duration::from_secs(9), read_at: Duration::ZERO };
         for n in 0..1000_u128 {
             let fingerprint = Fingerprint::from_parts([0; 32], Recipe::default());
-            cache.put(RecordId::from_bytes(n.to_be_bytes()), fingerprint, Arc::clone(&response), lifetime);
+            let cached = CachedRecord { fingerprint, response: Arc::clone(&response), expires_at: Duration::MAX };
+            cache.records.insert(RecordId::from_bytes(n.to_be_bytes()), Arc::new(cached));
         }
         // Each of the 95 headers weighs at least 250 bytes, including `HEADER_OVERHEAD`.
         assert!(cache.records.len() <= 1024 * 1024 / (95 * 250), "{} records", cache.records.len());

@@ -32,19 +32,6 @@ pub struct Settings {
     pub sweep_batch_size: u32,
 }
 
-impl Settings {
-    /// Returns the time between heartbeats. The lease outlasts one failed heartbeat.
-    pub(crate) fn heartbeat_interval(&self) -> Duration {
-        self.lease / 3
-    }
-
-    /// Returns how long an outcome write may take with its retries. Even if `record_retry_timeout` is zero,
-    /// the first write gets the time of any other store call.
-    pub(crate) fn record_time_limit(&self) -> Duration {
-        self.record_retry_timeout.max(self.store_timeout)
-    }
-}
-
 impl Default for Settings {
     fn default() -> Self {
         Self {

@@ -6,13 +6,12 @@
 //! Each span reports its result in `oncekey.outcome`.
 
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::{Event, RecordId};
-use oncekey_store::ClaimResult;
+use oncekey_core::{Cause, Event, RecordId};
 use tracing::Span;
 use tracing::field::Empty;
 
-use crate::engine::call::{ExecutionResult, SharedOutcome};
-use crate::engine::claim::ClaimError;
+use super::call::{Classified, Failure, Reply};
+use super::writer::{ClaimError, Claimed};
 
 /// The target of all spans in oncekey's libraries, for use in subscriber filters. The spans are at
 /// level `INFO` and cost almost nothing when disabled.
@@ -34,29 +33,30 @@ macro_rules! step_span {
 }
 
 /// Covers a claim.
-pub(crate) fn claim(parent: &Span, id: RecordId) -> Span {
+pub(super) fn claim(parent: &Span, id: RecordId) -> Span {
     step_span!(parent, "claim", id, oncekey.attempt = Empty)
 }
 
 /// Covers a wait for another call's execution on any node.
-pub(crate) fn wait(parent: &Span, id: RecordId) -> Span {
+pub(super) fn wait(parent: &Span, id: RecordId) -> Span {
     step_span!(parent, "wait", id)
 }
 
 /// Covers the handler, which runs inside this span.
-pub(crate) fn execute(parent: &Span, id: RecordId, route: &str, attempt: u32) -> Span {
+pub(super) fn execute(parent: &Span, id: RecordId, route: &str, attempt: u32) -> Span {
     step_span!(parent, "execute", id, oncekey.route = route, oncekey.attempt = attempt)
 }
 
 /// Covers a handler that runs without a claim because the store is unavailable.
-pub(crate) fn fail_open(parent: &Span, id: RecordId, route: &str) -> Span {
+pub(super) fn fail_open(parent: &Span, id: RecordId, route: &str) -> Span {
     step_span!(parent, "fail_open", id, oncekey.route = route)
 }
 
 /// Covers the write of an outcome. `oncekey.event` names the requested change to the record.
-pub(crate) fn record(parent: &Span, id: RecordId, event: Event) -> Span {
+pub(super) fn record(parent: &Span, id: RecordId, event: Event) -> Span {
     let event = match event {
-        Event::Complete => "complete",
+        // A transactional attempt that sent a 2xx is expected to have completed the record itself.
+        Event::Complete | Event::MarkUnknown(Cause::NotCommitted) => "complete",
         Event::Fail => "fail",
         Event::Release => "release",
         // The other outcome events leave the record unknown.
@@ -65,20 +65,20 @@ pub(crate) fn record(parent: &Span, id: RecordId, event: Event) -> Span {
     step_span!(parent, "record", id, oncekey.event = event)
 }
 
-pub(crate) fn set_outcome(span: &Span, outcome: &'static str) {
+pub(super) fn set_outcome(span: &Span, outcome: &'static str) {
     span.record("oncekey.outcome", outcome);
 }
 
 /// Sets the outcome and marks the span as an error.
-pub(crate) fn set_error(span: &Span, outcome: &'static str) {
+pub(super) fn set_error(span: &Span, outcome: &'static str) {
     set_outcome(span, outcome);
     span.record("otel.status_code", "ERROR");
 }
 
-pub(crate) fn on_claim(span: &Span, result: Result<&ClaimResult, &ClaimError>) {
+pub(super) fn on_claim(span: &Span, result: &Result<Claimed<'_>, ClaimError>) {
     match result {
-        Ok(ClaimResult::Granted { attempt, .. }) => set_outcome(span.record("oncekey.attempt", attempt), "granted"),
-        Ok(ClaimResult::Exists(_)) => set_outcome(span, "exists"),
+        Ok(Claimed::Granted(claim)) => set_outcome(span.record("oncekey.attempt", claim.number), "granted"),
+        Ok(Claimed::Exists(_)) => set_outcome(span, "exists"),
         Err(ClaimError::Unavailable) => set_error(span, "unavailable"),
         Err(ClaimError::Cancelled) => set_outcome(span, "cancelled"),
         Err(ClaimError::Expired) => set_error(span, "expired"),
@@ -87,32 +87,68 @@ pub(crate) fn on_claim(span: &Span, result: Result<&ClaimResult, &ClaimError>) {
 }
 
 /// Records the end of a wait. `None` means that the call will try to claim again.
-pub(crate) fn on_wait(span: &Span, shared: Option<&SharedOutcome>) {
-    let outcome = match shared {
+pub(super) fn on_wait(span: &Span, reply: Option<&Reply>) {
+    let outcome = match reply {
         None => "retry",
-        Some(SharedOutcome::Replayed { .. }) => "replayed",
-        Some(SharedOutcome::InProgress | SharedOutcome::Accepted { .. }) => "in_progress",
-        Some(SharedOutcome::KeyReused) => "key_reused",
+        Some(Reply::Replayed { .. }) => "replayed",
+        Some(Reply::InProgress | Reply::Accepted { .. }) => "in_progress",
+        Some(Reply::KeyReused) => "key_reused",
         Some(_) => "not_replayed",
     };
     set_outcome(span, outcome);
 }
 
-pub(crate) fn on_execute<A>(span: &Span, result: &ExecutionResult<A>) {
-    match result {
-        ExecutionResult::Responded { class, .. } | ExecutionResult::Streaming { class, .. } => {
-            on_response(span, *class);
+/// Records the result of an attempt, and logs it unless it is an ordinary response. `event` is the write
+/// that settles it.
+pub(super) fn on_execute(span: &Span, id: RecordId, result: Result<&Classified, &Failure>, event: Event) {
+    let reason = match result {
+        Ok(classified) => {
+            match classified.class {
+                ResponseClass::Completed => set_outcome(span, "completed"),
+                ResponseClass::Failed => set_outcome(span, "failed"),
+                ResponseClass::Released => set_outcome(span, "released"),
+                ResponseClass::Unknown => set_error(span, "unknown"),
+            }
+            "the response does not show whether the operation took effect"
         }
-        ExecutionResult::NotExecuted(_) => set_error(span, "not_executed"),
-        ExecutionResult::Ambiguous(..) => set_error(span, "unknown"),
+        Err(failure) => on_failure(span, failure),
+    };
+    match (event, result) {
+        // Reported later, if no commit arrives.
+        (Event::MarkUnknown(Cause::NotCommitted), _) => {}
+        (Event::MarkUnknown(cause), _) => {
+            tracing::error!(parent: span, operation = %id, %cause, reason, "the outcome is unknown")
+        }
+        (Event::Revert(cause), _) => {
+            tracing::warn!(parent: span, operation = %id, %cause, reason, "nothing was executed; the outcome of an earlier attempt is still unknown");
+        }
+        (_, Err(Failure::NotSent(_))) => tracing::warn!(parent: span, operation = %id, reason, "nothing was executed"),
+        (_, Err(Failure::Lost(..))) => {
+            tracing::warn!(parent: span, operation = %id, reason, "the attempt ended without a response")
+        }
+        (_, Ok(_)) => {}
     }
 }
 
-fn on_response(span: &Span, class: ResponseClass) {
-    match class {
-        ResponseClass::Completed => set_outcome(span, "completed"),
-        ResponseClass::Failed => set_outcome(span, "failed"),
-        ResponseClass::Released => set_outcome(span, "released"),
-        ResponseClass::Unknown => set_error(span, "unknown"),
+pub(super) fn on_fail_open(span: &Span, id: RecordId, failure: Option<&Failure>) {
+    let Some(failure) = failure else { return set_outcome(span, "responded") };
+    let reason = on_failure(span, failure);
+    match failure {
+        Failure::NotSent(_) => {
+            tracing::warn!(parent: span, operation = %id, reason, "fail-open request was not executed")
+        }
+        Failure::Lost(..) => {
+            tracing::error!(parent: span, operation = %id, reason, "fail-open request has an unknown outcome")
+        }
     }
+}
+
+/// Marks the span as an error, and returns the reason to log.
+fn on_failure<'a>(span: &Span, failure: &'a Failure) -> &'a str {
+    let (outcome, reason) = match failure {
+        Failure::NotSent(proof) => ("not_executed", &proof.reason),
+        Failure::Lost(_, reason) => ("unknown", reason),
+    };
+    set_error(span, outcome);
+    reason
 }

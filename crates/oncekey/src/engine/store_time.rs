@@ -17,7 +17,7 @@ const TOLERANCE: Duration = Duration::from_mins(1);
 /// A forward jump would expire records early and allow a second execution, so expiry is suspended
 /// while the clock is ahead. A backward jump only extends lifetimes and becomes the new baseline.
 #[derive(Debug, Default)]
-pub(crate) struct StoreTime(Mutex<Readings>);
+pub(super) struct StoreTime(Mutex<Readings>);
 
 #[derive(Debug, Default)]
 struct Readings {
@@ -28,12 +28,12 @@ struct Readings {
 
 impl StoreTime {
     /// Returns whether the last reading was within the tolerance.
-    pub(crate) fn is_trusted(&self) -> bool {
+    pub(super) fn is_trusted(&self) -> bool {
         !self.0.lock().ahead
     }
 
     /// Checks a reading without recording it.
-    pub(crate) fn would_trust(&self, now: Timestamp, elapsed: Duration) -> bool {
+    pub(super) fn would_trust(&self, now: Timestamp, elapsed: Duration) -> bool {
         let offset = offset(now, elapsed);
         self.0.lock().baseline.is_none_or(|baseline| !is_ahead(offset, baseline))
     }
@@ -42,7 +42,7 @@ impl StoreTime {
     ///
     /// `elapsed` must be taken before the store call. If it were taken afterwards, a slow reply would
     /// lower the baseline, and later readings would look as if the store's clock had jumped ahead.
-    pub(crate) fn observe(&self, now: Timestamp, elapsed: Duration) -> bool {
+    pub(super) fn observe(&self, now: Timestamp, elapsed: Duration) -> bool {
         let offset = offset(now, elapsed);
         let mut readings = self.0.lock();
         let baseline = readings.baseline.map_or(offset, |baseline| baseline.min(offset));

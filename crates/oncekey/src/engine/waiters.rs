@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
-use std::convert::Infallible;
 use std::future::{pending, poll_fn};
 use std::hash::Hash;
 use std::sync::Arc;
@@ -14,10 +13,10 @@ use metrics::Gauge;
 use oncekey_core::RecordId;
 use parking_lot::Mutex;
 
-use crate::engine::limiter::ScopeId;
+use crate::limiter::ScopeId;
 
-/// The waiter slots of a node, across all keys and response types.
-pub(crate) struct WaiterLimit(Mutex<Slots>);
+/// The waiter slots of a node, across all keys.
+pub(super) struct WaiterLimit(Mutex<Slots>);
 
 struct Slots {
     max: usize,
@@ -29,23 +28,23 @@ struct Slots {
 }
 
 impl WaiterLimit {
-    pub(crate) fn new(max: usize, gauge: Gauge) -> Self {
+    pub(super) fn new(max: usize, gauge: Gauge) -> Self {
         Self(Mutex::new(Slots { max, count: 0, by_scope: HashMap::new(), duplicates: HashMap::new(), gauge }))
     }
 
     /// Changes the limit. Current waiters keep their slots.
-    pub(crate) fn set_max(&self, max: usize) {
+    pub(super) fn set_max(&self, max: usize) {
         self.0.lock().max = max;
     }
 
-    pub(crate) fn count(&self) -> usize {
+    pub(super) fn count(&self) -> usize {
         self.0.lock().count
     }
 
     /// Takes a slot. A duplicate passes its record and that record's limit in `per_key`.
     ///
     /// A quarter of the slots, rounded down, is kept for other scopes.
-    pub(crate) fn try_acquire(&self, scope: ScopeId, per_key: Option<(RecordId, usize)>) -> Option<WaiterSlot<'_>> {
+    pub(super) fn try_acquire(&self, scope: ScopeId, per_key: Option<(RecordId, usize)>) -> Option<WaiterSlot<'_>> {
         let mut slots = self.0.lock();
         let is_full = slots.count >= slots.max
             || slots.by_scope.get(&scope).copied().unwrap_or(0) >= slots.max - slots.max / 4
@@ -60,36 +59,46 @@ impl WaiterLimit {
         *slots.by_scope.entry(scope).or_default() += 1;
         slots.count += 1;
         slots.gauge.increment(1.0);
-        Some(WaiterSlot { limit: self, scope, duplicate_of })
+        Some(WaiterSlot { limit: Some(self), scope, duplicate_of })
     }
 }
 
 /// Counts towards the [`WaiterLimit`] until it is dropped.
-pub(crate) struct WaiterSlot<'a> {
-    limit: &'a WaiterLimit,
+pub(super) struct WaiterSlot<'a> {
+    /// `None` once the slot is free.
+    limit: Option<&'a WaiterLimit>,
     scope: ScopeId,
     duplicate_of: Option<RecordId>,
 }
 
 impl WaiterSlot<'_> {
-    /// Holds the slot until the client disconnects, and never returns. The call keeps waiting,
+    /// Runs `wait`, and frees the slot if the client disconnects meanwhile. The call keeps waiting,
     /// because a client that has only half-closed its connection still expects the response.
-    pub(crate) async fn hold(self) -> Infallible {
-        DisconnectSignal::wait().await;
-        drop(self);
-        pending().await
+    pub(super) async fn hold_during<F: Future>(&mut self, wait: F) -> F::Output {
+        let mut wait = std::pin::pin!(wait);
+        tokio::select! {
+            biased;
+            output = &mut wait => return output,
+            () = DisconnectSignal::wait() => self.free(),
+        }
+        wait.await
     }
-}
 
-impl Drop for WaiterSlot<'_> {
-    fn drop(&mut self) {
-        let mut slots = self.limit.0.lock();
+    fn free(&mut self) {
+        let Some(limit) = self.limit.take() else { return };
+        let mut slots = limit.0.lock();
         if let Some(id) = self.duplicate_of {
             decrement(&mut slots.duplicates, id);
         }
         decrement(&mut slots.by_scope, self.scope);
         slots.count -= 1;
         slots.gauge.decrement(1.0);
+    }
+}
+
+impl Drop for WaiterSlot<'_> {
+    fn drop(&mut self) {
+        self.free();
     }
 }
 

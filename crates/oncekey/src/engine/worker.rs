@@ -13,26 +13,26 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
-use oncekey_core::{EffectiveState, Scope, effective_state};
-use oncekey_store::{ReservedOperation, StoreError};
+use oncekey_core::Scope;
+use oncekey_store::ReservedOperation;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::Span;
 
-use crate::engine::backoff;
-use crate::engine::call::{Call, CallOutcome, ExecutionMode, SharedOutcome};
-use crate::engine::dispatcher::Dispatcher;
-use crate::engine::leader::{Leader, Reservation};
-use crate::engine::node::Node;
-use crate::engine::single_flight::{LeaderGuard, Phase, Role};
+use super::backoff;
+use super::call::{Call, ExecutionMode, Reply};
+use super::decide::is_running;
+use super::flight::{LeaderGuard, Phase, Role};
+use super::leader::{Caller, Found, Leader};
+use super::node::Node;
 
-/// Rebuilds a call from a queued request. The error is logged, so it must not contain request data.
-pub type ResumeFn<A> = Arc<dyn Fn(&ReservedOperation) -> Result<Call<A>, String> + Send + Sync>;
+/// Rebuilds the call for a queued request. The error is logged, so it must not contain request data.
+pub type ResumeFn = Arc<dyn Fn(&ReservedOperation) -> Result<Call, String> + Send + Sync>;
 
 /// The longest time between two polls of the queue by an idle node.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How long to skip `reserve_except`, the search for operations outside the busiest scope, after it
+/// How long to skip the search for operations outside the busiest scope after it
 /// found none.
 const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -40,10 +40,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 ///
 /// In arrival order, a scope with a long backlog or with slow operations would collect every
 /// worker. A scope that holds half of them therefore gets more only if no other scope is waiting.
-pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: ResumeFn<A>) {
-    let node = &dispatcher.node;
-    let Ok(queue) = node.store.queue() else { return };
-    let lease = node.settings.lease;
+pub(super) async fn run(node: Arc<Node>, resume: ResumeFn) {
     let mut running = Running::default();
     let mut next_search = Instant::now();
     let mut skipped_scope: Option<Scope> = None;
@@ -64,10 +61,9 @@ pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: Re
         }
         let requested_at = node.clock.elapsed();
         let mut reserved = Vec::new();
-        // `reserve_except` skips the busy scope, and `reserve_due` fills the remaining workers from
-        // any scope. Do not skip two different scopes in consecutive rounds. Two busy scopes could
-        // otherwise take every worker in turn, and starve the retries that only `reserve_due`
-        // returns.
+        // The first search skips the busy scope and all retries. The second fills the remaining workers
+        // from any scope. Do not skip two different scopes in consecutive rounds. Two busy scopes could
+        // otherwise take every worker in turn, and starve the retries.
         let busy = running.scope_occupying(workers.div_ceil(2)).or(previously_busy);
         let may_skip = |busy: &Scope| {
             let skipped_another_scope = skipped_scope.as_ref().is_some_and(|skipped| skipped != busy);
@@ -75,19 +71,18 @@ pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: Re
         };
         skipped_scope = busy.filter(may_skip);
         if let Some(busy) = &skipped_scope {
-            reserved = reserve(node, queue.reserve_except(busy, to_limit(free), lease)).await;
+            reserved = reserve(&node, free, Some(busy)).await;
             if reserved.is_empty() {
                 next_search = Instant::now() + SEARCH_INTERVAL;
             }
         }
         if reserved.len() < free {
-            let limit = to_limit(free - reserved.len());
-            reserved.extend(reserve(node, queue.reserve_due(limit, lease)).await);
+            reserved.extend(reserve(&node, free - reserved.len(), None).await);
         }
         let queue_drained = reserved.len() < free;
         for operation in reserved {
             let scope = operation.snapshot.record.identity.scope().clone();
-            let task = node.executions.spawn(process(dispatcher.clone(), operation, requested_at, Arc::clone(&resume)));
+            let task = node.executions.spawn(process(Arc::clone(&node), operation, requested_at, Arc::clone(&resume)));
             running.insert(scope, task);
         }
         drop(reserving);
@@ -100,16 +95,10 @@ pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: Re
     }
 }
 
-fn to_limit(workers: usize) -> u32 {
-    u32::try_from(workers).unwrap_or(u32::MAX)
-}
-
-/// Awaits a reservation within `store_timeout`. A failure is logged and reserves nothing.
-async fn reserve(
-    node: &Node,
-    call: impl Future<Output = Result<Vec<ReservedOperation>, StoreError>>,
-) -> Vec<ReservedOperation> {
-    match timeout(node.settings.store_timeout, call).await {
+/// Reserves up to `limit` operations for one lease. A failure is logged and reserves nothing.
+async fn reserve(node: &Node, limit: usize, except: Option<&Scope>) -> Vec<ReservedOperation> {
+    let limit = u32::try_from(limit).unwrap_or(u32::MAX);
+    match timeout(node.settings.store_timeout, node.store.reserve(limit, node.settings.lease, except)).await {
         Ok(Ok(reserved)) => return reserved,
         Ok(Err(error)) => tracing::warn!(%error, "cannot reserve queued operations"),
         Err(_) => tracing::warn!("reserving queued operations exceeded store_timeout"),
@@ -156,69 +145,55 @@ impl Running {
     }
 }
 
-async fn process<A: Send + 'static>(
-    dispatcher: Dispatcher<A>,
-    reserved: ReservedOperation,
-    requested_at: Duration,
-    resume: ResumeFn<A>,
-) {
-    let node = &dispatcher.node;
-    let record = &reserved.snapshot.record;
-    let trusted = node.store_time.observe(reserved.snapshot.now, requested_at);
-    if effective_state(record, reserved.snapshot.now, reserved.snapshot.owner_alive, trusted)
-        == EffectiveState::Processing
-    {
+async fn process(node: Arc<Node>, reserved: ReservedOperation, requested_at: Duration, resume: ResumeFn) {
+    if is_running(&reserved.snapshot) {
         return; // Another worker is executing it.
     }
+    let record = &reserved.snapshot.record;
     let id = record.identity.id();
     let call = match resume(&reserved) {
-        Ok(call) => Call { fingerprint: record.fingerprint.clone(), mode: ExecutionMode::Dequeued, ..call },
+        Ok(call) => Box::new(Call {
+            fingerprint: record.fingerprint.clone(),
+            mode: ExecutionMode::Dequeued(record.token),
+            ..call
+        }),
         Err(reason) => {
-            tracing::error!(operation = %id, why = reason, "this node cannot execute a queued operation; leaving it queued");
+            tracing::error!(operation = %id, reason, "this node cannot execute a queued operation; leaving it queued");
             return;
         }
     };
-    let Some(guard) = become_leader(&dispatcher, &call).await else { return };
-    let completes_in_sql = call.policy.transactional;
-    let (leader, receiver) = Leader::new(Arc::clone(node), guard, Box::new(call), Instant::now(), Span::none());
-    let shared = leader.run(Some(Reservation { snapshot: Box::new(reserved.snapshot.clone()), requested_at })).await;
-    let outcome = receiver.await;
-    match &shared {
-        // The operation will never run again, so delete its request.
-        SharedOutcome::Unknown { recoverable: false } => discard(node, &reserved).await,
-        // `oncekey.complete` completes the record but does not delete the queued request, so delete it
-        // here.
-        SharedOutcome::Replayed { retryable: false, .. } if completes_in_sql => discard(node, &reserved).await,
-        _ => {}
-    }
-    if let Ok(CallOutcome::Shared(SharedOutcome::NotExecuted)) = outcome {
-        // Keep the worker busy so that the backlog does not flood an unavailable upstream.
-        node.draining.run_until_cancelled(sleep(backoff::after_unreachable())).await;
-    }
-}
-
-async fn discard(node: &Node, reserved: &ReservedOperation) {
-    let id = reserved.snapshot.record.identity.id();
-    if let Ok(queue) = node.store.queue()
-        && let Err(error) = queue.discard(id, reserved.queue_token).await
-    {
+    // Give up after one lease. The reservation has then expired, so any worker can reserve the operation again.
+    let Ok(guard) = timeout(node.settings.lease, become_leader(&node, &call)).await else { return };
+    let policy = Arc::clone(&call.policy);
+    let caller = Caller { sender: None, arrived: Instant::now(), has_waited: false, span: Span::none() };
+    let found = Found { snapshot: Box::new(reserved.snapshot), requested_at };
+    let is_finished = match Leader::new(&node, guard, &policy, caller).run(call, Some(found)).await {
+        Reply::Unknown { recoverable } => !recoverable,
+        // `oncekey.complete` completes the record but does not delete the queued request.
+        Reply::Replayed { retryable, .. } => policy.transactional && !retryable,
+        Reply::NotExecuted => {
+            // Keep the worker busy so that the backlog does not flood an unavailable upstream.
+            node.draining.run_until_cancelled(sleep(backoff::after_unreachable())).await;
+            false
+        }
+        _ => false,
+    };
+    if is_finished && let Err(error) = node.store.discard(id, reserved.queue_token).await {
         tracing::warn!(operation = %id, %error, "cannot discard a queued request that will not be executed");
     }
 }
 
 /// Becomes this node's leader for the record, first waiting for any client call that leads it now.
-async fn become_leader<A>(dispatcher: &Dispatcher<A>, call: &Call<A>) -> Option<LeaderGuard<A>> {
+async fn become_leader(node: &Node, call: &Call) -> LeaderGuard {
     loop {
-        let flight = match dispatcher.flights.join(call.identity.id(), &call.fingerprint) {
-            Role::Leader(guard) => return Some(guard),
-            Role::Follower(flight) => flight,
-        };
-        let mut phase = flight.watch();
-        let finished = phase.wait_for(|phase| matches!(phase, Phase::Finished(_) | Phase::EndedWithoutOutcome));
-        // Give up after one lease. The reservation has then expired, so any worker can reserve the
-        // operation again.
-        timeout(dispatcher.node.settings.lease, finished).await.ok()?.ok()?;
-        drop(phase);
-        tokio::task::yield_now().await;
+        match node.flights.join(call.identity.id(), &call.fingerprint) {
+            Role::Leader(guard) => return guard,
+            Role::Follower(flight) => {
+                let changed = flight.changed();
+                if !matches!(flight.state().0, Phase::Ended(_)) {
+                    changed.await;
+                }
+            }
+        }
     }
 }

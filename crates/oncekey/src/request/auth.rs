@@ -13,7 +13,7 @@ use http::header::{AUTHORIZATION, COOKIE, HOST};
 use http::uri::PathAndQuery;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Response, request};
 use http_body::{Body, Frame, SizeHint};
-use oncekey_core::problem::Profile;
+use oncekey_core::problem::{Code, Problem, Profile};
 use oncekey_core::response::{retain, strip_hop_by_hop, strip_reserved};
 use pin_project_lite::pin_project;
 use serde_json::{Value, json};
@@ -61,11 +61,17 @@ pub struct ForwardAuth {
 
 type SendFn = dyn Fn(HeaderMap) -> BoxFuture<'static, Result<Response<Bytes>, BodyError>> + Send + Sync;
 
-/// The reason why a request was not allowed.
-pub(crate) enum AuthError {
-    /// The service responded with a 3xx or 4xx.
+/// The reason why a keyed request is turned away before its key is claimed.
+pub(crate) enum Rejection {
+    /// The authentication service responded with a 3xx or 4xx.
     Denied(Box<Response<Bytes>>),
-    Unavailable,
+    Problem(Problem),
+}
+
+impl From<Problem> for Rejection {
+    fn from(problem: Problem) -> Self {
+        Self::Problem(problem)
+    }
 }
 
 impl ForwardAuth {
@@ -98,7 +104,7 @@ impl ForwardAuth {
     }
 
     /// Checks a request. On success, adds the verified values for the route's `auth:` sources to it.
-    pub(crate) async fn authorize(&self, head: &mut request::Parts, route: &Route) -> Result<(), AuthError> {
+    pub(crate) async fn authorize(&self, head: &mut request::Parts, route: &Route) -> Result<(), Rejection> {
         let target = original_uri(head).path_and_query().map_or("/", PathAndQuery::as_str);
         let verified = self.check(head, head.method.as_str(), target).await?;
         // A header such as `X-HTTP-Method-Override` may make the application use another method. Check
@@ -123,7 +129,7 @@ impl ForwardAuth {
         head: &request::Parts,
         method: &str,
         target: &str,
-    ) -> Result<AuthHeaders, AuthError> {
+    ) -> Result<AuthHeaders, Rejection> {
         let result = self.call(head, method, target).await;
         let was_failing = self.is_failing.swap(result.is_err(), Ordering::Relaxed);
         match (&result, was_failing) {
@@ -133,8 +139,8 @@ impl ForwardAuth {
         }
         match result {
             Ok(response) if response.status().is_success() => Ok(AuthHeaders(response.into_parts().0.headers)),
-            Ok(response) => Err(AuthError::Denied(Box::new(response))),
-            Err(_) => Err(AuthError::Unavailable),
+            Ok(response) => Err(Rejection::Denied(Box::new(response))),
+            Err(_) => Err(Problem::new(Code::AuthUnavailable).into()),
         }
     }
 

@@ -10,50 +10,50 @@ use std::sync::{Arc, Weak};
 use oncekey_core::RecordId;
 use parking_lot::Mutex;
 
-use super::KeyedRequest;
+use crate::body::buffer::BufferedBody;
 
 /// Smaller bodies are not worth sharing, because they use less memory than their connection's
 /// buffers.
 const MIN_SHARED_BYTES: usize = 4096;
 
-/// One request for each operation that has clients waiting for a response.
+/// The body of one request for each operation that has calls on this node.
 #[derive(Default)]
-pub(crate) struct SharedBodies(Mutex<HashMap<RecordId, Weak<KeyedRequest>>>);
+pub(crate) struct SharedBodies(Mutex<HashMap<RecordId, Weak<SharedBody>>>);
+
+/// A body that later duplicates can use. It lives as long as any request uses it.
+struct SharedBody {
+    body: BufferedBody,
+    id: RecordId,
+    bodies: Arc<SharedBodies>,
+}
 
 impl SharedBodies {
-    /// Replaces the body with that of a concurrent duplicate if they are identical. Without such a
-    /// duplicate, offers the body to later requests until the returned [`SharedBodyGuard`] is dropped.
-    pub(crate) fn share(
-        &self,
-        id: RecordId,
-        mut request: KeyedRequest,
-    ) -> (Arc<KeyedRequest>, Option<SharedBodyGuard<'_>>) {
-        if request.body.bytes.len() < MIN_SHARED_BYTES {
-            return (Arc::new(request), None);
+    /// Replaces `body` with that of a concurrent duplicate if they are identical. Without such a
+    /// duplicate, offers it to later requests.
+    pub(crate) fn share(self: &Arc<Self>, id: RecordId, body: &mut BufferedBody) {
+        if body.bytes.len() < MIN_SHARED_BYTES {
+            return;
         }
-        let mut requests = self.0.lock();
-        let Some(first) = requests.get(&id).and_then(Weak::upgrade) else {
-            let request = Arc::new(request);
-            requests.insert(id, Arc::downgrade(&request));
-            return (request, Some(SharedBodyGuard { bodies: self, id }));
+        let shared = {
+            let mut bodies = self.0.lock();
+            bodies.get(&id).and_then(Weak::upgrade).unwrap_or_else(|| {
+                let shared = Arc::new(SharedBody { body: body.clone(), id, bodies: Arc::clone(self) });
+                bodies.insert(id, Arc::downgrade(&shared));
+                shared
+            })
         };
-        drop(requests);
-        if first.body.bytes == request.body.bytes {
-            request.body.bytes.clone_from(&first.body.bytes);
-            request.body.permit.clone_from(&first.body.permit);
+        if shared.body.bytes == body.bytes {
+            *body = BufferedBody { bytes: shared.body.bytes.clone(), permit: Some(shared) };
         }
-        (Arc::new(request), None)
     }
 }
 
-/// Removes an operation from [`SharedBodies`] when dropped.
-pub(crate) struct SharedBodyGuard<'a> {
-    bodies: &'a SharedBodies,
-    id: RecordId,
-}
-
-impl Drop for SharedBodyGuard<'_> {
+impl Drop for SharedBody {
     fn drop(&mut self) {
-        self.bodies.0.lock().remove(&self.id);
+        let mut bodies = self.bodies.0.lock();
+        // Another request may have replaced the entry since the last reference was dropped.
+        if bodies.get(&self.id).is_some_and(|entry| entry.strong_count() == 0) {
+            bodies.remove(&self.id);
+        }
     }
 }

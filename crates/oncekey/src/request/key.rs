@@ -16,52 +16,6 @@ use crate::response::SentKey;
 use crate::route::Route;
 use crate::route::table::Routes;
 
-pub(crate) enum KeyExtraction {
-    /// The key is optional and absent.
-    NoKey,
-    /// The request is invalid. Includes the key if the key itself is valid.
-    Rejected(Problem, Option<SentKey>),
-    /// The request has a valid key and scope.
-    Keyed(Identity),
-    /// The route takes its key from the body, so the request may or may not have one.
-    InBody(BodyKey),
-}
-
-pub(crate) fn extract_key(head: &request::Parts, route: &Route, namespace: &Namespace) -> KeyExtraction {
-    if has_body_key(route) {
-        return KeyExtraction::InBody(BodyKey { scope: extract_scope(head, route) });
-    }
-    match read_head_key(head, route) {
-        Ok(None) => KeyExtraction::NoKey,
-        Ok(Some((key, sent_key))) => match extract_scope(head, route) {
-            Ok(scope) => KeyExtraction::Keyed(Identity::new(namespace.clone(), scope, key)),
-            Err(problem) => KeyExtraction::Rejected(problem, Some(sent_key)),
-        },
-        Err(problem) => KeyExtraction::Rejected(problem, None),
-    }
-}
-
-/// A key extraction that is waiting for the request body.
-pub(crate) struct BodyKey {
-    /// The result of extracting the scope. An error is reported only if the body turns out to have
-    /// a key.
-    pub(crate) scope: Result<Scope, Problem>,
-}
-
-impl BodyKey {
-    /// Completes the extraction. Returns `None` if the key is optional and absent.
-    pub(crate) fn resolve(
-        &self,
-        head: &request::Parts,
-        body: &[u8],
-        route: &Route,
-        namespace: &Namespace,
-    ) -> Result<Option<Identity>, Problem> {
-        let Some((key, _)) = read_body_key(head, body, route)? else { return Ok(None) };
-        Ok(Some(Identity::new(namespace.clone(), self.scope.clone()?, key)))
-    }
-}
-
 pub(crate) fn has_body_key(route: &Route) -> bool {
     route.key_from.iter().any(KeySource::is_in_body)
 }
@@ -177,18 +131,16 @@ impl Routes {
     pub fn inspect(&self, head: &request::Parts, body: &[u8], namespace: &Namespace) -> Inspection<'_> {
         let Some(index) = find_route(self, head) else { return Inspection::Unprotected };
         let route = self.get(index);
-        match extract_key(head, route, namespace) {
-            KeyExtraction::NoKey => Inspection::NoKey(route),
-            KeyExtraction::Rejected(problem, Some(SentKey::Header(_, value))) => {
-                Inspection::Rejected(route, problem, Some(value))
-            }
-            KeyExtraction::Rejected(problem, _) => Inspection::Rejected(route, problem, None),
-            KeyExtraction::InBody(key) => match key.resolve(head, body, route, namespace) {
-                Ok(Some(identity)) => Inspection::Keyed(route, identity),
-                Ok(None) => Inspection::NoKey(route),
-                Err(problem) => Inspection::Rejected(route, problem, None),
-            },
-            KeyExtraction::Keyed(identity) => Inspection::Keyed(route, identity),
+        let key = if has_body_key(route) { read_body_key(head, body, route) } else { read_head_key(head, route) };
+        let (key, sent) = match key {
+            Ok(Some(key)) => key,
+            Ok(None) => return Inspection::NoKey(route),
+            Err(problem) => return Inspection::Rejected(route, problem, None),
+        };
+        match (extract_scope(head, route), sent) {
+            (Ok(scope), _) => Inspection::Keyed(route, Identity::new(namespace.clone(), scope, key)),
+            (Err(problem), SentKey::Header(_, value)) => Inspection::Rejected(route, problem, Some(value)),
+            (Err(problem), SentKey::Sources(_)) => Inspection::Rejected(route, problem, None),
         }
     }
 }

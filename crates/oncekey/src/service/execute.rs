@@ -7,153 +7,204 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::engine::{Attempt, ExecutionResult, FailOpenResult, NotExecuted, Stopwatch};
 use bytes::Bytes;
 use futures_util::FutureExt;
-use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
-use http::uri::PathAndQuery;
-use http::{HeaderMap, HeaderName, Response, StatusCode, response};
+use futures_util::future::BoxFuture;
+use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
+use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, Uri, response};
 use http_body::{Body, Frame};
-use http_body_util::{BodyExt, StreamBody};
-use oncekey_core::policy::{Policy, RecordingPolicy, ResponseClass, Timing};
-use oncekey_core::response::{RecordedBody, RecordedResponse, strip_hop_by_hop, strip_reserved};
-use oncekey_core::{Cause, Identity, RecordId, TraceContext};
+use http_body_util::BodyExt;
+use oncekey_core::policy::{RecordingPolicy, ResponseClass};
+use oncekey_core::response::{RecordedBody, RecordedResponse, retain, strip_hop_by_hop, strip_reserved};
+use oncekey_core::{Cause, Fingerprint, Identity, Recipe, TraceContext, claim_header};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout, timeout_at};
 use tower::ServiceExt;
 
 use crate::body::budget::{MemoryPermit, MemoryPool, SMALL_BODY_LIMIT};
 use crate::body::buffer::BodyBuffer;
-use crate::body::stream::{BufferedPrefix, CaptureLimits, stream, stream_and_capture};
-use crate::body::{BodyError, InnerBody, ResponseBody, trailers};
-use crate::request::KeyedRequest;
+use crate::body::stream::{BufferedPrefix, CaptureLimits, failed_body, stream, stream_and_capture};
+use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody, trailers};
+use crate::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
+use crate::request::BufferedRequest;
 use crate::request::uri::original_uri;
-use crate::response::{grpc, original_response};
-use crate::route::Route;
-use crate::service::{InnerService, LayerState};
+use crate::response::{OPERATION_ID, grpc, header_value, original_response};
+use crate::service::{InnerService, MatchedRoute};
+
+const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
+
+/// How many headers a keyed request usually gains on its way to the upstream.
+const ADDED_HEADERS: usize = 9;
 
 /// How long before the execution deadline to stop buffering. See `buffer_deadline`.
 const DEADLINE_MARGIN: Duration = Duration::from_secs(1);
 
 /// Runs one keyed request on the inner service.
-pub(crate) struct Executor<S> {
-    /// The mutex only makes the service `Sync` and is held just to clone it.
-    pub(crate) service: Mutex<S>,
-    pub(crate) shared: Arc<LayerState>,
-    pub(crate) route_index: usize,
-    pub(crate) identity: Identity,
-    pub(crate) request: Arc<KeyedRequest>,
-    /// Measures the execution time.
-    pub(crate) timer: Arc<Stopwatch>,
+pub(super) struct Executor<S> {
+    /// The mutex only makes the service `Sync`, and is never locked.
+    pub(super) service: Mutex<S>,
+    pub(super) route: MatchedRoute,
+    pub(super) identity: Identity,
+    pub(super) request: BufferedRequest,
 }
 
-/// How buffering a response body ended.
-enum Buffered {
-    /// The whole body arrived.
-    Complete { bytes: Bytes, trailers: HeaderMap, permit: Option<MemoryPermit> },
-    /// The body is too large or too slow, so the rest must be streamed.
-    Partial(BufferedPrefix),
-    /// The body failed after this prefix.
-    Truncated(BufferedPrefix, BodyError),
+impl<S: InnerService> Handler for Executor<S> {
+    fn fingerprint(&self, recipe: &Recipe) -> Fingerprint {
+        self.request.fingerprint(&self.route, recipe).expect("the body was already decoded within the same limit")
+    }
+
+    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
+        Box::pin(async move {
+            let deadline = Instant::now() + self.route.policy.timing.upstream_timeout;
+            // The handler may keep the request's bytes, so they stay charged until it has responded.
+            let _permit = self.request.body.permit.clone();
+            let (response, body) = self.send(Some(attempt)).await?;
+            if response.should_stream(&body) {
+                return Ok(response.into_captured_stream(body, deadline));
+            }
+            response.buffer(Box::pin(body), deadline).await
+        })
+    }
+
+    fn forward(self: Box<Self>) -> BoxFuture<'static, Result<Response<ResponseBody>, Failure>> {
+        Box::pin(async move {
+            let _permit = self.request.body.permit.clone();
+            let (response, body) = self.send(None).await?;
+            let body = trailers::filter_body(body, response.route.key_header.clone());
+            Ok(original_response(response.head, ResponseBody::streaming(body)))
+        })
+    }
 }
 
 impl<S: InnerService> Executor<S> {
-    fn route(&self) -> &Route {
-        self.shared.routes.get(self.route_index)
+    /// Sends the request, under the claim of `attempt` if there is one, and returns the response's head and body.
+    async fn send(self: Box<Self>, attempt: Option<Attempt>) -> Result<(ResponseHead, S::Body), Failure> {
+        let Self { service, route, identity, request: BufferedRequest { mut head, body, .. } } = *self;
+        let mut service = service.into_inner();
+        wait_ready(&mut service, route.policy.timing.response_timeout).await.map_err(Failure::NotSent)?;
+        // The claim may have expired during the wait for readiness, and another node may now be executing
+        // the operation. Check it as late as possible to avoid a second execution (protocol rule E10).
+        if let Some(attempt) = &attempt {
+            attempt.begin().await.map_err(Failure::NotSent)?;
+        }
+
+        // Overwrite or remove the client's values of oncekey's headers (protocol rule E11).
+        let headers = &mut head.headers;
+        // This fails only if the map is close to its maximum size.
+        let _ = headers.try_reserve(ADDED_HEADERS);
+        if let Some(attempt) = attempt {
+            headers.insert(OPERATION_ID, attempt.id.into());
+            headers.insert(ATTEMPT, HeaderValue::from(attempt.number));
+            // A compressed response could be replayed to a retry that cannot decompress it.
+            if !route.policy.recording.preserve_accept_encoding {
+                headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
+            }
+            headers.remove(grpc::TIMEOUT);
+            headers.extend(attempt.claim_header().map(|claim| (claim_header::NAME, claim)));
+            head.extensions.insert(attempt);
+        } else {
+            retain(headers, |name| !name.as_str().starts_with("oncekey-"));
+        }
+        for name in &route.forward_key_as {
+            head.headers.insert(name, header_value(identity.forwarded_key()));
+        }
+
+        let target = original_uri(&head).clone();
+        let response = service.call(Request::from_parts(*head, RequestBody::budgeted(body.bytes, body.permit)));
+        let (mut head, body) = response.await.map_err(|error| failure(&*error.into()))?.into_parts();
+        strip_hop_by_hop(&mut head.headers);
+        let declared = route.policy.recording.declared_class(&head.headers).unwrap_or_else(|error| {
+            tracing::warn!(operation = %identity.id(), %error, "ignoring invalid Oncekey-Outcome header");
+            None
+        });
+        strip_reserved(&mut head.headers, &route.key_header);
+        let trace = head.extensions.remove();
+        Ok((ResponseHead { head, declared, trace, route, identity, target }, body))
+    }
+}
+
+/// Waits for the service to be ready. It has not been called yet, so a failure proves that nothing executed.
+async fn wait_ready(service: &mut impl InnerService, time_limit: Duration) -> Result<(), NotExecuted> {
+    match timeout(time_limit, service.ready()).await {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(error)) => {
+            let error = error.into();
+            let proof = NotExecuted::find(&*error).cloned();
+            Err(proof.unwrap_or_else(|| NotExecuted::because(format!("the inner service is not ready: {error}"))))
+        }
+        Err(_) => Err(NotExecuted::because("timed out waiting for the inner service to be ready")),
+    }
+}
+
+/// A service error leaves the outcome unknown, unless it proves that nothing executed.
+fn failure(error: &(dyn std::error::Error + Send + Sync + 'static)) -> Failure {
+    match NotExecuted::find(error) {
+        Some(proof) => Failure::NotSent(proof.clone()),
+        None => Failure::Lost(Cause::ConnectionLost, error_chain(error)),
+    }
+}
+
+/// Formats an error and its sources on one line.
+fn error_chain(error: &(dyn std::error::Error + 'static)) -> String {
+    let causes = std::iter::successors(error.source(), |cause| cause.source());
+    causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
+}
+
+/// The start of a response, and the request that it answers.
+struct ResponseHead {
+    /// Excludes hop-by-hop headers and oncekey's own headers.
+    head: response::Parts,
+    /// The outcome that the upstream declared in `Oncekey-Outcome`.
+    declared: Option<ResponseClass>,
+    /// The trace context of the execution, if the inner service provided one.
+    trace: Option<TraceContext>,
+    route: MatchedRoute,
+    identity: Identity,
+    /// The URI that the client sent.
+    target: Uri,
+}
+
+/// # Reading the body
+impl ResponseHead {
+    fn recording(&self) -> &RecordingPolicy {
+        &self.route.policy.recording
     }
 
     /// Returns the response memory pool, which charges the request's scope.
     fn memory_pool(&self) -> MemoryPool {
-        self.shared.budget.responses.for_scope(self.identity.scope())
+        self.route.layer.budget.responses.for_scope(self.identity.scope())
     }
 
-    pub(crate) async fn execute(self: Arc<Self>, attempt: Attempt) -> ExecutionResult<Response<ResponseBody>> {
-        let _timer = self.timer.start();
-        let timing = &self.route().policy.timing;
-        let deadline = Instant::now() + timing.upstream_timeout;
-        let mut service = self.service.lock().clone();
-        if let Err(proof) = wait_ready(&mut service, timing).await {
-            return ExecutionResult::NotExecuted(proof);
-        }
-        // The claim may have expired during the wait for readiness, and another node may now be
-        // executing the operation. Check it as late as possible to avoid a second execution (protocol
-        // rule E10).
-        if let Err(proof) = attempt.begin().await {
-            return ExecutionResult::NotExecuted(proof);
-        }
-        let response_future = service.call(self.request.build(attempt));
-        // The block drops its variables before the next `await`, which keeps this future small.
-        let (response_head, mut body) = {
-            let response = match response_future.await {
-                Ok(response) => response,
-                Err(error) => return classify_error(&*error.into()),
-            };
-            let (head, body) = response.into_parts();
-            let response_head = ResponseHead::new(head, self.response_context());
-            if response_head.should_stream(&body) {
-                return response_head.into_captured_stream(body, self.memory_pool(), deadline);
-            }
-            (response_head, Box::pin(body))
-        };
-        match self.buffer_body(&response_head, &mut body, deadline).await {
-            Buffered::Complete { bytes, trailers, permit } => response_head.into_buffered(bytes, trailers, permit),
-            Buffered::Partial(prefix) => response_head.into_streaming(prefix, body, deadline),
-            Buffered::Truncated(prefix, error) => response_head.into_truncated(prefix, error, deadline),
-        }
+    fn declared_len(&self) -> Option<u64> {
+        self.head.headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
     }
 
-    fn response_context(&self) -> ResponseContext {
-        ResponseContext {
-            id: self.identity.id(),
-            target: original_uri(&self.request.head).path_and_query().cloned(),
-            policy: Arc::clone(&self.route().policy),
-            key_header: self.route().key_header.clone(),
-        }
+    /// Returns whether to stream the response instead of buffering it (protocol rule R7). An empty one is
+    /// never streamed, because the client would have all of it before it was recorded.
+    fn should_stream(&self, body: &impl Body) -> bool {
+        let is_empty = body.is_end_stream()
+            || self.declared_len() == Some(0)
+            || matches!(self.head.status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED);
+        let media_type = self.head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let is_event_stream =
+            media_type.split(';').next().is_some_and(|name| name.trim().eq_ignore_ascii_case("text/event-stream"));
+        let is_large = body.size_hint().lower() > self.recording().max_response_size;
+        !is_empty && (self.recording().stream || is_large || is_event_stream)
     }
 
-    /// Fails open: sends the request once without a claim and streams the response (protocol rule D1).
-    pub(crate) async fn execute_fail_open(self: Arc<Self>) -> FailOpenResult<Response<ResponseBody>> {
-        let _timer = self.timer.start();
-        let Route { key_header, policy, .. } = self.route();
-        let mut service = self.service.lock().clone();
-        if let Err(proof) = wait_ready(&mut service, &policy.timing).await {
-            return FailOpenResult::NotExecuted(proof);
-        }
-        let response = match service.call(self.request.build_fail_open()).await {
-            Ok(response) => response,
-            Err(error) => {
-                let error = error.into();
-                return match NotExecuted::find(&*error) {
-                    Some(proof) => FailOpenResult::NotExecuted(proof.clone()),
-                    None => FailOpenResult::Ambiguous(error_chain(&*error)),
-                };
-            }
-        };
-        let (mut head, body) = response.into_parts();
-        strip_hop_by_hop(&mut head.headers);
-        strip_reserved(&mut head.headers, key_header);
-        let body = trailers::filter_body(body, key_header.clone());
-        FailOpenResult::Responded(original_response(head, ResponseBody::streaming(body)))
-    }
-
-    /// Buffers a response body until it ends, fails, or exceeds `max_response_size` or the memory budget.
-    async fn buffer_body(
-        &self,
-        response_head: &ResponseHead,
-        body: &mut (impl InnerBody + Unpin),
-        deadline: Instant,
-    ) -> Buffered {
-        let max = response_head.context.policy.recording.max_response_size;
+    /// Buffers the body. If it exceeds `max_response_size` or the memory budget, the rest is streamed.
+    async fn buffer(self, mut body: impl InnerBody + Unpin, deadline: Instant) -> Result<Execution, Failure> {
+        let max = self.recording().max_response_size;
         let exact = body.size_hint().exact();
         let mut permit = None;
         if let Some(exact) = exact
             && !self.ensure_permit(&mut permit, exact, exact, deadline).await
         {
-            return Buffered::Partial(BufferedPrefix::default());
+            return Ok(self.into_stream(BufferedPrefix::default(), body, deadline));
         }
         let mut buffer = BodyBuffer::new(exact, max);
         let mut trailer_map = HeaderMap::new();
-        let wait_deadline = response_head.buffer_deadline(deadline);
+        let wait_deadline = self.buffer_deadline(deadline);
         let into_prefix =
             |buffer: BodyBuffer, permit| BufferedPrefix { frames: vec![Frame::data(buffer.into_bytes())], permit };
         loop {
@@ -165,13 +216,12 @@ impl<S: InnerService> Executor<S> {
             let frame = match next {
                 Ok(Some(Ok(frame))) => frame,
                 Ok(None) => break,
-                Ok(Some(Err(error))) => return Buffered::Truncated(into_prefix(buffer, permit), error),
-                // `buffer_deadline` has passed. The head already determines the outcome, so record it
-                // now and stream the rest of the body.
-                Err(_) => return Buffered::Partial(into_prefix(buffer, permit)),
+                Ok(Some(Err(error))) => return self.into_truncated(into_prefix(buffer, permit), error, deadline),
+                // The head already determines the outcome, so record it now and stream the rest of the body.
+                Err(_) => return Ok(self.into_stream(into_prefix(buffer, permit), body, deadline)),
             };
             let frame = match frame.into_trailers() {
-                Ok(trailers) => Frame::trailers(trailers::filter(&trailers, &response_head.context.key_header)),
+                Ok(trailers) => Frame::trailers(trailers::filter(&trailers, &self.route.key_header)),
                 Err(frame) => frame,
             };
             let frame_len =
@@ -180,7 +230,7 @@ impl<S: InnerService> Executor<S> {
             if len > max || !self.ensure_permit(&mut permit, len, max, deadline).await {
                 let mut prefix = into_prefix(buffer, permit);
                 prefix.frames.push(frame);
-                return Buffered::Partial(prefix);
+                return Ok(self.into_stream(prefix, body, deadline));
             }
             match frame.into_data() {
                 Ok(data) => buffer.push(&data),
@@ -188,8 +238,8 @@ impl<S: InnerService> Executor<S> {
             }
         }
         let bytes = buffer.into_bytes();
-        let permit = permit.map(|permit| self.shared.budget.responses.register(&bytes, permit));
-        Buffered::Complete { bytes, trailers: trailer_map, permit }
+        let permit = permit.map(|permit| self.route.layer.budget.responses.register(&bytes, permit));
+        Ok(self.into_buffered(bytes, trailer_map, permit))
     }
 
     /// Returns whether `len` bytes may be buffered. If `len` exceeds `SMALL_BODY_LIMIT` and there is no
@@ -207,118 +257,12 @@ impl<S: InnerService> Executor<S> {
         if permit.is_some() || len <= SMALL_BODY_LIMIT {
             return true;
         }
-        let now = Instant::now();
-        let wait_deadline = now + deadline.saturating_duration_since(now) / 2;
+        let time_limit = deadline.saturating_duration_since(Instant::now()) / 2;
         let pool = self.memory_pool();
         // Box this rarely needed future so that it does not enlarge the future of every execution.
-        let Ok(acquired) = Box::pin(timeout_at(wait_deadline, pool.acquire(permit_bytes))).await else { return false };
+        let Ok(acquired) = Box::pin(timeout(time_limit, pool.acquire(permit_bytes))).await else { return false };
         *permit = acquired;
         true
-    }
-}
-
-/// Waits up to `response_timeout` for the service to be ready. The service has not been called yet,
-/// so a failure proves that nothing executed.
-async fn wait_ready(service: &mut impl InnerService, timing: &Timing) -> Result<(), NotExecuted> {
-    match timeout(timing.response_timeout, service.ready()).await {
-        Ok(Ok(_)) => Ok(()),
-        Ok(Err(error)) => {
-            let error = error.into();
-            let proof = NotExecuted::find(&*error).cloned();
-            Err(proof.unwrap_or_else(|| NotExecuted::because(format!("the inner service is not ready: {error}"))))
-        }
-        Err(_) => Err(NotExecuted::because("timed out waiting for the inner service to be ready")),
-    }
-}
-
-struct ResponseHead {
-    /// Excludes hop-by-hop headers and oncekey's own headers.
-    head: response::Parts,
-    /// The outcome that the upstream declared in `Oncekey-Outcome`.
-    declared: Option<ResponseClass>,
-    /// The trace context of the execution, if the inner service provided one.
-    trace: Option<TraceContext>,
-    context: ResponseContext,
-}
-
-/// Returns whether to stream the response instead of buffering it (protocol rule R7).
-pub(crate) fn should_stream(recording: &RecordingPolicy, headers: &HeaderMap, body: &impl Body) -> bool {
-    let media_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let is_event_stream =
-        media_type.split(';').next().is_some_and(|name| name.trim().eq_ignore_ascii_case("text/event-stream"));
-    recording.stream || body.size_hint().lower() > recording.max_response_size || is_event_stream
-}
-
-/// Returns whether a response head shows that the request had no effect, even if the body is truncated
-/// (protocol rule E15).
-pub(crate) fn is_rejection(status: StatusCode, class: ResponseClass) -> bool {
-    !status.is_success() && matches!(class, ResponseClass::Failed | ResponseClass::Released)
-}
-
-struct ResponseContext {
-    id: RecordId,
-    /// The path and query that the client sent.
-    target: Option<PathAndQuery>,
-    policy: Arc<Policy>,
-    key_header: HeaderName,
-}
-
-impl ResponseHead {
-    fn new(mut head: response::Parts, context: ResponseContext) -> Self {
-        strip_hop_by_hop(&mut head.headers);
-        let declared = context.policy.recording.declared_class(&head.headers).unwrap_or_else(|error| {
-            tracing::warn!(operation = %context.id, %error, "ignoring invalid Oncekey-Outcome header");
-            None
-        });
-        strip_reserved(&mut head.headers, &context.key_header);
-        let trace = head.extensions.remove();
-        Self { head, declared, trace, context }
-    }
-
-    fn declared_len(&self) -> Option<u64> {
-        self.head.headers.get(CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
-    }
-
-    /// Returns whether to stream this response. An empty one is never streamed, because the client
-    /// would have all of it before it was recorded.
-    fn should_stream(&self, body: &impl Body) -> bool {
-        let is_empty = body.is_end_stream()
-            || self.declared_len() == Some(0)
-            || matches!(self.head.status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED);
-        !is_empty && should_stream(&self.context.policy.recording, &self.head.headers, body)
-    }
-
-    /// Returns whether the upstream declared a definite outcome, which a body error cannot make unknown.
-    fn has_declared_outcome(&self) -> bool {
-        self.declared.is_some_and(|class| class != ResponseClass::Unknown)
-    }
-
-    fn is_rejection(&self) -> bool {
-        is_rejection(self.head.status, self.classify(None))
-    }
-
-    /// Returns the result of a response whose body failed after `prefix`.
-    fn into_truncated(
-        mut self,
-        prefix: BufferedPrefix,
-        error: BodyError,
-        deadline: Instant,
-    ) -> ExecutionResult<Response<ResponseBody>> {
-        if self.has_declared_outcome() {
-            // `Oncekey-Outcome` has already said what happened, so the outcome is not unknown. The client
-            // gets the bytes that arrived, followed by the error.
-            let rest = StreamBody::new(futures_util::stream::iter([Err::<Frame<Bytes>, _>(error)]));
-            self.into_streaming(prefix, rest, deadline)
-        } else if self.is_rejection() {
-            // Send an empty body instead. Most clients report a truncated body as a network error, so
-            // their caller would never see the status.
-            self.head.headers.remove(CONTENT_TYPE);
-            self.head.headers.remove(CONTENT_ENCODING);
-            self.into_buffered(Bytes::new(), HeaderMap::new(), None)
-        } else {
-            let reason = format!("the response was truncated: {}", error_chain(&*error));
-            ExecutionResult::Ambiguous(Cause::ConnectionLost, reason)
-        }
     }
 
     /// Returns when to stop waiting for a slow body, if the head alone determines the outcome.
@@ -332,121 +276,98 @@ impl ResponseHead {
         })
     }
 
-    fn classify(&self, trailers: Option<&HeaderMap>) -> ResponseClass {
-        let ResponseContext { policy, target, .. } = &self.context;
-        let recording = &policy.recording;
-        let path = target.as_ref().map_or("/", PathAndQuery::path);
-        let status = recording.effective_status(self.head.status, &self.head.headers, path);
-        self.declared.unwrap_or_else(|| {
-            let classify = |status, may_retry| recording.classify(status, may_retry);
-            grpc::classify(status, &self.head.headers, trailers, classify)
-        })
+    fn into_buffered(self, bytes: Bytes, trailers: HeaderMap, permit: Option<MemoryPermit>) -> Execution {
+        let classified = self.classified(Some((bytes.clone(), &trailers)));
+        let body = ResponseBody::budgeted(bytes, permit).with_trailers(trailers);
+        Execution { original: original_response(self.head, body), classified, stream: None }
     }
 
-    /// Returns whether the response is a success or declares its outcome. Only such a response can
-    /// replace the unknown outcome of an earlier attempt (protocol rule E14).
-    fn is_conclusive(&self, trailers: Option<&HeaderMap>) -> bool {
-        let by_success =
-            |status: StatusCode, _| if status.is_success() { ResponseClass::Completed } else { ResponseClass::Unknown };
-        self.has_declared_outcome()
-            || grpc::classify(self.head.status, &self.head.headers, trailers, by_success) == ResponseClass::Completed
-    }
-
-    fn to_recorded(&self, body: RecordedBody) -> RecordedResponse {
-        let recorded =
-            RecordedResponse::new(self.head.status, &self.head.headers, body, &self.context.policy.recording);
-        RecordedResponse { trace: self.trace, ..recorded }
-    }
-
-    fn into_buffered(
-        self,
-        bytes: Bytes,
-        trailers: HeaderMap,
-        permit: Option<MemoryPermit>,
-    ) -> ExecutionResult<Response<ResponseBody>> {
-        let class = self.classify(Some(&trailers));
-        let conclusive = self.is_conclusive(Some(&trailers));
-        let response = self
-            .to_recorded(RecordedBody::Stored(bytes.clone()))
-            .with_trailers(&trailers, &self.context.policy.recording);
-        let body = ResponseBody::budgeted(bytes, permit);
-        ExecutionResult::Responded {
-            original: original_response(self.head, body.with_trailers(trailers)),
-            response,
-            class,
-            conclusive,
+    /// Returns the result of a response whose body failed after `prefix`.
+    fn into_truncated(
+        mut self,
+        prefix: BufferedPrefix,
+        error: BodyError,
+        deadline: Instant,
+    ) -> Result<Execution, Failure> {
+        if self.has_declared_outcome() {
+            // `Oncekey-Outcome` has already said what happened, so the outcome is not unknown. The client
+            // gets the bytes that arrived, followed by the error.
+            Ok(self.into_stream(prefix, failed_body(error), deadline))
+        } else if self.is_rejection() {
+            // Send an empty body instead. Most clients report a truncated body as a network error, so
+            // their caller would never see the status.
+            self.head.headers.remove(CONTENT_TYPE);
+            self.head.headers.remove(CONTENT_ENCODING);
+            Ok(self.into_buffered(Bytes::new(), HeaderMap::new(), None))
+        } else {
+            let reason = format!("the response was truncated: {}", error_chain(&*error));
+            Err(Failure::Lost(Cause::ConnectionLost, reason))
         }
     }
 
     /// Streams the response, and records its body if it ends within `max_response_size`.
-    fn into_captured_stream(
-        self,
-        body: impl InnerBody,
-        pool: MemoryPool,
-        deadline: Instant,
-    ) -> ExecutionResult<Response<ResponseBody>> {
-        let max = self.context.policy.recording.max_response_size;
+    fn into_captured_stream(self, body: impl InnerBody, deadline: Instant) -> Execution {
+        let max = self.recording().max_response_size;
         if body.size_hint().lower() > max {
-            return self.into_streaming(BufferedPrefix::default(), body, deadline);
+            return self.into_stream(BufferedPrefix::default(), body, deadline);
         }
-        let class = self.classify(None);
-        let conclusive = self.is_conclusive(None);
-        let response = self.to_recorded(RecordedBody::NotStored);
+        let classified = self.classified(None);
         let head = self.head.clone();
-        let limits = CaptureLimits { max, declared: self.declared_len(), pool };
-        let body = trailers::filter_body(body, self.context.key_header.clone());
+        let limits = CaptureLimits { max, declared: self.declared_len(), pool: self.memory_pool() };
+        let body = trailers::filter_body(body, self.route.key_header.clone());
         let to_record = move |bytes, trailers: &HeaderMap| {
-            // The record's state follows `class`, which was chosen before the trailers arrived. gRPC
+            // The record's state follows the class, which was chosen before the trailers arrived. gRPC
             // trailers can contradict it, for example by asking for a retry of a completed operation.
             // Replaying them would make the client retry forever, so store neither body nor trailers.
-            if self.classify(Some(trailers)) != class {
-                return self.to_recorded(RecordedBody::NotStored);
-            }
-            self.to_recorded(RecordedBody::Stored(bytes)).with_trailers(trailers, &self.context.policy.recording)
+            let is_consistent = self.class(Some(trailers)) == self.class(None);
+            self.classified(is_consistent.then_some((bytes, trailers))).response
         };
-        let (body, capture, continuation) = stream_and_capture(body, limits, deadline, to_record);
-        ExecutionResult::Streaming {
-            original: original_response(head, body),
-            response,
-            class,
-            conclusive,
-            continuation: Box::pin(continuation),
-            capture: Some(capture),
-        }
+        let (body, stream) = stream_and_capture(body, limits, deadline, to_record);
+        Execution { original: original_response(head, body), classified, stream: Some(stream) }
     }
 
     /// Streams the response and records it without its body.
-    fn into_streaming(
-        self,
-        prefix: BufferedPrefix,
-        body: impl InnerBody,
-        deadline: Instant,
-    ) -> ExecutionResult<Response<ResponseBody>> {
-        let class = self.classify(None);
-        let conclusive = self.is_conclusive(None);
-        let response = self.to_recorded(RecordedBody::NotStored);
-        let (body, continuation) = stream(prefix, trailers::filter_body(body, self.context.key_header), deadline);
-        ExecutionResult::Streaming {
-            original: original_response(self.head, body),
-            response,
-            class,
-            conclusive,
-            continuation: Box::pin(continuation),
-            capture: None,
+    fn into_stream(self, prefix: BufferedPrefix, body: impl InnerBody, deadline: Instant) -> Execution {
+        let classified = self.classified(None);
+        let (body, stream) = stream(prefix, trailers::filter_body(body, self.route.key_header.clone()), deadline);
+        Execution { original: original_response(self.head, body), classified, stream: Some(stream) }
+    }
+}
+
+/// # Classifying
+impl ResponseHead {
+    /// Builds the response to record. `content` is the body and its trailers, if they are stored.
+    fn classified(&self, content: Option<(Bytes, &HeaderMap)>) -> Classified {
+        let (status, headers) = (self.head.status, &self.head.headers);
+        let (body, trailers) = content.unzip();
+        let body = body.map_or(RecordedBody::NotStored, RecordedBody::Stored);
+        let mut response =
+            RecordedResponse { trace: self.trace, ..RecordedResponse::new(status, headers, body, self.recording()) };
+        if let Some(trailers) = trailers {
+            response = response.with_trailers(trailers, self.recording());
         }
+        let by_success =
+            |status: StatusCode, _| if status.is_success() { ResponseClass::Completed } else { ResponseClass::Unknown };
+        let is_success = grpc::classify(status, headers, trailers, by_success) == ResponseClass::Completed;
+        let conclusive = is_success || self.has_declared_outcome();
+        Classified { response: Arc::new(response), class: self.class(trailers), conclusive }
     }
-}
 
-/// A service error is ambiguous unless it proves that nothing executed.
-fn classify_error<A>(error: &(dyn std::error::Error + Send + Sync + 'static)) -> ExecutionResult<A> {
-    match NotExecuted::find(error) {
-        Some(proof) => ExecutionResult::NotExecuted(proof.clone()),
-        None => ExecutionResult::Ambiguous(Cause::ConnectionLost, error_chain(error)),
+    fn class(&self, trailers: Option<&HeaderMap>) -> ResponseClass {
+        let recording = self.recording();
+        let status = recording.effective_status(self.head.status, &self.head.headers, self.target.path());
+        let by_status = |status, may_retry| recording.classify(status, may_retry);
+        self.declared.unwrap_or_else(|| grpc::classify(status, &self.head.headers, trailers, by_status))
     }
-}
 
-/// Formats an error and its sources on one line.
-fn error_chain(error: &(dyn std::error::Error + 'static)) -> String {
-    let causes = std::iter::successors(error.source(), |cause| cause.source());
-    causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
+    /// Returns whether the upstream declared a definite outcome, which a body error cannot make unknown.
+    fn has_declared_outcome(&self) -> bool {
+        self.declared.is_some_and(|class| class != ResponseClass::Unknown)
+    }
+
+    /// Returns whether the head shows that the request had no effect, even if the body is truncated
+    /// (protocol rule E15).
+    fn is_rejection(&self) -> bool {
+        !self.head.status.is_success() && matches!(self.class(None), ResponseClass::Failed | ResponseClass::Released)
+    }
 }

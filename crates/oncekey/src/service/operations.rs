@@ -18,7 +18,7 @@ use serde::Serialize;
 use tokio::time::Instant;
 
 use crate::body::ResponseBody;
-use crate::request::auth::{AuthError, denied_response};
+use crate::request::auth::{Rejection, denied_response};
 use crate::request::queue::preference;
 use crate::request::uri::{original_uri, outer_uri};
 use crate::response::cors::Generated;
@@ -166,11 +166,11 @@ impl LayerState {
                 head.extensions.insert(verified);
                 return Ok(origin);
             }
-            Err(AuthError::Denied(denial)) if origin.is_some() || asks_to_sign_in(denial.status()) => {
+            Err(Rejection::Denied(denial)) if origin.is_some() || asks_to_sign_in(denial.status()) => {
                 denied_response(*denial, route)
             }
-            Err(AuthError::Unavailable) => problem(Code::AuthUnavailable),
-            Ok(_) | Err(AuthError::Denied(_)) => not_found(route),
+            Err(Rejection::Problem(rejection)) => problem(rejection.code),
+            Ok(_) | Err(Rejection::Denied(_)) => not_found(route),
         };
         Err(Box::new(rejection))
     }
@@ -248,7 +248,7 @@ impl LayerState {
             (EffectiveState::Failed, None) if snapshot.record.transactional => Problem::new(Code::NotCommitted),
             (EffectiveState::Failed, None) => Problem::new(Code::UpstreamUnreachable),
             (_, None) => Problem::new(Code::RecordUnreadable),
-            (_, Some(recorded)) => match replay_response(recorded, &self.budget.responses, scope, None, id) {
+            (_, Some(recorded)) => match replay_response(recorded, &self.budget.responses, scope, id) {
                 Ok(mut response) => {
                     // A response that an operator supplied may contain the route's key header,
                     // because the admin API does not know that header's name.

@@ -7,252 +7,163 @@
 mod history;
 
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
 use http::{Request, Response, request};
 use http_body::{Body, Frame, SizeHint};
 use oncekey_core::fingerprint::decode_buffer_size;
 use oncekey_core::problem::{Code, Problem};
-use oncekey_core::{Fingerprint, Identity, RecordId};
-use tower::Service;
+use oncekey_core::{Identity, Key, Scope};
+use tokio::time::timeout;
 
 pub(crate) use self::history::History;
 use crate::body::budget::{MemoryPermit, SMALL_BODY_LIMIT};
 use crate::body::buffer::{BodyBuffer, BufferedBody};
-use crate::body::{InnerBody, RequestBody, ResponseBody};
-use crate::request::auth::AuthError;
-use crate::request::key::{BodyKey, KeyExtraction, extract_key, has_body_key, read_head_key};
+use crate::body::{InnerBody, ResponseBody};
+use crate::request::BufferedRequest;
+use crate::request::auth::Rejection;
+use crate::request::key::{extract_scope, has_body_key, read_body_key, read_head_key};
 use crate::request::uri::original_uri;
-use crate::request::{KeyedRequest, compute_fingerprint};
 use crate::response::grpc;
-use crate::route::Route;
-use crate::service::{LayerState, pass_through};
+use crate::service::{InnerService, MatchedRoute, pass_through};
 use crate::telemetry::metrics::ShadowOutcome;
 
 /// The longest that forward authentication may delay a request. A slower check counts as missed.
 const AUTH_TIMEOUT: Duration = Duration::from_millis(250);
 
-#[derive(Clone)]
-pub(crate) struct ShadowContext {
-    pub(crate) shared: Arc<LayerState>,
-    pub(crate) route_index: usize,
-}
-
-impl ShadowContext {
-    fn route(&self) -> &Route {
-        self.shared.routes.get(self.route_index)
-    }
-
-    fn count(&self, outcome: ShadowOutcome) {
-        self.shared.metrics[self.route_index].record_shadow(outcome);
-    }
-
-    fn reject(&self, code: Code) {
-        tracing::info!(route = self.route().name(), problem = code.as_str(), "shadow mode: would reject a request");
-        self.count(ShadowOutcome::Rejected);
-    }
-
-    fn skip(&self, skipped: &Skipped) {
-        match skipped {
-            Skipped::NoKey => self.count(ShadowOutcome::NoKey),
-            Skipped::Rejected(code) => self.reject(*code),
-            Skipped::Missed => self.count(ShadowOutcome::Missed),
-        }
-    }
-
-    fn reserve(&self, bytes: u64) -> Result<Option<MemoryPermit>, Skipped> {
-        self.shared.budget.shadow.try_acquire(bytes).map_err(|_| Skipped::Missed)
-    }
-
-    /// Remembers a keyed request, and logs it if its key was seen before.
-    fn observe(&self, id: RecordId, fingerprint: Fingerprint) {
-        let route = self.route();
-        let outcome = self.shared.shadow_history.observe(id, fingerprint, route.policy.timing.ttl);
-        if outcome != ShadowOutcome::First {
-            tracing::info!(operation = %id, route = route.name(), outcome = outcome.label(), "shadow mode: repeated key");
-        }
-        self.count(outcome);
-    }
-}
-
-/// Identifies a request and forwards it, whatever the result of authentication.
-pub(crate) fn handle<S, R: InnerBody>(
-    inner: S,
-    mut head: request::Parts,
-    body: impl InnerBody,
-    context: ShadowContext,
-) -> BoxFuture<'static, Result<Response<ResponseBody>, S::Error>>
-where
-    S: Service<Request<RequestBody>, Response = Response<R>> + Send + 'static,
-    S::Future: Send,
-{
-    let route = context.route();
-    let may_have_key = || has_body_key(route) || matches!(read_head_key(&head, route), Ok(Some(_)));
-    let Some(auth) = context.shared.auth.as_ref().filter(|_| may_have_key()).cloned() else {
-        let extraction = extract_key(&head, route, &context.shared.namespace);
-        return forward(inner, Request::from_parts(head, body), extraction, context);
-    };
-    Box::pin(async move {
-        let route = context.route();
-        let extraction = match tokio::time::timeout(AUTH_TIMEOUT, auth.authorize(&mut head, route)).await {
-            Ok(Ok(())) => extract_key(&head, route, &context.shared.namespace),
-            Ok(Err(error)) => {
-                let problem = Problem::new(match error {
-                    AuthError::Denied(_) => Code::ScopeInvalid,
-                    AuthError::Unavailable => Code::AuthUnavailable,
-                });
-                // Only keyed requests must authenticate. If the key would be in the body, keep the
-                // problem until the body shows whether there is one.
-                if has_body_key(route) {
-                    KeyExtraction::InBody(BodyKey { scope: Err(problem) })
-                } else {
-                    KeyExtraction::Rejected(problem, None)
-                }
-            }
-            Err(_) => {
-                context.count(ShadowOutcome::Missed);
-                return pass_through(inner, Request::from_parts(head, body)).await;
-            }
-        };
-        forward(inner, Request::from_parts(head, body), extraction, context).await
-    })
-}
-
-/// Forwards a request, and observes it if it is keyed.
-fn forward<S, B: InnerBody, R: InnerBody>(
-    inner: S,
-    request: Request<B>,
-    extraction: KeyExtraction,
-    context: ShadowContext,
-) -> BoxFuture<'static, Result<Response<ResponseBody>, S::Error>>
-where
-    S: Service<Request<RequestBody>, Response = Response<R>> + 'static,
-    S::Future: Send,
-{
-    let key = match extraction {
-        KeyExtraction::Keyed(identity) => ObservedKey::Known(identity),
-        KeyExtraction::InBody(key) => ObservedKey::InBody(key),
-        KeyExtraction::NoKey => {
-            context.count(ShadowOutcome::NoKey);
-            return pass_through(inner, request);
-        }
-        KeyExtraction::Rejected(problem, _) => {
-            context.reject(problem.code);
-            return pass_through(inner, request);
-        }
-    };
-    let (head, body) = request.into_parts();
-    let copy = RequestCopy::new(context, key, &head, &body.size_hint());
-    let mut body = TeeBody { inner: Box::pin(body), copy: Some(copy) };
-    if body.is_end_stream() {
-        body.on_end();
-    }
-    pass_through(inner, Request::from_parts(head, body))
-}
-
-enum ObservedKey {
-    Known(Identity),
-    InBody(BodyKey),
-}
-
-/// Why a keyed request was not compared with earlier ones.
+/// Why a request was not compared with earlier ones.
+#[derive(Clone, Copy)]
 enum Skipped {
     NoKey,
     Rejected(Code),
     Missed,
 }
 
-/// The part of a keyed request that has arrived so far.
+impl From<Problem> for Skipped {
+    fn from(problem: Problem) -> Self {
+        Self::Rejected(problem.code)
+    }
+}
+
+fn count(route: &MatchedRoute, result: Result<ShadowOutcome, Skipped>) {
+    route.metrics().record_shadow(result.unwrap_or_else(|skipped| match skipped {
+        Skipped::NoKey => ShadowOutcome::NoKey,
+        Skipped::Missed => ShadowOutcome::Missed,
+        Skipped::Rejected(code) => {
+            tracing::info!(route = route.name(), problem = code.as_str(), "shadow mode: would reject a request");
+            ShadowOutcome::Rejected
+        }
+    }));
+}
+
+/// Forwards a request, whatever the result of authentication, and observes it if it is keyed.
+pub(crate) async fn handle<S: InnerService>(
+    route: MatchedRoute,
+    inner: S,
+    mut head: request::Parts,
+    body: impl InnerBody,
+) -> Result<Response<ResponseBody>, S::Error> {
+    let copy = RequestCopy::start(&route, &mut head, body.size_hint()).await;
+    let copy = copy.inspect_err(|skipped| count(&route, Err(*skipped))).ok();
+    let mut body = TeeBody { inner: Box::pin(body), copy };
+    if body.is_end_stream() {
+        body.on_end();
+    }
+    pass_through(inner, Request::from_parts(head, body)).await
+}
+
+/// The part of a request that has arrived so far.
 struct RequestCopy {
-    context: ShadowContext,
-    key: ObservedKey,
-    head: request::Parts,
+    route: MatchedRoute,
+    /// `None` if the key is in the body.
+    key: Option<Key>,
+    /// Only keyed requests need a scope, so an error counts only if the body turns out to have a key.
+    scope: Result<Scope, Skipped>,
+    head: Box<request::Parts>,
     buffer: BodyBuffer,
     permit: Option<MemoryPermit>,
-    /// The length that the sender declared.
-    exact: Option<u64>,
-    /// The lower bound of the body's size hint. A body that ends below it was truncated.
-    min: u64,
+    size: SizeHint,
 }
 
 impl RequestCopy {
-    fn new(context: ShadowContext, key: ObservedKey, request: &request::Parts, size: &SizeHint) -> Self {
-        let (mut head, ()) = Request::new(()).into_parts();
+    /// Reads what the head says about the operation.
+    async fn start(route: &MatchedRoute, request: &mut request::Parts, size: SizeHint) -> Result<Self, Skipped> {
+        let key =
+            if has_body_key(route) { None } else { Some(read_head_key(request, route)?.ok_or(Skipped::NoKey)?.0) };
+        let authorized = match &route.layer.auth {
+            Some(auth) => timeout(AUTH_TIMEOUT, auth.authorize(request, route)).await.map_err(|_| Skipped::Missed)?,
+            None => Ok(()),
+        };
+        let scope = match authorized {
+            Ok(()) => extract_scope(request, route).map_err(Skipped::from),
+            Err(Rejection::Denied(_)) => Err(Skipped::Rejected(Code::ScopeInvalid)),
+            Err(Rejection::Problem(problem)) => Err(problem.into()),
+        };
+        let scope = if key.is_some() { Ok(scope?) } else { scope };
+        let mut head = Box::new(Request::new(()).into_parts().0);
         head.method = request.method.clone();
         head.uri = original_uri(request).clone();
         head.headers = request.headers.clone();
-        let buffer = BodyBuffer::new(None, context.route().max_request_size);
-        Self { context, key, head, buffer, permit: None, exact: size.exact(), min: size.lower() }
+        let buffer = BodyBuffer::new(None, route.max_request_size);
+        Ok(Self { route: route.clone(), key, scope, head, buffer, permit: None, size })
     }
 
     fn is_complete(&self) -> bool {
-        self.exact == Some(self.buffer.len())
+        self.size.exact() == Some(self.buffer.len())
+    }
+
+    fn reserve(&self, bytes: u64) -> Result<Option<MemoryPermit>, Skipped> {
+        self.route.layer.budget.shadow.try_acquire(bytes).map_err(|_| Skipped::Missed)
     }
 
     fn push(&mut self, chunk: &[u8]) -> Result<(), Skipped> {
-        let max = self.context.route().max_request_size;
+        let max = self.route.max_request_size;
         let len = self.buffer.len() + chunk.len() as u64;
-        if len.max(self.min) > max {
+        if len.max(self.size.lower()) > max {
             return Err(Skipped::Rejected(Code::BodyTooLarge));
         }
         // Memory is reserved only once. A body of unknown length therefore reserves `max` when it
         // becomes large. If it stays small, `evaluate` reserves its actual size.
-        if self.permit.is_none() && (self.exact.is_some() || len > SMALL_BODY_LIMIT) {
-            self.permit = self.context.reserve(self.exact.unwrap_or(max))?;
+        if self.permit.is_none() && (self.size.exact().is_some() || len > SMALL_BODY_LIMIT) {
+            self.permit = self.reserve(self.size.exact().unwrap_or(max))?;
         }
         self.buffer.push(chunk);
         Ok(())
     }
 
-    /// Counts the complete request.
-    async fn finish(self) {
-        let context = self.context.clone();
-        match self.evaluate().await {
-            Ok((id, fingerprint)) => context.observe(id, fingerprint),
-            Err(skipped) => context.skip(&skipped),
-        }
-    }
-
-    async fn evaluate(self) -> Result<(RecordId, Fingerprint), Skipped> {
-        let Self { context, key, head, buffer, permit, min, .. } = self;
-        let route = context.route();
-        if buffer.len() < min {
+    /// Compares the complete request with earlier ones, and logs it if its key was seen before.
+    async fn evaluate(mut self) -> Result<ShadowOutcome, Skipped> {
+        if self.buffer.len() < self.size.lower() {
             return Err(Skipped::Rejected(Code::RequestInvalid));
         }
-        let permit = if permit.is_some() { permit } else { context.reserve(buffer.len())? };
-        let bytes = buffer.into_bytes();
-        if grpc::is_grpc(&head.headers)
-            && let Some(problem) = grpc::check_single_message(&bytes)
-        {
-            return Err(Skipped::Rejected(problem.code));
+        if self.permit.is_none() {
+            self.permit = self.reserve(self.buffer.len())?;
+        }
+        let headers = &self.head.headers;
+        if grpc::is_grpc(headers) {
+            grpc::check_single_message(self.buffer.as_slice()).map_or(Ok(()), Err)?;
         }
         // A large request may wait for its turn to be fingerprinted. Charge its headers too, or a
         // backlog of requests with large headers could exceed the budget.
-        let header_bytes: usize = head.headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
-        let decode_bytes = decode_buffer_size(&head.headers, route.max_request_size);
-        let decode_permit = context.reserve(decode_bytes + header_bytes as u64)?;
-        let identity = match key {
-            ObservedKey::Known(identity) => identity,
-            ObservedKey::InBody(key) => key
-                .resolve(&head, &bytes, route, &context.shared.namespace)
-                .map_err(|problem| Skipped::Rejected(problem.code))?
-                .ok_or(Skipped::NoKey)?,
+        let header_bytes: usize = headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
+        let decode_permit =
+            self.reserve(decode_buffer_size(headers, self.route.max_request_size) + header_bytes as u64)?;
+        let Self { route, key, scope, head, buffer, permit, .. } = self;
+        let request =
+            BufferedRequest { head, body: BufferedBody { bytes: buffer.into_bytes(), permit }, decode_permit };
+        let key = match key {
+            Some(key) => key,
+            None => read_body_key(&request.head, &request.body.bytes, &route)?.ok_or(Skipped::NoKey)?.0,
         };
-        let request = Arc::new(KeyedRequest {
-            head: Box::new(head),
-            body: BufferedBody { bytes, permit },
-            max_decoded: route.max_request_size,
-            forwarded: Vec::new(),
-        });
-        let fingerprint =
-            compute_fingerprint(&request, &route.recipe, decode_bytes, decode_permit, &context.shared.budget)
-                .await
-                .map_err(|_| Skipped::Rejected(Code::BodyTooLarge))?;
-        Ok((identity.id(), fingerprint))
+        let id = Identity::new(route.layer.namespace.clone(), scope?, key).id();
+        let (fingerprint, _) = route.parse(request, |request, route| request.fingerprint(route, &route.recipe)).await;
+        let outcome = route.layer.shadow_history.observe(id, fingerprint?, route.policy.timing.ttl);
+        if outcome != ShadowOutcome::First {
+            tracing::info!(operation = %id, route = route.name(), outcome = outcome.label(), "shadow mode: repeated key");
+        }
+        Ok(outcome)
     }
 }
 
@@ -266,20 +177,21 @@ struct TeeBody<B> {
 impl<B> TeeBody<B> {
     fn on_data(&mut self, chunk: &[u8]) {
         if let Some(Err(skipped)) = self.copy.as_mut().map(|copy| copy.push(chunk)) {
-            self.skip(&skipped);
+            self.skip(skipped);
         }
     }
 
     #[expect(clippy::disallowed_methods, reason = "the task only updates counters, so shutdown need not wait for it")]
     fn on_end(&mut self) {
         if let Some(copy) = self.copy.take() {
-            tokio::spawn(copy.finish());
+            let route = copy.route.clone();
+            tokio::spawn(async move { count(&route, copy.evaluate().await) });
         }
     }
 
-    fn skip(&mut self, skipped: &Skipped) {
+    fn skip(&mut self, skipped: Skipped) {
         if let Some(copy) = self.copy.take() {
-            copy.context.skip(skipped);
+            count(&copy.route, Err(skipped));
         }
     }
 }
@@ -287,7 +199,7 @@ impl<B> TeeBody<B> {
 impl<B> Drop for TeeBody<B> {
     fn drop(&mut self) {
         // The client disconnected, or the inner service did not read the whole body.
-        self.skip(&Skipped::Missed);
+        self.skip(Skipped::Missed);
     }
 }
 
@@ -312,7 +224,7 @@ where
                 }
             }
             None => self.on_end(),
-            Some(Err(_)) => self.skip(&Skipped::Rejected(Code::RequestInvalid)),
+            Some(Err(_)) => self.skip(Skipped::Rejected(Code::RequestInvalid)),
         }
         Poll::Ready(frame)
     }

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::engine::Stopwatch;
 use http::Method;
 use metrics::{Counter, Histogram, counter, histogram};
 use oncekey_core::problem::Code;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use crate::engine::Timers;
 use crate::telemetry::spans::RequestSpan;
 
 /// The `outcome` label of `oncekey_requests_total`.
@@ -22,7 +22,7 @@ pub(crate) enum OutcomeLabel {
     /// The request waited for a running duplicate and received its response.
     Waited,
     /// The key was already used for a different request.
-    Mismatch,
+    KeyReused,
     /// The request was queued, or the handler responded before finishing.
     Accepted,
     /// The client received an in-progress response, or disconnected before the response was ready.
@@ -48,7 +48,7 @@ impl OutcomeLabel {
         Self::Executed,
         Self::Replayed,
         Self::Waited,
-        Self::Mismatch,
+        Self::KeyReused,
         Self::Accepted,
         Self::InProgress,
         Self::Unknown,
@@ -64,7 +64,7 @@ impl OutcomeLabel {
             Self::Executed => "executed",
             Self::Replayed => "replayed",
             Self::Waited => "waited",
-            Self::Mismatch => "key_reused",
+            Self::KeyReused => "key_reused",
             Self::Accepted => "accepted",
             Self::InProgress => "in_progress",
             Self::Unknown => "unknown",
@@ -164,15 +164,13 @@ impl RouteMetrics {
         increment(&self.problems, code);
     }
 
-    /// Returns stopwatches for a request's wait time and execution time.
-    pub(crate) fn stopwatches(&self) -> (Arc<Stopwatch>, Arc<Stopwatch>) {
-        let stopwatch = |histogram: &Histogram| Arc::new(Stopwatch::new(histogram.clone()));
-        (stopwatch(&self.wait), stopwatch(&self.execution))
+    pub(crate) fn timers(&self) -> Arc<Timers> {
+        Arc::new(Timers::new(self.execution.clone(), self.wait.clone()))
     }
 
     /// Records the time that a keyed request spent neither executing nor waiting for an execution.
-    pub(crate) fn record_overhead(&self, total: Duration, executing: Duration, waiting: Duration) {
-        self.overhead.record(total.saturating_sub(executing).saturating_sub(waiting));
+    pub(crate) fn record_overhead(&self, total: Duration, timers: &Timers) {
+        self.overhead.record(total.saturating_sub(timers.elapsed()));
     }
 }
 

@@ -59,11 +59,6 @@ impl RequestSpan {
         Self { span: Span::current(), access }
     }
 
-    /// Returns a disabled span for queued operations, which have no waiting client.
-    pub(crate) fn none() -> Self {
-        Self { span: Span::none(), access: None }
-    }
-
     pub(crate) fn record_operation(&self, id: RecordId) {
         self.span.record("oncekey.operation_id", tracing::field::display(id));
         if let Some(access) = &self.access {

@@ -26,12 +26,14 @@ use http::{Method, Request, Response};
 use http_body::Frame;
 use http_body_util::BodyExt;
 use oncekey::RequestBody;
-use oncekey::engine::{Attempt, Call, Engine, ExecutionMode, Settings};
+use oncekey::ResponseBody;
+use oncekey::engine::{Attempt, Call, Engine, Execution, ExecutionMode, Failure, Handler, Settings};
 use oncekey_core::policy::Policy;
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Key, Namespace, Recipe, Scope, Timestamp};
 use oncekey_store::{ManualClock, MemoryStore, StoreAdmin};
 use oncekey_testkit::TEST_TIMEOUT;
+use tokio::sync::oneshot;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use tower::ServiceExt;
 
@@ -216,6 +218,24 @@ impl PendingExecution {
     }
 }
 
+/// Passes on its attempt and never finishes.
+struct AttemptSender(oneshot::Sender<Attempt>);
+
+impl Handler for AttemptSender {
+    fn fingerprint(&self, _: &Recipe) -> Fingerprint {
+        unreachable!("there is only one request")
+    }
+
+    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
+        self.0.send(attempt).unwrap();
+        std::future::pending().boxed()
+    }
+
+    fn forward(self: Box<Self>) -> BoxFuture<'static, Result<Response<ResponseBody>, Failure>> {
+        unreachable!("the route does not fail open")
+    }
+}
+
 async fn start_execution() -> PendingExecution {
     start_execution_with(TEST_TIMEOUT).await
 }
@@ -224,9 +244,8 @@ async fn start_execution() -> PendingExecution {
 async fn start_execution_with(connect_timeout: Duration) -> PendingExecution {
     let clock = Arc::new(ManualClock::at(Timestamp::from_micros(0)));
     let store = Arc::new(MemoryStore::new(clock.clone()));
-    let engine = Engine::<()>::start(store.clone(), clock.clone(), Settings::default()).await.unwrap();
-    let (sender, mut attempts) = tokio::sync::mpsc::unbounded_channel();
-    let fingerprint = Fingerprint::from_parts([7; 32], Recipe::default());
+    let engine = Engine::start(store.clone(), clock.clone(), Settings::default()).await.unwrap();
+    let (sender, attempt) = oneshot::channel();
     let mut policy = Policy::default();
     policy.timing.connect_timeout = connect_timeout;
     let call = Call {
@@ -235,20 +254,15 @@ async fn start_execution_with(connect_timeout: Duration) -> PendingExecution {
             Scope::new("header:x-account-id", "acc-1").unwrap(),
             Key::from_decoded("k-1").unwrap(),
         ),
-        fingerprint: fingerprint.clone(),
-        refingerprint: Arc::new(move |_| fingerprint.clone()),
+        fingerprint: Fingerprint::from_parts([7; 32], Recipe::default()),
         origin: Origin { route: "*".into(), method: "POST".into(), path: "/orders".into() },
         policy: Arc::new(policy),
-        handler: Arc::new(move |attempt| {
-            sender.send(attempt).unwrap();
-            std::future::pending().boxed()
-        }),
-        fail_open: None,
+        handler: Box::new(AttemptSender(sender)),
         mode: ExecutionMode::Immediate,
-        wait_timer: Arc::default(),
+        timers: Arc::default(),
     };
     TaskTracker::new().spawn(async move { engine.run(call).await });
-    let attempt = with_timeout(attempts.recv()).await.unwrap();
+    let attempt = with_timeout(attempt).await.unwrap();
     PendingExecution { attempt, clock, store }
 }
 

@@ -64,7 +64,7 @@ impl ExpectedCounts {
 
 pub(super) struct Fixture {
     send: Arc<dyn Fn(Request<Full<Bytes>>) -> ResponseFuture>,
-    pub(super) engine: Engine<Response<ResponseBody>>,
+    pub(super) engine: Engine,
     pub(super) store: Arc<FaultyStore>,
     pub(super) clock: Arc<ManualClock>,
     pub(super) expected: ExpectedCounts,

@@ -16,7 +16,7 @@ use oncekey_store::{Clock, Resolution, ResolveResult, Store};
 use oncekey_testkit::store::{Fault, Gate, Op, samples};
 
 use crate::engine::fixture::{Fixture, PAST_LEASE, join, run_until_idle, send, setup, spawn};
-use crate::engine::upstream::{Behavior, Upstream};
+use crate::engine::upstream::{Behavior, TestHandler, Upstream};
 
 const WITHIN_LEASE: Duration = Duration::from_secs(29);
 
@@ -24,17 +24,8 @@ const WITHIN_LEASE: Duration = Duration::from_secs(29);
 async fn run_with_pause(fixture: &Fixture, upstream: &Arc<Upstream>, pause: Duration) -> String {
     let engine = fixture.node().await;
     let gate = Gate::default();
-    let handler = upstream.handler();
     let mut call = upstream.call("k");
-    let handler_gate = gate.clone();
-    call.handler = Arc::new(move |attempt| {
-        let handler_gate = handler_gate.clone();
-        let handler = handler.clone();
-        Box::pin(async move {
-            handler_gate.pass().await;
-            handler(attempt).await
-        })
-    });
+    call.handler = Box::new(TestHandler { gate: gate.clone(), ..upstream.handler() });
     let first = spawn(&engine, call);
     gate.reached().await;
     fixture.clock.advance(pause);

@@ -6,7 +6,6 @@
 //! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
 //! `waited run N` is one that the call waited for.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::EffectiveState;
@@ -14,7 +13,7 @@ use oncekey_core::policy::ResponseClass;
 use oncekey_testkit::store::{Op, advance_time};
 
 use crate::engine::fixture::{join, join_all, run_until_idle, send, setup, spawn, start_gated};
-use crate::engine::upstream::Behavior;
+use crate::engine::upstream::{Behavior, TestHandler};
 
 #[tokio::test(start_paused = true)]
 async fn ambiguous_result_is_unknown_and_not_retried() {
@@ -55,7 +54,7 @@ async fn panic_is_marked_unknown_before_reply() {
     assert_eq!(send(&engine, upstream.call("in-the-future")).await, "unknown");
     assert_eq!(fixture.state("in-the-future").await, EffectiveState::Unknown);
     let mut call = upstream.call("in-the-closure");
-    call.handler = Arc::new(|_| panic!("test panic"));
+    call.handler = Box::new(TestHandler { panics: true, ..upstream.handler() });
     assert_eq!(send(&engine, call).await, "unknown");
     assert_eq!(fixture.state("in-the-closure").await, EffectiveState::Unknown);
 }

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::engine::{Call, CallOutcome, Engine, FailOpenResult, Settings, SharedOutcome};
+use oncekey::engine::{Call, CallResult, Engine, Failure, Reply, Settings};
 use oncekey_core::EffectiveState;
 use oncekey_core::policy::{Policy, Timing};
 use oncekey_core::response::RecordedBody;
@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 
 use crate::engine::upstream::{Behavior, Upstream};
 
-pub(crate) type RunningCall = JoinHandle<CallOutcome<u32>>;
+pub(crate) type RunningCall = JoinHandle<CallResult>;
 
 /// One second longer than the default lease.
 pub(crate) const PAST_LEASE: Duration = Duration::from_secs(31);
@@ -25,11 +25,11 @@ pub(crate) const PAST_LEASE: Duration = Duration::from_secs(31);
 pub(crate) const PAST_DEADLINE: Duration = Duration::from_secs(631);
 
 /// Starts a store, an upstream and a node without a replay cache.
-pub(crate) async fn setup() -> (Fixture, Arc<Upstream>, Engine<u32>) {
+pub(crate) async fn setup() -> (Fixture, Arc<Upstream>, Engine) {
     setup_with(settings()).await
 }
 
-pub(crate) async fn setup_with(settings: Settings) -> (Fixture, Arc<Upstream>, Engine<u32>) {
+pub(crate) async fn setup_with(settings: Settings) -> (Fixture, Arc<Upstream>, Engine) {
     let fixture = Fixture::new();
     let engine = fixture.node_with(settings).await;
     (fixture, Upstream::new(), engine)
@@ -48,15 +48,15 @@ impl Fixture {
     }
 
     /// Starts a node without a replay cache.
-    pub(crate) async fn node(&self) -> Engine<u32> {
+    pub(crate) async fn node(&self) -> Engine {
         self.node_with(settings()).await
     }
 
-    pub(crate) async fn node_with(&self, settings: Settings) -> Engine<u32> {
+    pub(crate) async fn node_with(&self, settings: Settings) -> Engine {
         self.node_on(self.store.clone(), settings).await
     }
 
-    pub(crate) async fn node_on(&self, store: Arc<dyn Store>, settings: Settings) -> Engine<u32> {
+    pub(crate) async fn node_on(&self, store: Arc<dyn Store>, settings: Settings) -> Engine {
         Engine::start(store, self.clock.clone(), settings).await.expect("the node starts")
     }
 
@@ -90,7 +90,7 @@ pub(crate) fn long_wait_policy() -> Policy {
 
 /// Runs a call in its own task, as a connection would.
 #[expect(clippy::disallowed_methods, reason = "test tasks need no tracking")]
-pub(crate) fn spawn(engine: &Engine<u32>, call: Call<u32>) -> RunningCall {
+pub(crate) fn spawn(engine: &Engine, call: Call) -> RunningCall {
     let engine = engine.clone();
     tokio::spawn(async move { engine.run(call).await })
 }
@@ -103,9 +103,9 @@ pub(crate) async fn run_until_idle() {
 /// Spawns a call and returns once the upstream has received it. The upstream then waits until the
 /// returned gate is opened.
 pub(crate) async fn start_gated(
-    engine: &Engine<u32>,
+    engine: &Engine,
     upstream: &Upstream,
-    call: Call<u32>,
+    call: Call,
     behavior: Behavior,
 ) -> (RunningCall, Gate) {
     let gate = upstream.push_gated(behavior);
@@ -115,7 +115,7 @@ pub(crate) async fn start_gated(
 }
 
 /// Runs a call and describes its outcome.
-pub(crate) async fn send(engine: &Engine<u32>, call: Call<u32>) -> String {
+pub(crate) async fn send(engine: &Engine, call: Call) -> String {
     describe(&engine.run(call).await)
 }
 
@@ -135,19 +135,20 @@ pub(crate) async fn join_all(calls: Vec<RunningCall>) -> Vec<String> {
 /// - `replay BODY`: the call got a recorded response.
 /// - `waited BODY`: the call waited for another execution and got its response.
 /// - `unknown, recoverable`: the outcome is unknown, but a retry can resolve it.
-pub(crate) fn describe(outcome: &CallOutcome<u32>) -> String {
+pub(crate) fn describe(outcome: &CallResult) -> String {
+    let run = |response: &http::Response<_>| *response.extensions().get::<u32>().expect("a run number");
     match outcome {
-        CallOutcome::Executed { original, .. } => format!("executed run {original}"),
-        CallOutcome::FailOpen(FailOpenResult::Responded(number)) => format!("fail open {number}"),
-        CallOutcome::FailOpen(FailOpenResult::NotExecuted(_)) => "fail open, not executed".to_owned(),
-        CallOutcome::FailOpen(FailOpenResult::Ambiguous(_)) => "fail open, unknown".to_owned(),
-        CallOutcome::Shared(outcome) => describe_shared(outcome),
+        CallResult::Executed { original, .. } => format!("executed run {}", run(original)),
+        CallResult::FailedOpen(Ok(response)) => format!("fail open {}", run(response)),
+        CallResult::FailedOpen(Err(Failure::NotSent(_))) => "fail open, not executed".to_owned(),
+        CallResult::FailedOpen(Err(Failure::Lost(..))) => "fail open, unknown".to_owned(),
+        CallResult::Reply(outcome) => describe_shared(outcome),
     }
 }
 
-fn describe_shared(outcome: &SharedOutcome) -> String {
+fn describe_shared(outcome: &Reply) -> String {
     match outcome {
-        SharedOutcome::Replayed { response, waited, .. } => {
+        Reply::Replayed { response, waited, .. } => {
             let body = match &response.body {
                 RecordedBody::Stored(body) => String::from_utf8_lossy(body).into_owned(),
                 RecordedBody::NotStored => "not stored".to_owned(),
@@ -155,17 +156,17 @@ fn describe_shared(outcome: &SharedOutcome) -> String {
             };
             format!("{} {body}", if *waited { "waited" } else { "replay" })
         }
-        SharedOutcome::InProgress => "in progress".to_owned(),
-        SharedOutcome::Accepted { newly_queued: true } => "accepted".to_owned(),
-        SharedOutcome::Accepted { newly_queued: false } => "already accepted".to_owned(),
-        SharedOutcome::KeyReused => "mismatch".to_owned(),
-        SharedOutcome::Unknown { recoverable: false } => "unknown".to_owned(),
-        SharedOutcome::Unknown { recoverable: true } => "unknown, recoverable".to_owned(),
-        SharedOutcome::NotExecuted => "not executed".to_owned(),
-        SharedOutcome::NotCommitted => "not committed".to_owned(),
-        SharedOutcome::Overloaded => "overloaded".to_owned(),
-        SharedOutcome::StoreUnavailable => "store unavailable".to_owned(),
-        SharedOutcome::Unreadable => "unreadable".to_owned(),
+        Reply::InProgress => "in progress".to_owned(),
+        Reply::Accepted { newly_queued: true } => "accepted".to_owned(),
+        Reply::Accepted { newly_queued: false } => "already accepted".to_owned(),
+        Reply::KeyReused => "mismatch".to_owned(),
+        Reply::Unknown { recoverable: false } => "unknown".to_owned(),
+        Reply::Unknown { recoverable: true } => "unknown, recoverable".to_owned(),
+        Reply::NotExecuted => "not executed".to_owned(),
+        Reply::NotCommitted => "not committed".to_owned(),
+        Reply::Overloaded => "overloaded".to_owned(),
+        Reply::StoreUnavailable => "store unavailable".to_owned(),
+        Reply::Unreadable => "unreadable".to_owned(),
     }
 }
 

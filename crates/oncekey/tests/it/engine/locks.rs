@@ -57,7 +57,7 @@ impl OperationLocks for MemoryLocks {
 }
 
 /// Starts two nodes that share `store` and `locks`.
-async fn nodes(fixture: &Fixture, store: StoreHandle, locks: &MemoryLocks) -> [Engine<u32>; 2] {
+async fn nodes(fixture: &Fixture, store: StoreHandle, locks: &MemoryLocks) -> [Engine; 2] {
     let store = store.with_locks(locks.clone());
     let start = async || Engine::start(store.clone(), fixture.clock.clone(), settings()).await.expect("node starts");
     [start().await, start().await]

@@ -16,7 +16,7 @@ use oncekey_testkit::store::{Fault, Op};
 use crate::engine::fixture::{
     Fixture, join, join_all, long_wait_policy, run_until_idle, send, setup, spawn, start_gated,
 };
-use crate::engine::upstream::{Behavior, Upstream};
+use crate::engine::upstream::{Behavior, TestHandler, Upstream};
 
 #[tokio::test(start_paused = true)]
 async fn mismatch_is_rejected_immediately_during_execution() {
@@ -82,14 +82,13 @@ async fn mismatch_is_rejected_in_every_state() {
 
 /// Returns a call whose recipe includes a header that varies between retries. Such calls match only
 /// under the old recipe.
-fn call_with_new_recipe(upstream: &Arc<Upstream>, header_value: u8) -> Call<u32> {
+fn call_with_new_recipe(upstream: &Arc<Upstream>, header_value: u8) -> Call {
     let recipe = Recipe::new(&[http::HeaderName::from_static("x-tenant")]).expect("recipe should be valid");
-    let old = Recipe::default();
+    let digest =
+        |recipe: &Recipe| if *recipe == Recipe::default() { 1 } else { unreachable!("no record has the new recipe") };
     Call {
-        fingerprint: Fingerprint::from_parts([header_value; 32], recipe.clone()),
-        refingerprint: Arc::new(move |recipe: &Recipe| {
-            Fingerprint::from_parts(if *recipe == old { [1; 32] } else { [header_value; 32] }, recipe.clone())
-        }),
+        fingerprint: Fingerprint::from_parts([header_value; 32], recipe),
+        handler: Box::new(TestHandler { digest, ..upstream.handler() }),
         ..upstream.call("k")
     }
 }
@@ -114,7 +113,7 @@ async fn concurrent_retries_are_compared_under_record_recipe() {
     let other = spawn(&engine, upstream.mismatched_call("k"));
     run_until_idle().await;
     gate.open();
-    assert_eq!(join_all(vec![leader, early, late]).await, ["executed run 2", "replay run 2", "waited run 2"]);
+    assert_eq!(join_all(vec![leader, early, late]).await, ["executed run 2", "waited run 2", "waited run 2"]);
     assert_eq!(join(other).await, "mismatch");
     assert_eq!(upstream.runs(), 2);
 }
@@ -124,7 +123,7 @@ async fn mismatched_leader_does_not_reject_matching_calls() {
     let (_, upstream, engine) = setup().await;
     assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     for _ in 0..2_000 {
-        let call = |mut call: Call<u32>| {
+        let call = |mut call: Call| {
             call.policy = Arc::new(long_wait_policy());
             spawn(&engine, call)
         };

@@ -27,7 +27,7 @@ struct TwoNodes {
     upstream: Arc<Upstream>,
     gate: Gate,
     first: RunningCall,
-    other: oncekey::engine::Engine<u32>,
+    other: oncekey::engine::Engine,
 }
 
 async fn two_nodes(behavior: Behavior) -> TwoNodes {

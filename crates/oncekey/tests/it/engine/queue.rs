@@ -20,21 +20,21 @@ use oncekey_testkit::store::{Fault, Op, advance_time, granted, samples};
 use crate::engine::fixture::{
     Fixture, join, long_wait_policy, run_until_idle, send, settings, setup, setup_with, spawn,
 };
-use crate::engine::upstream::{Behavior, Upstream, mismatched};
+use crate::engine::upstream::{Behavior, Upstream};
 
-fn enqueue_call(upstream: &Arc<Upstream>, key: &str) -> Call<u32> {
+fn enqueue_call(upstream: &Arc<Upstream>, key: &str) -> Call {
     let request = QueuedRequest(Bytes::copy_from_slice(key.as_bytes()));
     Call { mode: ExecutionMode::Enqueue(request), ..upstream.call(key) }
 }
 
-fn spawn_workers(engine: &Engine<u32>, upstream: &Arc<Upstream>, policy: Policy) {
+fn spawn_workers(engine: &Engine, upstream: &Arc<Upstream>, policy: Policy) {
     spawn_workers_with(engine, upstream, move |call| Call { policy: Arc::new(policy.clone()), ..call });
 }
 
 fn spawn_workers_with(
-    engine: &Engine<u32>,
+    engine: &Engine,
     upstream: &Arc<Upstream>,
-    customize: impl Fn(Call<u32>) -> Call<u32> + Send + Sync + 'static,
+    customize: impl Fn(Call) -> Call + Send + Sync + 'static,
 ) {
     let upstream = Arc::clone(upstream);
     engine.spawn_workers(
@@ -147,7 +147,7 @@ async fn node_that_cannot_execute_an_operation_does_not_keep_it() {
 async fn mismatch_is_rejected_while_queued() {
     let (_, upstream, engine) = setup().await;
     engine.run(enqueue_call(&upstream, "k")).await;
-    let call = mismatched(enqueue_call(&upstream, "k"));
+    let call = upstream.mismatched(enqueue_call(&upstream, "k"));
     assert_eq!(send(&engine, call).await, "mismatch");
 }
 
@@ -245,8 +245,7 @@ async fn queued_operation_retains_recipe() {
     engine.run(enqueue_call(&upstream, "k")).await;
     // After a reload, the same request matches only under the old recipe.
     let recipe = Recipe::new(&[http::HeaderName::from_static("x-tenant")]).expect("recipe should be valid");
-    let reloaded =
-        move |call: Call<u32>| Call { fingerprint: Fingerprint::from_parts([9; 32], recipe.clone()), ..call };
+    let reloaded = move |call: Call| Call { fingerprint: Fingerprint::from_parts([9; 32], recipe.clone()), ..call };
     spawn_workers_with(&engine, &upstream, reloaded.clone());
     gate.reached().await;
     assert_eq!(send(&engine, reloaded(enqueue_call(&upstream, "k"))).await, "already accepted");
@@ -393,7 +392,7 @@ async fn purged_operation_never_runs() {
     }
 }
 
-fn enqueue_in_scope(upstream: &Arc<Upstream>, scope: &str, key: &str) -> Call<u32> {
+fn enqueue_in_scope(upstream: &Arc<Upstream>, scope: &str, key: &str) -> Call {
     Call { identity: samples::identity(scope, key), ..enqueue_call(upstream, key) }
 }
 
@@ -431,9 +430,9 @@ async fn busy_scope_yields_free_workers_to_other_scopes() {
     for n in 0..10 {
         engine.run(enqueue_in_scope(&upstream, "slow", &format!("k{n}"))).await;
     }
-    let handler = slow.handler();
+    let slow_upstream = Arc::clone(&slow);
     spawn_workers_with(&engine, &upstream, move |call| match call.identity.scope().value() {
-        "slow" => Call { handler: Arc::clone(&handler), ..call },
+        "slow" => Call { handler: Box::new(slow_upstream.handler()), ..call },
         _ => call,
     });
     run_until_idle().await;

@@ -23,13 +23,13 @@ use oncekey_testkit::store::{Fault, Gate, Op, advance_time};
 use crate::engine::fixture::{
     Fixture, PAST_LEASE, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
 };
-use crate::engine::upstream::{Behavior, Upstream, mismatched, open_gate};
+use crate::engine::upstream::{Behavior, Upstream, open_gate};
 
 fn retry_policy() -> Policy {
     Policy { on_unknown: OnUnknown::Retry, ..Policy::default() }
 }
 
-fn call(upstream: &Arc<Upstream>) -> Call<u32> {
+fn call(upstream: &Arc<Upstream>) -> Call {
     upstream.call_with_policy("k", retry_policy())
 }
 
@@ -84,7 +84,7 @@ async fn mismatch_does_not_take_over() {
     let (fixture, upstream, engine) = setup().await;
     upstream.push(Behavior::Disconnect);
     engine.run(call(&upstream)).await;
-    let other = mismatched(call(&upstream));
+    let other = upstream.mismatched(call(&upstream));
     assert_eq!(send(&engine, other).await, "mismatch");
     assert_eq!((upstream.runs(), fixture.state("k").await), (1, EffectiveState::Unknown));
 }
@@ -121,7 +121,7 @@ struct StalledOwner {
     upstream: Arc<Upstream>,
     gate: Gate,
     first: RunningCall,
-    rival: oncekey::engine::Engine<u32>,
+    rival: oncekey::engine::Engine,
 }
 
 async fn stalled_owner() -> StalledOwner {
@@ -307,8 +307,8 @@ async fn failed_takeover_never_fails_open() {
     // Let the first claim find the unknown record, and fail the second, which would take it over.
     fixture.store.fail_next(Op::Claim, Fault::HeldAfter(open_gate()));
     fixture.store.fail_next(Op::Claim, Fault::NotApplied);
-    let fail_open: oncekey::engine::FailOpenHandler<u32> = Arc::new(|| panic!("must not fail open"));
-    let call = Call { fail_open: Some(fail_open), ..call(&upstream) };
+    let mut call = call(&upstream);
+    Arc::make_mut(&mut call.policy).fail_open = true;
     assert_eq!(send(&engine, call).await, "store unavailable");
     assert_eq!(upstream.runs(), 1);
 }

@@ -8,8 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
-use futures_util::FutureExt;
-use oncekey::engine::{Attempt, Call, ExecutionMode, ExecutionResult, FailOpenResult, Handler, NotExecuted};
+use futures_util::future::BoxFuture;
+use http::Response;
+use oncekey::ResponseBody;
+use oncekey::engine::{
+    Attempt, Call, Classified, Execution, ExecutionMode, Failure, Handler, NotExecuted, ResponseStream,
+};
 use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::record::Origin;
 use oncekey_core::{Cause, Fingerprint, Recipe};
@@ -37,7 +41,7 @@ impl Behavior {
     pub(crate) const RELEASE: Self = Self::Respond(ResponseClass::Released);
 }
 
-/// Completes immediately unless scripted otherwise. The original response is the run number.
+/// Completes immediately unless scripted otherwise. The original response has the run number as an extension.
 #[derive(Default)]
 pub(crate) struct Upstream {
     runs: AtomicU32,
@@ -83,93 +87,75 @@ impl Upstream {
         self.attempts.lock().clone()
     }
 
-    pub(crate) fn handler(self: &Arc<Self>) -> Handler<u32> {
-        let upstream = Arc::clone(self);
-        Arc::new(move |attempt| Box::pin(Arc::clone(&upstream).run(attempt)))
+    pub(crate) fn handler(self: &Arc<Self>) -> TestHandler {
+        TestHandler { upstream: Arc::clone(self), digest: |_| 1, gate: open_gate(), panics: false, body: None }
     }
 
     /// A call for `key` in the scope `acc-1`.
-    pub(crate) fn call(self: &Arc<Self>, key: &str) -> Call<u32> {
+    pub(crate) fn call(self: &Arc<Self>, key: &str) -> Call {
         self.call_with_policy(key, Policy::default())
     }
 
     /// Unless `policy` sets `duplicate_wait`, a duplicate gives up after one second, long before the original.
-    pub(crate) fn call_with_policy(self: &Arc<Self>, key: &str, mut policy: Policy) -> Call<u32> {
+    pub(crate) fn call_with_policy(self: &Arc<Self>, key: &str, mut policy: Policy) -> Call {
         policy.timing.duplicate_wait.get_or_insert(Duration::from_secs(1));
         Call {
             identity: samples::identity("acc-1", key),
             fingerprint: fingerprint(1),
-            refingerprint: Arc::new(|recipe: &Recipe| Fingerprint::from_parts([1; 32], recipe.clone())),
             origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
             policy: Arc::new(policy),
-            handler: self.handler(),
-            fail_open: None,
+            handler: Box::new(self.handler()),
             mode: ExecutionMode::Immediate,
-            wait_timer: Arc::default(),
+            timers: Arc::default(),
         }
     }
 
-    pub(crate) fn fail_open_call(self: &Arc<Self>, key: &str) -> Call<u32> {
+    pub(crate) fn fail_open_call(self: &Arc<Self>, key: &str) -> Call {
         self.gated_fail_open_call(key, &open_gate())
     }
 
     /// Returns a call that fails open. `gate` holds its response.
-    pub(crate) fn gated_fail_open_call(self: &Arc<Self>, key: &str, gate: &Gate) -> Call<u32> {
-        let (upstream, gate) = (Arc::clone(self), gate.clone());
-        let handler = move || {
-            let (upstream, gate) = (Arc::clone(&upstream), gate.clone());
-            async move {
-                let number = upstream.runs.fetch_add(1, Ordering::SeqCst) + 1;
-                gate.pass().await;
-                FailOpenResult::Responded(number)
-            }
-            .boxed()
-        };
-        Call { fail_open: Some(Arc::new(handler)), ..self.call(key) }
+    pub(crate) fn gated_fail_open_call(self: &Arc<Self>, key: &str, gate: &Gate) -> Call {
+        let handler = Box::new(TestHandler { gate: gate.clone(), ..self.handler() });
+        Call { handler, ..self.call_with_policy(key, Policy { fail_open: true, ..Policy::default() }) }
     }
 
-    pub(crate) fn mismatched_call(self: &Arc<Self>, key: &str) -> Call<u32> {
-        mismatched(self.call(key))
+    pub(crate) fn mismatched_call(self: &Arc<Self>, key: &str) -> Call {
+        self.mismatched(self.call(key))
     }
 
-    async fn run(self: Arc<Self>, attempt: Attempt) -> ExecutionResult<u32> {
+    /// Turns a call into a different request with the same key.
+    pub(crate) fn mismatched(self: &Arc<Self>, call: Call) -> Call {
+        Call { fingerprint: fingerprint(2), handler: Box::new(TestHandler { digest: |_| 2, ..self.handler() }), ..call }
+    }
+
+    async fn run(self: Arc<Self>, attempt: Attempt) -> Result<Execution, Failure> {
         let (gate, behavior) = self.script.lock().pop_front().unwrap_or_else(|| (open_gate(), Behavior::COMPLETE));
         if !self.skips_claim_check.load(Ordering::SeqCst)
             && let Err(error) = attempt.begin().await
         {
-            return ExecutionResult::NotExecuted(error);
+            return Err(Failure::NotSent(error));
         }
         let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
         self.attempts.lock().push(attempt.number);
-        let response = Arc::unwrap_or_clone(samples::with_body(format!("run {number}").into()));
+        let response = samples::with_body(format!("run {number}").into());
+        let respond = |response, class, stream| {
+            let classified = Classified { response, class, conclusive: class == ResponseClass::Completed };
+            Ok(Execution { original: original(number), classified, stream })
+        };
         gate.pass().await;
         let result = match behavior {
-            Behavior::Respond(class) => ExecutionResult::Responded {
-                original: number,
-                response,
-                class,
-                conclusive: class == ResponseClass::Completed,
-            },
-            Behavior::Refuse => ExecutionResult::NotExecuted(NotExecuted::because("connection refused")),
-            Behavior::Disconnect => {
-                ExecutionResult::Ambiguous(Cause::ConnectionLost, "the connection was lost".to_owned())
-            }
+            Behavior::Respond(class) => respond(response, class, None),
+            Behavior::Refuse => Err(Failure::NotSent(NotExecuted::because("connection refused"))),
+            Behavior::Disconnect => Err(Failure::Lost(Cause::ConnectionLost, "the connection was lost".to_owned())),
             Behavior::Panic => panic!("test panic"),
             Behavior::Hang => std::future::pending().await,
-            Behavior::Stream(continuation) => {
-                let response = response.without_body();
-                let continuation = Box::pin(async move {
-                    continuation.pass().await;
+            Behavior::Stream(rest) => {
+                let stream = ResponseStream::new(async move {
+                    rest.pass().await;
                     self.finished.fetch_add(1, Ordering::SeqCst);
                 });
-                return ExecutionResult::Streaming {
-                    original: number,
-                    response,
-                    class: ResponseClass::Completed,
-                    conclusive: true,
-                    continuation,
-                    capture: None,
-                };
+                return respond(response.without_body().into(), ResponseClass::Completed, Some(stream));
             }
         };
         self.finished.fetch_add(1, Ordering::SeqCst);
@@ -177,14 +163,48 @@ impl Upstream {
     }
 }
 
-pub(crate) fn fingerprint(byte: u8) -> Fingerprint {
-    Fingerprint::from_parts([byte; 32], Recipe::default())
+/// Sends one request to an [`Upstream`].
+pub(crate) struct TestHandler {
+    pub(crate) upstream: Arc<Upstream>,
+    /// Returns the byte that fills the request's fingerprint under a recipe.
+    pub(crate) digest: fn(&Recipe) -> u8,
+    /// Holds an execution before its claim check, or the response of a request without a claim.
+    pub(crate) gate: Gate,
+    /// Whether to panic before returning a future.
+    pub(crate) panics: bool,
+    /// Lives as long as the request.
+    pub(crate) body: Option<Arc<()>>,
 }
 
-/// Turns a call into a different request with the same key.
-pub(crate) fn mismatched(call: Call<u32>) -> Call<u32> {
-    let refingerprint = Arc::new(|recipe: &Recipe| Fingerprint::from_parts([2; 32], recipe.clone()));
-    Call { fingerprint: fingerprint(2), refingerprint, ..call }
+impl Handler for TestHandler {
+    fn fingerprint(&self, recipe: &Recipe) -> Fingerprint {
+        Fingerprint::from_parts([(self.digest)(recipe); 32], recipe.clone())
+    }
+
+    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
+        assert!(!self.panics, "test panic");
+        Box::pin(async move {
+            let _body = self.body;
+            self.gate.pass().await;
+            self.upstream.run(attempt).await
+        })
+    }
+
+    fn forward(self: Box<Self>) -> BoxFuture<'static, Result<Response<ResponseBody>, Failure>> {
+        Box::pin(async move {
+            let number = self.upstream.runs.fetch_add(1, Ordering::SeqCst) + 1;
+            self.gate.pass().await;
+            Ok(original(number))
+        })
+    }
+}
+
+pub(crate) fn original(run: u32) -> Response<ResponseBody> {
+    Response::builder().extension(run).body(ResponseBody::whole("".into())).expect("valid response")
+}
+
+pub(crate) fn fingerprint(byte: u8) -> Fingerprint {
+    Fingerprint::from_parts([byte; 32], Recipe::default())
 }
 
 pub(crate) fn open_gate() -> Gate {

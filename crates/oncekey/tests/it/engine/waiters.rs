@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use crate::engine::fixture::{
     count, join, join_all, run_until_idle, send, settings, setup, setup_with, spawn, start_gated,
 };
-use crate::engine::upstream::Behavior;
+use crate::engine::upstream::{Behavior, TestHandler};
 
 #[tokio::test(start_paused = true)]
 async fn duplicate_times_out_after_wait() {
@@ -85,17 +85,11 @@ async fn global_waiter_limit_excludes_cancelled_waiters() {
 async fn leader_drops_its_request_before_recording() {
     let (fixture, upstream, engine) = setup().await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
-    let body = Arc::new([0u8; 16]);
-    let with_body = || {
-        let body = Arc::clone(&body);
-        let handler = upstream.handler();
-        let mut call = upstream.call("k");
-        call.handler = Arc::new(move |attempt| {
-            // Capture `body`, so that its reference count shows how many calls are still in memory.
-            let _ = &body;
-            handler(attempt)
-        });
-        call
+    let body = Arc::new(());
+    // The reference count of `body` shows how many requests are still in memory.
+    let with_body = || Call {
+        handler: Box::new(TestHandler { body: Some(Arc::clone(&body)), ..upstream.handler() }),
+        ..upstream.call("k")
     };
     let first = spawn(&engine, with_body());
     gate.reached().await;
@@ -208,7 +202,7 @@ async fn call_waits_five_seconds_for_permit() {
     assert_eq!(started.elapsed().as_secs(), 5);
 }
 
-fn in_other_scope(call: Call<u32>) -> Call<u32> {
+fn in_other_scope(call: Call) -> Call {
     Call { identity: samples::identity("acc-2", "k"), ..call }
 }
 

@@ -163,7 +163,8 @@ proptest! {
             })).await;
             let (first, first_body) = send_and_collect(&harness, order_with_te(Version::HTTP_11)).await;
             let (mut retry, retry_body) = send_and_collect(&harness, order_with_te(Version::HTTP_11)).await;
-            prop_assert_eq!(retry.remove("idempotent-replayed"), Some(HeaderValue::from_static("true")));
+            prop_assert_eq!(retry.get("idempotent-replayed"), Some(&HeaderValue::from_static("true")));
+            oncekey_core::response::retain(&mut retry, |name| name != "idempotent-replayed");
             prop_assert_eq!(header_pairs(Some(&first)), header_pairs(Some(&retry)), "header order is preserved");
             prop_assert_eq!(header_pairs(first_body.trailers()), header_pairs(Some(&trailers)));
             prop_assert_eq!(header_pairs(first_body.trailers()), header_pairs(retry_body.trailers()));

@@ -11,10 +11,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::StatusCode;
-use oncekey::engine::{Call, CallOutcome, Engine, ExecutionMode, Settings};
+use oncekey::engine::{Call, CallResult, Engine, ExecutionMode, Handler as _, Settings};
 use oncekey_core::policy::{OnUnknown, Policy, Timing};
 use oncekey_core::record::Origin;
-use oncekey_core::{Fingerprint, Namespace, Recipe, RecordId};
+use oncekey_core::{Namespace, Recipe, RecordId};
 use oncekey_store::encryption::{EncryptedStore, Keys, PlaintextPolicy};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, Clock as _, Filter, ManualClock, QueuedRequest, RecordSnapshot,
@@ -25,7 +25,7 @@ use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::model::model::{MAX_ATTEMPTS, Request, TTL, UNKNOWN_TTL};
-use crate::model::network::{Connection, Network, SharedNetwork, execute, key_of};
+use crate::model::network::{Connection, Network, Sender, SharedNetwork, key_of};
 use crate::model::steps::{Action, Key, Pick, Step, Until, Upstream, namespace};
 
 const LEASE: Duration = Duration::from_secs(90);
@@ -102,7 +102,7 @@ impl Backend {
 }
 
 struct Node {
-    engine: Engine<()>,
+    engine: Engine,
     connection: Arc<Connection>,
     runtime: Runtime,
 }
@@ -292,7 +292,7 @@ impl<'a> Cluster<'a> {
         let call = Call { mode, ..new_call(&self.network, Request { key, body, queued: None }) };
         let (engine, network) = (self.nodes[node].engine.clone(), Arc::clone(&self.network));
         self.nodes[node].runtime.spawn(async move {
-            if let CallOutcome::Shared(outcome) = engine.run(call).await {
+            if let CallResult::Reply(outcome) = engine.run(call).await {
                 network.lock().check(key, |model, _| model.check_reply(body, &outcome));
             }
         });
@@ -437,14 +437,12 @@ fn take<T>(queue: &mut VecDeque<T>, pick: Pick) -> Option<T> {
     }
 }
 
-fn new_call(network: &SharedNetwork, request: Request) -> Call<()> {
-    let Request { key, body, .. } = request;
-    let network = Arc::clone(network);
-    let fingerprint = move |recipe: &Recipe| Fingerprint::from_parts([body; 32], recipe.clone());
+fn new_call(network: &SharedNetwork, request: Request) -> Call {
+    let key = request.key;
+    let handler = Box::new(Sender(Arc::clone(network), request));
     Call {
         identity: key.identity(),
-        fingerprint: fingerprint(&Recipe::default()),
-        refingerprint: Arc::new(fingerprint),
+        fingerprint: handler.fingerprint(&Recipe::default()),
         origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
         policy: Arc::new(Policy {
             timing: Timing { ttl: TTL, unknown_ttl: UNKNOWN_TTL, ..Timing::default() },
@@ -452,9 +450,8 @@ fn new_call(network: &SharedNetwork, request: Request) -> Call<()> {
             max_attempts: MAX_ATTEMPTS,
             ..Policy::default()
         }),
-        handler: Arc::new(move |attempt| Box::pin(execute(Arc::clone(&network), request.clone(), attempt))),
-        fail_open: None,
+        handler,
         mode: ExecutionMode::Immediate,
-        wait_timer: Arc::default(),
+        timers: Arc::default(),
     }
 }

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use http::StatusCode;
-use oncekey::engine::SharedOutcome;
+use oncekey::engine::Reply;
 use oncekey_core::{EffectiveState, OwnerId, RecordedResponse, Timestamp, Token, effective_state};
 use oncekey_store::{QueuedRequest, RecordSnapshot};
 use oncekey_testkit::store::samples;
@@ -111,9 +111,9 @@ impl KeyModel {
     }
 
     /// Checks what a client received for a request with `body`.
-    pub(crate) fn check_reply(&self, body: u8, outcome: &SharedOutcome) -> CheckResult {
+    pub(crate) fn check_reply(&self, body: u8, outcome: &Reply) -> CheckResult {
         match outcome {
-            SharedOutcome::Replayed { response, retryable, .. } => {
+            Reply::Replayed { response, retryable, .. } => {
                 let (_, original_body) = self
                     .responses
                     .iter()
@@ -122,7 +122,7 @@ impl KeyModel {
                 ensure(original_body.is_none_or(|original| original == body), "a different request got a replay")?;
                 ensure(*retryable || self.replayable.contains(response), "a replay is not the recorded response")
             }
-            SharedOutcome::Unreadable => Err("a client found its record unreadable"),
+            Reply::Unreadable => Err("a client found its record unreadable"),
             _ => Ok(()),
         }
     }

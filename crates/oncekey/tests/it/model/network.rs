@@ -9,10 +9,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
-use http::StatusCode;
-use oncekey::engine::{Attempt, ExecutionResult, NotExecuted};
+use http::{Response, StatusCode};
+use oncekey::ResponseBody;
+use oncekey::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::{Cause, Event, Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{Cause, Event, Fingerprint, Namespace, OwnerId, Recipe, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     Claim, ClaimResult, Clock as _, Guarantee, ManualClock, OperationQueue, Outcome, QueuedRequest, RecordSnapshot,
     ReservedOperation, Resolution, ResolveResult, RetrySchedule, Store, StoreError, StoreHandle, SweepStats,
@@ -99,27 +100,26 @@ pub(crate) fn key_of(id: RecordId) -> Key {
 }
 
 /// Sends a request to the upstream.
-pub(crate) async fn execute(network: SharedNetwork, request: Request, attempt: Attempt) -> ExecutionResult<()> {
+async fn execute(network: SharedNetwork, request: Request, attempt: Attempt) -> Result<Execution, Failure> {
     if let Err(error) = attempt.begin().await {
-        return ExecutionResult::NotExecuted(error);
+        return Err(Failure::NotSent(error));
     }
     let (release, released) = oneshot::channel();
     let result = {
         let mut network = network.lock();
         let upstream = network.upstream;
         let model = network.model_for_update(request.key);
-        let mut respond = |status: StatusCode, class| ExecutionResult::Responded {
-            original: (),
-            response: model.new_response(request.key, Some(request.body), status),
-            class,
-            conclusive: status.is_success(),
+        let mut respond = |status: StatusCode, class| {
+            let response = model.new_response(request.key, Some(request.body), status).into();
+            let classified = Classified { response, class, conclusive: status.is_success() };
+            Ok(Execution { original: Response::new(ResponseBody::whole("".into())), classified, stream: None })
         };
         let result = match upstream {
             Upstream::Created => respond(StatusCode::CREATED, ResponseClass::Completed),
             Upstream::Unauthorized => respond(StatusCode::UNAUTHORIZED, ResponseClass::Released),
             Upstream::Throttles => respond(StatusCode::TOO_MANY_REQUESTS, ResponseClass::Failed),
-            Upstream::Disconnects => ExecutionResult::Ambiguous(Cause::ConnectionLost, String::new()),
-            Upstream::Unreachable => return ExecutionResult::NotExecuted(NotExecuted::because("refused")),
+            Upstream::Disconnects => Err(Failure::Lost(Cause::ConnectionLost, String::new())),
+            Upstream::Unreachable => return Err(Failure::NotSent(NotExecuted::because("refused"))),
         };
         network.check(request.key, |model, now| model.on_sent(&request, attempt.number, upstream, now));
         if !network.slow {
@@ -130,6 +130,23 @@ pub(crate) async fn execute(network: SharedNetwork, request: Request, attempt: A
     };
     let _ = released.await;
     result
+}
+
+/// Sends a request to the simulated upstream.
+pub(crate) struct Sender(pub(crate) SharedNetwork, pub(crate) Request);
+
+impl Handler for Sender {
+    fn fingerprint(&self, recipe: &Recipe) -> Fingerprint {
+        Fingerprint::from_parts([self.1.body; 32], recipe.clone())
+    }
+
+    fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
+        Box::pin(execute(self.0, self.1, attempt))
+    }
+
+    fn forward(self: Box<Self>) -> BoxFuture<'static, Result<Response<ResponseBody>, Failure>> {
+        unreachable!("no route fails open")
+    }
 }
 
 /// A node's connection to the store. It reports acknowledged writes to the model.

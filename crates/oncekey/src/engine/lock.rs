@@ -9,11 +9,11 @@
 use std::time::Duration;
 
 use oncekey_core::{Fingerprint, RecordId};
-use oncekey_store::{OperationLocks, StoreHandle};
+use oncekey_store::StoreHandle;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::engine::random;
+use super::random;
 
 /// How long the lock of a node that has died remains.
 const TTL: Duration = Duration::from_secs(2);
@@ -30,7 +30,7 @@ const HOLDER_LEN: usize = 16;
 
 /// Returns the value for a new lock. An encrypted store keeps its fingerprints secret, so its locks
 /// have none.
-pub(super) fn new_value(store: &StoreHandle, fingerprint: &Fingerprint) -> Vec<u8> {
+fn new_value(store: &StoreHandle, fingerprint: &Fingerprint) -> Vec<u8> {
     let holder: [u8; HOLDER_LEN] = random::bits();
     if store.is_encrypted() { holder.to_vec() } else { [&holder, &encode(fingerprint)[..]].concat() }
 }
@@ -44,12 +44,14 @@ fn encode(fingerprint: &Fingerprint) -> Vec<u8> {
 /// The lock is freed before this returns, so that the client's next request is not taken for a
 /// duplicate of a running one. It is freed earlier if the claim expires, so that a retry can take over.
 pub(super) async fn hold<T>(
-    locks: &dyn OperationLocks,
+    store: &StoreHandle,
     id: RecordId,
-    value: &[u8],
+    fingerprint: &Fingerprint,
     is_claim_valid: impl Fn() -> bool,
     execution: impl Future<Output = T>,
 ) -> T {
+    let Some(locks) = store.locks() else { return execution.await };
+    let value = &new_value(store, fingerprint);
     let finished = Notify::new();
     let execute = async {
         let result = execution.await;
@@ -74,13 +76,12 @@ pub(super) async fn is_held_for(store: &StoreHandle, id: RecordId, fingerprint: 
 }
 
 /// Waits briefly for the lock to be freed, until `deadline` at the latest. Returns whether it is still held.
-pub(super) async fn wait_for_unlock(store: &StoreHandle, id: RecordId, deadline: Option<Instant>) -> bool {
+pub(super) async fn wait_for_unlock(store: &StoreHandle, id: RecordId, deadline: Instant) -> bool {
     let Some(locks) = store.locks() else { return false };
     // Subscribe first, so that an unlock just after the read is not missed.
     let unlocked = locks.watch_unlock(id);
     if locks.get(id).await.is_none() {
         return false;
     }
-    let next_check = Instant::now() + CHECK_INTERVAL;
-    timeout_at(deadline.map_or(next_check, |deadline| deadline.min(next_check)), unlocked).await.is_err()
+    timeout_at(deadline.min(Instant::now() + CHECK_INTERVAL), unlocked).await.is_err()
 }

@@ -15,14 +15,14 @@ use oncekey_core::Scope;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::engine::shutdown::ShutdownSignal;
+use crate::shutdown::ShutdownSignal;
 
 /// How long a request waits for an execution permit or buffer space before it is rejected.
-pub const OVERLOAD_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const OVERLOAD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Identifies a scope within this process. Requests without a scope share the default value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct ScopeId(u64);
+pub(crate) struct ScopeId(u64);
 
 impl From<&Scope> for ScopeId {
     fn from(scope: &Scope) -> Self {
@@ -36,7 +36,7 @@ impl From<&Scope> for ScopeId {
 /// Released units go to the waiting scope that holds the fewest. If several hold the same
 /// number, they take turns.
 #[derive(Clone, Debug)]
-pub struct FairLimiter(Arc<Shared>);
+pub(crate) struct FairLimiter(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
@@ -78,7 +78,7 @@ struct Ticket {
 impl FairLimiter {
     /// Creates a limiter. `scope_limit` computes from the capacity how many units one scope may
     /// hold, and `gauge` tracks the units in use.
-    pub fn new(capacity: u64, scope_limit: fn(u64) -> u64, gauge: Gauge) -> Self {
+    pub(crate) fn new(capacity: u64, scope_limit: fn(u64) -> u64, gauge: Gauge) -> Self {
         let state = State {
             capacity,
             scope_limit,
@@ -92,7 +92,7 @@ impl FairLimiter {
     }
 
     /// Returns a permit for `scope` that holds no units yet.
-    pub fn empty_permit(&self, scope: ScopeId) -> FairPermit {
+    pub(crate) fn empty_permit(&self, scope: ScopeId) -> FairPermit {
         FairPermit { shared: Arc::clone(&self.0), scope, units: 0 }
     }
 
@@ -191,7 +191,7 @@ impl State {
 /// Units of a [`FairLimiter`], released on drop. A request for more than one scope may hold is
 /// reduced to that maximum, so that it does not wait forever.
 #[derive(Debug)]
-pub struct FairPermit {
+pub(crate) struct FairPermit {
     shared: Arc<Shared>,
     scope: ScopeId,
     units: u64,
@@ -202,7 +202,7 @@ impl FairPermit {
     ///
     /// Without the `eventual` check, several partly buffered bodies could fill the budget and each wait
     /// for the others. With it, the permit that grew last can always reach its full size.
-    pub fn try_grow(&mut self, units: u64, eventual: u64) -> bool {
+    pub(crate) fn try_grow(&mut self, units: u64, eventual: u64) -> bool {
         if units <= self.units {
             return true;
         }
@@ -219,7 +219,7 @@ impl FairPermit {
 
     /// Waits until the permit holds `units`. Returns `false` if the node has shut down. Dropping the
     /// future leaves the queue and loses no units.
-    pub async fn grow(&mut self, units: u64) -> bool {
+    pub(crate) async fn grow(&mut self, units: u64) -> bool {
         if self.try_grow(units, units) {
             return true;
         }
@@ -235,14 +235,14 @@ impl FairPermit {
 
     /// Keeps at most `units` and returns a permit with the rest.
     #[must_use]
-    pub fn split_off(&mut self, units: u64) -> Self {
+    pub(crate) fn split_off(&mut self, units: u64) -> Self {
         let rest = self.units.saturating_sub(units);
         self.units -= rest;
         Self { shared: Arc::clone(&self.shared), scope: self.scope, units: rest }
     }
 
     /// Returns whether the permit holds no units.
-    pub const fn is_empty(&self) -> bool {
+    pub(crate) const fn is_empty(&self) -> bool {
         self.units == 0
     }
 

@@ -1,0 +1,133 @@
+//! Groups the concurrent calls for one record into a *flight*. One call leads, and the others follow
+//! without holding a store connection or a thread (protocol rules W1, W3).
+
+use std::collections::hash_map::Entry;
+use std::sync::Arc;
+
+use foldhash::HashMap;
+use oncekey_core::{Fingerprint, RecordId};
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::sync::futures::Notified;
+use tokio::time::Instant;
+
+use super::call::Reply;
+
+/// What the leader is doing.
+#[derive(Clone)]
+pub(super) enum Phase {
+    Claiming,
+    AwaitingPermit,
+    /// This node has held the claim since the given time.
+    Executing(Instant),
+    /// The store has confirmed that the operation is running on another node.
+    RunningElsewhere,
+    /// The request is running without a claim.
+    FailingOpen,
+    /// The leader has finished. Without a reply, the followers must start again.
+    Ended(Option<Reply>),
+}
+
+/// The concurrent calls for one record.
+pub(super) struct Flight {
+    pub(super) id: RecordId,
+    /// The fingerprint is the one that followers must match: the leader's, or the record's.
+    state: Mutex<(Phase, Fingerprint)>,
+    changed: Notify,
+}
+
+impl Flight {
+    pub(super) fn state(&self) -> (Phase, Fingerprint) {
+        self.state.lock().clone()
+    }
+
+    /// Completes at the first change of phase after this call.
+    pub(super) fn changed(&self) -> Notified<'_> {
+        self.changed.notified()
+    }
+
+    pub(super) fn set_phase(&self, phase: Phase) {
+        self.state.lock().0 = phase;
+        self.changed.notify_waiters();
+    }
+
+    /// Sets the fingerprint of the record that the leader found or created.
+    pub(super) fn set_fingerprint(&self, fingerprint: &Fingerprint) {
+        self.state.lock().1.clone_from(fingerprint);
+    }
+}
+
+/// A node's flights. Clones share them.
+#[derive(Clone, Default)]
+pub(super) struct Flights(Arc<Mutex<HashMap<RecordId, Arc<Flight>>>>);
+
+/// A call's role in a flight.
+pub(super) enum Role {
+    Leader(LeaderGuard),
+    Follower(Arc<Flight>),
+}
+
+impl Flights {
+    /// Joins the record's flight, or starts one as its leader.
+    pub(super) fn join(&self, id: RecordId, fingerprint: &Fingerprint) -> Role {
+        match self.0.lock().entry(id) {
+            Entry::Occupied(flight) => Role::Follower(Arc::clone(flight.get())),
+            Entry::Vacant(entry) => {
+                let state = Mutex::new((Phase::Claiming, fingerprint.clone()));
+                let flight = Arc::clone(entry.insert(Arc::new(Flight { id, state, changed: Notify::new() })));
+                Role::Leader(LeaderGuard { flights: self.clone(), flight, reply: None })
+            }
+        }
+    }
+
+    /// Returns the start times of this node's executions whose outcome is not yet recorded.
+    pub(super) fn executions(&self) -> Vec<Instant> {
+        let started = |flight: &Arc<Flight>| match flight.state.lock().0 {
+            Phase::Executing(since) => Some(since),
+            _ => None,
+        };
+        self.0.lock().values().filter_map(started).collect()
+    }
+}
+
+/// Ends the flight when dropped, so that the followers are woken even after a panic.
+pub(super) struct LeaderGuard {
+    flights: Flights,
+    pub(super) flight: Arc<Flight>,
+    reply: Option<Reply>,
+}
+
+impl LeaderGuard {
+    /// Ends the flight and gives `reply` to the followers.
+    pub(super) fn finish(mut self, reply: Option<Reply>) {
+        self.reply = reply;
+    }
+}
+
+impl Drop for LeaderGuard {
+    fn drop(&mut self) {
+        // Remove the flight first. New calls then go to the store, which already has the outcome.
+        self.flights.0.lock().remove(&self.flight.id);
+        self.flight.set_phase(Phase::Ended(self.reply.take()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+    use oncekey_core::Recipe;
+
+    use super::*;
+
+    #[test]
+    fn dropped_leader_removes_flight_and_wakes_followers() {
+        let flights = Flights::default();
+        let join = || flights.join(RecordId::from_bytes([1; 16]), &Fingerprint::from_parts([1; 32], Recipe::default()));
+        let (Role::Leader(guard), Role::Follower(flight)) = (join(), join()) else { panic!("the first call leads") };
+        let changed = flight.changed();
+        drop(guard);
+        assert!(changed.now_or_never().is_some());
+        assert!(matches!(flight.state().0, Phase::Ended(None)));
+        assert!(matches!(join(), Role::Leader(_)));
+    }
+}

@@ -1,0 +1,94 @@
+//! A call that waits for the leader of its flight (protocol rules W1, W3 and W4).
+
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout_at};
+use tracing::{Instrument as _, Span};
+
+use super::call::{Call, ExecutionMode, Reply};
+use super::flight::{Flight, Phase};
+use super::node::Node;
+use super::timers::TimerGuard;
+use super::waiters::WaiterSlot;
+use super::{spans, transactional};
+
+/// How long a follower on a transactional route waits before it first looks for a commit. The delay
+/// doubles up to [`MAX_COMMIT_CHECK_DELAY`].
+const FIRST_COMMIT_CHECK_DELAY: Duration = Duration::from_millis(100);
+
+const MAX_COMMIT_CHECK_DELAY: Duration = Duration::from_secs(2);
+
+/// The state of a waiting call. It lasts across leaders, so that the call keeps its slot and deadline.
+pub(super) struct Follower<'a> {
+    node: &'a Node,
+    call: &'a Call,
+    deadline: Instant,
+    slot: Option<WaiterSlot<'a>>,
+    timer: Option<TimerGuard<'a>>,
+    /// Whether the call has seen its operation running.
+    pub(super) has_waited: bool,
+}
+
+impl<'a> Follower<'a> {
+    pub(super) fn new(node: &'a Node, call: &'a Call, arrived: Instant) -> Self {
+        let deadline = arrived + call.policy.timing.duplicate_wait();
+        Self { node, call, deadline, slot: None, timer: None, has_waited: false }
+    }
+
+    /// Returns the call's reply, or `None` if the flight ended without one for it.
+    pub(super) async fn wait(&mut self, flight: &Flight) -> Option<Reply> {
+        let span = spans::wait(&Span::current(), flight.id);
+        let reply = self.follow(flight).instrument(span.clone()).await;
+        spans::on_wait(&span, reply.as_ref());
+        reply
+    }
+
+    async fn follow(&mut self, flight: &Flight) -> Option<Reply> {
+        let Call { identity, policy, mode, timers, .. } = self.call;
+        let enqueues = matches!(mode, ExecutionMode::Enqueue(_));
+        let mut check_delay = FIRST_COMMIT_CHECK_DELAY;
+        loop {
+            let changed = flight.changed();
+            let (phase, fingerprint) = flight.state();
+            let is_same_request = self.call.matches(&fingerprint);
+            let can_share_reply = is_same_request && !enqueues;
+            match phase {
+                Phase::Ended(reply) => return reply.filter(|_| can_share_reply),
+                // A call that differs from the leader is not rejected yet. The record may have been
+                // fingerprinted with older settings, under which the call matches.
+                Phase::Claiming | Phase::AwaitingPermit => {}
+                _ if !is_same_request => return Some(Reply::KeyReused),
+                Phase::FailingOpen => {}
+                _ if enqueues => return Some(Reply::Accepted { newly_queued: false }),
+                Phase::Executing(_) | Phase::RunningElsewhere => self.has_waited = true,
+            }
+            if can_share_reply && self.slot.is_none() {
+                let per_key = Some((flight.id, policy.max_waiters_per_key));
+                self.slot = self.node.waiters.try_acquire(identity.scope().into(), per_key);
+                if self.slot.is_none() {
+                    return Some(Reply::InProgress);
+                }
+            }
+            self.timer.get_or_insert_with(|| timers.start_wait());
+
+            // An application can commit its response long before its attempt ends.
+            let checks_commit = policy.transactional && can_share_reply;
+            let wake_at = if checks_commit { self.deadline.min(Instant::now() + check_delay) } else { self.deadline };
+            let changed = timeout_at(wake_at, changed);
+            let changed = match &mut self.slot {
+                Some(slot) => slot.hold_during(changed).await,
+                None => changed.await,
+            };
+            if changed.is_ok() {
+                continue;
+            }
+            if checks_commit && let Some(reply) = transactional::find_commit(self.node, flight.id, &fingerprint).await {
+                return Some(reply);
+            }
+            if Instant::now() >= self.deadline {
+                return Some(Reply::InProgress);
+            }
+            check_delay = MAX_COMMIT_CHECK_DELAY.min(check_delay * 2);
+        }
+    }
+}

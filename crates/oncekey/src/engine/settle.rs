@@ -1,0 +1,274 @@
+//! Decides how an attempt ends: what is written to the record, and what the calls receive.
+//!
+//! Both functions are pure. They cover ordinary, queued and transactional attempts.
+
+use std::sync::Arc;
+
+use oncekey_core::policy::{Policy, ResponseClass};
+use oncekey_core::{Cause, Event, Fingerprint, RecordedResponse, State, Token};
+use oncekey_store::{Outcome, RecordSnapshot};
+
+use super::call::{Classified, Failure, Replies, Reply};
+
+/// The facts about a granted claim that affect how its attempt ends.
+#[derive(Clone, Copy)]
+pub(super) struct Granted {
+    pub(super) token: Token,
+    /// The attempt number, starting at 1.
+    pub(super) number: u32,
+    /// Why an earlier attempt may have taken effect.
+    pub(super) earlier_cause: Option<Cause>,
+    /// Whether a worker took the operation from the queue.
+    pub(super) is_queued: bool,
+}
+
+/// How an attempt ends, provided that the store accepts the write.
+pub(super) struct Settlement {
+    pub(super) outcome: Outcome,
+    /// If set, the operation returns to the queue instead, with this many attempts counted.
+    pub(super) requeue: Option<u32>,
+    pub(super) replies: Replies,
+    /// The response that the upstream sent.
+    pub(super) sent: Option<Arc<RecordedResponse>>,
+}
+
+/// Settles an attempt.
+///
+/// On a transactional route, the application records a success itself. The settlement then applies
+/// only if the application has not committed, and writing it ensures that it no longer can.
+pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified, &Failure>) -> Settlement {
+    use ResponseClass::{Completed, Failed, Released, Unknown};
+
+    let is_transactional = policy.transactional;
+    // What this attempt alone shows.
+    let shown = match result {
+        // For example a refused connection.
+        Err(Failure::NotSent(_)) => Event::Fail,
+        // A timeout, a lost connection or a panic. A transaction is safe to repeat, because this write
+        // stops it from committing. Anything else may have taken effect.
+        Err(Failure::Lost(..)) if is_transactional => Event::Fail,
+        Err(Failure::Lost(cause, _)) => Event::MarkUnknown(*cause),
+        Ok(Classified { response, class, .. }) => match (class, response.status.as_u16()) {
+            // A success without a commit: the application may have written outside its transaction.
+            (_, 200..300) if is_transactional => Event::MarkUnknown(Cause::NotCommitted),
+            // By default a 401, 403 or 308. Deleting the record frees the key. A queued operation keeps
+            // its record, because its client got only a 202 and must be able to poll.
+            (Released, _) if claim.is_queued => Event::Fail,
+            (Released, _) => Event::Release,
+            // The transaction did not commit, so an error has no effect.
+            (Unknown, _) | (_, 500..600) if is_transactional => Event::Fail,
+            // By default a 502, a 504, or a 503 without `Retry-After`.
+            (Unknown, status @ 400..) => Event::MarkUnknown(Cause::Status(status)),
+            (Unknown, _) => Event::MarkUnknown(Cause::Reported),
+            // By default a 408, 425, 429, or a 503 with `Retry-After`. A retry executes again.
+            (Failed, _) => Event::Fail,
+            // Any other response is replayed. That includes a 500, because the handler may have done
+            // part of its work.
+            (Completed, _) => Event::Complete,
+        },
+    };
+
+    let responded = result.ok();
+    let was_sent = !matches!(result, Err(Failure::NotSent(_)));
+    let is_conclusive = responded.is_some_and(|responded| responded.conclusive);
+    // If an earlier attempt may have taken effect, the failure of this one does not disprove that
+    // (protocol rule E14).
+    let event = match (claim.earlier_cause, shown) {
+        (None, _) | (_, Event::MarkUnknown(_)) => shown,
+        _ if is_conclusive => shown,
+        (Some(cause), _) if was_sent => Event::MarkUnknown(cause),
+        (Some(cause), _) => Event::Revert(cause),
+    };
+
+    // A worker tries again after a failure. An attempt that was never sent is not counted (protocol rule
+    // L6). Only the client can follow a redirect or renew its credentials (protocol rule L8).
+    let attempts = if was_sent { claim.number } else { claim.number - 1 };
+    let is_released = responded.is_some_and(|responded| responded.class == Released);
+    let needs_client = is_released || responded.is_some_and(|sent| matches!(sent.response.status.as_u16(), 401 | 403));
+    let is_repeatable = event == Event::Fail || (is_transactional && shown == Event::Fail);
+    let has_attempts_left = !was_sent || attempts < policy.max_attempts;
+    let requeue = (claim.is_queued && is_repeatable && has_attempts_left && !needs_client).then_some(attempts);
+
+    let sent = responded.map(|responded| Arc::clone(&responded.response));
+    let replies = match (event, &sent) {
+        // The success is withheld, and only an operator can resolve the record (protocol rule X5).
+        (Event::MarkUnknown(Cause::NotCommitted), _) => Replies::shared(Reply::Unknown { recoverable: false }),
+        (Event::MarkUnknown(_) | Event::Revert(_), _) => {
+            // The worker deletes a queued request that is not recoverable, instead of sending it again.
+            let is_final = claim.is_queued && (is_released || is_transactional);
+            let reply = Reply::Unknown { recoverable: policy.can_recover(attempts) && !is_final };
+            Replies { reply, original: responded.map(|_| Unknown), is_shared: true }
+        }
+        // A follower may have valid credentials although the leader got a 401, so it sends its own request.
+        (_, Some(response)) => Replies {
+            reply: replay(response, event != Event::Complete),
+            original: Some(if event == Event::Complete {
+                Completed
+            } else if is_released {
+                Released
+            } else {
+                Failed
+            }),
+            is_shared: !is_released,
+        },
+        (_, None) if was_sent => Replies::shared(Reply::NotCommitted),
+        (_, None) => Replies::private(Reply::NotExecuted),
+    };
+    let response = sent.clone().filter(|_| matches!(event, Event::Complete | Event::Fail));
+    Settlement { outcome: Outcome { event, response }, requeue, replies, sent }
+}
+
+/// Corrects the replies after the store has rejected a settlement because the record had changed.
+/// `fingerprint` is that of the claimed record, and `found` is the record now.
+pub(super) fn settle_fenced(
+    policy: &Policy,
+    claim: Granted,
+    settlement: Settlement,
+    fingerprint: &Fingerprint,
+    found: Option<&RecordSnapshot>,
+) -> Replies {
+    let Settlement { outcome, replies, sent, .. } = settlement;
+    // The application committed first. Its HTTP response is delivered only if it says the same.
+    if let Some(committed) = committed_response(policy, claim, found) {
+        let is_same = sent.is_some_and(|sent| sent.status == committed.status && sent.body == committed.body);
+        let original = is_same.then_some(ResponseClass::Completed);
+        return Replies { reply: replay(committed, false), original, is_shared: true };
+    }
+    // An operator or another attempt may have taken the record over. Its result then applies, except to
+    // a client that was rejected, for example with a 401.
+    let successor = found.filter(|found| found.record.token != claim.token && outcome.event != Event::Release);
+    let current = successor.and_then(|found| match (found.record.state, &found.response) {
+        _ if found.is_encrypted() => Some(Reply::Unreadable),
+        _ if found.record.fingerprint != *fingerprint => None,
+        (State::Completed, Some(response)) => Some(replay(response, false)),
+        _ if policy.transactional => None,
+        (State::Failed, Some(response)) => Some(replay(response, true)),
+        (State::Unknown, _) => Some(Reply::Unknown { recoverable: policy.can_recover(found.record.attempts) }),
+        _ => Some(Reply::InProgress),
+    });
+    match current {
+        Some(reply) => Replies::shared(reply),
+        // Another attempt may still commit a different response, and a key must never have two.
+        None if policy.transactional && outcome.event == Event::Complete => Replies::private(Reply::NotCommitted),
+        // The response was not recorded, so it must not be replayed.
+        None => Replies { is_shared: false, ..replies },
+    }
+}
+
+/// Returns the response that the application committed under `claim`.
+pub(super) fn committed_response<'a>(
+    policy: &Policy,
+    claim: Granted,
+    found: Option<&'a RecordSnapshot>,
+) -> Option<&'a Arc<RecordedResponse>> {
+    let found = found.filter(|found| found.record.token == claim.token && found.record.state == State::Completed)?;
+    found.response.as_ref().filter(|_| policy.transactional)
+}
+
+fn replay(response: &Arc<RecordedResponse>, retryable: bool) -> Reply {
+    Reply::Replayed { response: Arc::clone(response), waited: true, retryable }
+}
+
+#[cfg(test)]
+mod tests {
+    use http::{HeaderMap, StatusCode};
+    use oncekey_core::policy::OnUnknown;
+    use oncekey_core::response::RecordedBody;
+
+    use super::super::attempt::NotExecuted;
+    use super::*;
+
+    /// A deviation from the base case: the first attempt of a client's call, with default settings.
+    #[derive(Clone, Copy, Debug, PartialEq)]
+    enum Given {
+        Transactional,
+        Queued,
+        LastAttempt,
+        /// The second attempt, under `on_unknown = "retry"`, after the first lost its owner.
+        Takeover,
+    }
+
+    const NOT_SENT: u16 = 0;
+    const TIMEOUT: u16 = 1;
+
+    /// Describes the write, what the leader's call gets, and what its followers get.
+    fn describe(status: u16, given: &[Given]) -> String {
+        let is_takeover = given.contains(&Given::Takeover);
+        let policy = Policy {
+            transactional: given.contains(&Given::Transactional),
+            on_unknown: if is_takeover { OnUnknown::Retry } else { OnUnknown::Hold },
+            ..Policy::default()
+        };
+        let claim = Granted {
+            token: Token::from_bytes([1; 16]),
+            number: if given.contains(&Given::LastAttempt) { policy.max_attempts } else { 1 + u32::from(is_takeover) },
+            earlier_cause: is_takeover.then_some(Cause::OwnerLost),
+            is_queued: given.contains(&Given::Queued),
+        };
+        let result = match StatusCode::from_u16(status) {
+            Err(_) if status == NOT_SENT => Err(Failure::NotSent(NotExecuted::because("refused"))),
+            Err(_) => Err(Failure::Lost(Cause::Timeout, String::new())),
+            Ok(status) => Ok(Classified {
+                response: RecordedResponse::new(status, &HeaderMap::new(), RecordedBody::NotStored, &policy.recording)
+                    .into(),
+                class: policy.recording.classify(status, false),
+                conclusive: status.is_success(),
+            }),
+        };
+        let Settlement { outcome, requeue, replies, .. } = settle(&policy, claim, result.as_ref());
+        if let Some(attempts) = requeue {
+            return format!("requeue after {attempts}");
+        }
+        let reply = match replies.reply {
+            Reply::Replayed { .. } => "replay".to_owned(),
+            Reply::Unknown { recoverable } => (if recoverable { "recoverable" } else { "unknown" }).to_owned(),
+            other => format!("{other:?}"),
+        };
+        let leader = if replies.original.is_some() { "original" } else { &reply };
+        format!("{:?}; {leader}; {}", outcome.event, if replies.is_shared { &reply } else { "start again" })
+    }
+
+    #[test]
+    fn settlement_table() {
+        use Given::*;
+
+        let table: &[(u16, &[Given], &str)] = &[
+            (201, &[], "Complete; original; replay"),
+            (500, &[], "Complete; original; replay"),
+            (429, &[], "Fail; original; replay"),
+            (401, &[], "Release; original; start again"),
+            (502, &[], "MarkUnknown(Status(502)); original; unknown"),
+            (TIMEOUT, &[], "MarkUnknown(Timeout); unknown; unknown"),
+            (NOT_SENT, &[], "Fail; NotExecuted; start again"),
+            // Only a success ends the uncertainty about an earlier attempt.
+            (201, &[Takeover], "Complete; original; replay"),
+            (409, &[Takeover], "MarkUnknown(OwnerLost); original; recoverable"),
+            (401, &[Takeover], "MarkUnknown(OwnerLost); original; recoverable"),
+            (TIMEOUT, &[Takeover, LastAttempt], "MarkUnknown(Timeout); unknown; unknown"),
+            (NOT_SENT, &[Takeover, LastAttempt], "Revert(OwnerLost); recoverable; recoverable"),
+            // A worker repeats only what is known to have had no effect.
+            (429, &[Queued], "requeue after 1"),
+            (429, &[Queued, LastAttempt], "Fail; original; replay"),
+            (NOT_SENT, &[Queued, LastAttempt], "requeue after 4"),
+            (401, &[Queued], "Fail; original; start again"),
+            (401, &[Queued, Takeover], "MarkUnknown(OwnerLost); original; unknown"),
+            (429, &[Queued, Takeover], "MarkUnknown(OwnerLost); original; recoverable"),
+            (TIMEOUT, &[Queued], "MarkUnknown(Timeout); unknown; unknown"),
+            // A transaction that has not committed has had no effect.
+            (201, &[Transactional], "MarkUnknown(NotCommitted); unknown; unknown"),
+            (201, &[Transactional, Takeover], "MarkUnknown(NotCommitted); unknown; unknown"),
+            (422, &[Transactional], "Complete; original; replay"),
+            (401, &[Transactional], "Release; original; start again"),
+            (500, &[Transactional], "Fail; original; replay"),
+            (502, &[Transactional], "Fail; original; replay"),
+            (TIMEOUT, &[Transactional], "Fail; NotCommitted; NotCommitted"),
+            (TIMEOUT, &[Transactional, Takeover], "MarkUnknown(OwnerLost); recoverable; recoverable"),
+            (TIMEOUT, &[Transactional, Queued], "requeue after 1"),
+            (500, &[Transactional, Queued, Takeover], "requeue after 2"),
+            (500, &[Transactional, Queued, Takeover, LastAttempt], "MarkUnknown(OwnerLost); original; unknown"),
+        ];
+        for (status, given, expected) in table {
+            assert_eq!(describe(*status, given), *expected, "{status} {given:?}");
+        }
+    }
+}
