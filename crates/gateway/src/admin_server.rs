@@ -18,7 +18,7 @@ use crate::admin::{
     Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, Tokens, install_metrics, publish_build, publish_reload,
     router, run_metrics_upkeep,
 };
-use crate::config::Config;
+use crate::config::Settings;
 use crate::error::Error;
 use crate::guarantees::GuaranteeMonitor;
 use crate::process::Background;
@@ -33,7 +33,8 @@ pub(crate) struct AdminServer {
     pub(crate) readiness: watch::Sender<Readiness>,
     router: watch::Sender<Router>,
     metrics: PrometheusHandle,
-    background: Background,
+    /// The tasks that run for as long as the admin listener does.
+    pub(crate) background: Background,
 }
 
 impl AdminServer {
@@ -53,7 +54,7 @@ impl AdminServer {
     /// Starts serving metrics, the admin API and the dashboard. See [`AdminOptions::has_proxy`].
     pub(crate) fn enable_api(
         &self,
-        config: &Config,
+        settings: &Settings,
         engine: &Engine<Response<ResponseBody>>,
         observers: &Observers,
         guarantees: &GuaranteeMonitor,
@@ -67,7 +68,7 @@ impl AdminServer {
         let options = AdminOptions {
             recent,
             access: self.access.subscribe(),
-            store_timeout: config.store.timeout,
+            store_timeout: settings.store_timeout.value,
             metrics: self.metrics.clone(),
             readiness: self.readiness.subscribe(),
             guarantees: guarantees.subscribe(),

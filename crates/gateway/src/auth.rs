@@ -10,13 +10,12 @@ use bytes::{Bytes, BytesMut};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http::{HeaderMap, Response, StatusCode};
 use oncekey::{BodyError, ForwardAuth};
-use oncekey_proxy::tls;
-use reqwest::{Client, Url, redirect};
+use reqwest::{Client, Url};
 use tokio::sync::Semaphore;
 
-use crate::config::AuthConfig;
+use crate::config::Settings;
 use crate::error::Error;
-use crate::traces;
+use crate::{http_client, traces};
 
 /// The size limit for the authentication service's response body. A larger body is dropped. The
 /// status and headers still apply.
@@ -28,20 +27,19 @@ const MAX_CONCURRENT_CALLS: usize = 512;
 /// application servers, so that a call rarely uses a connection that the server is closing.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(crate) fn forward_auth(config: &AuthConfig) -> Result<ForwardAuth, Error> {
-    let to_error = |error| Error::failed(format_args!("auth.url: cannot create an HTTP client: {error}"));
-    let client = Arc::new(AuthClient::new(config).map_err(to_error)?);
+/// Returns the layer's hook for calling the service at `url`.
+pub(crate) fn forward_auth(url: &Url, settings: &Settings) -> Result<ForwardAuth, Error> {
+    let client = Arc::new(AuthClient::new(url).map_err(|error| Error::failed(format!("auth.url: {error}")))?);
     let auth = ForwardAuth::new(move |headers| {
         let client = Arc::clone(&client);
         async move { client.send(headers).await }
     });
-    Ok(auth.headers(config.headers.clone()).timeout(config.timeout))
+    Ok(auth.headers(settings.auth_headers.clone()).timeout(settings.auth_timeout.value))
 }
 
 /// Returns the status that the service gives to a request without credentials.
-pub(crate) async fn check(config: &AuthConfig) -> Result<StatusCode, BodyError> {
-    let client = AuthClient::new(config)?;
-    let response = tokio::time::timeout(config.timeout, client.send(HeaderMap::new())).await??;
+pub(crate) async fn check(url: &Url, timeout: Duration) -> Result<StatusCode, BodyError> {
+    let response = tokio::time::timeout(timeout, AuthClient::new(url)?.send(HeaderMap::new())).await??;
     Ok(response.status())
 }
 
@@ -52,15 +50,11 @@ struct AuthClient {
 }
 
 impl AuthClient {
-    fn new(config: &AuthConfig) -> Result<Self, BodyError> {
-        let client = Client::builder()
-            .tls_backend_preconfigured(tls::client_config(config.url.scheme() == "https")?)
-            .http1_only()
-            .no_proxy()
-            .redirect(redirect::Policy::none())
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .build()?;
-        Ok(Self { client, url: config.url.clone(), permits: Semaphore::new(MAX_CONCURRENT_CALLS) })
+    fn new(url: &Url) -> Result<Self, String> {
+        let secure = url.scheme() == "https";
+        let client =
+            http_client::build(secure, |client| client.http1_only().no_proxy().pool_idle_timeout(IDLE_TIMEOUT))?;
+        Ok(Self { client, url: url.clone(), permits: Semaphore::new(MAX_CONCURRENT_CALLS) })
     }
 
     async fn send(&self, mut headers: HeaderMap) -> Result<Response<Bytes>, BodyError> {
@@ -70,7 +64,7 @@ impl AuthClient {
         // fail the client's request. This GET is safe to repeat.
         match self.get(headers.clone()).await {
             Ok(response) => Ok(response),
-            Err(_) => Ok(self.get(headers).await.map_err(describe_error)?),
+            Err(_) => Ok(self.get(headers).await.map_err(http_client::describe)?),
         }
     }
 
@@ -90,11 +84,4 @@ impl AuthClient {
         }
         Ok(response.map(|_| body.freeze()))
     }
-}
-
-/// Formats an error for the log. The URL is removed because it may contain credentials.
-fn describe_error(error: reqwest::Error) -> String {
-    let error = error.without_url();
-    let causes = std::iter::successors(std::error::Error::source(&error), |cause| cause.source());
-    causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
 }

@@ -17,7 +17,7 @@ use std::time::Duration;
 use crate::config::Environment;
 use crate::error::{Error, ExitStatus};
 use crate::traces::Traces;
-use arguments::Arguments;
+use arguments::{Arguments, Command};
 
 /// How long an abandoned blocking read may delay process exit.
 const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
@@ -43,19 +43,20 @@ fn print_clap_error(error: &clap::Error) -> ExitStatus {
     if is_usage_error { ExitStatus::Usage } else { ExitStatus::Success }
 }
 
-fn run(arguments: Arguments) -> Result<(), Error> {
-    let environment = Environment::from_process();
+fn run(mut arguments: Arguments) -> Result<(), Error> {
+    arguments.sources.environment = Environment::from_process();
+    let environment = &arguments.sources.environment;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
         .map_err(|error| Error::failed(format_args!("cannot start the async runtime: {error}")))?;
-    let traces = if arguments.command.is_server() {
-        Traces::start(&environment, runtime.handle()).map_err(Error::usage)?
+    let traces = if matches!(arguments.command, Command::Serve | Command::Demo(_)) {
+        Traces::start(environment, runtime.handle()).map_err(Error::usage)?
     } else {
         Traces::disabled()
     };
-    logging::init(arguments.logging, &environment, &traces)?;
-    let result = runtime.block_on(commands::run(arguments.command, environment));
+    logging::init(arguments.logging, environment, &traces)?;
+    let result = runtime.block_on(commands::run(arguments));
     traces.shutdown();
     // Dropping the runtime would wait for every blocking task, so a stuck file read could keep the
     // process alive after the command has finished.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use oncekey_proxy::tls::{ListenerTls, ListenerTlsOptions, Tls, TlsDiagnostic, UpstreamTls, UpstreamTlsOptions};
 
 use crate::admin::Tokens;
-use crate::config::{ConfigError, Diagnostic, Environment, Jwks, LoadedConfig, TlsConfig, UpstreamTlsConfig};
+use crate::config::{Config, ConfigError, Diagnostic, Jwks};
 use crate::jwt;
 
 /// The secrets and certificates that are read at startup and on every reload.
@@ -17,11 +17,11 @@ pub(crate) struct Credentials {
 }
 
 impl Credentials {
-    /// Reads the credentials of `loaded`. Blocks on file I/O.
-    pub(crate) fn load(loaded: &LoadedConfig, environment: &Environment) -> Result<Self, ConfigError> {
-        let admin_tokens = loaded.admin_tokens(environment)?;
-        let (tls, tls_warnings) = load_tls(loaded).map_err(|error| error.errors)?;
-        let warnings = loaded.warnings.iter().cloned().chain(loaded.default_scope_warning()).chain(tls_warnings);
+    /// Reads the credentials of `config`. Blocks on file I/O.
+    pub(crate) fn load(config: &Config) -> Result<Self, ConfigError> {
+        let admin_tokens = config.admin_tokens()?;
+        let (tls, tls_warnings) = load_tls(config).map_err(|error| error.errors)?;
+        let warnings = config.warnings.iter().cloned().chain(config.default_scope_warning()).chain(tls_warnings);
         Ok(Self { admin_tokens, tls, warnings: warnings.collect() })
     }
 }
@@ -36,48 +36,36 @@ pub(crate) struct FileError {
 }
 
 /// Loads the TLS files and returns them with any warnings. Blocks on file I/O.
-pub(crate) fn load_tls(loaded: &LoadedConfig) -> Result<(Tls, Vec<Diagnostic>), FileError> {
-    let mut issues = TlsIssues::default();
-    let listener = loaded.config.tls.clone().and_then(|TlsConfig { cert, key, client_ca }| {
-        issues.collect(ListenerTls::load(&ListenerTlsOptions { cert, key, client_ca }))
+pub(crate) fn load_tls(config: &Config) -> Result<(Tls, Vec<Diagnostic>), FileError> {
+    let settings = config.settings.clone();
+    let upstream = settings.upstream_uses_tls().then_some(UpstreamTlsOptions {
+        ca: settings.upstream_tls_ca,
+        cert: settings.upstream_tls_cert,
+        key: settings.upstream_tls_key,
+        server_name: settings.upstream_tls_server_name,
     });
-    let upstream = loaded.config.upstream.tls.clone().and_then(|UpstreamTlsConfig { ca, cert, key, server_name }| {
-        issues.collect(UpstreamTls::load(&UpstreamTlsOptions { ca, cert, key, server_name }))
-    });
-    let to_diagnostic = |issue: TlsDiagnostic| loaded.diagnostic(issue.setting, issue.message);
-    if issues.errors.is_empty() {
-        return Ok((Tls { listener, upstream }, issues.warnings.into_iter().map(to_diagnostic).collect()));
-    }
-    let missing = issues.errors.iter().all(|issue| issue.unreadable);
-    Err(FileError { errors: ConfigError(issues.errors.into_iter().map(to_diagnostic).collect()), missing })
-}
-
-#[derive(Default)]
-struct TlsIssues {
-    warnings: Vec<TlsDiagnostic>,
-    errors: Vec<TlsDiagnostic>,
-}
-
-impl TlsIssues {
-    /// Keeps the warnings or the error of `result` and returns its value.
-    fn collect<T>(&mut self, result: Result<(T, Vec<TlsDiagnostic>), TlsDiagnostic>) -> Option<Arc<T>> {
-        match result {
-            Ok((value, warnings)) => {
-                self.warnings.extend(warnings);
-                Some(Arc::new(value))
-            }
-            Err(error) => {
-                self.errors.push(error);
-                None
-            }
+    let client_ca = settings.tls_client_ca;
+    let listener =
+        settings.tls_cert.zip(settings.tls_key).map(|(cert, key)| ListenerTlsOptions { cert, key, client_ca });
+    let locate = |issue: TlsDiagnostic| config.diagnostic(issue.setting, issue.message);
+    match (listener.as_ref().map(ListenerTls::load).transpose(), upstream.as_ref().map(UpstreamTls::load).transpose()) {
+        (Ok(listener), Ok(upstream)) => {
+            let ((listener, first), (upstream, second)) = (listener.unzip(), upstream.unzip());
+            let tls = Tls { listener: listener.map(Arc::new), upstream: upstream.map(Arc::new) };
+            Ok((tls, first.into_iter().chain(second).flatten().map(locate).collect()))
+        }
+        (listener, upstream) => {
+            let errors: Vec<_> = listener.err().into_iter().chain(upstream.err()).collect();
+            let missing = errors.iter().all(|issue| issue.unreadable);
+            Err(FileError { errors: ConfigError(errors.into_iter().map(locate).collect()), missing })
         }
     }
 }
 
 /// Validates the JWT key set, if it is a file. Blocks on file I/O.
-pub(crate) fn check_jwks_file(loaded: &LoadedConfig) -> Result<(), FileError> {
-    let Some(jwks @ Jwks::File(path)) = loaded.config.jwt.as_ref().map(|jwt| &jwt.jwks) else { return Ok(()) };
-    let to_diagnostic = |message| ConfigError(vec![loaded.diagnostic("jwt.jwks", format!("{jwks}: {message}"))]);
+pub(crate) fn check_jwks_file(config: &Config) -> Result<(), FileError> {
+    let Some(jwks @ Jwks::File(path)) = &config.settings.jwt_jwks else { return Ok(()) };
+    let to_diagnostic = |message| ConfigError(vec![config.diagnostic("jwt.jwks", format!("{jwks}: {message}"))]);
     let text = jwt::read_file(path).map_err(|message| FileError { errors: to_diagnostic(message), missing: true })?;
     jwt::KeySet::parse(&text).map(drop).map_err(|message| FileError { errors: to_diagnostic(message), missing: false })
 }

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use oncekey::Route;
 use oncekey_core::GuaranteeLevel;
 use oncekey_core::policy::GuaranteeLimit;
 use oncekey_store::{Guarantee, StoreHandle};
@@ -18,7 +19,7 @@ use tokio::sync::watch;
 
 use crate::admin::view::Guarantees;
 use crate::admin::{publish_assumed, publish_guarantee};
-use crate::config::{Config, RouteConfig};
+use crate::config::{RouteConfig, Settings};
 use crate::error::Error;
 
 /// How often the store's durability settings are polled.
@@ -37,50 +38,15 @@ pub(crate) struct GuaranteeMonitor {
 struct Inputs {
     /// The store's last reported guarantee.
     guarantee: Guarantee,
-    routes: Routes,
+    /// Empty if the node has no proxy. It then reports the level of the SQL interface.
+    routes: Vec<RouteConfig>,
 }
 
-/// Routes grouped by mode. Shadow routes guarantee nothing.
-#[derive(Default)]
-struct Routes {
-    enforcing: Vec<RouteLimits>,
-    shadow: Vec<String>,
-    /// Whether the node has no routes and reports the level of the SQL interface instead.
-    is_sql_interface: bool,
-}
-
-impl Routes {
-    fn new(routes: &[RouteConfig]) -> Self {
-        let (shadow, enforcing): (Vec<_>, Vec<_>) = routes.iter().partition(|route_config| route_config.is_shadow());
-        let names = shadow.into_iter().map(|route_config| route_config.route.name().to_owned());
-        Self {
-            enforcing: enforcing.into_iter().map(RouteLimits::new).collect(),
-            shadow: names.collect(),
-            is_sql_interface: false,
-        }
-    }
-}
-
-/// The limits that a route's policy places on its guarantee level.
-struct RouteLimits {
-    route: String,
-    limits: Vec<GuaranteeLimit>,
-    transactional: bool,
-}
-
-impl RouteLimits {
-    fn new(route_config: &RouteConfig) -> Self {
-        let policy = route_config.route.get_policy();
-        Self { route: policy.route.to_string(), limits: policy.guarantee_limits(), transactional: policy.transactional }
-    }
-
-    /// Returns the route's level, given the level of the store.
-    fn level(&self, store: GuaranteeLevel) -> GuaranteeLevel {
-        match transactional_level(store) {
-            GuaranteeLevel::ExactlyOnce if self.transactional => GuaranteeLevel::ExactlyOnce,
-            _ => self.limits.iter().map(|limit| limit.level).fold(store, Ord::min),
-        }
-    }
+/// Returns the level of a route that is not in shadow mode, given the level of the store.
+fn route_level(route: &Route, store: GuaranteeLevel) -> GuaranteeLevel {
+    let policy = route.get_policy();
+    let level = if policy.transactional { transactional_level(store) } else { store };
+    policy.guarantee_limits().iter().map(|limit| limit.level).fold(level, Ord::min)
 }
 
 /// Returns the level of a record that commits together with the application's writes.
@@ -90,24 +56,13 @@ fn transactional_level(store: GuaranteeLevel) -> GuaranteeLevel {
 
 impl GuaranteeMonitor {
     /// Computes and logs the levels. Fails if a route's `min_guarantee` is not met.
-    pub(crate) async fn new(store: StoreHandle, config: &Config) -> Result<Self, Error> {
-        let guarantees = Self::read(store, config).await?;
-        guarantees.set_routes(&config.routes)?;
-        Ok(guarantees)
-    }
-
-    /// Computes the level of the records that applications write through the SQL interface.
-    pub(crate) async fn for_sql_interface(store: StoreHandle, config: &Config) -> Result<Self, Error> {
-        let guarantees = Self::read(store, config).await?;
-        guarantees.apply(&mut guarantees.inputs.lock(), Routes { is_sql_interface: true, ..Routes::default() });
-        Ok(guarantees)
-    }
-
-    async fn read(store: StoreHandle, config: &Config) -> Result<Self, Error> {
-        let assumed = config.store.assume_guarantee;
+    pub(crate) async fn new(store: StoreHandle, settings: &Settings, routes: &[RouteConfig]) -> Result<Self, Error> {
+        let assumed = settings.assume_guarantee.map(|level| level.value);
         let guarantee = store.guarantee().await?.assume(assumed);
-        let (current, _) = watch::channel(compute_levels(&Routes::default(), &guarantee));
-        Ok(Self { store, assumed, inputs: Mutex::new(Inputs { guarantee, routes: Routes::default() }), current })
+        let current = watch::Sender::new(guarantee_levels(routes, &guarantee));
+        let monitor = Self { store, assumed, inputs: Mutex::new(Inputs { guarantee, routes: Vec::new() }), current };
+        monitor.set_routes(routes)?;
+        Ok(monitor)
     }
 
     /// Replaces the routes and logs their levels. Fails without changing anything if the store's
@@ -115,33 +70,18 @@ impl GuaranteeMonitor {
     pub(crate) fn set_routes(&self, routes: &[RouteConfig]) -> Result<(), Error> {
         let mut inputs = self.inputs.lock();
         check_requirements(routes, &inputs.guarantee)?;
-        self.apply(&mut inputs, Routes::new(routes));
+        log_levels(routes, &inputs.guarantee);
+        inputs.routes = routes.to_vec();
+        self.publish(&inputs);
         Ok(())
     }
 
-    fn apply(&self, inputs: &mut Inputs, routes: Routes) {
-        let Inputs { guarantee, routes: current } = inputs;
-        *current = routes;
-        for route in &current.shadow {
-            tracing::warn!(route, "shadow mode: requests are observed but not protected");
+    fn publish(&self, inputs: &Inputs) {
+        let mut guarantee = inputs.guarantee.clone();
+        if inputs.routes.is_empty() {
+            guarantee.level = transactional_level(guarantee.level);
         }
-        for route_limits in &current.enforcing {
-            let route = &route_limits.route;
-            tracing::info!(route, guarantee = %route_limits.level(guarantee.level), "guarantee level");
-            for GuaranteeLimit { level, setting } in &route_limits.limits {
-                tracing::warn!(route, guarantee = %level, "{setting} limits the route's guarantee level");
-            }
-        }
-        if guarantee.is_assumed {
-            tracing::info!(guarantee = %guarantee.level, "the store's guarantee level is assumed, not verified");
-        }
-        for limit in &guarantee.limits {
-            tracing::warn!(guarantee = %guarantee.level, "{limit}");
-        }
-        self.publish(compute_levels(current, guarantee));
-    }
-
-    fn publish(&self, levels: Guarantees) {
+        let levels = guarantee_levels(&inputs.routes, &guarantee);
         publish_guarantee(levels.lowest());
         publish_assumed(levels.is_assumed());
         self.current.send_replace(levels);
@@ -172,53 +112,57 @@ impl GuaranteeMonitor {
         } else if now > before {
             tracing::info!(%before, %now, "the store's guarantee level increased");
         }
-        self.publish(compute_levels(&inputs.routes, &guarantee));
         inputs.guarantee = guarantee;
+        self.publish(&inputs);
+    }
+}
+
+fn log_levels(routes: &[RouteConfig], store: &Guarantee) {
+    for RouteConfig { route, .. } in routes {
+        let name = route.name();
+        if route.is_shadow() {
+            tracing::warn!(route = name, "shadow mode: requests are observed but not protected");
+            continue;
+        }
+        tracing::info!(route = name, guarantee = %route_level(route, store.level), "guarantee level");
+        for GuaranteeLimit { level, setting } in route.get_policy().guarantee_limits() {
+            tracing::warn!(route = name, guarantee = %level, "{setting} limits the route's guarantee level");
+        }
+    }
+    if store.is_assumed {
+        tracing::info!(guarantee = %store.level, "the store's guarantee level is assumed, not verified");
+    }
+    for limit in &store.limits {
+        tracing::warn!(guarantee = %store.level, "{limit}");
     }
 }
 
 /// Returns the guarantee levels of `routes` on a store with the given guarantee.
-pub fn guarantee_levels(routes: &[RouteConfig], store: &Guarantee) -> Guarantees {
-    compute_levels(&Routes::new(routes), store)
+pub(crate) fn guarantee_levels(routes: &[RouteConfig], store: &Guarantee) -> Guarantees {
+    let (mut levels, mut shadow) = (BTreeMap::new(), Vec::new());
+    for RouteConfig { route, .. } in routes {
+        if route.is_shadow() {
+            shadow.push(route.name().to_owned());
+        } else {
+            // Routes that differ only in their methods share a name, which gets the lowest of their levels.
+            let level = route_level(route, store.level);
+            let lowest = levels.entry(route.name().to_owned()).or_insert(level);
+            *lowest = level.min(*lowest);
+        }
+    }
+    Guarantees::new(store.level, levels).with_assumed(store.is_assumed).with_shadow_routes(shadow)
 }
 
-fn compute_levels(routes: &Routes, store: &Guarantee) -> Guarantees {
-    // Routes that differ only in their methods share a name, which gets the lowest of their levels.
-    let mut route_levels = BTreeMap::new();
-    for limits in &routes.enforcing {
-        let level = limits.level(store.level);
-        let lowest = route_levels.entry(limits.route.clone()).or_insert(level);
-        *lowest = level.min(*lowest);
+/// Fails on the first route whose `min_guarantee` the store does not meet. Validation has already
+/// rejected a level that the route's own settings rule out.
+pub(crate) fn check_requirements(routes: &[RouteConfig], store: &Guarantee) -> Result<(), Error> {
+    for RouteConfig { route, min_guarantee, .. } in routes.iter().filter(|config| !config.route.is_shadow()) {
+        if let Some(required) = min_guarantee.filter(|required| route_level(route, store.level) < *required) {
+            let (route, level, limits) = (route.name(), store.level, store.limits.join(" "));
+            return Err(Error::usage(format_args!(
+                "route {route}: min_guarantee = \"{required}\", but the store only guarantees {level}. {limits}"
+            )));
+        }
     }
-    let without_routes = if routes.is_sql_interface { transactional_level(store.level) } else { store.level };
-    let levels = Guarantees::new(without_routes, route_levels).with_assumed(store.is_assumed);
-    levels.with_shadow_routes(routes.shadow.clone())
-}
-
-/// Fails on the first route whose `min_guarantee` is not met.
-pub(crate) fn check_requirements(routes: &[RouteConfig], guarantee: &Guarantee) -> Result<(), Error> {
-    routes.iter().filter(|route| !route.is_shadow()).try_for_each(|route| check_requirement(route, guarantee))
-}
-
-/// Checks one route. The error names the store or route setting that lowers the level.
-fn check_requirement(config: &RouteConfig, guarantee: &Guarantee) -> Result<(), Error> {
-    let Some(required) = config.min_guarantee else { return Ok(()) };
-    let route_limits = RouteLimits::new(config);
-    if route_limits.level(guarantee.level) >= required {
-        return Ok(());
-    }
-    let RouteLimits { route, limits, .. } = route_limits;
-    if guarantee.level < required {
-        return Err(Error::usage(format_args!(
-            "route {route}: min_guarantee = \"{required}\", but the store only guarantees {}. {}",
-            guarantee.level,
-            guarantee.limits.join(" ")
-        )));
-    }
-    match limits.iter().find(|limit| limit.level < required) {
-        Some(GuaranteeLimit { level, setting }) => Err(Error::usage(format_args!(
-            "route {route}: min_guarantee = \"{required}\", but {setting} limits the guarantee to {level}"
-        ))),
-        None => Ok(()),
-    }
+    Ok(())
 }

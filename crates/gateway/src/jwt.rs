@@ -16,14 +16,14 @@ use std::time::Duration;
 use oncekey_store::{Clock, SystemClock};
 use tokio::time::{Instant, sleep};
 
-use crate::config::{Jwks, JwtConfig};
+use crate::config::{Jwks, Settings};
 use crate::error::Error;
 use crate::process::Background;
 use fetch::Fetcher;
 pub(crate) use fetch::read_file;
 pub(crate) use keys::KeySet;
 use refresh::Refresher;
-pub(crate) use verify::JwtVerifier;
+pub(crate) use verify::{JwtConfig, JwtVerifier};
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -64,42 +64,23 @@ async fn start(
     Ok((verifier, refresher))
 }
 
-/// Creates verifiers, spawns their refresh tasks and remembers the current one.
-pub(crate) struct VerifierCache {
-    clock: Arc<dyn Clock>,
-    background: Background,
-    current: Option<(JwtConfig, Arc<JwtVerifier>)>,
-}
-
-impl VerifierCache {
-    /// Creates an empty cache. Refresh tasks run on `background`.
-    pub(crate) fn new(clock: Arc<dyn Clock>, background: Background) -> Self {
-        Self { clock, background, current: None }
+/// Returns a verifier for `settings`, unless they have no key set. Cancel safe.
+///
+/// If the settings are those of the `current` verifier, it is reused and refreshed in the background,
+/// so that an unavailable issuer does not block a reload.
+pub(crate) async fn verifier(
+    settings: &Settings,
+    current: Option<&Arc<JwtVerifier>>,
+    background: &Background,
+    timeout: Duration,
+) -> Result<Option<Arc<JwtVerifier>>, Error> {
+    let Some(config) = JwtConfig::new(settings) else { return Ok(None) };
+    if let Some(verifier) = current.filter(|verifier| verifier.config == config) {
+        verifier.refresh_requested.notify_one();
+        return Ok(Some(Arc::clone(verifier)));
     }
-
-    /// Returns a verifier for `config`.
-    ///
-    /// If `config` is unchanged, the current verifier is reused and refreshed in the background, so
-    /// an unavailable issuer does not block a reload. Cancel safe: nothing changes until
-    /// [`Self::commit`] is called.
-    pub(crate) async fn prepare(
-        &self,
-        config: Option<&JwtConfig>,
-        timeout: Duration,
-    ) -> Result<Option<Arc<JwtVerifier>>, Error> {
-        let Some(config) = config else { return Ok(None) };
-        if let Some((_, verifier)) = self.current.as_ref().filter(|(current, _)| current == config) {
-            verifier.request_refresh();
-            return Ok(Some(Arc::clone(verifier)));
-        }
-        let (verifier, refresher) = start(config, Arc::clone(&self.clock), timeout).await?;
-        // The task exits when the last route using this verifier is dropped.
-        self.background.spawn(refresher.run());
-        Ok(Some(verifier))
-    }
-
-    /// Makes a prepared verifier the current one.
-    pub(crate) fn commit(&mut self, config: Option<&JwtConfig>, verifier: Option<&Arc<JwtVerifier>>) {
-        self.current = config.cloned().zip(verifier.map(Arc::clone));
-    }
+    let (verifier, refresher) = start(&config, Arc::new(SystemClock), timeout).await?;
+    // The task exits when the last route using this verifier is dropped.
+    background.spawn(refresher.run());
+    Ok(Some(verifier))
 }

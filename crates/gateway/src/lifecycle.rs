@@ -5,24 +5,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::Response;
-use oncekey::engine::{Engine, fault};
+use oncekey::engine::{self, Engine, fault};
 use oncekey::{Observers, ResponseBody};
 use oncekey_proxy::server::SharedHandler;
 use oncekey_proxy::tls::Tls;
-use oncekey_proxy::{Drain, server, tls};
-use oncekey_store::{Clock, Store, SystemClock};
+use oncekey_proxy::{server, tls};
+use oncekey_store::SystemClock;
+use oncekey_store::encryption::Keys;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
-use crate::admin::{Readiness, publish_reload};
+use crate::admin::{Access, Readiness, publish_reload};
 use crate::admin_server::{AdminServer, VERSION, admin_access};
-use crate::config::{Config, ConfigError, LoadedConfig, ReloadedConfig, RouteConfig, Sources};
+use crate::config::{Config, RouteConfig, Settings, StoreUrl};
 use crate::error::Error;
 use crate::files::Credentials;
 use crate::guarantees::GuaranteeMonitor;
-use crate::jwt::VerifierCache;
+use crate::jwt::{self, JwtVerifier};
 use crate::options::{engine_settings, server_options};
 use crate::process::{Background, SignalAction, Signals, raise_descriptor_limit};
 use crate::service::{Service, ServiceFactory};
@@ -34,73 +35,51 @@ const JWKS_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time allowed for responding to clients whose executions were aborted by the drain timeout.
 const FINAL_RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The gateway's sockets. They are bound first so that a port conflict is reported immediately.
-pub struct Listeners {
+/// The gateway's sockets.
+pub(crate) struct Listeners {
     /// Serves clients of the proxied API.
-    pub proxy: TcpListener,
+    pub(crate) proxy: TcpListener,
     /// Serves health checks, metrics and the admin API.
-    pub admin: TcpListener,
+    pub(crate) admin: TcpListener,
 }
 
-impl Listeners {
-    async fn bind(config: &Config) -> Result<Self, Error> {
-        let proxy = bind("listen", config.listen).await?;
-        let admin = bind("admin.listen", config.admin.listen).await?;
-        Ok(Self { proxy, admin })
-    }
-}
-
-pub(crate) async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, Error> {
+async fn bind(setting: &str, address: SocketAddr) -> Result<TcpListener, Error> {
     let to_error = |error| Error::failed(format_args!("{setting}: cannot listen on {address}: {error}"));
     TcpListener::bind(address).await.map_err(to_error)
 }
 
 /// Runs the gateway until SIGTERM or SIGINT, then drains it. A second signal exits the process
-/// immediately. SIGHUP reloads `sources`.
+/// immediately. SIGHUP reloads the configuration.
+///
+/// The demo passes sockets that are already `bound`. It has nothing to reload, so SIGHUP terminates it.
 ///
 /// Returns an error only if startup fails. Call it once per process, because it installs the global
 /// metrics recorder. Dropping the future does not stop the gateway's tasks.
-pub async fn serve(sources: Sources) -> Result<(), Error> {
-    let (loaded, credentials) = load_credentials(crate::config::load(&sources)?, &sources)?;
-    let listeners = Listeners::bind(&loaded.config).await?;
-    run(&sources, loaded, credentials, listeners, Signals::listen()?.with_reload()?).await
-}
-
-/// Like [`serve`], but uses sockets that are already bound and never reloads. SIGHUP terminates the process.
-/// The text `toml` takes the place of a configuration file.
-pub async fn serve_on(toml: &str, sources: Sources, listeners: Listeners) -> Result<(), Error> {
-    let signals = Signals::listen()?;
-    let (loaded, credentials) = load_credentials(crate::config::load_str(toml, &sources)?, &sources)?;
-    run(&sources, loaded, credentials, listeners, signals).await
-}
-
-fn load_credentials(mut loaded: LoadedConfig, sources: &Sources) -> Result<(LoadedConfig, Credentials), ConfigError> {
-    loaded.read_encryption_keys(&sources.environment)?;
-    let credentials = Credentials::load(&loaded, &sources.environment)?;
+pub(crate) async fn serve(config: Config, bound: Option<Listeners>) -> Result<(), Error> {
+    let keys = config.encryption_keys()?;
+    let credentials = Credentials::load(&config)?;
     for warning in &credentials.warnings {
         tracing::warn!("{warning}");
     }
-    Ok((loaded, credentials))
-}
-
-async fn run(
-    sources: &Sources,
-    loaded: LoadedConfig,
-    credentials: Credentials,
-    listeners: Listeners,
-    mut signals: Signals,
-) -> Result<(), Error> {
-    raise_descriptor_limit();
-    let Some(mut gateway) = Box::pin(Gateway::start(loaded, credentials, listeners, &mut signals)).await? else {
-        return Ok(());
+    let mut signals = if bound.is_some() { Signals::listen()? } else { Signals::listen()?.with_reload()? };
+    // Bind before waiting for the store, so that a port conflict is reported immediately.
+    let listeners = match bound {
+        Some(listeners) => listeners,
+        None => Listeners {
+            proxy: bind("listen", config.settings.listen).await?,
+            admin: bind("admin.listen", config.settings.admin_listen).await?,
+        },
     };
+    raise_descriptor_limit();
+    let start = Box::pin(Gateway::start(config, keys, credentials, listeners));
+    let Some(mut gateway) = signals.run_until_shutdown(start).await.transpose()? else { return Ok(()) };
     systemd::notify_ready();
     while let SignalAction::Reload = signals.next().await {
         // A slow reload must not delay shutdown.
         tokio::select! {
             biased;
             () = signals.wait_for_shutdown() => break,
-            result = gateway.reload(sources.clone()) => report_reload(result),
+            result = Box::pin(gateway.reload()) => report_reload(result),
         }
     }
     signals.exit_on_next_signal();
@@ -108,99 +87,153 @@ async fn run(
     Ok(())
 }
 
+/// Serves the dashboard, the admin API and the metrics of a PostgreSQL store until SIGTERM or SIGINT,
+/// for applications that claim keys through the SQL interface.
+pub(crate) async fn serve_dashboard(config: Config) -> Result<(), Error> {
+    let keys = config.encryption_keys()?;
+    let Settings { store, admin_listen, .. } = &config.settings;
+    if !matches!(store, StoreUrl::Postgres(_)) {
+        return Err(Error::usage(format_args!(
+            "dashboard requires a postgres:// store, but the store is {store}; pass your application's database with \
+             --store. A gateway serves its own dashboard on its admin address."
+        )));
+    }
+    let tokens = config.admin_tokens()?;
+    let mut signals = Signals::listen()?;
+    let listener = bind("admin.listen", *admin_listen).await?;
+    let address = listener.local_addr().map_err(Error::failed)?;
+    let admin = AdminServer::start(listener, tokens, Background::default())?;
+    if matches!(*admin.access.borrow(), Access::HealthOnly) {
+        tracing::warn!("without `admin.token`, a non-loopback address serves health and metrics only");
+    }
+    let start = Box::pin(Node::start(&config.settings, &[], keys, admin));
+    let Some(node) = signals.run_until_shutdown(start).await.transpose()? else { return Ok(()) };
+    node.admin.readiness.send_replace(Readiness::Ready);
+    let store = node.engine.store().describe();
+    tracing::info!(store, "oncekey {VERSION} is serving the dashboard at http://{address}");
+    systemd::notify_ready();
+
+    signals.wait_for_shutdown().await;
+    signals.exit_on_next_signal();
+    node.admin.readiness.send_replace(Readiness::Draining);
+    node.engine.shutdown(Duration::ZERO).await;
+    node.admin.background.shutdown().await;
+    Ok(())
+}
+
+/// Everything but the proxy.
+struct Node {
+    engine: Engine<Response<ResponseBody>>,
+    observers: Observers,
+    guarantees: Arc<GuaranteeMonitor>,
+    admin: AdminServer,
+}
+
+impl Node {
+    /// Opens the store, starts the engine and enables the admin API.
+    ///
+    /// Without `routes`, the node only watches a store that belongs to an application. It neither
+    /// migrates nor sweeps, so records change only at an operator's request.
+    async fn start(
+        settings: &Settings,
+        routes: &[RouteConfig],
+        keys: Option<Arc<Keys>>,
+        admin: AdminServer,
+    ) -> Result<Self, Error> {
+        let has_proxy = !routes.is_empty();
+        let store = store_factory::open_for_gateway(settings, keys, has_proxy && settings.auto_migrate).await?;
+        let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), settings, routes).await?);
+        let options = engine::Settings { sweeps: has_proxy, ..engine_settings(settings) };
+        let engine = Engine::start(store, Arc::new(SystemClock), options).await?;
+        let observers = Observers::default();
+        admin.enable_api(settings, &engine, &observers, &guarantees, Arc::new(SystemClock), has_proxy)?;
+        admin.background.spawn(Arc::clone(&guarantees).run());
+        Ok(Self { engine, observers, guarantees, admin })
+    }
+}
+
 /// A running gateway.
 struct Gateway {
     /// The current configuration.
-    loaded: LoadedConfig,
-    engine: Engine<Response<ResponseBody>>,
+    config: Config,
+    node: Node,
     factory: ServiceFactory,
     handler: SharedHandler<Service>,
     /// Shared with the task that watches the certificate files.
     tls: watch::Sender<Tls>,
-    verifiers: VerifierCache,
-    guarantees: Arc<GuaranteeMonitor>,
-    admin: AdminServer,
-    drain: Drain,
-    background: Background,
+    verifier: Option<Arc<JwtVerifier>>,
 }
 
 impl Gateway {
-    /// Starts serving. Returns `None` if a shutdown signal arrives while waiting for the store or the JWT keys.
+    /// Starts serving. Cancel safe: no request is accepted before the last `await`.
     async fn start(
-        loaded: LoadedConfig,
+        config: Config,
+        keys: Option<Arc<Keys>>,
         credentials: Credentials,
         listeners: Listeners,
-        signals: &mut Signals,
-    ) -> Result<Option<Self>, Error> {
-        let config = &loaded.config;
+    ) -> Result<Self, Error> {
+        let settings = &config.settings;
         let Credentials { admin_tokens, tls, .. } = credentials;
-        let clock: Arc<dyn Clock> = Arc::new(SystemClock);
-        let background = Background::default();
-        let admin = AdminServer::start(listeners.admin, admin_tokens, background.clone())?;
-
-        let open_store = Box::pin(store_factory::open_for_gateway(&config.store, Arc::clone(&clock)));
-        let Some(store) = signals.run_until_shutdown(open_store).await.transpose()? else { return Ok(None) };
-        let store_admin = store.admin().map_err(Error::usage)?;
-        let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), config).await?);
-        let engine = Engine::start(store.clone(), Arc::clone(&clock), engine_settings(config)).await?;
-        let observers = Observers::default();
-        admin.enable_api(config, &engine, &observers, &guarantees, Arc::clone(&clock), true)?;
-        background.spawn(Arc::clone(&guarantees).run());
-
-        let mut verifiers = VerifierCache::new(Arc::clone(&clock), background.clone());
-        let load_keys = Box::pin(verifiers.prepare(config.jwt.as_ref(), config.store.start_timeout));
-        let Some(verifier) = signals.run_until_shutdown(load_keys).await.transpose()? else { return Ok(None) };
-        verifiers.commit(config.jwt.as_ref(), verifier.as_ref());
-
-        let drain = Drain::new();
-        let factory = ServiceFactory::new(engine.clone(), config, clock, drain.clone(), observers);
-        let handler = SharedHandler::new(factory.build(config, verifier.as_ref(), &tls)?);
-        log_startup(config, &listeners.proxy, &*store);
-        server::serve(listeners.proxy, tls.listener.clone(), handler.clone(), &server_options(config), &drain);
-        let tls = watch::Sender::new(tls);
-        background.spawn(tls::watch_files(tls.subscribe()));
+        let admin = AdminServer::start(listeners.admin, admin_tokens, Background::default())?;
+        let node = Node::start(settings, &config.routes, keys, admin).await?;
+        let verifier = jwt::verifier(settings, None, &node.admin.background, settings.start_timeout.value).await?;
+        let store = node.engine.store();
         // Operations queued under an earlier configuration also need workers.
-        if config.routes.iter().any(RouteConfig::allows_async)
-            || store_admin.gauges().await.is_ok_and(|gauges| gauges.oldest_queued.is_some())
-        {
-            factory.spawn_workers(&engine, config.limits.workers, &handler);
+        let needs_workers = has_async_route(&config)
+            || store.admin().map_err(Error::usage)?.gauges().await.is_ok_and(|gauges| gauges.oldest_queued.is_some());
+
+        let factory = ServiceFactory::new(node.engine.clone(), settings, node.observers.clone());
+        let handler = SharedHandler::new(factory.build(&config, verifier.as_ref(), &tls)?);
+        tracing::info!(
+            listen = %listeners.proxy.local_addr().unwrap_or(settings.listen),
+            tls = tls.listener.is_some(),
+            upstream = settings.describe_upstream(),
+            store = store.describe(),
+            "oncekey {VERSION} is listening"
+        );
+        let options = server_options(settings);
+        server::serve(listeners.proxy, tls.listener.clone(), handler.clone(), &options, &factory.drain);
+        let tls = watch::Sender::new(tls);
+        node.admin.background.spawn(tls::watch_files(tls.subscribe()));
+        if needs_workers {
+            factory.spawn_workers(&node.engine, settings.async_workers.value as usize, &handler);
         }
-        admin.readiness.send_replace(Readiness::Ready);
-        Ok(Some(Self { loaded, engine, factory, handler, tls, verifiers, guarantees, admin, drain, background }))
+        node.admin.readiness.send_replace(Readiness::Ready);
+        Ok(Self { config, node, factory, handler, tls, verifier })
     }
 
     /// Reloads the configuration atomically: an error or cancellation keeps the previous one. Requests
     /// and executions finish under the configuration they started with.
-    async fn reload(&mut self, sources: Sources) -> Result<(), Error> {
-        let running = self.loaded.clone();
+    async fn reload(&mut self) -> Result<(), Error> {
+        let Node { engine, guarantees, admin, .. } = &self.node;
+        let running = self.config.clone();
         let read_files = spawn_blocking(move || {
-            let reloaded = crate::config::reload(&sources, &running)?;
-            Credentials::load(&reloaded.loaded, &sources.environment).map(|credentials| (reloaded, credentials))
+            let (config, needs_restart) = running.reload()?;
+            Credentials::load(&config).map(|credentials| (config, needs_restart, credentials))
         });
-        let (ReloadedConfig { loaded, needs_restart }, credentials) = read_files.await.map_err(Error::failed)??;
-        let config = &loaded.config;
-        reload::check_encryption(&self.loaded.config, config, &needs_restart)?;
+        let (config, needs_restart, credentials) = read_files.await.map_err(Error::failed)??;
+        reload::check_encryption(&self.config, &config, &needs_restart)?;
         if self.factory.has_workers() {
-            let store = self.engine.store();
-            reload::check_queue(&self.loaded.config, config, &**store.admin().map_err(Error::usage)?).await?;
+            reload::check_queue(&self.config, &config, &**engine.store().admin().map_err(Error::usage)?).await?;
         }
-        let access = admin_access(credentials.admin_tokens, self.admin.loopback)?;
-        let verifier = self.verifiers.prepare(config.jwt.as_ref(), JWKS_TIMEOUT).await?;
-        let handler = self.factory.build(config, verifier.as_ref(), &credentials.tls)?;
-        self.guarantees.set_routes(&config.routes)?;
+        let access = admin_access(credentials.admin_tokens, admin.loopback)?;
+        let verifier = jwt::verifier(&config.settings, self.verifier.as_ref(), &admin.background, JWKS_TIMEOUT).await?;
+        let handler = self.factory.build(&config, verifier.as_ref(), &credentials.tls)?;
+        guarantees.set_routes(&config.routes)?;
 
         // Apply the new configuration. Nothing below may fail or await, or a reload could stop halfway
         // and leave a mix of old and new settings.
-        self.engine.reconfigure(&engine_settings(config));
-        self.admin.access.send_replace(access);
-        self.verifiers.commit(config.jwt.as_ref(), verifier.as_ref());
+        engine.reconfigure(&engine_settings(&config.settings));
+        admin.access.send_replace(access);
+        self.verifier = verifier;
         self.handler.replace(handler);
-        self.engine.set_workers(config.limits.workers);
-        if config.routes.iter().any(RouteConfig::allows_async) {
-            self.factory.spawn_workers(&self.engine, config.limits.workers, &self.handler);
+        let workers = config.settings.async_workers.value as usize;
+        engine.set_workers(workers);
+        if has_async_route(&config) {
+            self.factory.spawn_workers(engine, workers, &self.handler);
         }
         self.tls.send_modify(|running| running.update_from(credentials.tls));
-        for warning in reload::warnings(&self.loaded.config, config) {
+        for warning in reload::warnings(&self.config, &config) {
             tracing::warn!("{warning}");
         }
         for warning in &credentials.warnings {
@@ -209,29 +242,29 @@ impl Gateway {
         if !needs_restart.is_empty() {
             tracing::warn!(settings = needs_restart.join(", "), "some changed settings need a restart to take effect");
         }
-        self.loaded = loaded;
+        self.config = config;
         Ok(())
     }
 
     /// Drains connections and executions within one shared timeout (protocol rule D4).
     async fn shutdown(&self) {
         tracing::info!("draining in-flight requests; send a second signal to exit immediately");
-        self.admin.readiness.send_replace(Readiness::Draining);
-        let config = self.loaded.config.shutdown;
-        systemd::notify_stopping(config.delay.saturating_add(config.timeout));
+        self.node.admin.readiness.send_replace(Readiness::Draining);
+        let Settings { shutdown_delay: delay, shutdown_timeout: timeout, .. } = &self.config.settings;
+        systemd::notify_stopping(delay.value.saturating_add(timeout.value));
         // `fault::broken` is false in production. Tests use it to introduce a bug and prove that they
         // detect it.
-        let limit = if fault::broken("no_drain") { Duration::ZERO } else { config.timeout };
-        self.drain.begin(config.delay).await;
+        let limit = if fault::broken("no_drain") { Duration::ZERO } else { timeout.value };
+        self.factory.drain.begin(delay.value).await;
         let deadline = Instant::now() + limit;
-        self.drain.wait_for_connections(limit).await;
-        let executions = self.engine.shutdown(deadline.saturating_duration_since(Instant::now())).await;
+        self.factory.drain.wait_for_connections(limit).await;
+        let executions = self.node.engine.shutdown(deadline.saturating_duration_since(Instant::now())).await;
         // The engine has aborted any executions that were still running. Keep the connections open a
         // little longer, so that their clients receive `outcome-unknown` instead of a disconnect.
-        self.drain.wait_for_connections(FINAL_RESPONSE_TIMEOUT).await;
-        let connections = self.drain.abort_remaining().await;
+        self.factory.drain.wait_for_connections(FINAL_RESPONSE_TIMEOUT).await;
+        let connections = self.factory.drain.abort_remaining().await;
         tracing::info!(cut_connections = connections, cut_executions = executions, "drained");
-        self.background.shutdown().await;
+        self.node.admin.background.shutdown().await;
     }
 }
 
@@ -245,16 +278,6 @@ fn report_reload(result: Result<(), Error>) {
     tracing::error!("the configuration was not reloaded; keeping the previous one");
 }
 
-fn log_startup(config: &Config, proxy: &TcpListener, store: &dyn Store) {
-    let listen = proxy.local_addr().unwrap_or(config.listen);
-    if let Some(keys) = config.store.encryption.as_ref().and_then(|encryption| encryption.keys.as_ref()) {
-        tracing::info!(key = %keys.primary_id(), "recorded responses and fingerprints are encrypted");
-    }
-    tracing::info!(
-        %listen,
-        tls = config.tls.is_some(),
-        upstream = config.upstream.describe(),
-        store = store.describe(),
-        "oncekey {VERSION} is listening"
-    );
+fn has_async_route(config: &Config) -> bool {
+    config.routes.iter().any(|route| route.route.is_async())
 }

@@ -1,9 +1,9 @@
 //! Derives the options of the server and the engine from the configuration.
 
-use oncekey::engine::Settings;
+use oncekey::engine;
 use oncekey_proxy::server::ServerOptions;
 
-use crate::config::Config;
+use crate::config::Settings;
 
 /// The `max_buffer_size` memory limit is split into this many equal shares.
 const MEMORY_SHARES: u64 = 8;
@@ -13,38 +13,37 @@ const MEMORY_SHARES: u64 = 8;
 const ENGINE_SHARES: u64 = 2;
 
 /// Returns the bytes available for buffered bodies: the shares that the engine does not use.
-pub(crate) fn body_budget(config: &Config) -> u64 {
-    config.limits.buffered / MEMORY_SHARES * (MEMORY_SHARES - ENGINE_SHARES)
+pub(crate) fn body_budget(settings: &Settings) -> u64 {
+    settings.max_buffer_size.value / MEMORY_SHARES * (MEMORY_SHARES - ENGINE_SHARES)
 }
 
-pub(crate) fn engine_settings(config: &Config) -> Settings {
-    let share = config.limits.buffered / MEMORY_SHARES;
-    Settings {
-        lease: config.store.lease,
-        replay_cache_ttl: config.store.replay_cache_ttl,
+pub(crate) fn engine_settings(settings: &Settings) -> engine::Settings {
+    let share = settings.max_buffer_size.value / MEMORY_SHARES;
+    engine::Settings {
+        lease: settings.lease.value,
+        replay_cache_ttl: settings.replay_cache_ttl.value,
         cache_bytes: share,
-        store_timeout: config.store.timeout,
-        record_retry_timeout: config.store.record_retry_timeout,
+        store_timeout: settings.store_timeout.value,
+        record_retry_timeout: settings.record_retry_timeout.value,
         unrecorded_bytes: usize::try_from(share).unwrap_or(usize::MAX),
-        max_inflight: config.limits.inflight,
-        max_waiters_total: config.limits.waiters,
-        max_queue_size: config.limits.queued,
+        max_inflight: settings.max_inflight.value as usize,
+        max_waiters_total: settings.max_waiters_total.value as usize,
+        max_queue_size: settings.max_queue_size.value,
         sweeps: true,
-        sweep_interval: config.sweep.interval,
-        sweep_batch_size: config.sweep.batch_size,
+        sweep_interval: settings.sweep_interval.value,
+        sweep_batch_size: settings.sweep_batch_size.value,
     }
 }
 
-pub(crate) fn server_options(config: &Config) -> ServerOptions {
-    let server = &config.server;
+pub(crate) fn server_options(settings: &Settings) -> ServerOptions {
     ServerOptions {
-        max_connections: server.max_connections,
-        max_streams: server.max_streams,
-        max_header_bytes: server.max_header_bytes,
-        max_headers: server.max_headers,
-        header_read_timeout: server.header_read_timeout,
-        body_read_timeout: server.body_read_timeout,
-        write_timeout: server.write_timeout,
-        idle_timeout: server.idle_timeout,
+        max_connections: settings.max_connections.value as usize,
+        max_streams: settings.max_streams.value,
+        max_header_bytes: settings.max_header_bytes.value.try_into().expect("the limit is 1MiB"),
+        max_headers: settings.max_headers.value as usize,
+        header_read_timeout: settings.header_read_timeout.value,
+        body_read_timeout: settings.body_read_timeout.value,
+        write_timeout: settings.write_timeout.value,
+        idle_timeout: settings.idle_timeout.value,
     }
 }

@@ -17,7 +17,7 @@ const PAGE_SIZE: u32 = 100;
 /// queuing requests at once, but encryption starts only after a restart, so their credentials would be
 /// stored in plaintext. `needs_restart` lists the changed settings that the reload cannot apply.
 pub(crate) fn check_encryption(old: &Config, new: &Config, needs_restart: &[&str]) -> Result<(), Error> {
-    let encryption_is_pending = old.store.encryption.is_none() && needs_restart.contains(&"encryption.keys");
+    let encryption_is_pending = old.settings.encryption_keys.is_empty() && needs_restart.contains(&"encryption.keys");
     if encryption_is_pending && let Some((_, route)) = async_only_in(new, old).next() {
         return Err(Error::usage(format_args!(
             "route {} would queue requests unencrypted, because `encryption.keys` needs a restart; restart the gateway",
@@ -31,7 +31,7 @@ pub(crate) fn check_encryption(old: &Config, new: &Config, needs_restart: &[&str
 pub(crate) async fn check_queue(old: &Config, new: &Config, store: &dyn StoreAdmin) -> Result<(), Error> {
     let removed: Vec<_> =
         endpoints(old).filter(|(method, route)| find_same_route(new, method, route).is_none()).collect();
-    let time_limit = old.store.start_timeout.max(old.store.timeout);
+    let time_limit = old.settings.start_timeout.value.max(old.settings.store_timeout.value);
     for (method, route) in removed {
         let name = route.route.name();
         let problem = match timeout(time_limit, has_queued(store, method, name)).await {
@@ -106,7 +106,7 @@ fn endpoints(config: &Config) -> impl Iterator<Item = (&Method, &RouteConfig)> {
 /// Returns the endpoints that allow `async` in `config` but not in `other`.
 fn async_only_in<'a>(config: &'a Config, other: &'a Config) -> impl Iterator<Item = (&'a Method, &'a RouteConfig)> {
     endpoints(config).filter(|(method, route)| {
-        route.allows_async() && !find_same_route(other, method, route).is_some_and(RouteConfig::allows_async)
+        route.route.is_async() && !find_same_route(other, method, route).is_some_and(|other| other.route.is_async())
     })
 }
 

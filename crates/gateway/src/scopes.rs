@@ -4,36 +4,25 @@
 use std::sync::Arc;
 
 use http::request;
-use oncekey::{InvalidScope, Route, ScopeExtractor};
+use oncekey::{InvalidScope, Routes, ScopeExtractor};
 use oncekey_proxy::server::TlsInfo;
 
-use crate::config::{RouteConfig, ScopeConfig};
+use crate::config::{Config, ScopeConfig};
+use crate::error::Error;
 use crate::jwt::JwtVerifier;
 
-/// Returns the route with its scope extractors. `verifier` is required if it has a `jwt:` source.
-pub(crate) fn route(config: &RouteConfig, verifier: Option<&Arc<JwtVerifier>>) -> Route {
-    with_extractors(config, |source| match source {
-        ScopeConfig::Request(source) => source.clone().into(),
-        ScopeConfig::Jwt(claim) => {
-            let verifier = verifier.expect("`jwt:` sources without `jwt.jwks` are rejected at startup");
-            verifier.extractor(&source.to_string(), claim)
-        }
-        ScopeConfig::ClientCertificate => ScopeExtractor::new(&source.to_string(), client_cert_name),
-    })
-}
-
-/// Returns the route for `oncekey explain`, which inspects saved requests without a running gateway.
-/// JWTs and client certificates cannot be verified there, so those scope sources yield no value.
-pub fn offline_route(config: &RouteConfig) -> Route {
-    with_extractors(config, |source| match source {
-        ScopeConfig::Request(source) => source.clone().into(),
-        ScopeConfig::Jwt(_) | ScopeConfig::ClientCertificate => ScopeExtractor::new(&source.to_string(), |_| Ok(None)),
-    })
-}
-
-fn with_extractors(config: &RouteConfig, extractor: impl Fn(&ScopeConfig) -> ScopeExtractor) -> Route {
-    let scope = config.scope.iter().map(extractor).collect();
-    config.route.clone().scope(scope)
+/// Returns the routes with their scope extractors. Without a `verifier`, as in `oncekey explain`, `jwt:`
+/// sources yield no value. Validation ensures that a gateway with such a source has one.
+pub(crate) fn routes(config: &Config, verifier: Option<&Arc<JwtVerifier>>) -> Result<Routes, Error> {
+    let extractor = |source: &ScopeConfig| match (source, verifier) {
+        (ScopeConfig::Request(source), _) => source.clone().into(),
+        (ScopeConfig::Jwt(claim), Some(verifier)) => verifier.extractor(&source.to_string(), claim),
+        (ScopeConfig::Jwt(_), None) => ScopeExtractor::new(&source.to_string(), |_| Ok(None)),
+        (ScopeConfig::ClientCertificate, _) => ScopeExtractor::new(&source.to_string(), client_cert_name),
+    };
+    let routes =
+        config.routes.iter().map(|route| route.route.clone().scope(route.scope.iter().map(extractor).collect()));
+    Routes::new(routes.collect()).map_err(Error::usage)
 }
 
 /// Returns the name in the client certificate. It reads only the extension set by the listener, so

@@ -6,17 +6,15 @@ use std::sync::{Arc, Once};
 use http::Response;
 use http::header::COOKIE;
 use oncekey::engine::{Engine, NotExecuted};
-use oncekey::{Idempotency, IdempotencyLayer, Observers, ResponseBody, Routes};
+use oncekey::{Cors, Idempotency, IdempotencyLayer, Observers, ResponseBody};
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
-use oncekey_proxy::upstream::{
-    Endpoint, HostHeader, HttpVersion, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions,
-};
+use oncekey_proxy::upstream::{Endpoint, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
 use oncekey_proxy::{Drain, upstream};
-use oncekey_store::{Clock, SystemClock};
+use oncekey_store::SystemClock;
 use tower::Layer;
 
-use crate::config::{Config, RouteConfig, UpstreamHost, UpstreamHttp, UpstreamUrl};
+use crate::config::{Config, RouteConfig, Settings, UpstreamUrl};
 use crate::error::Error;
 use crate::jwt::JwtVerifier;
 use crate::options::body_budget;
@@ -29,24 +27,17 @@ pub(crate) type Service = Traced<Idempotency<Upstream>>;
 /// Builds service stacks from the state that persists across reloads.
 pub(crate) struct ServiceFactory {
     layer: IdempotencyLayer,
-    clock: Arc<dyn Clock>,
-    drain: Drain,
+    pub(crate) drain: Drain,
     workers_started: Once,
 }
 
 impl ServiceFactory {
-    pub(crate) fn new(
-        engine: Engine<Response<ResponseBody>>,
-        config: &Config,
-        clock: Arc<dyn Clock>,
-        drain: Drain,
-        observers: Observers,
-    ) -> Self {
-        let layer = IdempotencyLayer::new(engine, body_budget(config))
+    pub(crate) fn new(engine: Engine<Response<ResponseBody>>, settings: &Settings, observers: Observers) -> Self {
+        let layer = IdempotencyLayer::new(engine, body_budget(settings))
             .with_observers(observers)
-            .with_operations_path(&config.operations_path)
+            .with_operations_path(&settings.operations_path)
             .before_enqueue(upstream::persist_client_info);
-        Self { layer, clock, drain, workers_started: Once::new() }
+        Self { layer, drain: Drain::new(), workers_started: Once::new() }
     }
 
     /// Starts the queue workers, unless they are already running. Each operation runs on the
@@ -81,19 +72,17 @@ impl ServiceFactory {
         verifier: Option<&Arc<JwtVerifier>>,
         tls: &Tls,
     ) -> Result<Handler<Service>, Error> {
-        let routes = config.routes.iter().map(|route_config| scopes::route(route_config, verifier)).collect();
-        let routes = Routes::new(routes).map_err(Error::usage)?;
+        let settings = &config.settings;
         let errors = error_responses(config)?;
-        let upstream = build_upstream(config, &config.upstream.urls, tls, Arc::clone(&self.clock), self.drain.clone());
-        let auth = config.auth.as_ref().map(auth::forward_auth).transpose()?;
+        let auth = settings.auth_url.as_ref().map(|url| auth::forward_auth(url, settings)).transpose()?;
         let service = self
             .layer
             .with_forward_auth(auth)
-            .with_access_log(config.access_log)
-            .with_cors(config.cors.clone())
-            .with_routes(routes)
+            .with_access_log(settings.access_log)
+            .with_cors(errors.cors.clone())
+            .with_routes(scopes::routes(config, verifier)?)
             .map_err(Error::usage)?
-            .layer(upstream);
+            .layer(build_upstream(config, &settings.upstream, tls, self.drain.clone()));
         Ok(Handler { service: Traced { inner: service }, errors })
     }
 }
@@ -101,51 +90,47 @@ impl ServiceFactory {
 /// Builds the settings for errors that the proxy server generates outside the layer. The server needs
 /// the routes only if one of them has a different profile, the preset that selects the error format.
 fn error_responses(config: &Config) -> Result<ErrorResponses, Error> {
-    let routes: Vec<_> = config.routes.iter().map(|route_config| route_config.route.clone()).collect();
-    let profile = config.response_options.format().profile;
-    let profiles_differ = routes.iter().any(|route| route.get_response_options().format().profile != profile);
-    let routes = profiles_differ.then(|| Routes::new(routes)).transpose().map_err(Error::usage)?;
+    let response_options = config.defaults.response_options(&config.settings);
+    let profile = response_options.format().profile;
+    let has_other_profile = |route: &RouteConfig| route.route.get_response_options().format().profile != profile;
+    let routes = config.routes.iter().any(has_other_profile).then(|| scopes::routes(config, None)).transpose()?;
+    let Settings { cors_origins: origins, cors_credentials, .. } = &config.settings;
+    let cors = (!origins.is_empty()).then(|| Cors::new(origins.clone()).allow_credentials(*cors_credentials));
     Ok(ErrorResponses {
-        response_options: config.response_options.clone(),
-        retry_after: config.retry_after,
-        cors: config.cors.clone(),
+        response_options,
+        retry_after: config.defaults.retry_after,
+        cors,
         routes: routes.map(Arc::new),
     })
 }
 
 /// Connects to one upstream, including the TLS handshake, but sends no request.
 pub(crate) async fn check_upstream(config: &Config, url: &UpstreamUrl, tls: &Tls) -> Result<(), NotExecuted> {
-    build_upstream(config, std::slice::from_ref(url), tls, Arc::new(SystemClock), Drain::new()).check_connection().await
+    build_upstream(config, std::slice::from_ref(url), tls, Drain::new()).check_connection().await
 }
 
-fn build_upstream(config: &Config, urls: &[UpstreamUrl], tls: &Tls, clock: Arc<dyn Clock>, drain: Drain) -> Upstream {
+fn build_upstream(config: &Config, urls: &[UpstreamUrl], tls: &Tls, drain: Drain) -> Upstream {
+    let settings = &config.settings;
     let endpoints = urls.iter().map(|url| match url {
-        UpstreamUrl::Http(url) => {
-            Endpoint::Tcp { authority: url.authority.clone(), tls: tls.upstream.clone().filter(|_| url.secure) }
-        }
+        UpstreamUrl::Http(url, authority) => Endpoint::Tcp {
+            authority: authority.clone(),
+            tls: tls.upstream.clone().filter(|_| url.scheme() == "https"),
+        },
         UpstreamUrl::Unix(path) => Endpoint::Unix(path.clone()),
     });
     // A client can make a proxy strip a header by naming it in `Connection`. Exempt the credentials, or
     // the upstream could see a different caller than the authentication service did.
-    let credentials = config.auth.iter().flat_map(|auth| auth.headers.iter().cloned().chain([COOKIE]));
+    let credentials = settings.auth_url.iter().flat_map(|_| settings.auth_headers.iter().cloned().chain([COOKIE]));
     let options = UpstreamOptions {
-        host: match &config.upstream.host {
-            UpstreamHost::Preserve => HostHeader::Preserve,
-            UpstreamHost::Upstream => HostHeader::Endpoint,
-            UpstreamHost::Fixed(host) => HostHeader::Fixed(host.clone()),
-        },
-        http: match config.upstream.http {
-            UpstreamHttp::Auto => HttpVersion::Auto,
-            UpstreamHttp::Http1 => HttpVersion::Http1,
-            UpstreamHttp::Http2 => HttpVersion::Http2,
-        },
+        host: settings.upstream_host.clone(),
+        http: settings.upstream_http.value,
         traces: TraceHooks { inject: traces::inject, execution_context: traces::execution_context },
-        idle_timeout: config.upstream.idle_timeout,
-        connect_timeout: config.upstream.connect_timeout,
+        idle_timeout: settings.upstream_idle_timeout.value,
+        connect_timeout: config.defaults.connect_timeout.value,
         protected: ProtectedHeaders::new(
             config.routes.iter().flat_map(RouteConfig::identity_headers).chain(credentials),
         ),
         ..UpstreamOptions::new(endpoints.collect())
     };
-    Upstream::new(options, clock, drain)
+    Upstream::new(options, Arc::new(SystemClock), drain)
 }

@@ -9,25 +9,32 @@ use oncekey_redis::{RedisLocks, RedisOptions, RedisStore};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};
 use oncekey_store::encryption::{EncryptedStore, Keys};
 use oncekey_store::transfer::StoreTransfer;
-use oncekey_store::{Clock, MemoryStore, StoreAdmin, StoreError, StoreHandle, SystemClock};
+use oncekey_store::{MemoryStore, StoreAdmin, StoreError, StoreHandle, SystemClock};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use crate::config::{EncryptionConfig, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
+use crate::config::{Config, PostgresUrl, RedisUrl, Settings, StoreUrl};
 use crate::error::Error;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Opens the gateway's store, migrating its schema if `auto_migrate` is set.
+/// Opens the gateway's store.
 ///
 /// An unavailable store is retried until `start_timeout`. A misconfigured store fails immediately.
-pub(crate) async fn open_for_gateway(config: &StoreConfig, clock: Arc<dyn Clock>) -> Result<StoreHandle, Error> {
-    if matches!(config.url, StoreUrl::Memory) {
+pub(crate) async fn open_for_gateway(
+    settings: &Settings,
+    keys: Option<Arc<Keys>>,
+    migrate: bool,
+) -> Result<StoreHandle, Error> {
+    if let Some(keys) = &keys {
+        tracing::info!(key = %keys.primary_id(), "recorded responses and fingerprints are encrypted");
+    }
+    if matches!(settings.store, StoreUrl::Memory) {
         tracing::warn!("store memory: all records are lost when the process exits");
     }
-    let deadline = Instant::now() + config.start_timeout;
+    let deadline = Instant::now() + settings.start_timeout.value;
     loop {
-        match open(config, config.auto_migrate, Arc::clone(&clock)).await {
+        match open(settings, keys.clone(), migrate).await {
             Err(error @ (StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_)))
                 if Instant::now() < deadline =>
             {
@@ -39,74 +46,60 @@ pub(crate) async fn open_for_gateway(config: &StoreConfig, clock: Arc<dyn Clock>
     }
 }
 
-/// Opens the store for an operator command. It must exist and have the current schema.
-async fn open_for_operator(config: &StoreConfig) -> Result<StoreHandle, Error> {
-    match &config.url {
-        StoreUrl::Memory => return Err(memory_store_error()),
-        StoreUrl::Sqlite(path) if !path.exists() => {
-            return Err(Error::unavailable(format_args!(
-                "Store {} does not exist; select the gateway's store with --store, --config or ONCEKEY_STORE.",
-                config.url
-            )));
-        }
-        StoreUrl::Sqlite(_) | StoreUrl::Postgres(_) | StoreUrl::Redis(_) => {}
+/// Opens the store for an operator command. Fails unless it exists and has the current schema.
+pub(crate) async fn open_admin(config: &Config) -> Result<Arc<dyn StoreAdmin>, Error> {
+    let keys = config.encryption_keys()?;
+    match &config.settings.store {
+        StoreUrl::Memory => Err(memory_store_error()),
+        url @ StoreUrl::Sqlite(path) if !path.exists() => Err(Error::unavailable(format_args!(
+            "Store {url} does not exist; select the gateway's store with --store, --config or ONCEKEY_STORE."
+        ))),
+        _ => open(&config.settings, keys, false).await?.admin().cloned().map_err(Error::usage),
     }
-    open_existing(config).await.map_err(Error::from)
-}
-
-/// Opens the administrative interface. Fails unless the store exists and has the current schema.
-pub async fn open_admin(config: &StoreConfig) -> Result<Arc<dyn StoreAdmin>, Error> {
-    open_for_operator(config).await?.admin().cloned().map_err(Error::usage)
 }
 
 /// Opens the store for `copy`, without its locks and encryption. Fails unless the store
 /// exists and has the current schema.
-pub async fn open_for_copy(config: &StoreConfig) -> Result<Arc<dyn StoreTransfer>, Error> {
-    Ok(match &config.url {
+pub async fn open_for_copy(settings: &Settings) -> Result<Arc<dyn StoreTransfer>, Error> {
+    Ok(match &settings.store {
         StoreUrl::Memory => return Err(memory_store_error()),
         StoreUrl::Sqlite(path) if !path.exists() => {
-            return Err(Error::unavailable(format_args!("Store {} does not exist.", config.url)));
+            return Err(Error::unavailable(format_args!("Store {} does not exist.", settings.store)));
         }
         StoreUrl::Sqlite(path) => {
-            let options = SqliteOptions::new(path).with_namespace(config.namespace.clone());
+            let options = SqliteOptions::new(path).with_namespace(settings.namespace.clone());
             let task = spawn_blocking(move || SqliteStore::open(options, Arc::new(SystemClock)));
             Arc::new(task.await.map_err(Error::failed)??)
         }
-        StoreUrl::Postgres(url) => Arc::new(PostgresStore::open(postgres_options(url, config)?).await?),
-        StoreUrl::Redis(url) => Arc::new(RedisStore::open(redis_options(url, config)?).await?),
+        StoreUrl::Postgres(url) => Arc::new(PostgresStore::open(postgres_options(url, settings)?).await?),
+        StoreUrl::Redis(url) => Arc::new(RedisStore::open(redis_options(url, settings)?).await?),
     })
 }
 
-/// Opens the store without retrying or migrating.
-pub(crate) async fn open_existing(config: &StoreConfig) -> Result<StoreHandle, StoreError> {
-    open(config, false, Arc::new(SystemClock)).await
-}
-
-async fn open(config: &StoreConfig, migrate: bool, clock: Arc<dyn Clock>) -> Result<StoreHandle, StoreError> {
-    let store = match &config.url {
-        StoreUrl::Memory => MemoryStore::new(clock).with_namespace(config.namespace.clone()).into(),
-        StoreUrl::Sqlite(path) => {
-            open_sqlite(SqliteOptions::new(path).with_namespace(config.namespace.clone()), migrate, clock).await?
-        }
-        StoreUrl::Postgres(url) => open_postgres(url, config, migrate).await?,
-        StoreUrl::Redis(url) => open_redis(redis_options(url, config)?, migrate).await?.into(),
+/// Opens the store without retrying. It encrypts if there are `keys`.
+pub(crate) async fn open(
+    settings: &Settings,
+    keys: Option<Arc<Keys>>,
+    migrate: bool,
+) -> Result<StoreHandle, StoreError> {
+    let namespace = settings.namespace.clone();
+    let store = match &settings.store {
+        StoreUrl::Memory => MemoryStore::default().with_namespace(namespace).into(),
+        StoreUrl::Sqlite(path) => open_sqlite(SqliteOptions::new(path).with_namespace(namespace), migrate).await?,
+        StoreUrl::Postgres(url) => open_postgres(url, settings, migrate).await?,
+        StoreUrl::Redis(url) => open_redis(redis_options(url, settings)?, migrate).await?.into(),
     };
-    let Some(encryption) = &config.encryption else { return Ok(store) };
-    Ok(EncryptedStore::new(store, require_keys(encryption)?, encryption.plaintext).into())
+    let Some(keys) = keys else { return Ok(store) };
+    Ok(EncryptedStore::new(store, keys, settings.encryption_unencrypted.value).into())
 }
 
 fn misconfigured(error: impl fmt::Display) -> StoreError {
     StoreError::Misconfigured(error.to_string().into())
 }
 
-/// Fails if the keys have not been read, so that the store never falls back to plaintext.
-fn require_keys(encryption: &EncryptionConfig) -> Result<Arc<Keys>, StoreError> {
-    encryption.keys.clone().ok_or_else(|| misconfigured("the `[encryption]` keys have not been loaded"))
-}
-
 /// Creates or upgrades the schema. Returns the old and new versions.
-pub async fn migrate(config: &StoreConfig) -> Result<(u32, u32), Error> {
-    match &config.url {
+pub async fn migrate(settings: &Settings) -> Result<(u32, u32), Error> {
+    match &settings.store {
         StoreUrl::Memory => Err(memory_store_error()),
         StoreUrl::Sqlite(path) => {
             let options = SqliteOptions::new(path);
@@ -115,23 +108,23 @@ pub async fn migrate(config: &StoreConfig) -> Result<(u32, u32), Error> {
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Postgres(url) => {
-            let migrated = oncekey_postgres::migrate(&postgres_options(url, config)?).await?;
+            let migrated = oncekey_postgres::migrate(&postgres_options(url, settings)?).await?;
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Redis(url) => {
-            let migrated = oncekey_redis::migrate(redis_options(url, config)?).await?;
+            let migrated = oncekey_redis::migrate(redis_options(url, settings)?).await?;
             Ok((migrated.from, migrated.to))
         }
     }
 }
 
 /// Returns the schema SQL for running the migration manually.
-pub fn migration_sql(config: &StoreConfig) -> Result<String, Error> {
-    match &config.url {
-        StoreUrl::Postgres(url) => Ok(oncekey_postgres::migration_sql(&postgres_options(url, config)?)),
+pub(crate) fn migration_sql(settings: &Settings) -> Result<String, Error> {
+    match &settings.store {
+        StoreUrl::Postgres(url) => Ok(oncekey_postgres::migration_sql(&postgres_options(url, settings)?)),
         StoreUrl::Sqlite(_) | StoreUrl::Redis(_) | StoreUrl::Memory => Err(Error::usage(format_args!(
             "--print-sql requires a postgres:// store, but the store is {}.",
-            config.url
+            settings.store
         ))),
     }
 }
@@ -141,23 +134,23 @@ fn memory_store_error() -> Error {
 }
 
 /// Builds the PostgreSQL connection options.
-pub(crate) fn postgres_options(url: &PostgresUrl, config: &StoreConfig) -> Result<PostgresOptions, StoreError> {
+pub(crate) fn postgres_options(url: &PostgresUrl, settings: &Settings) -> Result<PostgresOptions, StoreError> {
     Ok(url
         .options()
         .map_err(misconfigured)?
-        .with_namespace(config.namespace.clone())
-        .with_connections(config.connections))
+        .with_namespace(settings.namespace.clone())
+        .with_connections(settings.store_connections.value))
 }
 
 /// Builds the Redis connection options.
-pub(crate) fn redis_options(url: &RedisUrl, config: &StoreConfig) -> Result<RedisOptions, StoreError> {
+pub(crate) fn redis_options(url: &RedisUrl, settings: &Settings) -> Result<RedisOptions, StoreError> {
     Ok(url
         .options()
         .map_err(misconfigured)?
-        .with_namespace(config.namespace.clone())
-        .with_connections(config.connections)
-        .with_timeout(config.timeout)
-        .with_wait_replicas(config.wait_replicas))
+        .with_namespace(settings.namespace.clone())
+        .with_connections(settings.store_connections.value)
+        .with_timeout(settings.store_timeout.value)
+        .with_wait_replicas(settings.wait_replicas.value))
 }
 
 async fn open_redis(options: RedisOptions, migrate: bool) -> Result<Arc<RedisStore>, StoreError> {
@@ -167,10 +160,10 @@ async fn open_redis(options: RedisOptions, migrate: bool) -> Result<Arc<RedisSto
     Ok(Arc::new(RedisStore::open(options).await?))
 }
 
-async fn open_postgres(url: &PostgresUrl, config: &StoreConfig, migrate: bool) -> Result<StoreHandle, StoreError> {
-    let options = postgres_options(url, config)?;
+async fn open_postgres(url: &PostgresUrl, settings: &Settings, migrate: bool) -> Result<StoreHandle, StoreError> {
+    let options = postgres_options(url, settings)?;
     // Reject invalid Redis options before changing or waiting for the database.
-    let redis = config.redis_lock.as_ref().map(|url| redis_options(url, config)).transpose()?;
+    let redis = settings.redis_lock.as_ref().map(|url| redis_options(url, settings)).transpose()?;
     if migrate {
         oncekey_postgres::migrate(&options).await?;
     }
@@ -183,12 +176,12 @@ async fn open_postgres(url: &PostgresUrl, config: &StoreConfig, migrate: bool) -
     Ok(StoreHandle::from(store).with_locks(RedisLocks::new(redis)?))
 }
 
-async fn open_sqlite(options: SqliteOptions, migrate: bool, clock: Arc<dyn Clock>) -> Result<StoreHandle, StoreError> {
+async fn open_sqlite(options: SqliteOptions, migrate: bool) -> Result<StoreHandle, StoreError> {
     let opened = spawn_blocking(move || {
         if migrate {
             oncekey_sqlite::migrate(&options)?;
         }
-        SqliteStore::open(options, clock)
+        SqliteStore::open(options, Arc::new(SystemClock))
     });
     match opened.await {
         Ok(store) => Ok(StoreHandle::from(store?)),

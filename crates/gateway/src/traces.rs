@@ -26,29 +26,29 @@ use crate::config::Environment;
 
 pub(crate) use context::{execution_context, inject};
 pub(crate) use request::Traced;
-pub use trace_id::WithTraceId;
+pub(crate) use trace_id::WithTraceId;
 
 /// How long shutdown waits for the remaining spans to be exported.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The span exporter, if tracing is enabled.
-pub struct Traces(Option<SdkTracerProvider>);
+pub(crate) struct Traces(Option<SdkTracerProvider>);
 
 impl Traces {
     /// Returns a handle that exports nothing.
-    pub const fn disabled() -> Self {
+    pub(crate) const fn disabled() -> Self {
         Self(None)
     }
 
     /// Configures the exporter from the environment and runs it on `runtime`. Fails on unsupported
     /// settings. The collector does not have to be reachable yet.
-    pub fn start(environment: &Environment, runtime: &Handle) -> Result<Self, String> {
+    pub(crate) fn start(environment: &Environment, runtime: &Handle) -> Result<Self, String> {
         let Some(config) = variables::read(environment)? else { return Ok(Self::disabled()) };
         exporter::provider(&config, runtime).map(|provider| Self(Some(provider)))
     }
 
     /// Returns the layer that exports oncekey's spans. It ignores everything else.
-    pub fn layer<S>(&self) -> Box<dyn Layer<S> + Send + Sync>
+    pub(crate) fn layer<S>(&self) -> Box<dyn Layer<S> + Send + Sync>
     where
         S: Subscriber + for<'span> LookupSpan<'span> + Send + Sync,
     {
@@ -67,7 +67,7 @@ impl Traces {
 
     /// Returns a layer that captures the trace ID of each event accepted by `log_filter`. It must
     /// precede the log layer, and does nothing if tracing is disabled.
-    pub fn trace_id_layer<S, F>(&self, log_filter: F) -> impl Layer<S> + Send + Sync + use<S, F>
+    pub(crate) fn trace_id_layer<S, F>(&self, log_filter: F) -> impl Layer<S> + Send + Sync + use<S, F>
     where
         S: Subscriber + for<'span> LookupSpan<'span> + Send + Sync,
         F: Filter<S> + Send + Sync + 'static,
@@ -81,7 +81,7 @@ impl Traces {
     }
 
     /// Flushes the remaining spans, with a timeout. Blocks, and requires the runtime to still be running.
-    pub fn shutdown(self) {
+    pub(crate) fn shutdown(self) {
         if let Some(provider) = self.0
             && provider.shutdown_with_timeout(FLUSH_TIMEOUT).is_err()
         {
@@ -91,6 +91,6 @@ impl Traces {
 }
 
 /// Whether this is one of oncekey's spans.
-pub fn is_span(metadata: &Metadata<'_>) -> bool {
+pub(crate) fn is_span(metadata: &Metadata<'_>) -> bool {
     metadata.target() == oncekey::engine::SPAN_TARGET
 }

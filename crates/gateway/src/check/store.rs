@@ -15,8 +15,8 @@ use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
 use super::report::Report;
-use crate::config::{Config, PostgresUrl, RedisUrl, StoreConfig, StoreUrl};
-use crate::error::{ExitStatus, needs_migration};
+use crate::config::{Config, PostgresUrl, RedisUrl, Settings, StoreUrl};
+use crate::error::{Error, needs_migration};
 use crate::guarantees::{check_requirements, guarantee_levels};
 use crate::store_factory;
 
@@ -32,25 +32,26 @@ const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
 /// Each backend's check returns the guarantee to expect, or `None` if the store is unusable. That
 /// lets `min_guarantee` be checked before the first start, when the store cannot be opened yet.
 pub(super) async fn check(config: &Config, report: &mut Report) {
-    let expected = match &config.store.url {
+    let settings = &config.settings;
+    let expected = match &settings.store {
         StoreUrl::Memory => {
             let hint = "use a sqlite:, postgres:// or redis:// store in production";
             report.warn("store", "memory: all records are lost when the process exits", Some(hint));
             return check_guarantee(MemoryStore::default().guarantee().await, config, report);
         }
-        StoreUrl::Sqlite(path) => check_sqlite(path, &config.store, report),
-        StoreUrl::Postgres(url) => check_postgres(url, config, report).await,
-        StoreUrl::Redis(url) => check_redis(url, &config.store, report).await,
+        StoreUrl::Sqlite(path) => check_sqlite(path, settings, report),
+        StoreUrl::Postgres(url) => check_postgres(url, settings, report).await,
+        StoreUrl::Redis(url) => check_redis(url, settings, report).await,
     };
     let Some(expected) = expected else { return };
-    if !check_redis_lock(&config.store, report).await {
+    if !check_redis_lock(settings, report).await {
         return;
     }
-    let guarantee = match open_store(&config.store, report).await {
+    let guarantee = match open_store(settings, report).await {
         Some(store) => {
-            check_in_service(&config.store, report).await;
-            check_sql_functions(&config.store, report).await;
-            with_timeout(&config.store, store.guarantee()).await
+            check_in_service(settings, report).await;
+            check_sql_functions(settings, report).await;
+            with_timeout(settings, store.guarantee()).await
         }
         None => Ok(expected),
     };
@@ -58,21 +59,21 @@ pub(super) async fn check(config: &Config, report: &mut Report) {
 }
 
 async fn with_timeout<T>(
-    config: &StoreConfig,
+    settings: &Settings,
     call: impl Future<Output = Result<T, StoreError>>,
 ) -> Result<T, StoreError> {
-    let timed_out = |_| StoreError::NotApplied(format!("{}: no response within store_timeout", config.url).into());
-    timeout(config.timeout, call).await.map_err(timed_out)?
+    let timed_out = |_| StoreError::NotApplied(format!("{}: no response within store_timeout", settings.store).into());
+    timeout(settings.store_timeout.value, call).await.map_err(timed_out)?
 }
 
 /// Checks the permissions of the directory and of the files that SQLite keeps in it.
-fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> Option<Guarantee> {
+fn check_sqlite(path: &Path, settings: &Settings, report: &mut Report) -> Option<Guarantee> {
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let hint = "give the gateway's user write access to the file and its directory";
     let check_access = |path: &Path, mode| access(path, mode).map_err(io::Error::from);
     if let Err(error) = check_access(directory, Access::WRITE_OK | Access::EXEC_OK) {
-        let message = format!("{}: directory {} is not writable: {error}", config.url, directory.display());
-        report.fail(PERMISSIONS_CHECK, ExitStatus::Usage, message, hint);
+        let message = format!("{}: directory {} is not writable: {error}", settings.store, directory.display());
+        report.fail(PERMISSIONS_CHECK, Error::usage(message), hint);
         return None;
     }
     for suffix in ["", "-wal", "-shm"] {
@@ -82,7 +83,7 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> Optio
         if let Err(error) = check_access(&file, Access::READ_OK | Access::WRITE_OK)
             && (error.kind() != io::ErrorKind::NotFound || file.is_symlink())
         {
-            report.fail(PERMISSIONS_CHECK, ExitStatus::Usage, format_args!("{}{suffix}: {error}", config.url), hint);
+            report.fail(PERMISSIONS_CHECK, Error::usage(format_args!("{}{suffix}: {error}", settings.store)), hint);
             return None;
         }
     }
@@ -91,15 +92,14 @@ fn check_sqlite(path: &Path, config: &StoreConfig, report: &mut Report) -> Optio
 }
 
 /// Checks connectivity, privileges and clock skew.
-async fn check_postgres(url: &PostgresUrl, config: &Config, report: &mut Report) -> Option<Guarantee> {
-    let store = &config.store;
+async fn check_postgres(url: &PostgresUrl, settings: &Settings, report: &mut Report) -> Option<Guarantee> {
     let sent_at = SystemClock.now();
-    let preflight = async { oncekey_postgres::preflight(&store_factory::postgres_options(url, store)?).await };
+    let preflight = async { oncekey_postgres::preflight(&store_factory::postgres_options(url, settings)?).await };
     let hint = "start the server, or correct the URL and the role";
-    let info = match with_timeout(store, preflight).await {
+    let info = match with_timeout(settings, preflight).await {
         Ok(info) => info,
         Err(error) => {
-            report.error("store", error, hint);
+            report.fail("store", error, hint);
             return None;
         }
     };
@@ -107,18 +107,18 @@ async fn check_postgres(url: &PostgresUrl, config: &Config, report: &mut Report)
     let mut is_usable = true;
     for (is_needed, missing, purpose) in [
         (true, &info.missing, ""),
-        (store.auto_migrate, &info.missing_for_migration, ", which the pending migration requires"),
+        (settings.auto_migrate, &info.missing_for_migration, ", which the pending migration requires"),
     ] {
         if is_needed && !missing.is_empty() {
             let message = format!("the role lacks {}{purpose}", missing.join(", "));
-            report.fail(PERMISSIONS_CHECK, ExitStatus::Usage, message, "GRANT them to the role");
+            report.fail(PERMISSIONS_CHECK, Error::usage(message), "GRANT them to the role");
             is_usable = false;
         }
     }
     if is_usable {
         report.ok(PERMISSIONS_CHECK, "the role has all required privileges");
     }
-    if is_usable && store.auto_migrate && !info.may_create {
+    if is_usable && settings.auto_migrate && !info.may_create {
         let hint = "GRANT CREATE on the schema for the upgrade, or run `oncekey migrate` as another role";
         report.warn(PERMISSIONS_CHECK, "the role cannot create tables, which migrations require", Some(hint));
     }
@@ -138,17 +138,17 @@ async fn check_postgres(url: &PostgresUrl, config: &Config, report: &mut Report)
 const REDIS_CONNECTION_HINT: &str = "start the servers, or correct the URL and the user";
 const REDIS_PERMISSION_HINT: &str = "grant them to the user (ACL SETUSER)";
 
-async fn redis_preflight(url: &RedisUrl, config: &StoreConfig) -> Result<oncekey_redis::PreflightReport, StoreError> {
-    oncekey_redis::preflight(store_factory::redis_options(url, config)?).await
+async fn redis_preflight(url: &RedisUrl, settings: &Settings) -> Result<oncekey_redis::PreflightReport, StoreError> {
+    oncekey_redis::preflight(store_factory::redis_options(url, settings)?).await
 }
 
 /// Checks connectivity, ACL permissions and clock skew.
-async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) -> Option<Guarantee> {
+async fn check_redis(url: &RedisUrl, settings: &Settings, report: &mut Report) -> Option<Guarantee> {
     let sent_at = SystemClock.now();
-    let info = match redis_preflight(url, config).await {
+    let info = match redis_preflight(url, settings).await {
         Ok(info) => info,
         Err(error) => {
-            report.error("store", error, REDIS_CONNECTION_HINT);
+            report.fail("store", error, REDIS_CONNECTION_HINT);
             return None;
         }
     };
@@ -157,23 +157,23 @@ async fn check_redis(url: &RedisUrl, config: &StoreConfig, report: &mut Report) 
         report.ok(PERMISSIONS_CHECK, "the user has all required permissions");
     } else {
         let message = format!("the user lacks {}", info.missing.join(", "));
-        report.fail(PERMISSIONS_CHECK, ExitStatus::Usage, message, REDIS_PERMISSION_HINT);
+        report.fail(PERMISSIONS_CHECK, Error::usage(message), REDIS_PERMISSION_HINT);
     }
     check_clock(sent_at, info.now, received_at, report);
     info.missing.is_empty().then_some(info.guarantee)
 }
 
 /// Returns whether the gateway can start. It runs without Redis, so most problems are warnings.
-async fn check_redis_lock(config: &StoreConfig, report: &mut Report) -> bool {
-    let Some(url) = &config.redis_lock else { return true };
-    match redis_preflight(url, config).await {
+async fn check_redis_lock(settings: &Settings, report: &mut Report) -> bool {
+    let Some(url) = &settings.redis_lock else { return true };
+    match redis_preflight(url, settings).await {
         Ok(info) if info.missing.is_empty() => report.ok("redis_lock", format_args!("{url:?} is reachable")),
         Ok(info) => {
             let message = format!("{url:?}: the user lacks {}", info.missing.join(", "));
             report.warn("redis_lock", message, Some(REDIS_PERMISSION_HINT));
         }
         Err(error) if is_invalid_tls_file(&error) => {
-            report.error("redis_lock", error, REDIS_CONNECTION_HINT);
+            report.fail("redis_lock", error, REDIS_CONNECTION_HINT);
             return false;
         }
         Err(error) => {
@@ -203,60 +203,51 @@ fn check_clock(sent_at: Timestamp, store: Timestamp, received_at: Timestamp, rep
 }
 
 /// Opens the store without creating or upgrading its schema.
-async fn open_store(config: &StoreConfig, report: &mut Report) -> Option<StoreHandle> {
-    if matches!(&config.url, StoreUrl::Sqlite(path) if !path.exists()) {
-        report_migration_needed(config, format!("{}: the file does not exist yet", config.url), report);
+async fn open_store(settings: &Settings, report: &mut Report) -> Option<StoreHandle> {
+    if matches!(&settings.store, StoreUrl::Sqlite(path) if !path.exists()) {
+        report_migration_needed(settings, format!("{}: the file does not exist yet", settings.store), report);
         return None;
     }
     // Encryption keys are checked separately.
-    let unencrypted = StoreConfig { encryption: None, ..config.clone() };
-    let error = match timeout(config.timeout, store_factory::open_existing(&unencrypted)).await {
-        Ok(Ok(store)) => {
-            report.ok("store", format_args!("{} is reachable and its schema is up to date", config.url));
+    match with_timeout(settings, store_factory::open(settings, None, false)).await {
+        Ok(store) => {
+            report.ok("store", format_args!("{} is reachable and its schema is up to date", settings.store));
             return Some(store);
         }
-        Ok(Err(error)) => error,
-        Err(_) => {
-            let message = format!("{}: no response within store_timeout", config.url);
-            report.fail("store", ExitStatus::Unavailable, message, "check the store and the network");
-            return None;
-        }
-    };
-    if needs_migration(&error) {
-        report_migration_needed(config, error.to_string(), report);
-    } else {
-        report.error("store", error, "use another store, or the oncekey version that matches its schema");
+        Err(error) if needs_migration(&error) => report_migration_needed(settings, error.to_string(), report),
+        Err(error @ StoreError::NotApplied(_)) => report.fail("store", error, "check the store and the network"),
+        Err(error) => report.fail("store", error, "use another store, or the oncekey version that matches its schema"),
     }
     None
 }
 
 /// Fails if `oncekey copy` has retired the store or left it incomplete.
-async fn check_in_service(config: &StoreConfig, report: &mut Report) {
+async fn check_in_service(settings: &Settings, report: &mut Report) {
     let check = async {
-        let marker = store_factory::open_for_copy(config).await?.copy_marker().await?;
-        marker.map_or(Ok(()), |marker| marker.check_in_service()).map_err(crate::error::Error::from)
+        let marker = store_factory::open_for_copy(settings).await?.copy_marker().await?;
+        marker.map_or(Ok(()), |marker| marker.check_in_service()).map_err(Error::from)
     };
     // A timeout is ignored here, because the guarantee check that follows reports it.
-    if let Ok(Err(error)) = timeout(config.timeout, check).await {
-        report.fail("store", error.status, error, "finish the copy, and use its destination");
+    if let Ok(Err(error)) = timeout(settings.store_timeout.value, check).await {
+        report.fail("store", error, "finish the copy, and use its destination");
     }
 }
 
 /// Reports a missing or outdated schema.
-fn report_migration_needed(config: &StoreConfig, message: String, report: &mut Report) {
-    if config.auto_migrate {
+fn report_migration_needed(settings: &Settings, message: String, report: &mut Report) {
+    if settings.auto_migrate {
         report.warn("store", message, Some("`serve` migrates the schema at startup; `oncekey migrate` does it now"));
     } else {
-        report.fail("store", ExitStatus::Unavailable, message, "run `oncekey migrate`, or set auto_migrate = true");
+        report.fail("store", Error::unavailable(message), "run `oncekey migrate`, or set auto_migrate = true");
     }
 }
 
 /// Checks the functions that applications call in their own transactions.
-async fn check_sql_functions(config: &StoreConfig, report: &mut Report) {
+async fn check_sql_functions(settings: &Settings, report: &mut Report) {
     const CHECK: &str = "sql functions";
-    let StoreUrl::Postgres(url) = &config.url else { return };
-    let status = async { inspect_functions(&store_factory::postgres_options(url, config)?).await };
-    match with_timeout(config, status).await {
+    let StoreUrl::Postgres(url) = &settings.store else { return };
+    let status = async { inspect_functions(&store_factory::postgres_options(url, settings)?).await };
+    match with_timeout(settings, status).await {
         Ok(FunctionStatus::Installed) => {
             report.ok(CHECK, "installed; an application's role needs USAGE on the schema and EXECUTE");
         }
@@ -265,22 +256,17 @@ async fn check_sql_functions(config: &StoreConfig, report: &mut Report) {
             report.warn(CHECK, format_args!("every role can call {}", functions.join(", ")), Some(hint));
         }
         Ok(FunctionStatus::Broken(reason)) => {
-            report.fail(
-                CHECK,
-                ExitStatus::Usage,
-                reason,
-                "recreate it from the output of `oncekey migrate --print-sql`",
-            );
+            report.fail(CHECK, Error::usage(reason), "recreate it from the output of `oncekey migrate --print-sql`");
         }
-        Err(error) => report.error(CHECK, error, "check the store"),
+        Err(error) => report.fail(CHECK, error, "check the store"),
     }
 }
 
 /// Reports the guarantee levels of the store and routes, and checks them against `min_guarantee`.
 fn check_guarantee(result: Result<Guarantee, StoreError>, config: &Config, report: &mut Report) {
     let guarantee = match result {
-        Ok(guarantee) => guarantee.assume(config.store.assume_guarantee),
-        Err(error) => return report.error(GUARANTEE_CHECK, error, "check the store"),
+        Ok(guarantee) => guarantee.assume(config.settings.assume_guarantee.map(|level| level.value)),
+        Err(error) => return report.fail(GUARANTEE_CHECK, error, "check the store"),
     };
     let level = guarantee_levels(&config.routes, &guarantee).lowest();
     report.ok(GUARANTEE_CHECK, format_args!("store: {}, weakest route: {level}", guarantee.level));
@@ -288,7 +274,7 @@ fn check_guarantee(result: Result<Guarantee, StoreError>, config: &Config, repor
         report.warn(GUARANTEE_CHECK, limit, None);
     }
     if let Err(error) = check_requirements(&config.routes, &guarantee) {
-        report.fail(GUARANTEE_CHECK, ExitStatus::Usage, error, "change the limiting setting, or lower `min_guarantee`");
+        report.fail(GUARANTEE_CHECK, error, "change the limiting setting, or lower `min_guarantee`");
     }
 }
 

@@ -6,11 +6,13 @@ use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::ErrorKind;
-use clap::{Args, CommandFactory as _, Parser, Subcommand, ValueEnum};
+use clap::{Arg, ArgAction, Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+use tracing::level_filters::LevelFilter;
 
-use crate::config::{Environment, Flag, Purpose, Sources};
+use crate::config::{Flag, Purpose, Sources};
 
 pub(crate) use records::{
     AuditArguments, ChangeArguments, RecordFilter, RecordSelector, RecordsCommand, ResolveAs, Selection,
@@ -23,13 +25,19 @@ Examples:
   oncekey records list --state unknown";
 
 /// Makes HTTP APIs execute each operation once.
-#[derive(Debug, Parser)]
+#[derive(Parser)]
 #[command(name = "oncekey", version, propagate_version = true, after_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) logging: LoggingArguments,
     #[command(subcommand)]
     pub(crate) command: Command,
+    /// The file and the settings that the flags name. The caller adds the environment.
+    #[arg(skip = Sources { purpose: Purpose::Operate, ..Sources::default() })]
+    pub(crate) sources: Sources,
+    /// Whether `--json` was given.
+    #[arg(skip)]
+    pub(crate) json: bool,
 }
 
 /// Logging options. Logs go to stderr.
@@ -40,8 +48,8 @@ pub(crate) struct LoggingArguments {
     #[arg(long, global = true, value_enum, value_name = "FORMAT")]
     pub(crate) log_format: Option<LogFormat>,
     /// Log level; overrides RUST_LOG [default: info]
-    #[arg(long, global = true, value_enum, value_name = "LEVEL")]
-    pub(crate) log_level: Option<LogLevel>,
+    #[arg(long, global = true, value_parser = level_parser(), value_name = "LEVEL")]
+    pub(crate) log_level: Option<LevelFilter>,
 }
 
 /// Log output format.
@@ -51,15 +59,58 @@ pub(crate) enum LogFormat {
     Json,
 }
 
-/// Minimum level to log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum LogLevel {
-    Off,
-    Error,
-    Warn,
-    Info,
-    Debug,
-    Trace,
+fn level_parser() -> impl TypedValueParser<Value = LevelFilter> {
+    PossibleValuesParser::new(["off", "error", "warn", "info", "debug", "trace"]).try_map(|name| name.parse())
+}
+
+/// The flags that override a setting, with its name. Their values are validated later, together with
+/// the file and the environment.
+const SETTING_FLAGS: [(&str, &str); 8] = [
+    ("--listen", "listen"),
+    ("--upstream", "upstream"),
+    ("--scope", "scope"),
+    ("--store", "store"),
+    ("--redis-lock", "redis_lock"),
+    ("--admin", "admin.listen"),
+    ("--profile", "profile"),
+    ("--namespace", "namespace"),
+];
+
+const SERVE_FLAGS: [&str; 8] =
+    ["--config", "--listen", "--upstream", "--scope", "--store", "--redis-lock", "--admin", "--profile"];
+
+const STORE_FLAGS: [&str; 3] = ["--store", "--namespace", "--config"];
+
+/// Defines a flag that several commands share. [`Arguments::parse_args`] reads its value.
+fn flag(name: &'static str) -> Arg {
+    // A global flag also applies to the subcommands of its command.
+    let flag = Arg::new(name).long(&name[2..]).global(true);
+    let (value_name, help) = match name {
+        "--json" => return flag.action(ArgAction::SetTrue).help("Print JSON"),
+        "--config" => ("FILE", "The configuration file (TOML)"),
+        "--listen" => ("ADDR", "Address to listen on [default: 127.0.0.1:8080]"),
+        "--upstream" => {
+            ("URL", "URL of the API to protect, or unix:PATH; repeat for replicas [default: http://127.0.0.1:3000]")
+        }
+        "--scope" => (
+            "SOURCE",
+            "How callers are identified, such as authorization or header:NAME; required unless listening on loopback",
+        ),
+        "--store" => ("URL", "Record store: sqlite:PATH, postgres://... or redis://... [default: sqlite:oncekey.db]"),
+        "--redis-lock" => {
+            ("URL", "Redis server that keeps duplicates of running requests away from a postgres:// store")
+        }
+        "--admin" => ("ADDR", "Address for health checks, metrics and the admin API [default: 127.0.0.1:9464]"),
+        "--profile" => ("NAME", "Convention that clients expect: default, ietf, stripe, yookassa or webhook"),
+        "--namespace" => ("NAME", "Namespace to use instead of the configured one"),
+        _ => unreachable!("{name} is not a shared flag"),
+    };
+    let flag = flag.value_name(value_name).help(help);
+    match name {
+        "--config" => flag.value_parser(clap::value_parser!(PathBuf)),
+        "--upstream" | "--scope" => flag.action(ArgAction::Append),
+        _ => flag,
+    }
 }
 
 /// The subcommands.
@@ -71,12 +122,15 @@ pub(crate) enum Command {
     ///
     /// SIGHUP reloads the configuration. SIGTERM or Ctrl-C lets running requests finish before
     /// exiting; a second signal exits immediately.
-    Serve(ServeArguments),
+    #[command(args = SERVE_FLAGS.map(flag))]
+    Serve,
     /// Serve the dashboard, admin API and metrics without a gateway
     ///
     /// For applications that use the Python package or the SQL interface. Requires a postgres://
     /// store with the current schema. It never migrates, sweeps or runs queued operations.
-    Dashboard(DashboardArguments),
+    #[command(args = STORE_FLAGS.map(flag), arg = flag("--admin"))]
+    #[command(mut_arg("--store", |store| store.help("The application's database: postgres://...")))]
+    Dashboard,
     /// Run a local demo: a sample orders API behind the gateway
     Demo(DemoArguments),
     /// Validate a configuration and print the effective settings with their sources
@@ -90,7 +144,8 @@ pub(crate) enum Command {
     ///
     /// Exit status: 0 if `serve` would run, 64 for a configuration error, 69 if a required service
     /// is unavailable, 1 for any other error.
-    Check(CheckArguments),
+    #[command(args = SERVE_FLAGS.map(flag), arg = flag("--json"))]
+    Check,
     /// Show the key, scope, canonical form and fingerprint of a request
     ///
     /// Requests are read in HTTP/1.1 format: request line, headers, empty line, body. Lines may end
@@ -100,6 +155,7 @@ pub(crate) enum Command {
     /// Given two requests, checks whether the second is a retry of the first and lists their
     /// differences. Exits with status 1 if the gateway would reject a request or if the second is
     /// not a retry.
+    #[command(args = ["--config", "--json"].map(flag))]
     Explain(ExplainArguments),
     /// Check from the outside that an API honors Idempotency-Key
     ///
@@ -109,9 +165,15 @@ pub(crate) enum Command {
     ///
     /// Exit status: 1 if a check fails, 69 if the server is unreachable, 64 for invalid arguments,
     /// and otherwise 0. An inconclusive check counts as a failure only with --strict.
+    #[command(arg = flag("--json"))]
     Verify(crate::cli::verify::VerifyArguments),
     /// Create or upgrade the store's schema
-    Migrate(MigrateArguments),
+    #[command(args = STORE_FLAGS.map(flag))]
+    Migrate {
+        /// Print the schema SQL for a postgres:// store instead of running it
+        #[arg(long)]
+        print_sql: bool,
+    },
     /// Copy records, queued operations and the audit log to another store
     ///
     /// Stop all gateways first. The copy covers every namespace and needs no encryption keys. It
@@ -119,22 +181,30 @@ pub(crate) enum Command {
     /// both. Run the same command again to resume.
     ///
     /// Exits with status 1 if a gateway holds a lease or the destination has a conflicting record.
+    #[command(arg = flag("--json"))]
     Copy(CopyArguments),
     /// Inspect, resolve and purge records
-    #[command(subcommand)]
+    #[command(subcommand, args = STORE_FLAGS.map(flag), arg = flag("--json"))]
     Records(RecordsCommand),
     /// Check whether the gateway on this machine is ready
     ///
     /// Requests /readyz from the admin listener. Exits with status 1 if the gateway is starting,
     /// draining or unreachable. The container image uses this command as its health check.
-    Health(HealthArguments),
+    #[command(args = ["--admin", "--config"].map(flag))]
+    Health,
     /// Delete expired records now
     ///
     /// Also marks records as unknown if their gateway's lease has expired. Running gateways do both
     /// periodically.
-    Sweep(SweepArguments),
+    #[command(args = STORE_FLAGS.map(flag), arg = flag("--json"))]
+    Sweep {
+        /// Reason to record in the audit log
+        #[arg(long, value_name = "TEXT")]
+        reason: Option<String>,
+    },
     /// Show record counts, store size and guarantee levels
-    Stats(StatsArguments),
+    #[command(args = STORE_FLAGS.map(flag), arg = flag("--json"))]
+    Stats,
     /// Print a shell completion script
     Completions {
         /// The shell to generate completions for
@@ -146,96 +216,6 @@ pub(crate) enum Command {
         #[arg(long, value_name = "DIR")]
         out: Option<PathBuf>,
     },
-}
-
-impl Command {
-    /// Returns whether `--json` was given.
-    pub(crate) const fn prints_json(&self) -> bool {
-        match self {
-            Self::Check(arguments) => arguments.json,
-            Self::Explain(arguments) => arguments.json,
-            Self::Verify(arguments) => arguments.json,
-            Self::Copy(arguments) => arguments.json,
-            Self::Stats(arguments) => arguments.json,
-            Self::Sweep(arguments) => arguments.stats.json,
-            Self::Records(command) => command.output().json,
-            _ => false,
-        }
-    }
-
-    /// Returns whether the command runs a server.
-    pub(crate) const fn is_server(&self) -> bool {
-        matches!(self, Self::Serve(_) | Self::Demo(_))
-    }
-}
-
-/// Arguments of `serve`. Values are validated later, together with the file and environment.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct ServeArguments {
-    /// The configuration file (TOML)
-    #[arg(long, value_name = "FILE")]
-    config: Option<PathBuf>,
-    /// Address to listen on [default: 127.0.0.1:8080]
-    #[arg(long, value_name = "ADDR")]
-    listen: Option<String>,
-    #[arg(
-        long,
-        value_name = "URL",
-        help = "URL of the API to protect, or unix:PATH; repeat for replicas [default: http://127.0.0.1:3000]"
-    )]
-    upstream: Vec<String>,
-    /// How callers are identified, such as authorization or header:NAME; required unless listening on loopback
-    #[arg(long, value_name = "SOURCE")]
-    scope: Vec<String>,
-    /// Record store: sqlite:PATH, postgres://... or redis://... [default: sqlite:oncekey.db]
-    #[arg(long, value_name = "URL")]
-    store: Option<String>,
-    /// Redis server that keeps duplicates of running requests away from a postgres:// store
-    #[arg(long, value_name = "URL")]
-    redis_lock: Option<String>,
-    /// Address for health checks, metrics and the admin API [default: 127.0.0.1:9464]
-    #[arg(long, value_name = "ADDR")]
-    admin: Option<String>,
-    /// Convention that clients expect: default, ietf, stripe, yookassa or webhook
-    #[arg(long, value_name = "NAME")]
-    profile: Option<String>,
-}
-
-impl ServeArguments {
-    /// Returns the configuration sources.
-    pub(crate) fn sources(self, environment: Environment) -> Sources {
-        let list = |items: Vec<String>| (!items.is_empty()).then(|| items.join(","));
-        let flags = [
-            ("--listen", "listen", self.listen),
-            ("--upstream", "upstream", list(self.upstream)),
-            ("--scope", "scope", list(self.scope)),
-            ("--store", "store", self.store),
-            ("--redis-lock", "redis_lock", self.redis_lock),
-            ("--admin", "admin.listen", self.admin),
-            ("--profile", "profile", self.profile),
-        ];
-        Sources { file: self.config, flags: collect_flags(flags), environment, purpose: Purpose::Serve }
-    }
-}
-
-/// Arguments of `dashboard`.
-#[derive(Clone, Debug, Args)]
-#[command(mut_arg("store", |store| store.help("The application's database: postgres://...")))]
-pub(crate) struct DashboardArguments {
-    #[command(flatten)]
-    store: StoreArguments,
-    /// Address of the dashboard, metrics and admin API [default: 127.0.0.1:9464]
-    #[arg(long, value_name = "ADDR")]
-    admin: Option<String>,
-}
-
-impl DashboardArguments {
-    /// Returns the configuration sources.
-    pub(crate) fn sources(self, environment: Environment) -> Sources {
-        let mut sources = self.store.sources(environment);
-        sources.flags.extend(collect_flags([("--admin", "admin.listen", self.admin)]));
-        sources
-    }
 }
 
 /// Arguments of `demo`.
@@ -256,16 +236,6 @@ pub(crate) struct DemoArguments {
     pub(crate) traffic: bool,
 }
 
-/// Arguments of `check`.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct CheckArguments {
-    #[command(flatten)]
-    pub(crate) serve: ServeArguments,
-    /// Print JSON
-    #[arg(long)]
-    pub(crate) json: bool,
-}
-
 /// Arguments of `explain`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ExplainArguments {
@@ -275,20 +245,9 @@ pub(crate) struct ExplainArguments {
     /// Read the request from stdin
     #[arg(value_name = "-", value_parser = ["-"], hide_possible_values = true, conflicts_with = "requests")]
     stdin: Option<String>,
-    /// The configuration file (TOML) to read routes from; if omitted, the default route applies
-    #[arg(long, value_name = "FILE")]
-    config: Option<PathBuf>,
-    /// Print JSON
-    #[arg(long)]
-    pub(crate) json: bool,
 }
 
 impl ExplainArguments {
-    /// Returns the configuration sources.
-    pub(crate) fn sources(&self, environment: Environment) -> Sources {
-        Sources { file: self.config.clone(), flags: Vec::new(), environment, purpose: Purpose::Operate }
-    }
-
     /// Returns one or two request files; `-` means stdin.
     pub(crate) fn requests(&self) -> Vec<PathBuf> {
         if self.requests.is_empty() { vec![PathBuf::from("-")] } else { self.requests.clone() }
@@ -305,62 +264,6 @@ impl ExplainArguments {
     }
 }
 
-/// Arguments of `health`.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct HealthArguments {
-    /// Address of the gateway's admin listener [default: 127.0.0.1:9464]
-    #[arg(long, value_name = "ADDR")]
-    admin: Option<String>,
-    /// The configuration file (TOML) to read the admin address from
-    #[arg(long, value_name = "FILE")]
-    config: Option<PathBuf>,
-}
-
-impl HealthArguments {
-    /// Returns the configuration sources.
-    pub(crate) fn sources(self, environment: Environment) -> Sources {
-        let flags = collect_flags([("--admin", "admin.listen", self.admin)]);
-        Sources { file: self.config, flags, environment, purpose: Purpose::Operate }
-    }
-}
-
-/// Selects the store for a command. `ONCEKEY_STORE` can be used instead.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct StoreArguments {
-    /// Record store: sqlite:PATH, postgres://... or redis://... [default: sqlite:oncekey.db]
-    #[arg(long, value_name = "URL")]
-    store: Option<String>,
-    /// Namespace to use instead of the configured one
-    #[arg(long, value_name = "NAME")]
-    namespace: Option<String>,
-    /// The configuration file (TOML) to read the store settings from
-    #[arg(long, value_name = "FILE")]
-    config: Option<PathBuf>,
-}
-
-impl StoreArguments {
-    /// Returns the configuration sources.
-    pub(crate) fn sources(self, environment: Environment) -> Sources {
-        let flags = [("--store", "store", self.store), ("--namespace", "namespace", self.namespace)];
-        Sources { file: self.config, flags: collect_flags(flags), environment, purpose: Purpose::Operate }
-    }
-}
-
-/// Returns the flags that were given. Each item is a flag's name, the setting it overrides and its value.
-fn collect_flags<const N: usize>(flags: [(&'static str, &'static str, Option<String>); N]) -> Vec<Flag> {
-    flags.into_iter().filter_map(|(name, setting, value)| value.map(|text| Flag { name, setting, text })).collect()
-}
-
-/// Arguments of `migrate`.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct MigrateArguments {
-    #[command(flatten)]
-    pub(crate) store: StoreArguments,
-    /// Print the schema SQL for a postgres:// store instead of running it
-    #[arg(long)]
-    pub(crate) print_sql: bool,
-}
-
 /// Arguments of `copy`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct CopyArguments {
@@ -371,50 +274,32 @@ pub(crate) struct CopyArguments {
     #[arg(long, value_name = "URL", required_unless_present = "reactivate")]
     pub(crate) to: Option<String>,
     /// Return a retired or incomplete store to service; operations can run twice if both stores are used
-    #[arg(long, value_name = "URL", conflicts_with_all = ["from", "to", "json"])]
+    #[arg(long, value_name = "URL", conflicts_with_all = ["from", "to", "--json"])]
     pub(crate) reactivate: Option<String>,
-    /// Print JSON
-    #[arg(long)]
-    pub(crate) json: bool,
-}
-
-impl CopyArguments {
-    /// Returns the configuration sources for the store that `flag` names.
-    pub(crate) fn sources(flag: &'static str, url: Option<String>, environment: Environment) -> Sources {
-        Sources { file: None, flags: collect_flags([(flag, "store", url)]), environment, purpose: Purpose::Operate }
-    }
-}
-
-/// Arguments of `sweep`.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct SweepArguments {
-    #[command(flatten)]
-    pub(crate) stats: StatsArguments,
-    /// Reason to record in the audit log
-    #[arg(long, value_name = "TEXT")]
-    pub(crate) reason: Option<String>,
-}
-
-/// Arguments shared by commands that print store statistics.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct StatsArguments {
-    #[command(flatten)]
-    pub(crate) store: StoreArguments,
-    /// Print JSON
-    #[arg(long)]
-    pub(crate) json: bool,
 }
 
 impl Arguments {
     /// Parses and validates a command line. `--help` and `--version` are also returned as errors;
     /// use [`clap::Error::use_stderr`] to tell them from usage errors.
     pub(crate) fn parse_args(args: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
-        let arguments = Self::try_parse_from(args)?;
+        let matches = Self::command().try_get_matches_from(args)?;
+        let mut arguments = Self::from_arg_matches(&matches)?;
         let conflict = |text| Self::command().error(ErrorKind::ArgumentConflict, text);
         match &arguments.command {
             Command::Records(records) => records.validate().map_err(conflict)?,
             Command::Explain(explain) => explain.validate().map_err(conflict)?,
+            Command::Serve | Command::Check | Command::CheckConfig { .. } => arguments.sources.purpose = Purpose::Serve,
             _ => {}
+        }
+        let (_, matches) = matches.subcommand().expect("a command is required");
+        // Looking up a flag that the command does not have is an error.
+        arguments.json = matches!(matches.try_get_one("--json"), Ok(Some(true)));
+        arguments.sources.file = matches.try_get_one("--config").ok().flatten().cloned();
+        for (name, setting) in SETTING_FLAGS {
+            if let Ok(Some(values)) = matches.try_get_many::<String>(name) {
+                let text = values.cloned().collect::<Vec<_>>().join(",");
+                arguments.sources.flags.push(Flag { name, setting, text });
+            }
         }
         Ok(arguments)
     }
@@ -438,20 +323,18 @@ mod tests {
     fn serve_flags_override_settings() {
         let line = "oncekey serve --listen 127.0.0.1:1 --upstream http://h:2 --store memory: --admin 127.0.0.1:3 \
                     --profile stripe";
-        let Command::Serve(serve) = parse(line).expect("valid arguments").command else { panic!("not serve") };
-        let config = load(&serve.sources(Environment::default())).expect("valid config").config;
+        let config = load(&parse(line).expect("valid arguments").sources).expect("valid config").settings;
         assert_eq!(config.listen.to_string(), "127.0.0.1:1");
-        assert_eq!(config.upstream.describe(), "http://h:2");
-        assert_eq!(config.store.url.to_string(), "memory:");
-        assert_eq!(config.admin.listen.to_string(), "127.0.0.1:3");
-        assert_eq!(config.response_options.format().profile, oncekey_core::problem::Profile::Stripe);
+        assert_eq!(config.describe_upstream(), "http://h:2");
+        assert_eq!(config.store.to_string(), "memory:");
+        assert_eq!(config.admin_listen.to_string(), "127.0.0.1:3");
+        assert_eq!(config.profile.value, oncekey_core::problem::Profile::Stripe);
     }
 
     #[test]
     fn redis_lock_requires_postgres() {
         let load = |line| {
-            let Command::Serve(serve) = parse(line).expect("valid arguments").command else { panic!("not serve") };
-            load(&serve.sources(Environment::default())).map(|loaded| loaded.config.store.redis_lock.is_some())
+            load(&parse(line).expect("valid arguments").sources).map(|config| config.settings.redis_lock.is_some())
         };
         assert!(matches!(load("oncekey serve --store postgres://h/d --redis-lock redis://h"), Ok(true)));
         let error = load("oncekey serve --store sqlite:x.db --redis-lock redis://h").expect_err("an embedded store");
@@ -463,7 +346,8 @@ mod tests {
         for command in ["migrate", "sweep", "stats", "records list", "records purge --state unknown"] {
             assert!(parse(&format!("oncekey {command} --store memory:")).is_ok(), "{command}");
             let with_namespace = parse(&format!("oncekey {command} --store memory: --namespace pay"));
-            assert!(with_namespace.is_ok(), "{command}");
+            let settings = load(&with_namespace.expect(command).sources).expect(command).settings;
+            assert_eq!(format!("{} {}", settings.store, settings.namespace.as_str()), "memory: pay");
         }
     }
 }

@@ -7,11 +7,11 @@ use crate::error::Error;
 
 /// Prints the effective configuration to stdout and warnings to stderr. Uses no network.
 pub(crate) fn config(sources: &Sources, console: &mut Console<'_>) -> Result<(), Error> {
-    let mut loaded = load(sources)?;
+    let config = load(sources)?;
     let mut warn = |warning: String| console.note(&format!("warning: {warning}"));
-    loaded.warnings.iter().map(ToString::to_string).for_each(&mut warn);
-    check::files(&mut loaded, &sources.environment, warn)?;
-    console.print(&loaded.to_toml()).map(drop)
+    config.warnings.iter().map(ToString::to_string).for_each(&mut warn);
+    check::files(&config, warn)?;
+    console.print(&config.to_toml()).map(drop)
 }
 
 /// Runs all checks and prints the results. Fails if `serve` could not start or work.

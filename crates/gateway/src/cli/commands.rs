@@ -9,94 +9,79 @@ use oncekey_store::{AuditFilter, Filter, Operator, StoreAdmin};
 use crate::admin::changes::{self, RecordAction};
 use crate::admin::resolution::{self, parse_response, validate_reason};
 use crate::cli::arguments::{
-    AuditArguments, ChangeArguments, Command, CopyArguments, RecordFilter, RecordsCommand, ResolveAs, Selection,
+    Arguments, AuditArguments, ChangeArguments, Command, CopyArguments, RecordFilter, RecordsCommand, ResolveAs,
+    Selection,
 };
 use crate::cli::console::Console;
 use crate::cli::{check, demo, explain, manual, operator, verify};
-use crate::config::{Config, Environment, Sources, StoreConfig, load};
+use crate::config::{Flag, Settings, Sources, load};
 use crate::error::Error;
-use crate::store_factory;
+use crate::{lifecycle, store_factory};
 
 /// Runs the selected command on the standard streams.
-pub(crate) async fn run(command: Command, environment: Environment) -> Result<(), Error> {
+pub(crate) async fn run(arguments: Arguments) -> Result<(), Error> {
+    let Arguments { command, sources, json, .. } = arguments;
     let mut input = std::io::stdin().is_terminal().then(|| BufReader::new(std::io::stdin()));
     let console = &mut Console {
         stdout: &mut std::io::stdout(),
         stderr: &mut std::io::stderr(),
         stdin: input.as_mut().map(|input| input as &mut dyn BufRead),
-        json: command.prints_json(),
+        json,
     };
     match command {
-        Command::Serve(arguments) => Ok(crate::serve(arguments.sources(environment)).await?),
-        Command::Dashboard(arguments) => Ok(crate::serve_dashboard(arguments.sources(environment)).await?),
+        Command::Serve => lifecycle::serve(load(&sources)?, None).await,
+        Command::Dashboard => lifecycle::serve_dashboard(load(&sources)?).await,
         Command::Demo(arguments) => demo::run(&arguments, console).await,
-        Command::CheckConfig { file } => check::config(&Sources { file, environment, ..Sources::default() }, console),
-        Command::Check(arguments) => check::run(&arguments.serve.sources(environment), console).await,
-        Command::Explain(arguments) => {
-            let config = load(&arguments.sources(environment))?.config;
-            explain::run(&arguments.requests(), &config, console).await
-        }
+        Command::CheckConfig { file } => check::config(&Sources { file, ..sources }, console),
+        Command::Check => check::run(&sources, console).await,
+        Command::Explain(arguments) => explain::run(&arguments.requests(), &load(&sources)?, console).await,
         Command::Verify(arguments) => verify::run(arguments, console).await,
-        Command::Migrate(arguments) => {
-            let config = load(&arguments.store.sources(environment))?.config;
-            migrate(&config.store, arguments.print_sql, console).await
-        }
-        Command::Copy(arguments) => copy(arguments, &environment, console).await,
+        Command::Migrate { print_sql } => migrate(&load(&sources)?.settings, print_sql, console).await,
+        Command::Copy(arguments) => copy(arguments, &sources, console).await,
         Command::Records(command) => {
-            let user = operator::current_user(&environment);
-            let config = load_with_keys(&command.sources(environment))?;
-            records(command, store_factory::open_admin(&config.store), user, console).await
+            let user = operator::current_user(&sources.environment);
+            records(command, store_factory::open_admin(&load(&sources)?), user, console).await
         }
-        Command::Health(arguments) => {
-            let config = load(&arguments.sources(environment))?.config;
-            operator::health(config.admin.listen, console).await
-        }
-        Command::Sweep(arguments) => {
-            let operator = audit_operator(operator::current_user(&environment), arguments.reason)?;
-            let config = load_with_keys(&arguments.stats.store.sources(environment))?;
-            let store = store_factory::open_admin(&config.store).await?;
+        Command::Health => operator::health(load(&sources)?.settings.admin_listen, console).await,
+        Command::Sweep { reason } => {
+            let operator = audit_operator(operator::current_user(&sources.environment), reason)?;
+            let store = store_factory::open_admin(&load(&sources)?).await?;
             operator::sweep(&*store, &operator, console).await
         }
-        Command::Stats(arguments) => {
-            let sources = arguments.store.sources(environment);
-            let config = load_with_keys(&sources)?;
-            let store = store_factory::open_admin(&config.store).await?;
+        Command::Stats => {
+            let config = load(&sources)?;
+            let store = store_factory::open_admin(&config).await?;
             // Without a file, `config.routes` holds only the implicit route, whose guarantee level may
             // differ from those of the gateway's routes. With no routes, `stats` reports the store's
             // level.
             let routes = if sources.file.is_some() { config.routes.as_slice() } else { &[] };
-            operator::stats(&*store, routes, config.store.assume_guarantee, console).await
+            operator::stats(&*store, routes, config.settings.assume_guarantee.map(|level| level.value), console).await
         }
         Command::Completions { shell } => manual::print_completions(shell, console),
         Command::Man { out } => manual::write_pages(out.as_deref(), console),
     }
 }
 
-/// Loads the configuration and reads the store's encryption keys.
-fn load_with_keys(sources: &Sources) -> Result<Config, Error> {
-    let mut loaded = load(sources)?;
-    loaded.read_encryption_keys(&sources.environment)?;
-    Ok(loaded.config)
-}
-
-async fn migrate(config: &StoreConfig, print_sql: bool, console: &mut Console<'_>) -> Result<(), Error> {
+async fn migrate(settings: &Settings, print_sql: bool, console: &mut Console<'_>) -> Result<(), Error> {
     if print_sql {
-        return console.print(&store_factory::migration_sql(config)?).map(drop);
+        return console.print(&store_factory::migration_sql(settings)?).map(drop);
     }
-    let (from, to) = store_factory::migrate(config).await?;
+    let (from, to) = store_factory::migrate(settings).await?;
     if from == to {
-        eprintln!("{}: schema version {to} is up to date", config.url);
+        eprintln!("{}: schema version {to} is up to date", settings.store);
     } else if from == 0 {
-        eprintln!("{}: created schema version {to}", config.url);
+        eprintln!("{}: created schema version {to}", settings.store);
     } else {
-        eprintln!("{}: schema version {from} upgraded to {to}", config.url);
+        eprintln!("{}: schema version {from} upgraded to {to}", settings.store);
     }
     Ok(())
 }
 
-async fn copy(arguments: CopyArguments, environment: &Environment, console: &mut Console<'_>) -> Result<(), Error> {
-    let store =
-        |flag, url| load(&CopyArguments::sources(flag, url, environment.clone())).map(|loaded| loaded.config.store);
+async fn copy(arguments: CopyArguments, sources: &Sources, console: &mut Console<'_>) -> Result<(), Error> {
+    let store = |name, url: Option<String>| {
+        let flags = url.into_iter().map(|text| Flag { name, setting: "store", text }).collect();
+        load(&Sources { flags, ..sources.clone() }).map(|config| config.settings)
+    };
     if arguments.reactivate.is_some() {
         return operator::reactivate(&store("--reactivate", arguments.reactivate)?, console).await;
     }
@@ -118,24 +103,24 @@ pub(crate) async fn records(
     console: &mut Console<'_>,
 ) -> Result<(), Error> {
     match command {
-        RecordsCommand::List { filter, .. } => {
+        RecordsCommand::List { filter } => {
             let store = store.await?;
             operator::list(&*store, &record_filter(filter), console).await
         }
-        RecordsCommand::Show { record, body, .. } => operator::show(&*store.await?, record, body, console).await,
-        RecordsCommand::Resolve { selection, outcome, response, change, .. } => {
+        RecordsCommand::Show { record, body } => operator::show(&*store.await?, record, body, console).await,
+        RecordsCommand::Resolve { selection, outcome, response, change } => {
             let change = change_options(change, user)?;
             let action = RecordAction::Resolve(read_resolution(outcome, response.as_deref())?);
             let store = store.await?;
             operator::change(&*store, &record_selection(selection), &action, &change, console).await
         }
-        RecordsCommand::Purge { selection, change, .. } => {
+        RecordsCommand::Purge { selection, change } => {
             let change = change_options(change, user)?;
             let store = store.await?;
             let selection = record_selection(selection);
             operator::change(&*store, &selection, &RecordAction::Purge, &change, console).await
         }
-        RecordsCommand::Audit { query, .. } => {
+        RecordsCommand::Audit { query } => {
             let AuditArguments { id, scope, key, limit } = query;
             operator::audit(&*store.await?, &AuditFilter { id, scope, key }, limit, console).await
         }

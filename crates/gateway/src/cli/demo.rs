@@ -5,18 +5,19 @@ mod orders;
 mod simulation;
 mod traffic;
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr};
 
 use tokio::net::TcpListener;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::Listeners;
 use crate::cli::arguments::DemoArguments;
 use crate::cli::console::Console;
-use crate::config::{Environment, Flag, Purpose, Sources};
+use crate::config::{Environment, Flag, Purpose, Sources, load_str};
 use crate::error::Error;
+use crate::http_client::local_address;
+use crate::lifecycle::{self, Listeners};
+use crate::process::Signals;
 
 /// The demo's store, in the working directory.
 const STORE: &str = "sqlite:oncekey-demo.db";
@@ -36,43 +37,42 @@ pub(crate) async fn run(arguments: &DemoArguments, console: &mut Console<'_>) ->
         None => Environment::from([wait]),
     };
     let sources = Sources { file: None, flags: addresses.flags(), environment, purpose: Purpose::Serve };
+    let config = load_str("built-in configuration", if arguments.traffic { traffic::CONFIG } else { "" }, &sources)?;
     console.print(&addresses.banner(&fresh_key()?, token.as_deref(), arguments.traffic))?;
 
     let tasks = TaskTracker::new();
     let stop = CancellationToken::new();
-    let (config, router) = if arguments.traffic {
+    let router = if arguments.traffic {
         let stopping = stop.child_token();
         spawn_traffic(&tasks, addresses.proxy, stopping.clone())?;
-        (traffic::CONFIG, simulation::extend(orders::router(), stopping))
+        simulation::extend(orders::router(), stopping)
     } else {
-        ("", orders::router())
+        orders::router()
     };
-    let server = orders::serve(api.listener, router, stop.clone().cancelled_owned());
+    let server = axum::serve(api.listener, router).with_graceful_shutdown(stop.clone().cancelled_owned());
     tasks.spawn(async move {
         if let Err(error) = server.await {
             tracing::error!(%error, "the orders API failed");
         }
     });
     let listeners = Listeners { proxy: proxy.listener, admin: admin.listener };
-    let result = crate::serve_on(config, sources, listeners).await;
+    let result = lifecycle::serve(config, Some(listeners)).await;
     stop.cancel();
     tasks.close();
     tasks.wait().await;
-    Ok(result?)
+    result
 }
 
 /// Generates traffic until `stopping` is cancelled. A shutdown signal cancels it at once, so that the
 /// gateway has nothing to wait for while it drains.
 fn spawn_traffic(tasks: &TaskTracker, gateway: SocketAddr, stopping: CancellationToken) -> Result<(), Error> {
     let generator = traffic::Generator::new(gateway)?;
-    let mut interrupt = signal(SignalKind::interrupt()).map_err(Error::failed)?;
-    let mut terminate = signal(SignalKind::terminate()).map_err(Error::failed)?;
+    let mut signals = Signals::listen()?;
     tasks.spawn(async move {
         tokio::select! {
             () = generator.run() => {}
             () = stopping.cancelled() => {}
-            _ = interrupt.recv() => {}
-            _ = terminate.recv() => {}
+            () = signals.wait_for_shutdown() => {}
         }
         stopping.cancel();
     });
@@ -114,12 +114,7 @@ async fn listen(name: &str, requested: Option<SocketAddr>, default_port: u16) ->
         }
     };
     let bound = listener.local_addr().map_err(Error::failed)?;
-    let ip = match bound.ip() {
-        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
-        ip => ip,
-    };
-    Ok(BoundListener { listener, address: SocketAddr::new(ip, bound.port()), is_loopback: bound.ip().is_loopback() })
+    Ok(BoundListener { listener, address: local_address(bound), is_loopback: bound.ip().is_loopback() })
 }
 
 struct Addresses {

@@ -22,20 +22,20 @@ use oncekey_core::{Identity, Namespace, Recipe};
 use crate::cli::console::Console;
 use crate::config::Config;
 use crate::error::Error;
+use crate::scopes;
 use file::ParsedRequest;
 
 /// Explains one request or compares two. Fails with status 1 if the gateway would reject a request
 /// or if the second is not a retry of the first.
 pub(crate) async fn run(files: &[PathBuf], config: &Config, console: &mut Console<'_>) -> Result<(), Error> {
-    let routes = config.routes.iter().map(crate::offline_route).collect();
-    let routes = Routes::new(routes).map_err(Error::usage)?;
+    let routes = scopes::routes(config, None)?;
     let mut requests = Vec::new();
     for path in files {
         let request = file::read(path).await?;
         for note in &request.notes {
             console.note(&format!("{}: {note}", path.display()));
         }
-        let explanation = Explanation::new(request, &routes, &config.store.namespace);
+        let explanation = Explanation::new(request, &routes, &config.settings.namespace);
         if explanation.needs_verified_scope() {
             console.note(&format!(
                 "{}: `auth:`, JWT and client certificate scopes cannot be verified from a file",

@@ -8,7 +8,7 @@ use tracing_subscriber::layer::{Filter, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _};
 
-use crate::cli::arguments::{LogFormat, LogLevel, LoggingArguments};
+use crate::cli::arguments::{LogFormat, LoggingArguments};
 use crate::config::Environment;
 use crate::error::Error;
 use crate::traces::{self, Traces, WithTraceId};
@@ -54,9 +54,9 @@ fn without_sensitive_events<S: Subscriber>(filter: EnvFilter) -> impl Filter<S> 
     }
 }
 
-fn env_filter(level: Option<LogLevel>, environment: &Environment) -> Result<EnvFilter, String> {
+fn env_filter(level: Option<LevelFilter>, environment: &Environment) -> Result<EnvFilter, String> {
     if let Some(level) = level {
-        return Ok(EnvFilter::default().add_directive(level_filter(level).into()));
+        return Ok(EnvFilter::default().add_directive(level.into()));
     }
     match environment.get("RUST_LOG")? {
         None | Some("") => Ok(EnvFilter::default().add_directive(LevelFilter::INFO.into())),
@@ -66,17 +66,6 @@ fn env_filter(level: Option<LogLevel>, environment: &Environment) -> Result<EnvF
             };
             EnvFilter::builder().parse(directives).map_err(describe)
         }
-    }
-}
-
-const fn level_filter(level: LogLevel) -> LevelFilter {
-    match level {
-        LogLevel::Off => LevelFilter::OFF,
-        LogLevel::Error => LevelFilter::ERROR,
-        LogLevel::Warn => LevelFilter::WARN,
-        LogLevel::Info => LevelFilter::INFO,
-        LogLevel::Debug => LevelFilter::DEBUG,
-        LogLevel::Trace => LevelFilter::TRACE,
     }
 }
 
@@ -90,7 +79,7 @@ mod tests {
         let render = |level, environment: &Environment| env_filter(level, environment).map(|filter| filter.to_string());
         assert_eq!(render(None, &Environment::default()), Ok("info".to_owned()));
         assert_eq!(render(None, &environment), Ok("oncekey=debug".to_owned()));
-        assert_eq!(render(Some(LogLevel::Warn), &environment), Ok("warn".to_owned()));
+        assert_eq!(render(Some(LevelFilter::WARN), &environment), Ok("warn".to_owned()));
     }
 
     #[test]
@@ -115,7 +104,7 @@ mod tests {
     /// `tracing` caches an interest of `never`, so a disabled span costs nothing per request.
     #[test]
     fn spans_are_disabled_without_exporter() {
-        let everything = env_filter(Some(LogLevel::Trace), &Environment::default()).expect("valid log level");
+        let everything = env_filter(Some(LevelFilter::TRACE), &Environment::default()).expect("valid log level");
         let span = tracing::info_span!(target: oncekey::engine::SPAN_TARGET, "request");
         let callsite = span.metadata().expect("disabled spans have metadata");
         assert!(subscriber(everything, LogFormat::Json, &Traces::disabled()).register_callsite(callsite).is_never());

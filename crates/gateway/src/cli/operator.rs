@@ -5,7 +5,6 @@
 //! ([`crate::admin::view`]). Running gateways see changes within `replay_cache_ttl` without being
 //! notified.
 
-mod admin_client;
 mod audit;
 mod change;
 mod copy;

@@ -28,9 +28,6 @@ pub(crate) struct VerifyArguments {
     /// Convention that the API must follow [default: accept any]
     #[arg(long, value_name = "NAME", value_parser = profile_parser())]
     profile: Option<Profile>,
-    /// Print JSON
-    #[arg(long)]
-    pub(crate) json: bool,
     /// Also write the results to this file as JUnit XML
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,

@@ -1,125 +1,131 @@
-//! Upstream and store URLs. They may contain a password, so neither formatting nor error messages
-//! repeat them verbatim.
+//! The URLs of upstreams, key sets and stores. They may contain a password, so neither formatting nor
+//! error messages repeat them verbatim.
 
 use std::fmt;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use http::Uri;
 use http::uri::Authority;
 use oncekey_postgres::{PostgresOptions, UrlError};
 use oncekey_redis::RedisOptions;
 use rustls::pki_types::ServerName;
+use url::{ParseError, Url};
 
-use crate::config::Environment;
+use crate::config::{Environment, Settings};
+
+/// Parses an `http://` or `https://` URL without credentials.
+pub(super) fn parse_http_url(text: &str) -> Result<Url, &'static str> {
+    match text.parse::<Url>() {
+        _ if !text.contains("://") => Err("missing URL scheme"),
+        Ok(url) if !matches!(url.scheme(), "http" | "https") => Err("unsupported URL scheme"),
+        Ok(url) if url.authority().contains('@') => Err("the URL must not contain credentials"),
+        Ok(url) if url.port() != Some(0) => Ok(url),
+        Ok(_) | Err(ParseError::InvalidPort) => Err("the port must be between 1 and 65535"),
+        Err(_) => Err("invalid URL"),
+    }
+}
+
+/// Returns the host, without the brackets of an IPv6 address.
+pub(super) fn host(url: &Url) -> &str {
+    url.host_str().unwrap_or_default().trim_matches(['[', ']'])
+}
+
+/// Returns whether the URL names the local machine, without resolving names.
+pub(crate) fn is_loopback(url: &Url) -> bool {
+    host(url) == "localhost" || host(url).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+}
 
 /// One entry of the `upstream` setting.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum UpstreamUrl {
-    /// `http://…` or `https://…`.
-    Http(HttpUrl),
+pub(crate) enum UpstreamUrl {
+    /// `http://HOST[:PORT]` or `https://HOST[:PORT]`.
+    Http(Url, Authority),
     /// `unix:PATH`, relative to the working directory.
     Unix(PathBuf),
-}
-
-impl UpstreamUrl {
-    pub(crate) fn as_http(&self) -> Option<&HttpUrl> {
-        match self {
-            Self::Http(url) => Some(url),
-            Self::Unix(_) => None,
-        }
-    }
 }
 
 impl FromStr for UpstreamUrl {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        match text.strip_prefix("unix:") {
-            None => text.parse().map(Self::Http),
-            Some("") => Err("`unix:` needs the path of a socket".to_owned()),
-            Some(path) => match std::os::unix::net::SocketAddr::from_pathname(path) {
+        if let Some(path) = text.strip_prefix("unix:") {
+            return match std::os::unix::net::SocketAddr::from_pathname(path) {
+                _ if path.is_empty() => Err("`unix:` needs the path of a socket".to_owned()),
                 Ok(_) => Ok(Self::Unix(path.into())),
                 Err(_) => Err("the socket path is too long or contains a NUL character".to_owned()),
-            },
+            };
         }
+        let url = parse_http_url(text)?;
+        if !url.path().trim_end_matches('/').is_empty() || text.contains(['?', '#']) {
+            return Err("the URL must not contain a path or query".to_owned());
+        }
+        if url.scheme() == "https" && ServerName::try_from(host(&url)).is_err() {
+            return Err("the host is not a valid TLS server name".to_owned());
+        }
+        let authority = url.authority().parse().map_err(|_| "invalid URL")?;
+        Ok(Self::Http(url, authority))
     }
 }
 
 impl fmt::Display for UpstreamUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Http(url) => url.fmt(f),
+            Self::Http(url, authority) => write!(f, "{}://{authority}", url.scheme()),
             Self::Unix(path) => write!(f, "unix:{}", path.display()),
         }
     }
 }
 
-/// `http://HOST[:PORT]` or `https://HOST[:PORT]`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct HttpUrl {
-    /// Host and port as configured. Used in messages and as the fallback `Host` header.
-    pub authority: Authority,
-    /// The host to resolve, without the brackets of an IPv6 address.
-    pub host: String,
-    /// The port. Defaults to 80, or 443 for `https`.
-    pub port: u16,
-    /// Whether the scheme is `https`.
-    pub secure: bool,
+impl Settings {
+    /// Lists the upstream URLs for a message.
+    pub(crate) fn describe_upstream(&self) -> String {
+        self.upstream.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+    }
+
+    pub(crate) fn upstream_uses_tls(&self) -> bool {
+        self.upstream.iter().any(|url| matches!(url, UpstreamUrl::Http(url, _) if url.scheme() == "https"))
+    }
 }
 
-impl FromStr for HttpUrl {
+/// The location of a JWT key set.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Jwks {
+    /// `file:PATH`.
+    File(PathBuf),
+    /// An `https://` URL, or an `http://` URL on loopback.
+    Url(Url),
+}
+
+impl FromStr for Jwks {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (scheme, rest) = text.split_once("://").ok_or("missing URL scheme")?;
-        let secure = match scheme.to_ascii_lowercase().as_str() {
-            "http" => false,
-            "https" => true,
-            _ => return Err("unsupported URL scheme".to_owned()),
+        let url = match text.strip_prefix("file:") {
+            Some("") => return Err("missing path after `file:`".to_owned()),
+            Some(path) => return Ok(Self::File(path.into())),
+            None => parse_http_url(text)?,
         };
-        if rest.contains('@') {
-            return Err("the URL must not contain credentials".to_owned());
+        if url.scheme() == "http" && !is_loopback(&url) {
+            let message = "http:// is only allowed for loopback addresses, because keys replaced in transit could forge any scope";
+            return Err(message.to_owned());
         }
-        if rest.trim_end_matches('/').contains(['/', '?', '#']) {
-            return Err("the URL must not contain a path or query".to_owned());
-        }
-        let uri: Uri = text.parse().map_err(|_| "invalid URL")?;
-        let authority = uri.authority().ok_or("missing host")?.clone();
-        let host = authority.host().trim_start_matches('[').trim_end_matches(']').to_owned();
-        let port_suffix = authority.as_str().strip_prefix(authority.host()).unwrap_or_default();
-        let port = match port_suffix {
-            "" if secure => 443,
-            "" => 80,
-            _ => authority.port_u16().filter(|port| *port > 0).ok_or("the port must be between 1 and 65535")?,
-        };
-        if host.is_empty() {
-            return Err("missing host".to_owned());
-        }
-        if secure && ServerName::try_from(host.as_str()).is_err() {
-            return Err("the host is not a valid TLS server name".to_owned());
-        }
-        Ok(Self { authority, host, port, secure })
+        Ok(Self::Url(url))
     }
 }
 
-impl HttpUrl {
-    /// Returns the host if it is an IP address.
-    pub fn ip(&self) -> Option<IpAddr> {
-        self.host.parse().ok()
-    }
-}
-
-impl fmt::Display for HttpUrl {
+impl fmt::Display for Jwks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}://{}", if self.secure { "https" } else { "http" }, self.authority)
+        match self {
+            Self::File(path) => write!(f, "file:{}", path.display()),
+            Self::Url(url) => url.fmt(f),
+        }
     }
 }
 
 /// The location of the record store.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum StoreUrl {
+pub(crate) enum StoreUrl {
     /// `sqlite:PATH`, relative to the working directory.
     Sqlite(PathBuf),
     /// `postgres://…` or `postgresql://…`.
@@ -132,7 +138,7 @@ pub enum StoreUrl {
 
 /// A PostgreSQL URL. `Debug` omits the user, password and parameters.
 #[derive(Clone, PartialEq, Eq)]
-pub struct PostgresUrl {
+pub(crate) struct PostgresUrl {
     /// Values from the environment for parameters that the URL omits.
     defaults: Vec<(&'static str, String)>,
     url: String,
@@ -141,7 +147,7 @@ pub struct PostgresUrl {
 
 impl PostgresUrl {
     /// Parses the URL into connection options.
-    pub fn options(&self) -> Result<PostgresOptions, UrlError> {
+    pub(crate) fn options(&self) -> Result<PostgresOptions, UrlError> {
         PostgresOptions::from_url_with_defaults(&self.url, &self.defaults)
     }
 
@@ -177,14 +183,14 @@ impl fmt::Debug for PostgresUrl {
 
 /// A Redis or Valkey URL. `Debug` omits the user, password and parameters.
 #[derive(Clone, PartialEq, Eq)]
-pub struct RedisUrl {
+pub(crate) struct RedisUrl {
     url: String,
     redacted: String,
 }
 
 impl RedisUrl {
     /// Parses the URL into connection options.
-    pub fn options(&self) -> Result<RedisOptions, oncekey_redis::UrlError> {
+    pub(crate) fn options(&self) -> Result<RedisOptions, oncekey_redis::UrlError> {
         RedisOptions::from_url(&self.url)
     }
 }

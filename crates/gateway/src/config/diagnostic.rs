@@ -1,13 +1,13 @@
 //! Source locations and diagnostics for settings.
 
 use std::fmt;
-use std::ops::Range;
+use std::path::Path;
 use std::sync::Arc;
 
 /// The source of a value. `Display` gives the prefix for diagnostics, and [`ConfigSource::origin`]
 /// gives the annotation for `check-config`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ConfigSource {
+pub(crate) enum ConfigSource {
     /// The built-in default.
     Default,
     /// A default that the named profile supplies.
@@ -22,7 +22,7 @@ pub enum ConfigSource {
         column: usize,
     },
     /// The file as a whole.
-    WholeFile(Arc<str>),
+    WholeFile(String),
     /// An environment variable.
     Environment(String),
     /// A flag, including its dashes.
@@ -30,20 +30,11 @@ pub enum ConfigSource {
 }
 
 impl ConfigSource {
-    /// Returns the position at which `span` starts in `text`.
-    pub fn in_file(name: &Arc<str>, text: &str, span: &Range<usize>) -> Self {
-        let before = text.get(..span.start).unwrap_or(text);
-        let line = before.matches('\n').count() + 1;
-        let column = before.rsplit('\n').next().unwrap_or(before).chars().count() + 1;
-        Self::File { name: Arc::clone(name), line, column }
-    }
-
     /// Describes the source as `default`, `file FILE:LINE`, `environment NAME` or `flag --x`.
-    pub fn origin(&self) -> String {
+    pub(crate) fn origin(&self) -> String {
         match self {
             Self::File { name, line, .. } => format!("file {name}:{line}"),
-            Self::WholeFile(name) => format!("file {name}"),
-            Self::Default | Self::Profile(_) | Self::Environment(_) | Self::Flag(_) => self.to_string(),
+            _ => self.to_string(),
         }
     }
 }
@@ -63,19 +54,24 @@ impl fmt::Display for ConfigSource {
 
 /// An error or warning about one setting.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Diagnostic {
+pub(crate) struct Diagnostic {
     /// The source of the offending value.
-    pub source: ConfigSource,
+    source: ConfigSource,
     /// The key as written. Empty if the diagnostic concerns the whole file.
-    pub key: String,
+    key: String,
     /// The problem and the allowed values.
-    pub message: String,
+    message: String,
 }
 
 impl Diagnostic {
     /// Creates a diagnostic for `key` at `source`.
-    pub fn new(source: &ConfigSource, key: impl Into<String>, message: impl Into<String>) -> Self {
+    pub(crate) fn new(source: &ConfigSource, key: impl Into<String>, message: impl Into<String>) -> Self {
         Self { source: source.clone(), key: key.into(), message: message.into() }
+    }
+
+    /// Creates a diagnostic for a file as a whole.
+    pub(super) fn for_file(path: &Path, message: String) -> Self {
+        Self::new(&ConfigSource::WholeFile(path.display().to_string()), "", message)
     }
 }
 
@@ -89,16 +85,10 @@ impl fmt::Display for Diagnostic {
     }
 }
 
-/// All errors in a configuration. Never empty.
-#[derive(Debug, PartialEq, Eq)]
-pub struct ConfigError(pub Vec<Diagnostic>);
-
-impl fmt::Display for ConfigError {
-    /// Writes one error per line.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0.iter().map(Diagnostic::to_string).collect::<Vec<_>>().join("\n"))
-    }
-}
+/// All errors in a configuration, displayed one per line. Never empty.
+#[derive(Debug, thiserror::Error)]
+#[error("{}", .0.iter().map(Diagnostic::to_string).collect::<Vec<_>>().join("\n"))]
+pub struct ConfigError(pub(crate) Vec<Diagnostic>);
 
 impl From<Diagnostic> for ConfigError {
     fn from(diagnostic: Diagnostic) -> Self {

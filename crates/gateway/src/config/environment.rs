@@ -4,27 +4,27 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 
 /// A snapshot of environment variables.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub struct Environment(BTreeMap<String, OsString>);
 
 impl Environment {
     /// Captures the process environment, skipping variables whose names are not UTF-8.
-    pub fn from_process() -> Self {
+    pub(crate) fn from_process() -> Self {
         Self(std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value))).collect())
     }
 
     /// Returns a variable's value, or `None` if it is unset. Fails if the value is not UTF-8.
-    pub fn get(&self, name: &str) -> Result<Option<&str>, String> {
+    pub(crate) fn get(&self, name: &str) -> Result<Option<&str>, String> {
         self.0.get(name).map(|value| value.to_str().ok_or_else(|| format!("{name} is not UTF-8"))).transpose()
     }
 
     /// Returns whether a variable is set.
-    pub fn contains(&self, name: &str) -> bool {
+    pub(crate) fn contains(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }
 
     /// Returns the variable names in sorted order.
-    pub fn names(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(String::as_str)
     }
 }

@@ -1,6 +1,6 @@
 //! Reads the configuration file and records the position of each value for error messages.
 //!
-//! The top level, `[defaults]` and each `[[route]]` are read into separate layers of `MergedConfig`
+//! The top level, `[defaults]` and each `[[route]]` are read into separate layers of `Layers`
 //! (see `layers.rs`). Other tables are flattened into dotted names, such as `admin.listen`. Reading
 //! continues after an invalid value, so that the user sees all errors at once.
 
@@ -13,7 +13,7 @@ use toml::de::{DeArray, DeTable, DeValue, ValueDeserializer};
 use toml::{Spanned, Value};
 
 use crate::config::diagnostic::{ConfigSource, Diagnostic, suggest};
-use crate::config::layers::{Layer, Level, MergedConfig, RouteSection, SETTINGS, Setting};
+use crate::config::layers::{Layer, Layers, Level, RouteSection, SETTINGS, Setting};
 use crate::config::values::MAX_LIST_ITEMS;
 
 const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
@@ -25,21 +25,22 @@ const MAX_SYNTAX_ERRORS: usize = 10;
 
 /// Reads the configuration file.
 pub(crate) fn read(path: &Path) -> Result<String, Diagnostic> {
-    let to_error =
-        |text: String| Diagnostic::new(&ConfigSource::WholeFile(path.display().to_string().into()), "", text);
-    let size = std::fs::metadata(path).map_err(|error| to_error(format!("cannot read file: {error}")))?.len();
+    let to_error = |message| Diagnostic::for_file(path, message);
+    let unreadable = |error| to_error(format!("cannot read file: {error}"));
+    let size = std::fs::metadata(path).map_err(unreadable)?.len();
     if size > MAX_FILE_BYTES {
         return Err(to_error(format!("the file is {size} bytes; the limit is {MAX_FILE_BYTES}")));
     }
-    std::fs::read_to_string(path).map_err(|error| to_error(format!("cannot read file: {error}")))
+    std::fs::read_to_string(path).map_err(unreadable)
 }
 
-/// Merges the file's settings into `merged` and returns all errors.
-pub(crate) fn apply(name: &str, text: &str, merged: &mut MergedConfig) -> Vec<Diagnostic> {
+/// Merges the file's settings into `layers` and returns all errors.
+pub(crate) fn apply(name: &str, text: &str, layers: &mut Layers) -> Vec<Diagnostic> {
+    layers.file_is_blank = text.trim().is_empty();
     let mut reader = Reader { name: name.into(), text, errors: Vec::new() };
     let (document, syntax_errors) = DeTable::parse_recoverable(text);
     if syntax_errors.is_empty() {
-        reader.read_document(document.into_inner(), merged);
+        reader.read_document(document.into_inner(), layers);
     }
     for error in syntax_errors.iter().take(MAX_SYNTAX_ERRORS) {
         reader.error(&error.span().unwrap_or(0..0), "", format!("invalid TOML: {}", error.message()));
@@ -56,28 +57,31 @@ struct Reader<'a> {
 
 impl Reader<'_> {
     fn locate(&self, span: &Range<usize>) -> ConfigSource {
-        ConfigSource::in_file(&self.name, self.text, span)
+        let before = self.text.get(..span.start).unwrap_or(self.text);
+        let line = before.matches('\n').count() + 1;
+        let column = before.rsplit('\n').next().unwrap_or(before).chars().count() + 1;
+        ConfigSource::File { name: Arc::clone(&self.name), line, column }
     }
 
     fn error(&mut self, span: &Range<usize>, key: &str, message: impl Into<String>) {
         self.errors.push(Diagnostic::new(&self.locate(span), key, message));
     }
 
-    fn read_document(&mut self, mut document: DeTable<'_>, merged: &mut MergedConfig) {
+    fn read_document(&mut self, mut document: DeTable<'_>, layers: &mut Layers) {
         if let Some(defaults) = document.remove("defaults") {
             match defaults.get_ref() {
-                DeValue::Table(table) => self.read_table(Level::Defaults, "", table, &mut merged.defaults),
+                DeValue::Table(table) => self.read_table(Level::Defaults, "", table, &mut layers.defaults),
                 _ => self.error(&defaults.span(), "defaults", "expected a table: [defaults]"),
             }
         }
         if let Some((key, routes)) = document.remove_entry("route") {
             match routes.get_ref() {
                 DeValue::Array(tables) if tables.is_empty() => {}
-                DeValue::Array(tables) => merged.routes = self.read_routes(tables),
+                DeValue::Array(tables) => layers.routes = self.read_routes(tables),
                 _ => self.error(&key.span(), "route", "expected an array of tables: [[route]]"),
             }
         }
-        self.read_table(Level::Top, "", &document, &mut merged.top);
+        self.read_table(Level::Top, "", &document, &mut layers.top);
     }
 
     fn read_routes(&mut self, tables: &DeArray<'_>) -> Vec<RouteSection> {

@@ -5,15 +5,15 @@
 //! flags overwrite in that order. A route's layer holds only what overrides `[defaults]`.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::LazyLock;
 
 use oncekey_core::policy::StatusSet;
 use serde::de::DeserializeOwned;
-use toml::Value;
+use toml::{Table, Value};
 
 use crate::config::diagnostic::{ConfigSource, Diagnostic};
 use crate::config::settings::{RouteSettings, Settings};
+use crate::config::values::wrong_type;
 use crate::config::{Environment, SecretRef};
 
 /// The settings listed in `defaults.toml`, in order. In that file, `# text` is a comment and
@@ -94,6 +94,9 @@ impl Setting {
         if self.url_reference(value).is_some() {
             return Ok(());
         }
+        if self.example.is_bool() && !value.is_bool() {
+            return Err(format!("{}; allowed: true, false", wrong_type(value, "true or false")));
+        }
         let mut layer = Layer::built_in(if self.level == Level::Top { Level::Top } else { Level::Route });
         layer.set(self.name, value.clone(), ConfigSource::Default);
         match self.level {
@@ -103,21 +106,14 @@ impl Setting {
     }
 }
 
-#[derive(Clone)]
+#[derive(Clone, PartialEq)]
 pub(crate) struct Entry {
     pub(crate) value: Value,
     pub(crate) source: ConfigSource,
 }
 
-impl fmt::Debug for Entry {
-    /// Omits the value, because a store URL may contain a password.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Entry").field("source", &self.source).finish_non_exhaustive()
-    }
-}
-
 /// Validated values by setting name.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Layer {
     pub(crate) entries: BTreeMap<&'static str, Entry>,
 }
@@ -147,29 +143,34 @@ impl Layer {
         self.get(name).map_or(&ConfigSource::Default, |entry| &entry.source)
     }
 
+    /// Returns whether the value comes from anywhere but the built-in defaults.
+    pub(crate) fn is_set(&self, name: &str) -> bool {
+        *self.source(name) != ConfigSource::Default
+    }
+
     pub(crate) fn deserialize<T: DeserializeOwned>(&self) -> T {
         self.try_deserialize().expect("each value was validated")
     }
 
-    /// Deserializes the values by way of TOML text, so that the parser turns dotted names into
-    /// nested tables.
     fn try_deserialize<T: DeserializeOwned>(&self) -> Result<T, String> {
-        let lines: Vec<_> = self.entries.iter().map(|(name, entry)| format!("{name} = {}", entry.value)).collect();
-        toml::from_str(&lines.join("\n")).map_err(|error| error.message().to_owned())
+        let fields = self.entries.iter().map(|(name, entry)| (name.replace('.', "_"), entry.value.clone()));
+        fields.collect::<Table>().try_into().map_err(|error| error.message().to_owned())
     }
 }
 
 /// The values from all sources, merged in order of precedence.
-#[derive(Clone, Debug)]
-pub(crate) struct MergedConfig {
+#[derive(Clone)]
+pub(crate) struct Layers {
     pub(crate) top: Layer,
     pub(crate) defaults: Layer,
     /// Never empty. Without a `[[route]]` table, one implicit route protects every path.
     pub(crate) routes: Vec<RouteSection>,
+    /// Whether the file is absent or contains only whitespace.
+    pub(crate) file_is_blank: bool,
 }
 
 /// One `[[route]]` table.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct RouteSection {
     pub(crate) source: ConfigSource,
     pub(crate) overrides: Layer,
@@ -183,10 +184,15 @@ enum Specificity {
     Route,
 }
 
-impl MergedConfig {
+impl Layers {
     pub(crate) fn built_in() -> Self {
         let route = RouteSection { source: ConfigSource::Default, overrides: Layer::default() };
-        Self { top: Layer::built_in(Level::Top), defaults: Layer::built_in(Level::Route), routes: vec![route] }
+        Self {
+            top: Layer::built_in(Level::Top),
+            defaults: Layer::built_in(Level::Route),
+            routes: vec![route],
+            file_is_blank: true,
+        }
     }
 
     /// Replaces `env:` and `file:` references to store URLs with the validated URLs.
@@ -247,10 +253,10 @@ impl MergedConfig {
     fn specificity(&self, route: &RouteSection, name: &str) -> Specificity {
         if route.overrides.contains(name) {
             Specificity::Route
-        } else if *self.defaults.source(name) == ConfigSource::Default {
-            Specificity::BuiltIn
-        } else {
+        } else if self.defaults.is_set(name) {
             Specificity::Defaults
+        } else {
+            Specificity::BuiltIn
         }
     }
 

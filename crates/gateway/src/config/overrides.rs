@@ -9,12 +9,12 @@ use toml::Value;
 
 use crate::config::Environment;
 use crate::config::diagnostic::{ConfigSource, Diagnostic, Diagnostics, closest};
-use crate::config::layers::{Level, MergedConfig, Setting};
+use crate::config::layers::{Layers, Level, Setting};
 
 const PREFIX: &str = "ONCEKEY_";
 
 /// A command-line flag that overrides a setting.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Flag {
     /// The flag name, including dashes.
     pub name: &'static str,
@@ -34,13 +34,13 @@ pub(crate) fn variables() -> BTreeMap<String, &'static Setting> {
     settings.map(|setting| (format!("{PREFIX}{}", setting.name.replace('.', "_").to_uppercase()), setting)).collect()
 }
 
-/// Merges the environment and then the flags into `merged`.
-pub(crate) fn apply(environment: &Environment, flags: &[Flag], merged: &mut MergedConfig, report: &mut Diagnostics) {
+/// Merges the environment and then the flags into `layers`.
+pub(crate) fn apply(environment: &Environment, flags: &[Flag], layers: &mut Layers, report: &mut Diagnostics) {
     let mut assign = |setting: &Setting, value: Result<Value, String>, source| {
         if setting.level == Level::Top {
-            merged.defaults.entries.remove(setting.name);
+            layers.defaults.entries.remove(setting.name);
         }
-        let layer = if setting.level == Level::Top { &mut merged.top } else { &mut merged.defaults };
+        let layer = if setting.level == Level::Top { &mut layers.top } else { &mut layers.defaults };
         match value.and_then(|value| setting.validate(&value).map(|()| value)) {
             Ok(value) => layer.set(setting.name, value, source),
             Err(message) => report.errors.push(Diagnostic::new(&source, setting.name, message)),
@@ -59,7 +59,7 @@ pub(crate) fn apply(environment: &Environment, flags: &[Flag], merged: &mut Merg
             .expect("every flag maps to a setting");
         assign(setting, Ok(parse_text(setting, &flag.text)), ConfigSource::Flag(flag.name));
     }
-    check_unknown_variables(environment, merged, report);
+    check_unknown_variables(environment, layers, report);
 }
 
 /// The variable for a secret setting may contain the secret itself. In that case this returns a
@@ -111,9 +111,9 @@ fn parse_scalar(text: &str) -> Value {
 ///
 /// A near match is an error, because ignoring a typo would silently drop a setting. Other names are
 /// only warnings: Kubernetes, for example, sets `ONCEKEY_SERVICE_HOST` for a service called `oncekey`.
-fn check_unknown_variables(environment: &Environment, merged: &MergedConfig, report: &mut Diagnostics) {
+fn check_unknown_variables(environment: &Environment, layers: &Layers, report: &mut Diagnostics) {
     let known = variables();
-    let layers = merged.routes.iter().map(|route| &route.overrides).chain([&merged.top, &merged.defaults]);
+    let layers = layers.routes.iter().map(|route| &route.overrides).chain([&layers.top, &layers.defaults]);
     let entries: Vec<_> = layers.flat_map(|layer| layer.entries.values()).collect();
     for variable in environment.names() {
         let Some(name) = variable.strip_prefix(PREFIX) else { continue };

@@ -1,20 +1,18 @@
 //! Decides which reloaded settings take effect and which require a restart.
 
 use crate::config::layers::{Layer, Level};
-use crate::config::settings::Settings;
-use crate::config::{ConfigError, ConfigSource, Diagnostic, LoadedConfig, Sources, build_checked, load};
+use crate::config::{Config, ConfigError, Diagnostic, Settings, load};
 
-/// The top-level settings that can be reloaded, in addition to `[defaults]` and the routes. The
-/// others configure state that cannot change while operations are running.
+/// The sections that can be reloaded, in addition to `[defaults]` and the routes.
+const RELOADABLE_SECTIONS: [&str; 5] = ["upstream_tls.", "auth.", "jwt.", "sweep.", "cors."];
+
+/// The other settings that can be reloaded. The rest configure state that cannot change while
+/// operations are running.
 const RELOADABLE: &[&str] = &[
     "upstream",
     "upstream_host",
     "upstream_http",
     "upstream_idle_timeout",
-    "upstream_tls.ca",
-    "upstream_tls.cert",
-    "upstream_tls.key",
-    "upstream_tls.server_name",
     "profile",
     "problem_type_base",
     "access_log",
@@ -27,62 +25,36 @@ const RELOADABLE: &[&str] = &[
     "max_queue_size",
     "admin.token",
     "admin.read_token",
-    "auth.url",
-    "auth.headers",
-    "auth.timeout",
-    "jwt.jwks",
-    "jwt.issuer",
-    "jwt.audience",
-    "jwt.leeway",
-    "sweep.interval",
-    "sweep.batch_size",
-    "cors.origins",
-    "cors.credentials",
 ];
 
-/// The result of reloading the configuration.
-#[derive(Clone, Debug)]
-pub struct ReloadedConfig {
-    /// The new configuration. Settings that require a restart keep their old values.
-    pub loaded: LoadedConfig,
-    /// The changed settings that require a restart.
-    pub needs_restart: Vec<&'static str>,
+fn is_reloadable(name: &str) -> bool {
+    RELOADABLE.contains(&name) || RELOADABLE_SECTIONS.iter().any(|section| name.starts_with(section))
 }
 
-/// Reloads all sources. Blocks on file I/O and has no side effects.
-///
-/// Fails if the configuration is invalid, if the file has become empty, or if the new values
-/// conflict with settings that keep their old values until a restart.
-pub fn reload(sources: &Sources, running: &LoadedConfig) -> Result<ReloadedConfig, ConfigError> {
-    let mut loaded = load(sources)?;
-    if let Some(path) = &sources.file
-        && loaded.file_is_blank
-        && !running.file_is_blank
-    {
-        // An empty file is valid, but it would reset routes and scopes to the defaults. The scope is
-        // part of a record's identity, so retries would miss their records and execute again.
-        let source = ConfigSource::WholeFile(path.display().to_string().into());
-        let message = "the file is now empty; it may be partially written, or a pipe that was already consumed";
-        return Err(Diagnostic::new(&source, "", message).into());
+impl Config {
+    /// Loads the sources again. Also returns the changed settings that keep their old values until a
+    /// restart. Blocks on file I/O and has no side effects.
+    ///
+    /// Fails if the configuration is invalid, if the file has become empty, or if the new values
+    /// conflict with the old ones that are kept.
+    pub(crate) fn reload(&self) -> Result<(Self, Vec<&'static str>), ConfigError> {
+        let Self { mut layers, sources, warnings, .. } = load(&self.sources)?;
+        if let Some(path) = sources.file.as_ref().filter(|_| layers.file_is_blank && !self.layers.file_is_blank) {
+            // An empty file is valid, but it would reset routes and scopes to the defaults. The scope is
+            // part of a record's identity, so retries would miss their records and execute again.
+            let message = "the file is now empty; it may be partially written, or a pipe that was already consumed";
+            return Err(Diagnostic::for_file(path, message.to_owned()).into());
+        }
+        let needs_restart = restore_fixed_settings(&mut layers.top, &self.layers.top);
+        // The gateway will run with a mix of new and restored values, so validate that too.
+        Ok((Self::new(layers, sources, warnings)?, needs_restart))
     }
-    let needs_restart = restore_fixed_settings(&mut loaded.merged.top, &running.merged.top);
-    if !needs_restart.is_empty() {
-        // `load` built the configuration from the new values alone. Build and validate it again with
-        // the restored ones, since that mix is what the gateway will run with.
-        loaded.config = build_checked(&loaded.merged, sources, &mut loaded.warnings)?;
-        loaded.warnings.sort();
-        loaded.warnings.dedup();
-    }
-    Ok(ReloadedConfig { loaded, needs_restart })
 }
 
 /// Restores the settings that require a restart and returns the names of those that changed.
 fn restore_fixed_settings(new: &mut Layer, running: &Layer) -> Vec<&'static str> {
     let mut needs_restart = Vec::new();
-    for name in Level::Top.settings().map(|setting| setting.name).filter(|name| !RELOADABLE.contains(name)) {
-        if new.get(name).map(|entry| &entry.value) == running.get(name).map(|entry| &entry.value) {
-            continue;
-        }
+    for name in Level::Top.settings().map(|setting| setting.name).filter(|name| !is_reloadable(name)) {
         let mut restored = new.clone();
         match running.get(name) {
             Some(old) => restored.entries.insert(name, old.clone()),
@@ -100,10 +72,10 @@ fn restore_fixed_settings(new: &mut Layer, running: &Layer) -> Vec<&'static str>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Flag;
+    use crate::config::{Flag, Sources};
 
     /// Loads `before`, rewrites the file to `after` and reloads. `--namespace` is set both times.
-    fn reload_with(before: &str, after: &str) -> Result<ReloadedConfig, String> {
+    fn reload_with(before: &str, after: &str) -> Result<(Config, Vec<&'static str>), String> {
         let file = tempfile::NamedTempFile::new().expect("file is accessible");
         let flag = Flag { name: "--namespace", setting: "namespace", text: "flagged".to_owned() };
         let sources = Sources { file: Some(file.path().to_owned()), flags: vec![flag], ..Sources::default() };
@@ -111,7 +83,7 @@ mod tests {
         let running = load(&sources).expect(before);
         std::fs::write(file.path(), after).expect("write succeeds");
         let name = file.path().display().to_string();
-        reload(&sources, &running).map_err(|error| error.to_string().replace(&name, "oncekey.toml"))
+        running.reload().map_err(|error| error.to_string().replace(&name, "oncekey.toml"))
     }
 
     #[test]
@@ -131,14 +103,13 @@ mod tests {
             [[route]]
             path = "/a"
         "#;
-        let ReloadedConfig { loaded, needs_restart } =
-            reload_with("listen = \"127.0.0.1:1\"\n", after).expect("valid config");
+        let (config, needs_restart) = reload_with("listen = \"127.0.0.1:1\"\n", after).expect("valid config");
         assert_eq!(needs_restart, ["listen", "max_buffer_size"]);
-        let config = loaded.config;
-        assert_eq!((config.listen.port(), config.limits.buffered), (1, 256 * bytesize::MIB));
-        assert!(config.admin.token.is_some());
-        assert_eq!(config.upstream.describe(), "http://other");
-        assert_eq!((config.shutdown.timeout.as_secs(), config.limits.inflight), (300, 7));
+        let settings = &config.settings;
+        assert_eq!((settings.listen.port(), settings.max_buffer_size.value), (1, 256 * bytesize::MIB));
+        assert!(settings.admin_token.is_some());
+        assert_eq!(settings.describe_upstream(), "http://other");
+        assert_eq!((settings.shutdown_timeout.value.as_secs(), settings.max_inflight.value), (300, 7));
         let route = &config.routes[0].route;
         assert_eq!((route.name(), route.get_policy().timing.duplicate_wait().as_secs()), ("/a", 3));
         assert_eq!(route.get_response_options().format().profile.name(), "ietf");
@@ -149,7 +120,7 @@ mod tests {
         let needs_restart =
             reload_with("lease = \"60s\"\n", "\nlease = \"1m\"\nnamespace = \"overridden-by-the-flag\"\n")
                 .expect("valid config")
-                .needs_restart;
+                .1;
         assert!(needs_restart.is_empty(), "{needs_restart:?}");
     }
 
@@ -158,13 +129,16 @@ mod tests {
         for name in RELOADABLE {
             assert!(Level::Top.find(name).is_some(), "{name}");
         }
+        for section in RELOADABLE_SECTIONS {
+            assert!(Level::Top.settings().any(|setting| setting.name.starts_with(section)), "{section}");
+        }
     }
 
     #[test]
     fn removed_setting_reverts_to_default() {
-        let ReloadedConfig { loaded, needs_restart } =
+        let (config, needs_restart) =
             reload_with("shutdown_timeout = \"5m\"\nlease = \"1m\"\n", "# all built in\n").expect("valid config");
-        assert_eq!((loaded.config.shutdown.timeout.as_secs(), loaded.config.store.lease.as_secs()), (70, 60));
+        assert_eq!((config.settings.shutdown_timeout.value.as_secs(), config.settings.lease.value.as_secs()), (70, 60));
         assert_eq!(needs_restart, ["lease"]);
     }
 

@@ -2,19 +2,21 @@
 
 use toml::Value;
 
-use crate::config::StoreUrl;
 use crate::config::diagnostic::ConfigSource;
-use crate::config::layers::{Entry, Layer, Level, MergedConfig, RouteSection, STATUS_LISTS};
+use crate::config::layers::{Entry, Layer, Layers, Level, RouteSection, STATUS_LISTS};
+use crate::config::{Config, StoreUrl};
 
 /// Assignments are padded to at most this width, so that one long value does not push all comments out.
 const MAX_ALIGNED_WIDTH: usize = 60;
 
-/// Renders the configuration. Secrets appear only as references, and store URLs are redacted.
-pub(crate) fn to_toml(merged: &MergedConfig) -> String {
-    let mut lines = top_level_lines(merged);
-    lines.extend(defaults_lines(merged));
-    lines.extend(merged.routes.iter().flat_map(route_lines));
-    lines.join("\n") + "\n"
+impl Config {
+    /// Renders the configuration. Secrets appear only as references, and store URLs are redacted.
+    pub(crate) fn to_toml(&self) -> String {
+        let mut lines = top_level_lines(&self.layers.top);
+        lines.extend(defaults_lines(&self.layers));
+        lines.extend(self.layers.routes.iter().flat_map(route_lines));
+        lines.join("\n") + "\n"
+    }
 }
 
 fn setting_names(level: Level) -> impl Iterator<Item = &'static str> {
@@ -27,7 +29,7 @@ fn section_of(name: &str) -> Option<&str> {
 }
 
 /// Renders the top-level settings, with a heading before each section.
-fn top_level_lines(merged: &MergedConfig) -> Vec<String> {
+fn top_level_lines(top: &Layer) -> Vec<String> {
     let names: Vec<_> = setting_names(Level::Top).collect();
     let mut lines = Vec::new();
     for group in names.chunk_by(|a, b| section_of(a) == section_of(b)) {
@@ -36,25 +38,24 @@ fn top_level_lines(merged: &MergedConfig) -> Vec<String> {
             lines.push(format!("\n[{section}]"));
             prefix = format!("{section}.");
         }
-        lines.extend(format_table(&merged.top, &prefix, group.iter().copied()));
+        lines.extend(format_table(top, &prefix, group.iter().copied()));
     }
     lines
 }
 
-fn defaults_lines(merged: &MergedConfig) -> Vec<String> {
+fn defaults_lines(layers: &Layers) -> Vec<String> {
     let mut lines = vec!["\n[defaults]".to_owned()];
-    let is_inherited = |name: &str| merged.top.contains(name) && !merged.defaults.contains(name);
+    let is_inherited = |name: &str| layers.top.contains(name) && !layers.defaults.contains(name);
     let defaults: Vec<_> = setting_names(Level::Defaults).filter(|name| !is_inherited(name)).collect();
     // If a status is in two lists, such as `retry_status` and `unknown_status`, a list that the user
     // wrote wins over a built-in one. Printing a built-in list as a setting would make it count as
     // written when the output is loaded again. If the user wrote any list, the built-in ones are
     // therefore printed as comments.
-    let is_built_in = |name: &str| *merged.defaults.source(name) == ConfigSource::Default;
     let has_explicit_list = STATUS_LISTS
         .iter()
-        .any(|name| !is_built_in(name) || merged.routes.iter().any(|route| route.overrides.contains(name)));
-    for (name, line) in defaults.iter().zip(format_table(&merged.defaults, "", defaults.iter().copied())) {
-        let as_comment = has_explicit_list && STATUS_LISTS.contains(name) && is_built_in(name);
+        .any(|name| layers.defaults.is_set(name) || layers.routes.iter().any(|route| route.overrides.contains(name)));
+    for (name, line) in defaults.iter().zip(format_table(&layers.defaults, "", defaults.iter().copied())) {
+        let as_comment = has_explicit_list && STATUS_LISTS.contains(name) && !layers.defaults.is_set(name);
         lines.push(if as_comment { format!("# {line}") } else { line });
     }
     lines

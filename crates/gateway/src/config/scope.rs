@@ -10,7 +10,7 @@ use oncekey_core::{Scope, ScopeSource};
 
 /// A configured scope source.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ScopeConfig {
+pub(crate) enum ScopeConfig {
     /// A source that the layer implements.
     Request(ScopeSource),
     /// `jwt:CLAIM`: a claim of a verified bearer token. The name is literal; dots and slashes do
@@ -50,7 +50,7 @@ impl fmt::Display for ScopeConfig {
 impl ScopeConfig {
     /// Returns the header that this source reads, if any. Clients must not be able to strip it by
     /// listing it in `Connection`.
-    pub fn header(&self) -> Option<HeaderName> {
+    pub(crate) fn header(&self) -> Option<HeaderName> {
         match self {
             Self::Request(ScopeSource::Header(name) | ScopeSource::SecretHeader(name) | ScopeSource::Auth(name)) => {
                 Some(name.clone())

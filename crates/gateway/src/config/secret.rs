@@ -1,4 +1,4 @@
-//! Secrets and references to them. Errors never repeat the input, which may be a secret.
+//! References to secrets. Errors never repeat the input, which may be a secret.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -8,16 +8,12 @@ use crate::config::Environment;
 
 /// The location of a secret. Settings hold this reference instead of the secret.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SecretRef {
+pub(crate) enum SecretRef {
     /// `env:NAME`.
     Environment(String),
     /// `file:PATH`. Surrounding whitespace in the file is ignored.
     File(PathBuf),
 }
-
-/// A secret value that is redacted in `Debug` output.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Secret(String);
 
 /// The maximum length of a secret, chosen to fit comfortably in an HTTP header.
 const MAX_SECRET_BYTES: usize = 4096;
@@ -48,13 +44,12 @@ impl fmt::Display for SecretRef {
 impl SecretRef {
     /// Reads the secret. It must be visible ASCII because it is sent in a header. Errors never
     /// include the value.
-    pub fn read(&self, environment: &Environment) -> Result<Secret, String> {
-        self.read_with(environment, &[])
-    }
-
-    /// Like [`Self::read`], but allows spaces, as in a complete `Bearer …` header value.
-    pub fn read_header_value(&self, environment: &Environment) -> Result<Secret, String> {
-        self.read_with(environment, b" ")
+    pub(crate) fn read(&self, environment: &Environment) -> Result<String, String> {
+        let text = self.read_text(environment)?;
+        if text.len() > MAX_SECRET_BYTES || !text.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return Err(format!("{self} must contain 1 to {MAX_SECRET_BYTES} visible ASCII characters"));
+        }
+        Ok(text)
     }
 
     /// Reads any text that is not empty.
@@ -70,28 +65,5 @@ impl SecretRef {
             return Err(format!("{self} is empty"));
         }
         Ok(text)
-    }
-
-    fn read_with(&self, environment: &Environment, extra_allowed: &[u8]) -> Result<Secret, String> {
-        let text = self.read_text(environment)?;
-        if text.len() > MAX_SECRET_BYTES
-            || !text.bytes().all(|byte| byte.is_ascii_graphic() || extra_allowed.contains(&byte))
-        {
-            return Err(format!("{self} must contain 1 to {MAX_SECRET_BYTES} visible ASCII characters"));
-        }
-        Ok(Secret(text))
-    }
-}
-
-impl Secret {
-    /// Returns the secret value.
-    pub fn expose(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for Secret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Secret")
     }
 }

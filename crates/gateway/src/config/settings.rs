@@ -1,5 +1,6 @@
 //! The settings with their types and ranges. The defaults are in `defaults.toml`, and
-//! `docs/configuration.md` describes what each setting does.
+//! `docs/configuration.md` describes what each setting does. The dot in a name such as `admin.listen`
+//! is an underscore here.
 //!
 //! `DurationIn<MIN, MAX>`, `SizeIn<MIN, MAX>` and `CountIn<MIN, MAX>` accept an inclusive range.
 //! Durations are in milliseconds and sizes in bytes. `OneOf<T>` accepts the words in the `Keyword`
@@ -16,24 +17,26 @@ use oncekey_core::fingerprint::Field;
 use oncekey_core::policy::{OnUnknown, StatusSet};
 use oncekey_core::problem::Profile;
 use oncekey_core::{GuaranteeLevel, KeyFormat, KeySource, Namespace};
+use oncekey_proxy::upstream::{HostHeader, HttpVersion};
 use oncekey_store::encryption::PlaintextPolicy;
-use reqwest::Url;
 use serde::Deserialize;
+use url::Url;
 
 use crate::config::values::quantities::{CountIn, DAY, DurationIn, HOUR, MINUTE, SECOND, SizeIn};
 use crate::config::values::{self, Keyword, OneOf, headers};
-use crate::config::{Jwks, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamHost, UpstreamHttp, UpstreamUrl};
+use crate::config::{Jwks, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamUrl};
 
 /// The top level of the file and its sections, except `[defaults]` and `[[route]]`.
-#[derive(Deserialize, PartialEq)]
+#[derive(Clone, Debug, Deserialize, PartialEq)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Settings {
+#[expect(clippy::struct_excessive_bools, reason = "each flag is an independent setting")]
+pub struct Settings {
     #[serde(deserialize_with = "values::socket_address")]
     pub(crate) listen: SocketAddr,
     #[serde(deserialize_with = "values::upstream_urls")]
     pub(crate) upstream: Vec<UpstreamUrl>,
     #[serde(deserialize_with = "values::upstream_host")]
-    pub(crate) upstream_host: UpstreamHost,
+    pub(crate) upstream_host: HostHeader,
     #[serde(deserialize_with = "values::store_url")]
     pub(crate) store: StoreUrl,
     #[serde(default, deserialize_with = "values::redis_url")]
@@ -43,18 +46,15 @@ pub(crate) struct Settings {
     pub(crate) namespace: Namespace,
     pub(crate) lease: DurationIn<SECOND, HOUR>,
     pub(crate) upstream_idle_timeout: DurationIn<0, HOUR>,
-    pub(crate) upstream_http: OneOf<UpstreamHttp>,
+    pub(crate) upstream_http: OneOf<HttpVersion>,
     pub(crate) replay_cache_ttl: DurationIn<0, HOUR>,
     pub(crate) store_timeout: DurationIn<10, { 10 * MINUTE }>,
     pub(crate) store_connections: CountIn<4, 1000>,
     pub(crate) wait_replicas: CountIn<0, 100>,
     pub(crate) assume_guarantee: Option<OneOf<GuaranteeLevel>>,
     pub(crate) start_timeout: DurationIn<0, DAY>,
-    #[serde(deserialize_with = "values::boolean")]
     pub(crate) auto_migrate: bool,
-    #[serde(deserialize_with = "values::boolean")]
     pub(crate) single_node: bool,
-    #[serde(deserialize_with = "values::boolean")]
     pub(crate) access_log: bool,
     pub(crate) record_retry_timeout: DurationIn<0, { 7 * DAY }>,
     pub(crate) shutdown_timeout: DurationIn<0, DAY>,
@@ -76,101 +76,50 @@ pub(crate) struct Settings {
     pub(crate) idle_timeout: DurationIn<10, DAY>,
     #[serde(deserialize_with = "values::type_base")]
     pub(crate) problem_type_base: String,
-    #[serde(default)]
-    pub(crate) tls: Tls,
-    #[serde(default)]
-    pub(crate) upstream_tls: UpstreamTls,
-    pub(crate) admin: Admin,
-    pub(crate) auth: Auth,
-    pub(crate) jwt: Jwt,
-    pub(crate) sweep: Sweep,
-    pub(crate) encryption: Encryption,
-    pub(crate) cors: Cors,
-}
-
-#[derive(Default, Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Tls {
     #[serde(default, deserialize_with = "values::file")]
-    pub(crate) cert: Option<PathBuf>,
+    pub(crate) tls_cert: Option<PathBuf>,
     #[serde(default, deserialize_with = "values::file")]
-    pub(crate) key: Option<PathBuf>,
+    pub(crate) tls_key: Option<PathBuf>,
     #[serde(default, deserialize_with = "values::file")]
-    pub(crate) client_ca: Option<PathBuf>,
-}
-
-#[derive(Default, Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct UpstreamTls {
+    pub(crate) tls_client_ca: Option<PathBuf>,
     #[serde(default, deserialize_with = "values::file")]
-    pub(crate) ca: Option<PathBuf>,
+    pub(crate) upstream_tls_ca: Option<PathBuf>,
     #[serde(default, deserialize_with = "values::file")]
-    pub(crate) cert: Option<PathBuf>,
+    pub(crate) upstream_tls_cert: Option<PathBuf>,
     #[serde(default, deserialize_with = "values::file")]
-    pub(crate) key: Option<PathBuf>,
+    pub(crate) upstream_tls_key: Option<PathBuf>,
     #[serde(default, deserialize_with = "values::server_name")]
-    pub(crate) server_name: Option<String>,
-}
-
-#[derive(Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Admin {
+    pub(crate) upstream_tls_server_name: Option<String>,
     #[serde(deserialize_with = "values::socket_address")]
-    pub(crate) listen: SocketAddr,
+    pub(crate) admin_listen: SocketAddr,
     #[serde(default, deserialize_with = "values::secret")]
-    pub(crate) token: Option<SecretRef>,
+    pub(crate) admin_token: Option<SecretRef>,
     #[serde(default, deserialize_with = "values::secret")]
-    pub(crate) read_token: Option<SecretRef>,
-}
-
-#[derive(Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Auth {
+    pub(crate) admin_read_token: Option<SecretRef>,
     #[serde(default, deserialize_with = "values::auth_url")]
-    pub(crate) url: Option<Url>,
+    pub(crate) auth_url: Option<Url>,
     #[serde(deserialize_with = "headers::auth")]
-    pub(crate) headers: Vec<HeaderName>,
-    pub(crate) timeout: DurationIn<10, { 10 * MINUTE }>,
-}
-
-#[derive(Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Jwt {
+    pub(crate) auth_headers: Vec<HeaderName>,
+    pub(crate) auth_timeout: DurationIn<10, { 10 * MINUTE }>,
     #[serde(default, deserialize_with = "values::jwks")]
-    pub(crate) jwks: Option<Jwks>,
+    pub(crate) jwt_jwks: Option<Jwks>,
     #[serde(default, deserialize_with = "values::issuer")]
-    pub(crate) issuer: Option<String>,
+    pub(crate) jwt_issuer: Option<String>,
     #[serde(default, deserialize_with = "values::audience")]
-    pub(crate) audience: Vec<String>,
-    pub(crate) leeway: DurationIn<0, HOUR>,
-}
-
-#[derive(Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Sweep {
-    pub(crate) interval: DurationIn<100, DAY>,
-    pub(crate) batch_size: CountIn<1, 100_000>,
-}
-
-#[derive(Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Cors {
-    #[serde(deserialize_with = "values::origins")]
-    pub(crate) origins: Vec<AllowedOrigin>,
-    #[serde(deserialize_with = "values::boolean")]
-    pub(crate) credentials: bool,
-}
-
-#[derive(Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Encryption {
+    pub(crate) jwt_audience: Vec<String>,
+    pub(crate) jwt_leeway: DurationIn<0, HOUR>,
+    pub(crate) sweep_interval: DurationIn<100, DAY>,
+    pub(crate) sweep_batch_size: CountIn<1, 100_000>,
     #[serde(default, deserialize_with = "values::secrets")]
-    pub(crate) keys: Vec<SecretRef>,
-    pub(crate) unencrypted: OneOf<PlaintextPolicy>,
+    pub(crate) encryption_keys: Vec<SecretRef>,
+    pub(crate) encryption_unencrypted: OneOf<PlaintextPolicy>,
+    #[serde(deserialize_with = "values::origins")]
+    pub(crate) cors_origins: Vec<AllowedOrigin>,
+    pub(crate) cors_credentials: bool,
 }
 
 /// A `[[route]]` table merged with `[defaults]`.
-#[derive(Deserialize, PartialEq)]
+#[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[expect(clippy::struct_excessive_bools, reason = "each flag is an independent setting")]
 pub(crate) struct RouteSettings {
@@ -206,15 +155,12 @@ pub(crate) struct RouteSettings {
     pub(crate) in_progress_status: Option<StatusCode>,
     #[serde(deserialize_with = "headers::response")]
     pub(crate) error_headers: HeaderMap,
-    #[serde(deserialize_with = "values::boolean")]
     pub(crate) fail_open: bool,
     pub(crate) on_unknown: OneOf<OnUnknown>,
     #[serde(rename = "async")]
     pub(crate) async_mode: OneOf<AsyncMode>,
     pub(crate) max_attempts: CountIn<1, 1000>,
-    #[serde(deserialize_with = "values::boolean")]
     pub(crate) trust_outcome: bool,
-    #[serde(deserialize_with = "values::boolean")]
     pub(crate) transactional: bool,
     pub(crate) min_guarantee: Option<OneOf<GuaranteeLevel>>,
     pub(crate) max_request_size: SizeIn<0, { 4 * GIB }>,
@@ -226,24 +172,15 @@ pub(crate) struct RouteSettings {
     pub(crate) record_timeout: DurationIn<10, HOUR>,
     #[serde(deserialize_with = "headers::forwarded")]
     pub(crate) forward_key_as: Vec<HeaderName>,
-    #[serde(deserialize_with = "values::boolean")]
     pub(crate) stream: bool,
-    #[serde(deserialize_with = "values::boolean")]
     pub(crate) store_set_cookie: bool,
-    #[serde(deserialize_with = "values::boolean")]
     pub(crate) preserve_accept_encoding: bool,
     #[serde(deserialize_with = "headers::names")]
     pub(crate) drop_headers: Vec<HeaderName>,
-    pub(crate) fingerprint: Fingerprint,
-}
-
-#[derive(Deserialize, PartialEq)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Fingerprint {
     #[serde(deserialize_with = "values::ignored_fields")]
-    pub(crate) ignore: Vec<Field>,
+    pub(crate) fingerprint_ignore: Vec<Field>,
     #[serde(deserialize_with = "headers::fingerprinted")]
-    pub(crate) headers: Vec<HeaderName>,
+    pub(crate) fingerprint_headers: Vec<HeaderName>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -252,7 +189,7 @@ pub(crate) enum KeyPolicy {
     Required,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Mode {
     Enforce,
     Shadow,
@@ -268,7 +205,7 @@ impl Keyword for Profile {
     ];
 }
 
-impl Keyword for UpstreamHttp {
+impl Keyword for HttpVersion {
     const VALUES: &[(&str, Self)] = &[("auto", Self::Auto), ("1.1", Self::Http1), ("2", Self::Http2)];
 }
 

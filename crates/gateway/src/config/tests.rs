@@ -8,15 +8,15 @@ mod profiles;
 mod round_trip;
 mod schema;
 
-use super::{Environment, Flag, LoadedConfig, Purpose, Sources, resolve};
+use super::{Config, Environment, Flag, Purpose, Sources, load_str};
 
-fn load_file(text: &str) -> Result<LoadedConfig, String> {
+fn load_file(text: &str) -> Result<Config, String> {
     load_with(text, Environment::default(), Vec::new())
 }
 
-fn load_with(text: &str, environment: Environment, flags: Vec<Flag>) -> Result<LoadedConfig, String> {
+fn load_with(text: &str, environment: Environment, flags: Vec<Flag>) -> Result<Config, String> {
     let sources = Sources { file: None, flags, environment, purpose: Purpose::Serve };
-    resolve(Some(("oncekey.toml", text)), &sources).map_err(|error| error.to_string())
+    load_str("oncekey.toml", text, &sources).map_err(|error| error.to_string())
 }
 
 fn load_error(text: &str) -> String {

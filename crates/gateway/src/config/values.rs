@@ -16,13 +16,15 @@ use oncekey::AllowedOrigin;
 use oncekey_core::fingerprint::Field;
 use oncekey_core::policy::StatusSet;
 use oncekey_core::{KeySource, Namespace, ScopeSource};
-use reqwest::Url;
+use oncekey_proxy::upstream::HostHeader;
 use rustls::pki_types::ServerName;
 use serde::de::{Deserialize, Deserializer, Error as _};
 use toml::Value;
+use url::Url;
 
+use crate::config::address::parse_http_url;
 use crate::config::diagnostic::suggest;
-use crate::config::{HttpUrl, Jwks, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamHost, UpstreamUrl};
+use crate::config::{Jwks, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamUrl};
 
 pub(crate) const MAX_LIST_ITEMS: usize = 256;
 
@@ -51,7 +53,7 @@ fn deserialize_string<'de, D: Deserializer<'de>, T>(
     deserialize_value(de, allowed, |value| parse(as_str(value)?))
 }
 
-fn wrong_type(value: &Value, expected: &str) -> String {
+pub(super) fn wrong_type(value: &Value, expected: &str) -> String {
     let found = match value {
         Value::String(_) => "a string",
         Value::Integer(_) => "a number",
@@ -101,7 +103,7 @@ pub(crate) trait Keyword: Copy + 'static {
 }
 
 /// Deserializes a [`Keyword`] enum.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct OneOf<T> {
     pub(crate) value: T,
 }
@@ -109,20 +111,11 @@ pub(crate) struct OneOf<T> {
 impl<'de, T: Keyword> Deserialize<'de> for OneOf<T> {
     fn deserialize<D: Deserializer<'de>>(de: D) -> Result<Self, D::Error> {
         let words: Vec<_> = T::VALUES.iter().map(|(word, _)| *word).collect();
-        let (_, value) = T::VALUES[keyword_index(de, &words)?];
-        Ok(Self { value })
+        deserialize_string(de, &words.join(", "), |text| match T::VALUES.iter().find(|(word, _)| *word == text) {
+            Some((_, value)) => Ok(Self { value: *value }),
+            None => Err(format!("`{text}` is not a valid value{}", suggest(text, words.iter().copied()))),
+        })
     }
-}
-
-fn keyword_index<'de, D: Deserializer<'de>>(de: D, words: &[&str]) -> Result<usize, D::Error> {
-    deserialize_string(de, &words.join(", "), |text| {
-        let index = words.iter().position(|word| *word == text);
-        index.ok_or_else(|| format!("`{text}` is not a valid value{}", suggest(text, words.iter().copied())))
-    })
-}
-
-pub(crate) fn boolean<'de, D: Deserializer<'de>>(de: D) -> Result<bool, D::Error> {
-    deserialize_value(de, "true, false", |value| value.as_bool().ok_or_else(|| wrong_type(value, "true or false")))
 }
 
 pub(crate) fn socket_address<'de, D: Deserializer<'de>>(de: D) -> Result<SocketAddr, D::Error> {
@@ -149,12 +142,12 @@ pub(crate) fn upstream_urls<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<Upst
     })
 }
 
-pub(crate) fn upstream_host<'de, D: Deserializer<'de>>(de: D) -> Result<UpstreamHost, D::Error> {
+pub(crate) fn upstream_host<'de, D: Deserializer<'de>>(de: D) -> Result<HostHeader, D::Error> {
     deserialize_string(de, "preserve, upstream, or a host name with an optional port", |text| match text {
-        "preserve" => Ok(UpstreamHost::Preserve),
-        "upstream" => Ok(UpstreamHost::Upstream),
-        _ => match format!("http://{text}").parse() {
-            Ok(HttpUrl { authority, .. }) if authority == text => Ok(UpstreamHost::Fixed(authority)),
+        "preserve" => Ok(HostHeader::Preserve),
+        "upstream" => Ok(HostHeader::Endpoint),
+        _ => match text.parse() {
+            Ok(host) if parse_http_url(&format!("http://{text}")).is_ok() => Ok(HostHeader::Fixed(host)),
             _ => Err("invalid host name".to_owned()),
         },
     })
@@ -162,14 +155,7 @@ pub(crate) fn upstream_host<'de, D: Deserializer<'de>>(de: D) -> Result<Upstream
 
 pub(crate) fn auth_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<Url>, D::Error> {
     deserialize_string(de, "http://HOST[:PORT]/PATH or https://HOST[:PORT]/PATH", |text| {
-        let url: Url = text.parse().map_err(|_| "invalid URL")?;
-        if !matches!(url.scheme(), "http" | "https") {
-            Err("unsupported URL scheme".to_owned())
-        } else if !url.username().is_empty() || url.password().is_some() {
-            Err("the URL must not contain credentials".to_owned())
-        } else {
-            Ok(Some(url))
-        }
+        Ok(Some(parse_http_url(text)?))
     })
 }
 

@@ -4,12 +4,12 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use oncekey_proxy::tls;
-use reqwest::{Client, Url, redirect};
+use reqwest::{Client, Url};
 use tokio::task::spawn_blocking;
 
 use super::keys::MAX_JWKS_BYTES;
-use crate::config::Jwks;
+use crate::config::{Jwks, is_loopback};
+use crate::http_client;
 
 const FETCH_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -25,7 +25,7 @@ impl Fetcher {
     pub(super) fn new(jwks: &Jwks) -> Result<Self, String> {
         match jwks {
             Jwks::File(path) => Ok(Self::File(path.clone())),
-            Jwks::Url(url) => client(jwks).map(|client| Self::Url(client, url.clone())),
+            Jwks::Url(url) => client(url).map(|client| Self::Url(client, url.clone())),
         }
     }
 
@@ -57,25 +57,16 @@ pub(crate) fn read_file(path: &Path) -> Result<Vec<u8>, String> {
     Ok(text)
 }
 
-/// Builds a client that uses the system roots (including `SSL_CERT_FILE`) and does not follow redirects.
-fn client(jwks: &Jwks) -> Result<Client, String> {
-    let tls =
-        tls::client_config(true).map_err(|error| format!("cannot load the system's root certificates: {error}"))?;
-    let client = Client::builder()
-        .tls_backend_preconfigured(tls)
-        .redirect(redirect::Policy::none())
-        .timeout(FETCH_TIMEOUT)
-        .user_agent(concat!("oncekey/", env!("CARGO_PKG_VERSION")));
-    // A proxy cannot reach this machine's loopback address.
-    let client = if jwks.is_loopback() { client.no_proxy() } else { client };
-    client.build().map_err(|error| error.to_string())
+fn client(url: &Url) -> Result<Client, String> {
+    http_client::build(true, |client| {
+        let client = client.timeout(FETCH_TIMEOUT).user_agent(concat!("oncekey/", env!("CARGO_PKG_VERSION")));
+        // A proxy cannot reach this machine's loopback address.
+        if is_loopback(url) { client.no_proxy() } else { client }
+    })
 }
 
 async fn get(client: &Client, url: &Url) -> Result<Vec<u8>, String> {
-    let describe = |error: reqwest::Error| {
-        let causes = std::iter::successors(std::error::Error::source(&error), |cause| cause.source());
-        causes.fold("cannot fetch the key set".to_owned(), |text, cause| format!("{text}: {cause}"))
-    };
+    let describe = |error| format!("cannot fetch the key set: {}", http_client::describe(error));
     let mut response = client.get(url.clone()).send().await.map_err(describe)?;
     if response.status() != reqwest::StatusCode::OK {
         return Err(format!("unexpected status {}", response.status().as_u16()));

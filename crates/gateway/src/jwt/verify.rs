@@ -13,9 +13,29 @@ use serde_json::{Map, Value};
 use tokio::sync::Notify;
 
 use super::keys::KeySet;
-use crate::config::JwtConfig;
+use crate::config::{Jwks, Settings};
 
 type Claims = Map<String, Value>;
+
+/// The `[jwt]` settings.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct JwtConfig {
+    pub(crate) jwks: Jwks,
+    /// The required `iss` claim. `None` accepts any issuer.
+    pub(super) issuer: Option<String>,
+    /// `aud` must contain one of these. An empty list accepts any audience.
+    pub(super) audience: Vec<String>,
+    /// Allowed clock skew for `exp` and `nbf`.
+    pub(super) leeway: Duration,
+}
+
+impl JwtConfig {
+    /// Returns `None` if there is no key set.
+    pub(crate) fn new(settings: &Settings) -> Option<Self> {
+        let Settings { jwt_jwks, jwt_issuer: issuer, jwt_audience: audience, jwt_leeway, .. } = settings.clone();
+        Some(Self { jwks: jwt_jwks?, issuer, audience, leeway: jwt_leeway.value })
+    }
+}
 
 /// Verifies bearer tokens against the current key set.
 pub(crate) struct JwtVerifier {
@@ -23,9 +43,7 @@ pub(crate) struct JwtVerifier {
     /// Notified when no known key verifies a token.
     pub(super) refresh_requested: Arc<Notify>,
     clock: Arc<dyn Clock>,
-    issuer: Option<String>,
-    audience: Vec<String>,
-    leeway: Duration,
+    pub(super) config: JwtConfig,
 }
 
 /// The reason a token was rejected. The message is sent to the client and never includes token contents.
@@ -49,23 +67,11 @@ pub(super) enum JwtError {
 
 impl JwtVerifier {
     pub(super) fn new(config: &JwtConfig, keys: KeySet, clock: Arc<dyn Clock>) -> Self {
-        Self {
-            keys: ArcSwap::from_pointee(keys),
-            refresh_requested: Arc::default(),
-            clock,
-            issuer: config.issuer.clone(),
-            audience: config.audience.clone(),
-            leeway: config.leeway,
-        }
+        Self { keys: ArcSwap::from_pointee(keys), refresh_requested: Arc::default(), clock, config: config.clone() }
     }
 
     pub(super) fn replace_keys(&self, keys: KeySet) {
         self.keys.store(Arc::new(keys));
-    }
-
-    /// Asks the background task to refresh the key set soon.
-    pub(super) fn request_refresh(&self) {
-        self.refresh_requested.notify_one();
     }
 
     /// Returns an extractor that reads the scope from a claim of the bearer token.
@@ -91,10 +97,11 @@ impl JwtVerifier {
         let header = jsonwebtoken::decode_header(token).map_err(|_| JwtError::Malformed)?;
         let claims = self.verify_signature(token, &header)?;
         self.check_times(&claims)?;
-        if self.issuer.as_deref().is_some_and(|issuer| claims.get("iss").and_then(Value::as_str) != Some(issuer)) {
+        if self.config.issuer.as_deref().is_some_and(|issuer| claims.get("iss").and_then(Value::as_str) != Some(issuer))
+        {
             return Err(JwtError::Issuer);
         }
-        if !self.audience.is_empty() && !self.matches_audience(claims.get("aud")) {
+        if !self.config.audience.is_empty() && !self.matches_audience(claims.get("aud")) {
             return Err(JwtError::Audience);
         }
         Ok(claims)
@@ -117,7 +124,7 @@ impl JwtVerifier {
 
     fn check_times(&self, claims: &Claims) -> Result<(), JwtError> {
         let now = Duration::from_micros(u64::try_from(self.clock.now().as_micros()).unwrap_or(0)).as_secs_f64();
-        let leeway = self.leeway.as_secs_f64();
+        let leeway = self.config.leeway.as_secs_f64();
         let expires = claims.get("exp").and_then(Value::as_f64).ok_or(JwtError::NoExpiry)?;
         if now >= expires + leeway {
             return Err(JwtError::Expired);
@@ -132,8 +139,9 @@ impl JwtVerifier {
     }
 
     fn matches_audience(&self, claim: Option<&Value>) -> bool {
-        let is_allowed =
-            |value: &Value| value.as_str().is_some_and(|name| self.audience.iter().any(|allowed| allowed == name));
+        let is_allowed = |value: &Value| {
+            value.as_str().is_some_and(|name| self.config.audience.iter().any(|allowed| allowed == name))
+        };
         match claim {
             Some(Value::Array(names)) => names.iter().any(is_allowed),
             Some(name) => is_allowed(name),

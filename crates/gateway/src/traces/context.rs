@@ -1,16 +1,18 @@
 //! Extracts W3C Trace Context from client requests and injects it into upstream requests.
 
-use http::{HeaderMap, HeaderName, HeaderValue};
+use std::collections::HashMap;
+
+use http::HeaderMap;
 use oncekey_core::TraceContext;
 use opentelemetry::Context;
-use opentelemetry::propagation::{Extractor, Injector, TextMapPropagator as _};
+use opentelemetry::propagation::TextMapPropagator as _;
 use opentelemetry::trace::{SpanContext, SpanId, TraceContextExt as _, TraceFlags, TraceId, TraceState};
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 use tracing::Span;
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 
-const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
-const TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
+const TRACEPARENT: &str = "traceparent";
+const TRACESTATE: &str = "tracestate";
 
 /// Returns the client's trace context, or an empty one if it is missing or invalid.
 pub(super) fn extract(headers: &HeaderMap) -> Context {
@@ -21,35 +23,23 @@ pub(super) fn extract(headers: &HeaderMap) -> Context {
         return Context::new();
     }
     let states: Vec<_> = headers.get_all(TRACESTATE).iter().filter_map(|value| value.to_str().ok()).collect();
-    let extractor = TraceHeaders { parent, state: states.join(",") };
-    TraceContextPropagator::new().extract_with_context(&Context::new(), &extractor)
-}
-
-struct TraceHeaders<'a> {
-    parent: &'a str,
-    state: String,
-}
-
-impl Extractor for TraceHeaders<'_> {
-    fn get(&self, key: &str) -> Option<&str> {
-        match key {
-            "traceparent" => Some(self.parent),
-            "tracestate" => Some(&self.state),
-            _ => None,
-        }
-    }
-
-    fn keys(&self) -> Vec<&str> {
-        vec!["traceparent", "tracestate"]
-    }
+    let carrier =
+        HashMap::from([(TRACEPARENT.to_owned(), parent.to_owned()), (TRACESTATE.to_owned(), states.join(","))]);
+    TraceContextPropagator::new().extract_with_context(&Context::new(), &carrier)
 }
 
 /// Replaces the trace headers of an outgoing request with the current span's context. If tracing is
 /// disabled, the client's headers are left in place.
 pub(crate) fn inject(headers: &mut HeaderMap) {
     let Some(context) = current_context() else { return };
-    headers.remove(TRACESTATE);
-    TraceContextPropagator::new().inject_context(&context, &mut HeaderInjector(headers));
+    let mut carrier = HashMap::new();
+    TraceContextPropagator::new().inject_context(&context, &mut carrier);
+    for name in [TRACEPARENT, TRACESTATE] {
+        match carrier.get(name).filter(|value| !value.is_empty()).and_then(|value| value.parse().ok()) {
+            Some(value) => headers.insert(name, value),
+            None => headers.remove(name),
+        };
+    }
 }
 
 /// Returns the current execution span's context to store in the record, or `None` if the span is
@@ -68,17 +58,6 @@ fn current_context() -> Option<Context> {
     }
     let context = span.context();
     context.span().span_context().is_valid().then_some(context)
-}
-
-struct HeaderInjector<'a>(&'a mut HeaderMap);
-
-impl Injector for HeaderInjector<'_> {
-    fn set(&mut self, key: &str, value: String) {
-        let name = if key == "tracestate" { TRACESTATE } else { TRACEPARENT };
-        if let Some(value) = HeaderValue::try_from(value).ok().filter(|value| !value.is_empty()) {
-            self.0.insert(name, value);
-        }
-    }
 }
 
 /// Returns the span context for a link to a recorded execution.

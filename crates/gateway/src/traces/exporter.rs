@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use oncekey_proxy::tls;
 use opentelemetry::KeyValue;
 use opentelemetry_otlp::{Protocol, SpanExporter, WithExportConfig as _, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;
@@ -13,6 +12,7 @@ use opentelemetry_sdk::trace::{SdkTracerProvider, SpanData};
 use tokio::runtime::Handle;
 
 use super::variables::{ExporterConfig, Transport};
+use crate::http_client;
 
 /// Builds a tracer provider with a batching OTLP exporter.
 pub(super) fn provider(config: &ExporterConfig, runtime: &Handle) -> Result<SdkTracerProvider, String> {
@@ -20,7 +20,7 @@ pub(super) fn provider(config: &ExporterConfig, runtime: &Handle) -> Result<SdkT
     let _entered = runtime.enter();
     let exporter = match config.transport {
         Transport::Http => {
-            let client = client(config)?;
+            let client = http_client::build(config.secure, |client| client.timeout(config.timeout))?;
             SpanExporter::builder().with_http().with_http_client(client).with_protocol(Protocol::HttpBinary).build()
         }
         Transport::Grpc => SpanExporter::builder().with_tonic().build(),
@@ -28,21 +28,8 @@ pub(super) fn provider(config: &ExporterConfig, runtime: &Handle) -> Result<SdkT
     let exporter = exporter.map_err(|error| format!("environment OTEL_EXPORTER_OTLP_…: {error}"))?;
     let resource = Resource::builder().with_attribute(KeyValue::new("service.version", env!("CARGO_PKG_VERSION")));
     let resource = if config.has_service_name { resource } else { resource.with_service_name("oncekey") };
-    Ok(SdkTracerProvider::builder()
-        .with_resource(resource.build())
-        .with_batch_exporter(RuntimeExporter::new(exporter, runtime.clone()))
-        .build())
-}
-
-fn client(config: &ExporterConfig) -> Result<reqwest::Client, String> {
-    let to_error =
-        |error: &dyn std::error::Error| format!("cannot create an HTTP client for the trace collector: {error}");
-    let tls = tls::client_config(config.secure).map_err(|error| to_error(&error))?;
-    let client = reqwest::Client::builder()
-        .tls_backend_preconfigured(tls)
-        .redirect(reqwest::redirect::Policy::none())
-        .timeout(config.timeout);
-    client.build().map_err(|error| to_error(&error))
+    let exporter = RuntimeExporter { exporter: Arc::new(exporter), runtime: runtime.clone(), failing: false.into() };
+    Ok(SdkTracerProvider::builder().with_resource(resource.build()).with_batch_exporter(exporter).build())
 }
 
 /// Runs exports on the Tokio runtime, because the SDK's batch thread has none. Logs once when
@@ -55,10 +42,6 @@ struct RuntimeExporter {
 }
 
 impl RuntimeExporter {
-    fn new(exporter: SpanExporter, runtime: Handle) -> Self {
-        Self { exporter: Arc::new(exporter), runtime, failing: AtomicBool::new(false) }
-    }
-
     fn log_transition(&self, result: &OTelSdkResult) {
         let was_failing = self.failing.swap(result.is_err(), Ordering::Relaxed);
         match result {

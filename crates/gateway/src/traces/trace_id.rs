@@ -45,7 +45,7 @@ impl<S: Subscriber + for<'span> LookupSpan<'span>> Layer<S> for TraceIdLayer {
 
 /// A log format that appends the event's trace ID, if it has one.
 #[derive(Debug)]
-pub struct WithTraceId<F> {
+pub(crate) struct WithTraceId<F> {
     format: F,
     /// Whether `format` writes JSON objects.
     json: bool,
@@ -53,12 +53,12 @@ pub struct WithTraceId<F> {
 
 impl<F> WithTraceId<F> {
     /// Wraps a format that writes plain text.
-    pub const fn text(format: F) -> Self {
+    pub(crate) const fn text(format: F) -> Self {
         Self { format, json: false }
     }
 
     /// Wraps a format that writes JSON objects.
-    pub const fn json(format: F) -> Self {
+    pub(crate) const fn json(format: F) -> Self {
         Self { format, json: true }
     }
 }

@@ -7,9 +7,6 @@ use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use oncekey_core::{RecordId, State};
 
-use super::StoreArguments;
-use crate::config::{Environment, Sources};
-
 /// Subcommands of `records`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum RecordsCommand {
@@ -17,8 +14,6 @@ pub(crate) enum RecordsCommand {
     List {
         #[command(flatten)]
         filter: RecordFilter,
-        #[command(flatten)]
-        output: RecordsOutput,
     },
     /// Show one record
     Show {
@@ -27,8 +22,6 @@ pub(crate) enum RecordsCommand {
         /// Show the recorded response too
         #[arg(long)]
         body: bool,
-        #[command(flatten)]
-        output: RecordsOutput,
     },
     /// Resolve records whose outcome is unknown
     ///
@@ -46,8 +39,6 @@ pub(crate) enum RecordsCommand {
         response: Option<PathBuf>,
         #[command(flatten)]
         change: ChangeArguments,
-        #[command(flatten)]
-        output: RecordsOutput,
     },
     /// Delete records
     ///
@@ -58,26 +49,12 @@ pub(crate) enum RecordsCommand {
         selection: Selection,
         #[command(flatten)]
         change: ChangeArguments,
-        #[command(flatten)]
-        output: RecordsOutput,
     },
     /// Show the audit log, newest first
     Audit {
         #[command(flatten)]
         query: AuditArguments,
-        #[command(flatten)]
-        output: RecordsOutput,
     },
-}
-
-/// Store selection and output format.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct RecordsOutput {
-    #[command(flatten)]
-    store: StoreArguments,
-    /// Print JSON
-    #[arg(long)]
-    pub(crate) json: bool,
 }
 
 /// Record filter. An empty filter matches all records.
@@ -182,20 +159,6 @@ impl RecordsCommand {
             }
             _ => Ok(()),
         }
-    }
-
-    pub(super) const fn output(&self) -> &RecordsOutput {
-        let (Self::List { output, .. }
-        | Self::Show { output, .. }
-        | Self::Resolve { output, .. }
-        | Self::Purge { output, .. }
-        | Self::Audit { output, .. }) = self;
-        output
-    }
-
-    /// Returns the configuration sources.
-    pub(crate) fn sources(&self, environment: Environment) -> Sources {
-        self.output().store.clone().sources(environment)
     }
 }
 

@@ -1,8 +1,7 @@
 //! The demo's in-memory orders API. Every POST creates an order and prints a line, which shows how
 //! often the gateway lets a request execute.
 
-use std::collections::{HashMap, VecDeque};
-use std::io;
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use axum::body::Bytes;
@@ -15,7 +14,6 @@ use axum::{Json, Router};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use tokio::net::TcpListener;
 
 use super::simulation::DELAY_HEADER;
 
@@ -23,16 +21,6 @@ use super::simulation::DELAY_HEADER;
 const MAX_ORDERS: usize = 10_000;
 const MAX_ORDER_BYTES: usize = 64 * 1024;
 const MAX_ITEMS: usize = 100;
-
-/// Serves the API until `shutdown` completes, then finishes in-flight requests. Dropping the future
-/// stops it immediately.
-pub(crate) async fn serve(
-    listener: TcpListener,
-    router: Router,
-    shutdown: impl Future<Output = ()> + Send + 'static,
-) -> io::Result<()> {
-    axum::serve(listener, router).with_graceful_shutdown(shutdown).await
-}
 
 pub(super) fn router() -> Router {
     Router::new()
@@ -46,21 +34,18 @@ type Orders = Arc<Mutex<OrderBook>>;
 
 #[derive(Debug, Default)]
 struct OrderBook {
-    orders: HashMap<String, Arc<Order>>,
-    oldest_first: VecDeque<String>,
+    /// Oldest first.
+    orders: VecDeque<Arc<Order>>,
     runs: u64,
 }
 
 impl OrderBook {
     /// Adds an order and returns the total number created so far.
     fn add(&mut self, order: Arc<Order>) -> u64 {
-        if self.oldest_first.len() == MAX_ORDERS
-            && let Some(oldest) = self.oldest_first.pop_front()
-        {
-            self.orders.remove(&oldest);
+        if self.orders.len() == MAX_ORDERS {
+            self.orders.pop_front();
         }
-        self.oldest_first.push_back(order.order_id.clone());
-        self.orders.insert(order.order_id.clone(), order);
+        self.orders.push_back(order);
         self.runs += 1;
         self.runs
     }
@@ -122,7 +107,7 @@ async fn create(State(orders): State<Orders>, headers: HeaderMap, body: Result<B
 
 async fn read(State(orders): State<Orders>, headers: HeaderMap, Path(id): Path<String>) -> ApiResult {
     let account = account(&headers)?;
-    match orders.lock().orders.get(&id).filter(|order| order.account_id == account) {
+    match orders.lock().orders.iter().find(|order| order.order_id == id && order.account_id == account) {
         Some(order) => Ok(Json(&**order).into_response()),
         None => Err(ApiError(StatusCode::NOT_FOUND, "this account has no such order".to_owned())),
     }
@@ -254,12 +239,6 @@ mod tests {
             book.add(order);
         }
         assert_eq!(book.orders.len(), MAX_ORDERS);
-        assert!(!book.orders.contains_key(&first.expect("valid order")));
-    }
-
-    #[tokio::test]
-    async fn server_stops_on_shutdown() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("bind listener");
-        serve(listener, router(), std::future::ready(())).await.expect("graceful shutdown");
+        assert!(book.orders.iter().all(|order| Some(&order.order_id) != first.as_ref()));
     }
 }

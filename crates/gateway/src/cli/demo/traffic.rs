@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use axum::http::{StatusCode, header};
-use oncekey_proxy::tls;
 use reqwest::Client;
 use serde_json::json;
 use tokio::task::JoinSet;
@@ -13,6 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use super::simulation::{DELAY_HEADER, FAILURE_HEADER};
 use crate::error::Error;
+use crate::http_client;
 
 /// The gateway's routes and record lifetimes.
 pub(super) const CONFIG: &str = include_str!("traffic.toml");
@@ -81,8 +81,7 @@ pub(super) struct Generator {
 
 impl Generator {
     pub(super) fn new(gateway: SocketAddr) -> Result<Self, Error> {
-        let tls = tls::client_config(false).map_err(Error::failed)?;
-        let client = Client::builder().tls_backend_preconfigured(tls).no_proxy().timeout(REQUEST_TIMEOUT).build();
+        let client = http_client::build(false, |client| client.no_proxy().timeout(REQUEST_TIMEOUT));
         Ok(Self { client: client.map_err(Error::failed)?, gateway })
     }
 

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use crate::admin::{SweepView, store_now};
 use crate::cli::console::{Console, table};
-use crate::config::{StoreConfig, StoreUrl};
+use crate::config::{Settings, StoreUrl};
 use crate::error::Error;
 use crate::store_factory;
 
@@ -38,8 +38,8 @@ struct CopyView {
 }
 
 /// Copies all namespaces, retires the source and prints the totals.
-pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Console<'_>) -> Result<(), Error> {
-    if [from, to].iter().any(|config| config.url == StoreUrl::Memory) {
+pub(crate) async fn copy(from: &Settings, to: &Settings, console: &mut Console<'_>) -> Result<(), Error> {
+    if [from, to].iter().any(|config| config.store == StoreUrl::Memory) {
         return Err(Error::usage("A memory: store cannot take part in a copy; use sqlite, postgres or redis."));
     }
     let source = store_factory::open_for_copy(from).await?;
@@ -53,7 +53,7 @@ pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Con
         console.note("An earlier run has already copied all data.");
     } else {
         for namespace in source.namespaces().await? {
-            let [from, to] = [from, to].map(|config| StoreConfig { namespace: namespace.clone(), ..config.clone() });
+            let [from, to] = [from, to].map(|config| Settings { namespace: namespace.clone(), ..config.clone() });
             // Redis keeps a list of its namespaces, and a migration adds only the configured one. Each
             // namespace therefore needs its own migration.
             store_factory::migrate(&to).await?;
@@ -73,7 +73,7 @@ pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Con
         )));
     }
     stores.finish(copy_id).await?;
-    console.note(&format!("The copy is complete, and {} is retired. Start the gateways on {}.", from.url, to.url));
+    console.note(&format!("The copy is complete, and {} is retired. Start the gateways on {}.", from.store, to.store));
     // On Redis, a mistyped database or prefix looks like an empty store, so the copy would appear to
     // succeed while the real records stay behind.
     if !already_copied && totals.records == 0 {
@@ -86,10 +86,10 @@ pub(crate) async fn copy(from: &StoreConfig, to: &StoreConfig, console: &mut Con
 }
 
 /// Returns a retired or incomplete store to service.
-pub(crate) async fn reactivate(config: &StoreConfig, console: &mut Console<'_>) -> Result<(), Error> {
+pub(crate) async fn reactivate(config: &Settings, console: &mut Console<'_>) -> Result<(), Error> {
     let store = store_factory::open_for_copy(config).await?;
     store.set_copy_marker(None).await?;
-    console.note(&format!("{} is in service. Do not start gateways on the other store of the copy.", config.url));
+    console.note(&format!("{} is in service. Do not start gateways on the other store of the copy.", config.store));
     Ok(())
 }
 

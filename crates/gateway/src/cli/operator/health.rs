@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use reqwest::StatusCode;
 
-use super::admin_client::{client_builder, local_url, root_cause};
 use crate::cli::console::{Console, escape};
 use crate::error::Error;
+use crate::http_client;
 
 /// Shorter than the image's health check timeout, so that the user sees this command's message.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -19,12 +19,11 @@ const MAX_REASON_CHARS: usize = 80;
 ///
 /// Every other result has exit status 1, the only failure status that Docker defines for health checks.
 pub(crate) async fn health(address: SocketAddr, console: &mut Console<'_>) -> Result<(), Error> {
-    let url = local_url(address).join("/readyz").expect("the path is valid");
-    let client = client_builder(&url)?.timeout(TIMEOUT).build().map_err(Error::failed)?;
+    let url = format!("http://{}/readyz", http_client::local_address(address));
+    let client = http_client::build(false, |client| client.no_proxy().timeout(TIMEOUT)).map_err(Error::failed)?;
+    let response = client.get(&url).send().await.map_err(http_client::describe);
     let mut response =
-        client.get(url.clone()).send().await.map_err(|error| {
-            Error::failed(format_args!("cannot reach the gateway at {url}: {}", root_cause(&error)))
-        })?;
+        response.map_err(|error| Error::failed(format!("cannot reach the gateway at {url}: {error}")))?;
     let status = response.status();
     if status == StatusCode::OK {
         return console.print("ready\n").map(drop);

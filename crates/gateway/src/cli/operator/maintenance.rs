@@ -8,7 +8,7 @@ use crate::admin::{SweepView, store_now};
 use crate::cli::console::{Console, escape, table};
 use crate::config::RouteConfig;
 use crate::error::Error;
-use crate::guarantee_levels;
+use crate::guarantees::guarantee_levels;
 
 /// Deletes all expired records and marks expired claims `unknown`.
 ///

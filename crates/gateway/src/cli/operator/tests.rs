@@ -92,8 +92,8 @@ impl TestConsole {
 /// Runs `oncekey records ARGS` as a user whose name needs escaping.
 async fn try_records(fixture: &Fixture, args: &str, input: Option<&'static str>) -> Output {
     let args = ["oncekey", "records"].into_iter().chain(args.split(' ')).map(Into::into);
-    let command = Arguments::parse_args(args).unwrap().command;
-    let console = TestConsole { json: command.prints_json(), input };
+    let Arguments { command, json, .. } = Arguments::parse_args(args).unwrap();
+    let console = TestConsole { json, input };
     let Command::Records(command) = command else { unreachable!() };
     let store = std::future::ready(Ok(Arc::clone(fixture.store.admin().unwrap())));
     let user = "al'ice \u{202e}(uid 1000)".to_owned();

@@ -9,14 +9,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use toml::Value;
 
 use super::{load_error, load_with};
+use crate::config::diagnostic::ConfigSource;
 use crate::config::layers::{Level, SETTINGS, Setting};
 use crate::config::overrides::variables;
-use crate::config::{ConfigSource, Environment, LoadedConfig, Purpose, Sources, resolve};
+use crate::config::{Config, Environment, Purpose, Sources, load_str};
 
 /// Loads settings without validating combinations.
-fn load_without_cross_checks(file: &str, environment: Environment) -> LoadedConfig {
+fn load_without_cross_checks(file: &str, environment: Environment) -> Config {
     let sources = Sources { environment, purpose: Purpose::Operate, ..Sources::default() };
-    resolve(Some(("oncekey.toml", file)), &sources).expect(file)
+    load_str("oncekey.toml", file, &sources).expect(file)
 }
 
 /// Returns the allowed values as listed in errors. No setting accepts a float.
@@ -62,16 +63,12 @@ fn variables_are_unique() {
 
 #[test]
 fn every_field_is_listed_in_defaults_toml() {
-    for setting in SETTINGS.iter() {
-        let prefix = setting.name.trim_end_matches(|c| c != '.');
-        let unknown = Setting { name: format!("{prefix}unknown").leak(), example: true.into(), ..*setting };
+    for level in [Level::Top, Level::Route] {
+        let unknown = Setting { name: "unknown", level, example: true.into(), has_default: false };
         // Serde lists the fields: "unknown field `unknown`, expected one of `a`, `b`".
         let error = unknown.validate(&unknown.example).expect_err(unknown.name);
-        let quoted_names = error.split('`').skip(1).step_by(2);
-        for field in quoted_names.skip(1) {
-            let mut keys = SETTINGS.iter().filter_map(|listed| listed.name.strip_prefix(prefix)?.split('.').next());
-            assert!(keys.any(|key| key == field), "{prefix}{field} is missing");
-        }
+        let fields: BTreeSet<_> = error.split('`').skip(3).step_by(2).map(str::to_owned).collect();
+        assert_eq!(fields, level.settings().map(|setting| setting.name.replace('.', "_")).collect());
     }
 }
 
@@ -80,8 +77,8 @@ fn every_setting_is_read_from_the_environment() {
     for (variable, setting) in variables() {
         let environment = |text: &str| Environment::from([(variable.as_str(), text)]);
         let text = setting.example.as_str().map_or_else(|| setting.example.to_string(), str::to_owned);
-        let merged = load_without_cross_checks("", environment(&text)).merged;
-        let layer = if setting.level == Level::Top { merged.top } else { merged.defaults };
+        let layers = load_without_cross_checks("", environment(&text)).layers;
+        let layer = if setting.level == Level::Top { layers.top } else { layers.defaults };
         assert_eq!(layer.entries[setting.name].value, setting.example, "{variable}");
         assert_eq!(layer.entries[setting.name].source, ConfigSource::Environment(variable.clone()));
 
@@ -99,12 +96,12 @@ fn every_setting_is_read_from_the_file() {
         for setting @ Setting { name, example, .. } in level.settings() {
             // The value is on line 2, after the name and " = ". Columns start at 1.
             let position = format!("oncekey.toml:2:{}", name.len() + 4);
-            let merged =
-                load_without_cross_checks(&format!("{heading}\n{name} = {example}"), Environment::default()).merged;
+            let layers =
+                load_without_cross_checks(&format!("{heading}\n{name} = {example}"), Environment::default()).layers;
             let layer = match level {
-                Level::Top => &merged.top,
-                Level::Defaults => &merged.defaults,
-                Level::Route => &merged.routes[0].overrides,
+                Level::Top => &layers.top,
+                Level::Defaults => &layers.defaults,
+                Level::Route => &layers.routes[0].overrides,
             };
             assert_eq!(&layer.entries[name].value, example, "{name}");
             assert_eq!(layer.source(name).to_string(), position, "{name}");
@@ -137,7 +134,7 @@ fn ranges_are_inclusive_and_enforced() {
 fn every_numeric_setting_changes_the_config() {
     let load = |line: &str| {
         let file = format!("auth.url = 'http://auth'\njwt.jwks = 'file:keys'\n{line}");
-        format!("{:?}", load_without_cross_checks(&file, Environment::default()).config)
+        format!("{:?}", load_without_cross_checks(&file, Environment::default()))
     };
     let unchanged = load("");
     for setting in SETTINGS.iter() {

@@ -8,7 +8,7 @@ use oncekey::Route;
 use oncekey_core::policy::OnUnknown;
 
 use super::{load_error, load_file, load_with, warnings};
-use crate::config::{Environment, Purpose, Sources, resolve};
+use crate::config::{Environment, Purpose, Sources, UpstreamUrl, address, load};
 
 #[test]
 fn transactional_route_rejects_settings_that_bypass_the_commit() {
@@ -99,7 +99,7 @@ fn invalid_combinations_are_rejected() {
 fn recovery_settings_apply_to_their_route() {
     let text =
         "[[route]]\npath = '/a'\non_unknown = 'retry'\n[[route]]\npath = '/b'\nmax_attempts = 7\ntrust_outcome = true";
-    let routes = load_file(text).expect("valid config").config.routes;
+    let routes = load_file(text).expect("valid config").routes;
     let policy = |index: usize| routes[index].route.get_policy();
     assert_eq!(policy(0).on_unknown, OnUnknown::Retry);
     assert_eq!((policy(1).on_unknown, policy(1).max_attempts), (OnUnknown::Hold, 7));
@@ -123,7 +123,7 @@ fn embedded_store_in_kubernetes_requires_single_node() {
         assert!(load_with(&format!("{file}single_node = true\n"), kubernetes(), Vec::new()).is_ok());
     }
     let operate = Sources { environment: kubernetes(), purpose: Purpose::Operate, ..Sources::default() };
-    assert!(resolve(None, &operate).is_ok());
+    assert!(load(&operate).is_ok());
 }
 
 #[test]
@@ -245,7 +245,7 @@ fn inherited_warning_is_reported_once() {
 
 #[test]
 fn defaults_match_library_defaults() {
-    let config = load_file("").expect("valid config").config;
+    let config = load_file("").expect("valid config");
     let [crate::config::ScopeConfig::Request(source)] = &config.routes[0].scope[..] else {
         panic!("expected one scope source")
     };
@@ -268,7 +268,7 @@ fn route_inherits_and_overrides_defaults() {
         key_format = "any"
         fingerprint = { headers = ["X-B", "X-A"], ignore = ["/b", "/a b"] }
     "#;
-    let config = load_file(text).expect("valid config").config;
+    let config = load_file(text).expect("valid config");
     let route_config = &config.routes[0];
     let expected = Route::at("/orders/{id}")
         .methods(["PUT", "REPORT"].map(|method| method.parse().unwrap()))
@@ -297,7 +297,7 @@ fn response_options_follow_profile_unless_overridden() {
         problem_type_base = "/problems/"
         error_headers = ["Vary: A", "vary: B"]
     "#;
-    let config = load_file(text).expect("valid config").config;
+    let config = load_file(text).expect("valid config");
     let summarize = |options: &oncekey::ResponseOptions| {
         let vary: Vec<_> =
             options.headers().get_all("vary").iter().map(|value| value.to_str().unwrap().to_owned()).collect();
@@ -305,7 +305,7 @@ fn response_options_follow_profile_unless_overridden() {
         (format.profile.name(), format.in_progress.as_u16(), format.type_base.clone(), vary.join("+"))
     };
     let inherited = ("ietf", 409, "https://top.example/".to_owned(), "Origin".to_owned());
-    assert_eq!(summarize(&config.response_options), inherited);
+    assert_eq!(summarize(&config.defaults.response_options(&config.settings)), inherited);
     assert_eq!(summarize(config.routes[0].route.get_response_options()), inherited);
     let overridden = ("ietf", 202, "/problems/".to_owned(), "A+B".to_owned());
     assert_eq!(summarize(config.routes[1].route.get_response_options()), overridden);
@@ -315,7 +315,7 @@ fn response_options_follow_profile_unless_overridden() {
 fn environment_overrides_defaults_and_top_level() {
     let text = "problem_type_base = \"https://top/\"\n[defaults]\nproblem_type_base = \"https://defaults/\"\n";
     let base = |environment| {
-        let config = load_with(text, environment, Vec::new()).expect("valid config").config;
+        let config = load_with(text, environment, Vec::new()).expect("valid config");
         config.routes[0].route.get_response_options().format().type_base.clone()
     };
     assert_eq!(base(Environment::default()), "https://defaults/");
@@ -326,7 +326,7 @@ fn environment_overrides_defaults_and_top_level() {
 fn header_variable_accepts_line_list_or_table() {
     for text in ["Vary: Origin, Accept", "[\"Vary: Origin, Accept\"]", "{ Vary = \"Origin, Accept\" }"] {
         let loaded = load_with("", Environment::from([("ONCEKEY_ERROR_HEADERS", text)]), Vec::new()).expect(text);
-        assert_eq!(loaded.config.response_options.headers()["vary"], "Origin, Accept", "{text}");
+        assert_eq!(loaded.defaults.response_options(&loaded.settings).headers()["vary"], "Origin, Accept", "{text}");
     }
 }
 
@@ -360,7 +360,7 @@ fn incomplete_authentication_settings_are_refused() {
 fn variable_can_list_several_upstreams() {
     for text in ["http://a, unix:/b.sock", "['http://a', 'unix:/b.sock']"] {
         let loaded = load_with("", Environment::from([("ONCEKEY_UPSTREAM", text)]), Vec::new()).expect(text);
-        assert_eq!(loaded.config.upstream.describe(), "http://a, unix:/b.sock");
+        assert_eq!(loaded.settings.describe_upstream(), "http://a, unix:/b.sock");
     }
 }
 
@@ -375,8 +375,8 @@ fn upstream_url_yields_host_and_default_port() {
         ("https://api", "api", 443),
         ("https://[::1]:80", "::1", 80),
     ] {
-        let urls = load_file(&format!("upstream = \"{text}\"")).expect(text).config.upstream.urls;
-        let upstream = urls[0].as_http().expect(text);
-        assert_eq!((upstream.host.as_str(), upstream.port), (host, port), "{text}");
+        let urls = load_file(&format!("upstream = \"{text}\"")).expect(text).settings.upstream;
+        let UpstreamUrl::Http(url, _) = &urls[0] else { panic!("{text}") };
+        assert_eq!((address::host(url), url.port_or_known_default()), (host, Some(port)), "{text}");
     }
 }

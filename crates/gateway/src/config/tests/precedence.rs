@@ -1,14 +1,14 @@
 //! Precedence of flags, the environment, the file and the defaults.
 
 use super::{load_file, load_with};
-use crate::config::{Environment, Flag, LoadedConfig};
+use crate::config::{Config, Environment, Flag};
 
 fn setting_lines<'a>(output: &'a str, name: &str) -> Vec<&'a str> {
     output.lines().filter(|line| line.starts_with(&format!("{name} = "))).collect()
 }
 
 /// Returns the one line that sets `name` in the printed configuration, with whitespace collapsed.
-fn only_line(loaded: &LoadedConfig, name: &str) -> String {
+fn only_line(loaded: &Config, name: &str) -> String {
     let output = loaded.to_toml();
     let lines = setting_lines(&output, name);
     assert_eq!(lines.len(), 1, "{output}");
@@ -35,7 +35,7 @@ fn sources_apply_in_order_and_report_origin() {
     let from_flag =
         load_with(file, environment(), flag("--upstream", "upstream", "http://flag")).expect("valid config");
     assert_eq!(only_line(&from_flag, "upstream"), "upstream = \"http://flag\" # flag --upstream");
-    assert_eq!(from_flag.config.upstream.describe(), "http://flag");
+    assert_eq!(from_flag.settings.describe_upstream(), "http://flag");
 }
 
 #[test]
@@ -44,7 +44,6 @@ fn environment_does_not_override_route_values() {
     let loaded =
         load_with(file, Environment::from([("ONCEKEY_DUPLICATE_WAIT", "4s")]), Vec::new()).expect("valid config");
     let waits: Vec<_> = loaded
-        .config
         .routes
         .iter()
         .map(|route_config| route_config.route.get_policy().timing.duplicate_wait().as_secs())
@@ -73,7 +72,7 @@ fn list_variables_accept_commas_or_brackets() {
         only_line(&loaded, "scope"),
         "scope = [\"header:X-Merchant\", \"static:all\"] # environment ONCEKEY_SCOPE"
     );
-    let recording = &loaded.config.routes[0].route.get_policy().recording;
+    let recording = &loaded.routes[0].route.get_policy().recording;
     assert!(recording.retry_status.contains(429) && recording.retry_status.contains(599));
     assert_eq!(recording.unknown_status.codes().count(), 0);
 }
@@ -106,8 +105,8 @@ fn referenced_variable_is_not_reported() {
 fn token_in_variable_is_never_printed() {
     for file in ["", "[admin]\ntoken = \"env:ONCEKEY_ADMIN_TOKEN\"\n", "[admin]\ntoken = \"file:/nowhere\"\n"] {
         let environment = Environment::from([("ONCEKEY_ADMIN_TOKEN", "s3cret")]);
-        let loaded = load_with(file, environment.clone(), Vec::new()).expect("valid config");
-        assert!(loaded.admin_tokens(&environment).expect("token is readable").read_write.is_some());
+        let loaded = load_with(file, environment, Vec::new()).expect("valid config");
+        assert!(loaded.admin_tokens().expect("token is readable").read_write.is_some());
         assert_eq!(
             only_line(&loaded, "token"),
             "token = \"env:ONCEKEY_ADMIN_TOKEN\" # environment ONCEKEY_ADMIN_TOKEN"
@@ -120,8 +119,8 @@ fn token_in_variable_is_never_printed() {
 fn missing_or_invalid_token_is_rejected() {
     let file = "[admin]\ntoken = \"env:TOKEN\"\n";
     let token = |environment: Environment| {
-        let loaded = load_with(file, environment.clone(), Vec::new()).expect("valid config");
-        loaded.admin_tokens(&environment).map(drop).map_err(|error| error.to_string())
+        let loaded = load_with(file, environment, Vec::new()).expect("valid config");
+        loaded.admin_tokens().map(drop).map_err(|error| error.to_string())
     };
     let prefix = "oncekey.toml:2:9: admin.token: ";
     assert_eq!(token(Environment::default()), Err(format!("{prefix}TOKEN is not set")));
@@ -137,7 +136,7 @@ fn token_is_read_from_file() {
     std::fs::write(token_file.path(), "s3cret\n").expect("write succeeds");
     let file = format!("[admin]\ntoken = \"file:{}\"\n", token_file.path().display());
     let loaded = load_file(&file).expect("valid config");
-    let tokens = loaded.admin_tokens(&Environment::default()).expect("token is readable");
+    let tokens = loaded.admin_tokens().expect("token is readable");
     assert!(tokens.read_write.is_some() && tokens.read_only.is_none());
 }
 
@@ -147,8 +146,8 @@ fn store_urls_can_come_from_variables() {
     let load =
         |url| load_with(file, Environment::from([("DATABASE_URL", url), ("REDIS_URL", "redis://c")]), Vec::new());
     let loaded = load("postgres://me:s3cret@db/x").expect("valid config");
-    assert_eq!(loaded.config.store.url.to_string(), "postgres://db:5432/x");
-    assert!(loaded.config.store.redis_lock.is_some() && !loaded.to_toml().contains("s3cret"));
+    assert_eq!(loaded.settings.store.to_string(), "postgres://db:5432/x");
+    assert!(loaded.settings.redis_lock.is_some() && !loaded.to_toml().contains("s3cret"));
     for invalid in ["", "s3cret", "env:DATABASE_URL"] {
         let error = load(invalid).expect_err(invalid);
         assert!(error.starts_with("oncekey.toml:1:9: store: env:DATABASE_URL") && !error.contains("s3cret"), "{error}");
@@ -184,7 +183,7 @@ fn most_specific_status_list_wins() {
         let loaded = load_file(&format!("[defaults]\n{settings}")).expect(settings);
         let printed_and_reloaded = load_file(&loaded.to_toml()).expect(settings);
         for loaded in [loaded, printed_and_reloaded] {
-            let recording = &loaded.config.routes[0].route.get_policy().recording;
+            let recording = &loaded.routes[0].route.get_policy().recording;
             assert_eq!(statuses.map(|status| recording.classify(status, false)), expected, "{settings}");
         }
     }

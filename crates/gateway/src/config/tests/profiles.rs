@@ -23,12 +23,12 @@ fn profiles_supply_defaults_that_explicit_settings_override() {
         ("[[route]]\nprofile = 'webhook'\nscope = ['cookie:a']", "idempotency-key", "cookie:a"),
     ] {
         let loaded = load_file(text).expect(text);
-        let route = &loaded.config.routes[0];
+        let route = &loaded.routes[0];
         let sources: Vec<_> = route.scope.iter().map(ToString::to_string).collect();
         assert_eq!((route.route.get_key_header().as_str(), &*sources.join(" ")), (key_header, scope), "{text}");
         // Printing the configuration and loading it again must not change it.
         let printed = load_file(&loaded.to_toml()).expect(text);
-        assert_eq!(format!("{:?}", printed.config), format!("{:?}", loaded.config), "{text}");
+        assert_eq!(format!("{:?}", printed), format!("{:?}", loaded), "{text}");
     }
 }
 
@@ -37,7 +37,7 @@ fn library_and_gateway_profiles_agree() {
     for profile in Profile::ALL {
         let loaded = load_file(&format!("[[route]]\nprofile = '{}'", profile.name())).unwrap();
         let describe = |route: Route| format!("{:?}", route.scope(ScopeSource::Path.into()));
-        assert_eq!(describe(loaded.config.routes[0].route.clone()), describe(Route::all().profile(profile)));
+        assert_eq!(describe(loaded.routes[0].route.clone()), describe(Route::all().profile(profile)));
     }
 }
 
@@ -56,7 +56,8 @@ fn profile_scope_is_accepted_on_a_public_listener() {
 fn profile_flag_overrides_the_environment_and_the_file() {
     let flags = vec![Flag { name: "--profile", setting: "profile", text: "stripe".to_owned() }];
     let loaded = load_with("defaults.profile = 'ietf'", Environment::from([("ONCEKEY_PROFILE", "yookassa")]), flags);
-    assert_eq!(loaded.unwrap().config.response_options.format().profile, Profile::Stripe);
+    let loaded = loaded.unwrap();
+    assert_eq!(loaded.defaults.response_options(&loaded.settings).format().profile, Profile::Stripe);
 }
 
 #[test]

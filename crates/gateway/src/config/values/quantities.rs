@@ -23,7 +23,7 @@ const BINARY_UNITS: [(&str, u64); 4] = [("GiB", GIB), ("MiB", MIB), ("KiB", KIB)
 const MAX_DURATION_DIGITS: usize = 12;
 
 /// A duration of `MIN` to `MAX` milliseconds.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct DurationIn<const MIN: u64, const MAX: u64> {
     pub(crate) value: Duration,
 }
@@ -37,7 +37,7 @@ impl<'de, const MIN: u64, const MAX: u64> Deserialize<'de> for DurationIn<MIN, M
 }
 
 /// A size of `MIN` to `MAX` bytes.
-#[derive(PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct SizeIn<const MIN: u64, const MAX: u64> {
     pub(crate) value: u64,
 }
@@ -54,7 +54,7 @@ impl<'de, const MIN: u64, const MAX: u64> Deserialize<'de> for SizeIn<MIN, MAX> 
 }
 
 /// An integer from `MIN` to `MAX`.
-#[derive(PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct CountIn<const MIN: u32, const MAX: u32> {
     pub(crate) value: u32,
 }
@@ -87,7 +87,7 @@ pub(super) fn duration_in(value: &Value, min_millis: u64, max_millis: u64) -> Re
 /// Parses a duration such as `500ms` or `1h30m`. The units are `ms`, `s`, `m`, `h` and `d`.
 ///
 /// The error is a message for the user.
-pub fn parse_duration(text: &str) -> Result<Duration, String> {
+pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
     let is_digit = |c: char| c.is_ascii_digit();
     let is_unknown = |unit: &&str| !unit.is_empty() && TIME_UNITS.iter().all(|(known, _)| known != unit);
     if !text.starts_with(is_digit) {

@@ -44,7 +44,7 @@ async fn open(url: &str, namespace: &str) -> Arc<dyn StoreTransfer> {
     let environment =
         Environment::from([("ONCEKEY_STORE", url), ("ONCEKEY_NAMESPACE", namespace), ("ONCEKEY_STORE_TIMEOUT", "1m")]);
     let sources = Sources { environment, purpose: Purpose::Operate, ..Sources::default() };
-    let config = oncekey_gateway::config::load(&sources).expect("valid settings").config.store;
+    let config = oncekey_gateway::config::load(&sources).expect("valid settings").settings;
     store_factory::migrate(&config).await.expect("migrate");
     store_factory::open_for_copy(&config).await.expect("open store")
 }

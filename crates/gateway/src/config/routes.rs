@@ -1,0 +1,140 @@
+//! Builds the layer's routes from their settings.
+
+use http::HeaderName;
+use oncekey::{ResponseOptions, Route, RouteError, Routes};
+use oncekey_core::policy::{Policy, RecordingPolicy, Timing};
+use oncekey_core::problem::{ProblemFormat, Profile};
+use oncekey_core::{GuaranteeLevel, KeySource, Recipe};
+
+use crate::config::layers::{Layers, RouteSection};
+use crate::config::settings::{KeyPolicy, Mode, RouteSettings, Settings};
+use crate::config::{Diagnostic, ScopeConfig};
+
+/// A protected route and the settings that the gateway resolves at startup.
+#[derive(Clone, Debug)]
+pub(crate) struct RouteConfig {
+    /// The route, without its scope extractors.
+    pub(crate) route: Route,
+    /// The scope sources, in order of preference.
+    pub(crate) scope: Vec<ScopeConfig>,
+    /// The minimum guarantee level required to start.
+    pub(crate) min_guarantee: Option<GuaranteeLevel>,
+}
+
+impl RouteConfig {
+    /// Returns the request headers that identify the operation to the gateway or the upstream.
+    pub(crate) fn identity_headers(&self) -> Vec<HeaderName> {
+        let sources = self.route.get_key_sources();
+        let keys = sources.iter().filter_map(KeySource::header).chain(self.route.get_forward_key_as()).cloned();
+        self.scope.iter().filter_map(ScopeConfig::header).chain(keys).collect()
+    }
+}
+
+/// Builds the routes. Fails if they conflict.
+pub(super) fn build(top: &Settings, layers: &Layers) -> Result<Vec<RouteConfig>, Diagnostic> {
+    let routes: Vec<_> =
+        layers.routes.iter().map(|section| route_config(top, section, layers.route_settings(section))).collect();
+    check_conflicts(&routes, layers)?;
+    Ok(routes)
+}
+
+/// Fails if two routes, or the settings of one route, conflict. The router only validates a whole
+/// set, so this adds routes one at a time to find the one to report.
+fn check_conflicts(routes: &[RouteConfig], layers: &Layers) -> Result<(), Diagnostic> {
+    let check = |routes: &[RouteConfig]| Routes::new(routes.iter().map(|config| config.route.clone()).collect());
+    if check(routes).is_ok() {
+        return Ok(());
+    }
+    for (index, section) in layers.routes.iter().enumerate() {
+        let entry = section.overrides.get("path").or_else(|| section.overrides.get("methods"));
+        let source = entry.map_or(&section.source, |entry| &entry.source);
+        check(&routes[..=index]).map_err(|error| match error {
+            RouteError::SqlCompletionConflict(..) => {
+                layers.route_diagnostic(section, "transactional", error.to_string())
+            }
+            _ => Diagnostic::new(source, "route", error.to_string()),
+        })?;
+    }
+    Ok(())
+}
+
+fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings) -> RouteConfig {
+    let profile = settings.profile(top);
+    let recipe = Recipe::new(&settings.fingerprint_headers).expect("the headers were validated");
+    let mut route = settings
+        .path
+        .as_deref()
+        .map_or_else(Route::all, Route::at)
+        .policy(|target| *target = policy(&settings))
+        .response_options(settings.response_options(top))
+        .methods(settings.methods)
+        .key_header(settings.key_header)
+        .key_from(settings.key_from)
+        .key_format(settings.key_format.value)
+        .fingerprint(recipe.with_ignored(settings.fingerprint_ignore))
+        .max_request_size(settings.max_request_size.value)
+        .forward_key_as(settings.forward_key_as)
+        .async_mode(settings.async_mode.value);
+    if settings.key.value == KeyPolicy::Required || settings.transactional {
+        route = route.require_key();
+    }
+    if profile == Profile::Webhook {
+        let recipe = route.get_fingerprint().clone().without_payload();
+        route = route.fingerprint(recipe);
+        // The webhook sender decides how often to redeliver. With a limit here, forged deliveries
+        // could use up the attempts and block the real event.
+        if !section.overrides.contains("max_attempts") {
+            route = route.policy(|policy| policy.max_attempts = u32::MAX);
+        }
+    }
+    if settings.mode.value == Mode::Shadow {
+        route = route.shadow();
+    }
+    RouteConfig { route, scope: settings.scope, min_guarantee: settings.min_guarantee.map(|level| level.value) }
+}
+
+fn policy(route: &RouteSettings) -> Policy {
+    Policy {
+        route: route.path.as_deref().unwrap_or("*").into(),
+        timing: Timing {
+            ttl: route.ttl.value,
+            unknown_ttl: route.unknown_ttl.value,
+            duplicate_wait: route.duplicate_wait.map(|wait| wait.value),
+            retry_after: route.retry_after,
+            response_timeout: route.response_timeout.value,
+            upstream_timeout: route.upstream_timeout.value,
+            connect_timeout: route.connect_timeout.value,
+            record_timeout: route.record_timeout.value,
+        },
+        recording: RecordingPolicy {
+            release_status: route.release_status.clone(),
+            retry_status: route.retry_status.clone(),
+            unknown_status: route.unknown_status.clone(),
+            max_response_size: route.max_response_size.value,
+            stream: route.stream,
+            store_set_cookie: route.store_set_cookie,
+            preserve_accept_encoding: route.preserve_accept_encoding,
+            drop_headers: route.drop_headers.clone(),
+            trust_outcome: route.trust_outcome,
+        },
+        max_waiters_per_key: route.max_waiters_per_key.value as usize,
+        fail_open: route.fail_open,
+        on_unknown: route.on_unknown.value,
+        max_attempts: route.max_attempts.value,
+        transactional: route.transactional,
+    }
+}
+
+impl RouteSettings {
+    pub(super) fn profile(&self, top: &Settings) -> Profile {
+        self.profile.unwrap_or(top.profile).value
+    }
+
+    /// Returns the options of the responses that oncekey generates.
+    pub(crate) fn response_options(&self, top: &Settings) -> ResponseOptions {
+        let mut format = ProblemFormat::new(self.profile(top));
+        format.in_progress = self.in_progress_status.unwrap_or(format.in_progress);
+        format.type_base.clone_from(self.problem_type_base.as_ref().unwrap_or(&top.problem_type_base));
+        ResponseOptions::new(format, self.error_headers.clone())
+    }
+}
