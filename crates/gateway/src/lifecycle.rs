@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::Response;
-use oncekey::engine::{self, Engine, fault};
+use oncekey::engine::{self, Engine};
 use oncekey::{Observers, ResponseBody};
 use oncekey_proxy::server::SharedHandler;
 use oncekey_proxy::tls::Tls;
@@ -252,12 +252,9 @@ impl Gateway {
         self.node.admin.readiness.send_replace(Readiness::Draining);
         let Settings { shutdown_delay: delay, shutdown_timeout: timeout, .. } = &self.config.settings;
         systemd::notify_stopping(delay.value.saturating_add(timeout.value));
-        // `fault::broken` is false in production. Tests use it to introduce a bug and prove that they
-        // detect it.
-        let limit = if fault::broken("no_drain") { Duration::ZERO } else { timeout.value };
         self.factory.drain.begin(delay.value).await;
-        let deadline = Instant::now() + limit;
-        self.factory.drain.wait_for_connections(limit).await;
+        let deadline = Instant::now() + timeout.value;
+        self.factory.drain.wait_for_connections(timeout.value).await;
         let executions = self.node.engine.shutdown(deadline.saturating_duration_since(Instant::now())).await;
         // The engine has aborted any executions that were still running. Keep the connections open a
         // little longer, so that their clients receive `outcome-unknown` instead of a disconnect.
