@@ -1,5 +1,6 @@
-//! `cargo xtask tidy`: checks crate dependencies and documentation links.
+//! `cargo xtask tidy`: checks crate dependencies, import cycles and documentation links.
 
+mod cycles;
 mod edges;
 mod links;
 mod native;
@@ -10,6 +11,7 @@ use crate::workspace;
 /// Prints one line per violation, and fails if there is any.
 pub(crate) fn run() -> Result {
     let mut violations = edges::check(&workspace::metadata()?);
+    violations.extend(cycles::check(&workspace::root().join("crates"))?);
     violations.extend(native::check()?);
     violations.extend(links::check(workspace::root())?);
     for violation in &violations {

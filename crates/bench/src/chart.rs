@@ -5,7 +5,7 @@ use plotters::style::text_anchor::{HPos, Pos, VPos};
 
 use crate::Result;
 use crate::database::Store;
-use crate::report::integer;
+use crate::format::integer;
 use crate::target::{Program, Setup};
 
 const WIDTH: u32 = 760;

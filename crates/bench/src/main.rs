@@ -11,6 +11,7 @@ mod compare;
 mod database;
 mod delay;
 mod floor;
+mod format;
 mod load;
 mod report;
 mod scenarios;

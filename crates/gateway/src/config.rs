@@ -39,7 +39,7 @@ use std::sync::Arc;
 use oncekey_store::encryption::Keys;
 
 use crate::admin::{AdminToken, Tokens};
-pub(crate) use address::{Jwks, PostgresUrl, RedisUrl, StoreUrl, UpstreamUrl, is_loopback};
+pub(crate) use address::{Jwks, StoreUrl, UpstreamUrl, is_loopback};
 pub use diagnostic::ConfigError;
 pub(crate) use diagnostic::Diagnostic;
 use diagnostic::Diagnostics;
@@ -118,8 +118,10 @@ impl Config {
     fn new(layers: Layers, sources: Sources, warnings: Vec<Diagnostic>) -> Result<Self, ConfigError> {
         let mut settings: Settings = layers.top.deserialize();
         let routes = routes::build(&settings, &layers)?;
-        if let StoreUrl::Postgres(url) = &mut settings.store {
-            url.inherit_credentials(&sources.environment).map_err(|message| layers.diagnostic("store", message))?;
+        if let StoreUrl::Postgres(options) = &mut settings.store {
+            let url = layers.top.entries["store"].value.as_str().expect("the URL was validated");
+            **options = address::postgres_with_credentials(url, &sources.environment)
+                .map_err(|message| layers.diagnostic("store", message))?;
         }
         let mut config = Self { settings, defaults: layers.defaults.deserialize(), routes, warnings, sources, layers };
         if config.sources.purpose == Purpose::Serve {

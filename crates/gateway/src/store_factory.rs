@@ -1,6 +1,5 @@
 //! Opens and migrates the configured store, with its locks and encryption.
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +12,7 @@ use oncekey_store::{MemoryStore, StoreAdmin, StoreError, StoreHandle, SystemCloc
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use crate::config::{Config, PostgresUrl, RedisUrl, Settings, StoreUrl};
+use crate::config::{Config, Settings, StoreUrl};
 use crate::error::Error;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
@@ -71,8 +70,8 @@ pub async fn open_for_copy(settings: &Settings) -> Result<Arc<dyn StoreTransfer>
             let task = spawn_blocking(move || SqliteStore::open(options, Arc::new(SystemClock)));
             Arc::new(task.await.map_err(Error::failed)??)
         }
-        StoreUrl::Postgres(url) => Arc::new(PostgresStore::open(postgres_options(url, settings)?).await?),
-        StoreUrl::Redis(url) => Arc::new(RedisStore::open(redis_options(url, settings)?).await?),
+        StoreUrl::Postgres(url) => Arc::new(PostgresStore::open(postgres_options(url, settings)).await?),
+        StoreUrl::Redis(url) => Arc::new(RedisStore::open(redis_options(url, settings)).await?),
     })
 }
 
@@ -87,14 +86,10 @@ pub(crate) async fn open(
         StoreUrl::Memory => MemoryStore::default().with_namespace(namespace).into(),
         StoreUrl::Sqlite(path) => open_sqlite(SqliteOptions::new(path).with_namespace(namespace), migrate).await?,
         StoreUrl::Postgres(url) => open_postgres(url, settings, migrate).await?,
-        StoreUrl::Redis(url) => open_redis(redis_options(url, settings)?, migrate).await?.into(),
+        StoreUrl::Redis(url) => open_redis(redis_options(url, settings), migrate).await?.into(),
     };
     let Some(keys) = keys else { return Ok(store) };
     Ok(EncryptedStore::new(store, keys, settings.encryption_unencrypted.value).into())
-}
-
-fn misconfigured(error: impl fmt::Display) -> StoreError {
-    StoreError::Misconfigured(error.to_string().into())
 }
 
 /// Creates or upgrades the schema. Returns the old and new versions.
@@ -108,11 +103,11 @@ pub async fn migrate(settings: &Settings) -> Result<(u32, u32), Error> {
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Postgres(url) => {
-            let migrated = oncekey_postgres::migrate(&postgres_options(url, settings)?).await?;
+            let migrated = oncekey_postgres::migrate(&postgres_options(url, settings)).await?;
             Ok((migrated.from, migrated.to))
         }
         StoreUrl::Redis(url) => {
-            let migrated = oncekey_redis::migrate(redis_options(url, settings)?).await?;
+            let migrated = oncekey_redis::migrate(redis_options(url, settings)).await?;
             Ok((migrated.from, migrated.to))
         }
     }
@@ -121,7 +116,7 @@ pub async fn migrate(settings: &Settings) -> Result<(u32, u32), Error> {
 /// Returns the schema SQL for running the migration manually.
 pub(crate) fn migration_sql(settings: &Settings) -> Result<String, Error> {
     match &settings.store {
-        StoreUrl::Postgres(url) => Ok(oncekey_postgres::migration_sql(&postgres_options(url, settings)?)),
+        StoreUrl::Postgres(url) => Ok(oncekey_postgres::migration_sql(&postgres_options(url, settings))),
         StoreUrl::Sqlite(_) | StoreUrl::Redis(_) | StoreUrl::Memory => Err(Error::usage(format_args!(
             "--print-sql requires a postgres:// store, but the store is {}.",
             settings.store
@@ -133,24 +128,18 @@ fn memory_store_error() -> Error {
     Error::usage("A memory: store exists only inside the gateway process; use the gateway's admin API.")
 }
 
-/// Builds the PostgreSQL connection options.
-pub(crate) fn postgres_options(url: &PostgresUrl, settings: &Settings) -> Result<PostgresOptions, StoreError> {
-    Ok(url
-        .options()
-        .map_err(misconfigured)?
-        .with_namespace(settings.namespace.clone())
-        .with_connections(settings.store_connections.value))
+/// Adds the other settings to the options from a PostgreSQL URL.
+pub(crate) fn postgres_options(url: &PostgresOptions, settings: &Settings) -> PostgresOptions {
+    url.clone().with_namespace(settings.namespace.clone()).with_connections(settings.store_connections.value)
 }
 
-/// Builds the Redis connection options.
-pub(crate) fn redis_options(url: &RedisUrl, settings: &Settings) -> Result<RedisOptions, StoreError> {
-    Ok(url
-        .options()
-        .map_err(misconfigured)?
+/// Adds the other settings to the options from a Redis URL.
+pub(crate) fn redis_options(url: &RedisOptions, settings: &Settings) -> RedisOptions {
+    url.clone()
         .with_namespace(settings.namespace.clone())
         .with_connections(settings.store_connections.value)
         .with_timeout(settings.store_timeout.value)
-        .with_wait_replicas(settings.wait_replicas.value))
+        .with_wait_replicas(settings.wait_replicas.value)
 }
 
 async fn open_redis(options: RedisOptions, migrate: bool) -> Result<Arc<RedisStore>, StoreError> {
@@ -160,19 +149,17 @@ async fn open_redis(options: RedisOptions, migrate: bool) -> Result<Arc<RedisSto
     Ok(Arc::new(RedisStore::open(options).await?))
 }
 
-async fn open_postgres(url: &PostgresUrl, settings: &Settings, migrate: bool) -> Result<StoreHandle, StoreError> {
-    let options = postgres_options(url, settings)?;
-    // Reject invalid Redis options before changing or waiting for the database.
-    let redis = settings.redis_lock.as_ref().map(|url| redis_options(url, settings)).transpose()?;
+async fn open_postgres(url: &PostgresOptions, settings: &Settings, migrate: bool) -> Result<StoreHandle, StoreError> {
+    let options = postgres_options(url, settings);
     if migrate {
         oncekey_postgres::migrate(&options).await?;
     }
     let store = PostgresStore::open(options).await?;
-    let Some(redis) = redis else { return Ok(StoreHandle::from(store)) };
+    let Some(url) = &settings.redis_lock else { return Ok(StoreHandle::from(store)) };
     // Prefix the Redis keys with the database's identity. Otherwise two databases that share a Redis
     // server would wait for each other's locks. The database name would not do, since it may be
     // equal.
-    let redis = redis.with_subprefix(&store.identity().await?);
+    let redis = redis_options(url, settings).with_subprefix(&store.identity().await?);
     Ok(StoreHandle::from(store).with_locks(RedisLocks::new(redis)?))
 }
 

@@ -8,7 +8,8 @@ use std::fmt::Write as _;
 
 use crate::compare::{Comparison, Config, Sample, Workload};
 use crate::database::Store;
-use crate::report::{Report, integer};
+use crate::format::integer;
+use crate::report::Report;
 use crate::server::Server;
 use crate::target::Program::{Floor, Oncekey, Peer};
 use crate::target::{Programs, Setup};

@@ -17,7 +17,8 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-use crate::report::{Report, bytes, integer};
+use crate::format::{bytes, integer};
+use crate::report::Report;
 use crate::server::Server;
 use crate::{Result, workspace};
 

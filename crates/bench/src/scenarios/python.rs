@@ -12,7 +12,8 @@ use oncekey_testkit::{Process, free_address, python};
 
 use crate::compare::{self, Comparison, Config, Sample, Workload};
 use crate::database::{Database, Store};
-use crate::report::{Report, integer};
+use crate::format::integer;
+use crate::report::Report;
 use crate::server::Server;
 use crate::target::Target;
 use crate::{Result, workspace};

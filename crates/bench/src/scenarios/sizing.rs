@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use crate::database::{Store, Usage};
-use crate::report::{bytes, integer};
+use crate::format::{bytes, integer};
 
 /// Requests per second.
 const RATES: [f64; 4] = [100.0, 1000.0, 10_000.0, 100_000.0];

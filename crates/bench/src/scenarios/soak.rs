@@ -14,8 +14,9 @@ use std::time::Duration;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use crate::database::{Database, Store};
+use crate::format::{bytes, integer};
 use crate::load::{Clients, Keys, Load};
-use crate::report::{Report, bytes, integer};
+use crate::report::Report;
 use crate::server::Server;
 use crate::target::Target;
 use crate::upstream::Payload;

@@ -18,7 +18,7 @@ use crate::json_text::write_string;
 const EXCERPT_LEN: usize = 32;
 
 /// One difference between two requests.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
     /// The part that differs: `method`, `path`, `query`, `media_type`, `header`, `json`, `form`,
     /// `multipart` or `body` (unparsed bytes).

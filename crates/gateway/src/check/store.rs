@@ -9,16 +9,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use oncekey_core::Timestamp;
-use oncekey_postgres::{FunctionStatus, inspect_functions};
+use oncekey_postgres::{FunctionStatus, PostgresOptions, inspect_functions};
+use oncekey_redis::RedisOptions;
 use oncekey_store::{Clock as _, Guarantee, MemoryStore, Store, StoreError, StoreHandle, SystemClock};
 use rustix::fs::{Access, access};
 use tokio::time::timeout;
 
 use super::report::Report;
-use crate::config::{Config, PostgresUrl, RedisUrl, Settings, StoreUrl};
+use crate::config::{Config, Settings, StoreUrl};
 use crate::error::{Error, needs_migration};
 use crate::guarantees::{check_requirements, guarantee_levels};
-use crate::store_factory;
+use crate::store_factory::{self, postgres_options, redis_options};
 
 // The identifiers of two checks in the output of `oncekey check --json`.
 const PERMISSIONS_CHECK: &str = "permissions";
@@ -92,11 +93,10 @@ fn check_sqlite(path: &Path, settings: &Settings, report: &mut Report) -> Option
 }
 
 /// Checks connectivity, privileges and clock skew.
-async fn check_postgres(url: &PostgresUrl, settings: &Settings, report: &mut Report) -> Option<Guarantee> {
+async fn check_postgres(url: &PostgresOptions, settings: &Settings, report: &mut Report) -> Option<Guarantee> {
     let sent_at = SystemClock.now();
-    let preflight = async { oncekey_postgres::preflight(&store_factory::postgres_options(url, settings)?).await };
     let hint = "start the server, or correct the URL and the role";
-    let info = match with_timeout(settings, preflight).await {
+    let info = match with_timeout(settings, oncekey_postgres::preflight(&postgres_options(url, settings))).await {
         Ok(info) => info,
         Err(error) => {
             report.fail("store", error, hint);
@@ -138,14 +138,10 @@ async fn check_postgres(url: &PostgresUrl, settings: &Settings, report: &mut Rep
 const REDIS_CONNECTION_HINT: &str = "start the servers, or correct the URL and the user";
 const REDIS_PERMISSION_HINT: &str = "grant them to the user (ACL SETUSER)";
 
-async fn redis_preflight(url: &RedisUrl, settings: &Settings) -> Result<oncekey_redis::PreflightReport, StoreError> {
-    oncekey_redis::preflight(store_factory::redis_options(url, settings)?).await
-}
-
 /// Checks connectivity, ACL permissions and clock skew.
-async fn check_redis(url: &RedisUrl, settings: &Settings, report: &mut Report) -> Option<Guarantee> {
+async fn check_redis(url: &RedisOptions, settings: &Settings, report: &mut Report) -> Option<Guarantee> {
     let sent_at = SystemClock.now();
-    let info = match redis_preflight(url, settings).await {
+    let info = match oncekey_redis::preflight(redis_options(url, settings)).await {
         Ok(info) => info,
         Err(error) => {
             report.fail("store", error, REDIS_CONNECTION_HINT);
@@ -166,10 +162,11 @@ async fn check_redis(url: &RedisUrl, settings: &Settings, report: &mut Report) -
 /// Returns whether the gateway can start. It runs without Redis, so most problems are warnings.
 async fn check_redis_lock(settings: &Settings, report: &mut Report) -> bool {
     let Some(url) = &settings.redis_lock else { return true };
-    match redis_preflight(url, settings).await {
-        Ok(info) if info.missing.is_empty() => report.ok("redis_lock", format_args!("{url:?} is reachable")),
+    let location = url.location();
+    match oncekey_redis::preflight(redis_options(url, settings)).await {
+        Ok(info) if info.missing.is_empty() => report.ok("redis_lock", format_args!("{location} is reachable")),
         Ok(info) => {
-            let message = format!("{url:?}: the user lacks {}", info.missing.join(", "));
+            let message = format!("{location}: the user lacks {}", info.missing.join(", "));
             report.warn("redis_lock", message, Some(REDIS_PERMISSION_HINT));
         }
         Err(error) if is_invalid_tls_file(&error) => {
@@ -178,7 +175,7 @@ async fn check_redis_lock(settings: &Settings, report: &mut Report) -> bool {
         }
         Err(error) => {
             let hint = "start the servers; until then every duplicate request queries the store";
-            report.warn("redis_lock", format_args!("{url:?}: {error}"), Some(hint));
+            report.warn("redis_lock", format_args!("{location}: {error}"), Some(hint));
         }
     }
     true
@@ -246,8 +243,7 @@ fn report_migration_needed(settings: &Settings, message: String, report: &mut Re
 async fn check_sql_functions(settings: &Settings, report: &mut Report) {
     const CHECK: &str = "sql functions";
     let StoreUrl::Postgres(url) = &settings.store else { return };
-    let status = async { inspect_functions(&store_factory::postgres_options(url, settings)?).await };
-    match with_timeout(settings, status).await {
+    match with_timeout(settings, inspect_functions(&postgres_options(url, settings))).await {
         Ok(FunctionStatus::Installed) => {
             report.ok(CHECK, "installed; an application's role needs USAGE on the schema and EXECUTE");
         }

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use http::uri::Authority;
-use oncekey_postgres::{PostgresOptions, UrlError};
+use oncekey_postgres::PostgresOptions;
 use oncekey_redis::RedisOptions;
 use rustls::pki_types::ServerName;
 use url::{ParseError, Url};
@@ -124,90 +124,30 @@ impl fmt::Display for Jwks {
 }
 
 /// The location of the record store.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub(crate) enum StoreUrl {
     /// `sqlite:PATH`, relative to the working directory.
     Sqlite(PathBuf),
     /// `postgres://…` or `postgresql://…`.
-    Postgres(PostgresUrl),
+    Postgres(Box<PostgresOptions>),
     /// `redis://…`, `rediss://…`, `redis-cluster://…` or `redis-sentinel://…`.
-    Redis(RedisUrl),
+    Redis(Box<RedisOptions>),
     /// `memory:`. All records are lost on exit.
     Memory,
 }
 
-/// A PostgreSQL URL. `Debug` omits the user, password and parameters.
-#[derive(Clone, PartialEq, Eq)]
-pub(crate) struct PostgresUrl {
-    /// Values from the environment for parameters that the URL omits.
-    defaults: Vec<(&'static str, String)>,
-    url: String,
-    redacted: String,
-}
-
-impl PostgresUrl {
-    /// Parses the URL into connection options.
-    pub(crate) fn options(&self) -> Result<PostgresOptions, UrlError> {
-        PostgresOptions::from_url_with_defaults(&self.url, &self.defaults)
+/// Parses a PostgreSQL URL, and takes the credentials that it omits from libpq's variables and password
+/// file. Variables such as `PGHOST` are ignored, so that a stray one cannot select another, empty store.
+pub(super) fn postgres_with_credentials(url: &str, environment: &Environment) -> Result<PostgresOptions, String> {
+    let mut defaults = Vec::new();
+    if let Ok(Some(home)) = environment.get("HOME") {
+        defaults.push(("passfile", format!("{home}/.pgpass")));
     }
-
-    /// Takes the credentials that the URL omits from libpq's variables and password file. Variables
-    /// such as `PGHOST` are ignored, so that a stray one cannot select another, empty store.
-    pub(crate) fn inherit_credentials(&mut self, environment: &Environment) -> Result<(), String> {
-        if let Ok(Some(home)) = environment.get("HOME") {
-            self.defaults.push(("passfile", format!("{home}/.pgpass")));
-        }
-        for name in ["user", "password", "passfile", "sslmode", "sslrootcert", "sslcert", "sslkey"] {
-            if let Some(value) = environment.get(&format!("PG{}", name.to_uppercase()))? {
-                self.defaults.push((name, value.to_owned()));
-            }
-        }
-        self.options().map(drop).map_err(|error| format!("{error}; check the PG* environment variables"))
+    for name in ["user", "password", "passfile", "sslmode", "sslrootcert", "sslcert", "sslkey"] {
+        defaults.extend(environment.get(&format!("PG{}", name.to_uppercase()))?.map(|value| (name, value.to_owned())));
     }
-}
-
-impl FromStr for PostgresUrl {
-    type Err = String;
-
-    fn from_str(url: &str) -> Result<Self, String> {
-        let options = PostgresOptions::from_url(url).map_err(|error| error.to_string())?;
-        Ok(Self { url: url.to_owned(), defaults: Vec::new(), redacted: options.redacted_url() })
-    }
-}
-
-impl fmt::Debug for PostgresUrl {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.redacted)
-    }
-}
-
-/// A Redis or Valkey URL. `Debug` omits the user, password and parameters.
-#[derive(Clone, PartialEq, Eq)]
-pub(crate) struct RedisUrl {
-    url: String,
-    redacted: String,
-}
-
-impl RedisUrl {
-    /// Parses the URL into connection options.
-    pub(crate) fn options(&self) -> Result<RedisOptions, oncekey_redis::UrlError> {
-        RedisOptions::from_url(&self.url)
-    }
-}
-
-impl FromStr for RedisUrl {
-    type Err = String;
-
-    fn from_str(url: &str) -> Result<Self, String> {
-        let options = RedisOptions::from_url(url).map_err(|error| error.to_string())?;
-        Ok(Self { url: url.to_owned(), redacted: options.location() })
-    }
-}
-
-impl fmt::Debug for RedisUrl {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.redacted)
-    }
+    PostgresOptions::from_url_with_defaults(url, &defaults)
+        .map_err(|error| format!("{error}; check the PG* environment variables"))
 }
 
 impl FromStr for StoreUrl {
@@ -219,9 +159,11 @@ impl FromStr for StoreUrl {
             "memory" if rest.is_empty() => Ok(Self::Memory),
             "memory" => Err("nothing may follow `memory:`".to_owned()),
             "sqlite" => parse_sqlite(rest),
-            "postgres" | "postgresql" => text.parse().map(Self::Postgres),
+            "postgres" | "postgresql" => {
+                Ok(Self::Postgres(PostgresOptions::from_url(text).map_err(|error| error.to_string())?.into()))
+            }
             "redis" | "rediss" | "valkey" | "valkeys" | "redis+unix" | "redis-cluster" | "redis-sentinel" => {
-                text.parse().map(Self::Redis)
+                Ok(Self::Redis(RedisOptions::from_url(text).map_err(|error| error.to_string())?.into()))
             }
             _ => Err("unsupported store scheme".to_owned()),
         }
@@ -246,8 +188,8 @@ impl fmt::Display for StoreUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Sqlite(path) => write!(f, "sqlite:{}", path.display()),
-            Self::Postgres(url) => f.write_str(&url.redacted),
-            Self::Redis(url) => f.write_str(&url.redacted),
+            Self::Postgres(options) => f.write_str(&options.redacted_url()),
+            Self::Redis(options) => f.write_str(&options.location()),
             Self::Memory => f.write_str("memory:"),
         }
     }

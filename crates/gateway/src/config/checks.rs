@@ -3,10 +3,9 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use http::{HeaderName, StatusCode};
+use http::HeaderName;
 use oncekey::{AllowedOrigin, AsyncMode};
 use oncekey_core::policy::{GuaranteeLimit, OnUnknown, Policy};
-use oncekey_core::problem::Profile;
 use oncekey_core::{KeySource, ScopeSource};
 
 use crate::config::address::{host, is_loopback};
@@ -32,7 +31,6 @@ pub(super) fn check(config: &Config) -> Diagnostics {
         validator.section = Some(section);
         validator.check_async(route);
         validator.check_transactional(route);
-        validator.check_webhook(route);
         validator.check_limits(route);
         validator.check_guarantee(route, built.route.get_policy());
         validator.check_scope(route);
@@ -197,7 +195,7 @@ impl Validator<'_> {
             );
             self.error("single_node", message);
         }
-        if *store == StoreUrl::Memory {
+        if matches!(store, StoreUrl::Memory) {
             self.warn("store", "memory: loses all records on exit; a retry after a restart executes again");
         }
         if self.top.redis_lock.is_some() {
@@ -240,20 +238,6 @@ impl Validator<'_> {
         self.require_postgres("transactional");
         if !self.top.encryption_keys.is_empty() {
             self.error("transactional", "cannot be combined with `[encryption]`, because the application has no keys");
-        }
-    }
-
-    /// Rejects settings with which a webhook route could lose events.
-    fn check_webhook(&mut self, route: &RouteSettings) {
-        const RISK: &str = "a sender that gets 202 never redelivers the event, even if it then fails";
-        if route.profile(self.top) != Profile::Webhook {
-            return;
-        }
-        if route.async_mode.value != AsyncMode::Never {
-            self.error("async", format!("{RISK}; allowed with the `webhook` profile: never"));
-        }
-        if route.in_progress_status == Some(StatusCode::ACCEPTED) {
-            self.error("in_progress_status", format!("{RISK}; allowed with the `webhook` profile: 409, 423, 425, 503"));
         }
     }
 

@@ -37,6 +37,9 @@ pub(crate) static SETTINGS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
 /// The settings that classify responses, in order of precedence.
 pub(crate) const STATUS_LISTS: [&str; 3] = ["unknown_status", "retry_status", "release_status"];
 
+/// The settings that hold a store URL, which may contain a password.
+pub(crate) const STORE_URLS: [&str; 2] = ["store", "redis_lock"];
+
 /// A part of the configuration file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Level {
@@ -80,10 +83,7 @@ pub(crate) struct Setting {
 impl Setting {
     /// Returns the variable or file that holds a store URL. It must be read before deserializing.
     fn url_reference(&self, value: &Value) -> Option<SecretRef> {
-        if !matches!(self.name, "store" | "redis_lock") {
-            return None;
-        }
-        value.as_str()?.parse().ok()
+        value.as_str().filter(|_| STORE_URLS.contains(&self.name))?.parse().ok()
     }
 
     /// Deserializes `value` with all other settings at their defaults.

@@ -1,7 +1,8 @@
 //! Decides which reloaded settings take effect and which require a restart.
 
 use crate::config::layers::{Layer, Level};
-use crate::config::{Config, ConfigError, Diagnostic, Settings, load};
+use crate::config::values::quantities::is_same_quantity;
+use crate::config::{Config, ConfigError, Diagnostic, load};
 
 /// The sections that can be reloaded, in addition to `[defaults]` and the routes.
 const RELOADABLE_SECTIONS: [&str; 5] = ["upstream_tls.", "auth.", "jwt.", "sweep.", "cors."];
@@ -55,14 +56,16 @@ impl Config {
 fn restore_fixed_settings(new: &mut Layer, running: &Layer) -> Vec<&'static str> {
     let mut needs_restart = Vec::new();
     for name in Level::Top.settings().map(|setting| setting.name).filter(|name| !is_reloadable(name)) {
-        let mut restored = new.clone();
-        match running.get(name) {
-            Some(old) => restored.entries.insert(name, old.clone()),
-            None => restored.entries.remove(name),
+        let old = running.get(name);
+        let replaced = match old {
+            Some(old) => new.entries.insert(name, old.clone()),
+            None => new.entries.remove(name),
         };
-        // Compare the parsed values, so that rewriting "60s" as "1m" does not ask for a restart.
-        if restored.deserialize::<Settings>() != new.deserialize() {
-            *new = restored;
+        let is_unchanged = match (old, replaced) {
+            (Some(old), Some(new)) => old.value == new.value || is_same_quantity(&old.value, &new.value),
+            (old, new) => old.is_none() && new.is_none(),
+        };
+        if !is_unchanged {
             needs_restart.push(name);
         }
     }
@@ -122,6 +125,13 @@ mod tests {
                 .expect("valid config")
                 .1;
         assert!(needs_restart.is_empty(), "{needs_restart:?}");
+    }
+
+    #[test]
+    fn changed_store_password_needs_restart() {
+        let (_, needs_restart) =
+            reload_with("store = 'postgres://me:old@db/x'", "store = 'postgres://me:new@db/x'").expect("valid config");
+        assert_eq!(needs_restart, ["store"]);
     }
 
     #[test]

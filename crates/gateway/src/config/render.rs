@@ -3,7 +3,7 @@
 use toml::Value;
 
 use crate::config::diagnostic::ConfigSource;
-use crate::config::layers::{Entry, Layer, Layers, Level, RouteSection, STATUS_LISTS};
+use crate::config::layers::{Entry, Layer, Layers, Level, RouteSection, STATUS_LISTS, STORE_URLS};
 use crate::config::{Config, StoreUrl};
 
 /// Assignments are padded to at most this width, so that one long value does not push all comments out.
@@ -82,15 +82,11 @@ fn format_table<'a>(layer: &Layer, prefix: &str, names: impl Iterator<Item = &'a
 /// Returns the assignment and its comment.
 fn format_setting(key: &str, entry: Option<&Entry>) -> (String, String) {
     let Some(Entry { value, source }) = entry else { return (format!("# {key} is not set"), "default".to_owned()) };
-    let redacted = match (key, value.as_str()) {
-        ("store", Some(url)) => match url.parse().expect("the URL was validated") {
-            url @ (StoreUrl::Postgres(_) | StoreUrl::Redis(_)) => Some(url),
-            StoreUrl::Sqlite(_) | StoreUrl::Memory => None,
-        },
-        ("redis_lock", Some(url)) => Some(StoreUrl::Redis(url.parse().expect("the URL was validated"))),
-        _ => None,
+    let url =
+        value.as_str().filter(|_| STORE_URLS.contains(&key)).map(|url| url.parse().expect("the URL was validated"));
+    let Some(url @ (StoreUrl::Postgres(_) | StoreUrl::Redis(_))) = url else {
+        return (format!("{key} = {value}"), source.origin());
     };
-    let Some(url) = redacted else { return (format!("{key} = {value}"), source.origin()) };
     let comment = format!("{}; user, password and parameters are hidden", source.origin());
     (format!("{key} = {}", Value::from(url.to_string())), comment)
 }

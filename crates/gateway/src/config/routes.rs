@@ -52,6 +52,12 @@ fn check_conflicts(routes: &[RouteConfig], layers: &Layers) -> Result<(), Diagno
             RouteError::SqlCompletionConflict(..) => {
                 layers.route_diagnostic(section, "transactional", error.to_string())
             }
+            RouteError::EarlyAcknowledgement(_) => {
+                let is_async = routes[index].route.is_async();
+                let (name, allowed) =
+                    if is_async { ("async", "never") } else { ("in_progress_status", "409, 423, 425, 503") };
+                layers.route_diagnostic(section, name, format!("{error}; allowed with this profile: {allowed}"))
+            }
             _ => Diagnostic::new(source, "route", error.to_string()),
         })?;
     }

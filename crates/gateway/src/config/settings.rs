@@ -18,16 +18,17 @@ use oncekey_core::policy::{OnUnknown, StatusSet};
 use oncekey_core::problem::Profile;
 use oncekey_core::{GuaranteeLevel, KeyFormat, KeySource, Namespace};
 use oncekey_proxy::upstream::{HostHeader, HttpVersion};
+use oncekey_redis::RedisOptions;
 use oncekey_store::encryption::PlaintextPolicy;
 use serde::Deserialize;
 use url::Url;
 
 use crate::config::values::quantities::{CountIn, DAY, DurationIn, HOUR, MINUTE, SECOND, SizeIn};
 use crate::config::values::{self, Keyword, OneOf, headers};
-use crate::config::{Jwks, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamUrl};
+use crate::config::{Jwks, ScopeConfig, SecretRef, StoreUrl, UpstreamUrl};
 
 /// The top level of the file and its sections, except `[defaults]` and `[[route]]`.
-#[derive(Clone, Debug, Deserialize, PartialEq)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[expect(clippy::struct_excessive_bools, reason = "each flag is an independent setting")]
 pub struct Settings {
@@ -40,7 +41,7 @@ pub struct Settings {
     #[serde(deserialize_with = "values::store_url")]
     pub(crate) store: StoreUrl,
     #[serde(default, deserialize_with = "values::redis_url")]
-    pub(crate) redis_lock: Option<RedisUrl>,
+    pub(crate) redis_lock: Option<RedisOptions>,
     pub(crate) profile: OneOf<Profile>,
     #[serde(deserialize_with = "values::namespace")]
     pub(crate) namespace: Namespace,

@@ -17,6 +17,7 @@ use oncekey_core::fingerprint::Field;
 use oncekey_core::policy::StatusSet;
 use oncekey_core::{KeySource, Namespace, ScopeSource};
 use oncekey_proxy::upstream::HostHeader;
+use oncekey_redis::RedisOptions;
 use rustls::pki_types::ServerName;
 use serde::de::{Deserialize, Deserializer, Error as _};
 use toml::Value;
@@ -24,7 +25,7 @@ use url::Url;
 
 use crate::config::address::parse_http_url;
 use crate::config::diagnostic::suggest;
-use crate::config::{Jwks, RedisUrl, ScopeConfig, SecretRef, StoreUrl, UpstreamUrl};
+use crate::config::{Jwks, ScopeConfig, SecretRef, StoreUrl, UpstreamUrl};
 
 pub(crate) const MAX_LIST_ITEMS: usize = 256;
 
@@ -103,7 +104,7 @@ pub(crate) trait Keyword: Copy + 'static {
 }
 
 /// Deserializes a [`Keyword`] enum.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct OneOf<T> {
     pub(crate) value: T,
 }
@@ -163,8 +164,8 @@ pub(crate) fn store_url<'de, D: Deserializer<'de>>(de: D) -> Result<StoreUrl, D:
     deserialize_string(de, &format!("sqlite:PATH, postgres://HOST/DATABASE, {REDIS_URLS}, memory:"), str::parse)
 }
 
-pub(crate) fn redis_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<RedisUrl>, D::Error> {
-    deserialize_string(de, REDIS_URLS, str::parse).map(Some)
+pub(crate) fn redis_url<'de, D: Deserializer<'de>>(de: D) -> Result<Option<RedisOptions>, D::Error> {
+    deserialize_string(de, REDIS_URLS, |text| RedisOptions::from_url(text).map_err(|error| error.to_string())).map(Some)
 }
 
 pub(crate) fn namespace<'de, D: Deserializer<'de>>(de: D) -> Result<Namespace, D::Error> {

@@ -18,7 +18,7 @@ pub(super) struct Report {
     requests: Vec<RequestView>,
     /// Whether the second request is a retry of the first. Null unless there are two readable requests.
     same: Option<bool>,
-    differences: Option<Vec<Difference>>,
+    differences: Option<Vec<DifferenceView>>,
 }
 
 #[derive(Debug, Serialize)]
@@ -51,12 +51,21 @@ struct ProblemView {
     body: Box<RawValue>,
 }
 
+/// A part in which the two requests differ, with its value in each. `None` means absent.
+#[derive(Debug, Serialize)]
+struct DifferenceView {
+    part: &'static str,
+    name: String,
+    values: [Option<String>; 2],
+}
+
 impl Report {
     pub(super) fn new(
         requests: &[Explanation<'_>],
         forms: &[Option<CanonicalRequest<'_>>],
         differences: Option<Vec<Difference>>,
     ) -> Self {
+        let to_view = |Difference { part, name, values }| DifferenceView { part, name, values };
         Self {
             requests: requests
                 .iter()
@@ -64,7 +73,7 @@ impl Report {
                 .map(|(request, form)| RequestView::new(request, form.as_ref()))
                 .collect(),
             same: differences.as_ref().map(|found| found.is_empty() && requests.iter().all(Explanation::has_record)),
-            differences,
+            differences: differences.map(|differences| differences.into_iter().map(to_view).collect()),
         }
     }
 
@@ -88,7 +97,7 @@ impl Report {
             Some(differences) => {
                 text.push_str("\nthe second is not a retry of the first:\n");
                 for difference in differences {
-                    write_difference(difference, &mut text);
+                    difference.write(&mut text);
                 }
             }
         }
@@ -153,13 +162,17 @@ impl RequestView {
     }
 }
 
-fn write_difference(Difference { part, name, values }: &Difference, text: &mut String) {
-    let part = if *part == "json" { "JSON".to_owned() } else { part.replace('_', " ") };
-    let name = if name.is_empty() { String::new() } else { format!(" {}", escape(name)) };
-    let _ = writeln!(text, "  {part}{name}");
-    for (sign, value) in ["-", "+"].into_iter().zip(values) {
-        let value = value.as_ref().map_or("(absent)".to_owned(), |value| escape(&truncate(value)));
-        let _ = writeln!(text, "    {sign} {value}");
+impl DifferenceView {
+    fn write(&self, text: &mut String) {
+        let part = if self.part == "json" { "JSON".to_owned() } else { self.part.replace('_', " ") };
+        let name = if self.name.is_empty() { String::new() } else { format!(" {}", escape(&self.name)) };
+        let _ = writeln!(text, "  {part}{name}");
+        for (sign, value) in ["-", "+"].into_iter().zip(&self.values) {
+            let _ = match value {
+                Some(value) => writeln!(text, "    {sign} {}", escape(&truncate(value))),
+                None => writeln!(text, "    {sign} (absent)"),
+            };
+        }
     }
 }
 

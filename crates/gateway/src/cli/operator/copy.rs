@@ -39,7 +39,7 @@ struct CopyView {
 
 /// Copies all namespaces, retires the source and prints the totals.
 pub(crate) async fn copy(from: &Settings, to: &Settings, console: &mut Console<'_>) -> Result<(), Error> {
-    if [from, to].iter().any(|config| config.store == StoreUrl::Memory) {
+    if [from, to].iter().any(|config| matches!(config.store, StoreUrl::Memory)) {
         return Err(Error::usage("A memory: store cannot take part in a copy; use sqlite, postgres or redis."));
     }
     let source = store_factory::open_for_copy(from).await?;

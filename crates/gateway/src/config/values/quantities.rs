@@ -23,7 +23,7 @@ const BINARY_UNITS: [(&str, u64); 4] = [("GiB", GIB), ("MiB", MIB), ("KiB", KIB)
 const MAX_DURATION_DIGITS: usize = 12;
 
 /// A duration of `MIN` to `MAX` milliseconds.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct DurationIn<const MIN: u64, const MAX: u64> {
     pub(crate) value: Duration,
 }
@@ -37,7 +37,7 @@ impl<'de, const MIN: u64, const MAX: u64> Deserialize<'de> for DurationIn<MIN, M
 }
 
 /// A size of `MIN` to `MAX` bytes.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct SizeIn<const MIN: u64, const MAX: u64> {
     pub(crate) value: u64,
 }
@@ -45,16 +45,13 @@ pub(crate) struct SizeIn<const MIN: u64, const MAX: u64> {
 impl<'de, const MIN: u64, const MAX: u64> Deserialize<'de> for SizeIn<MIN, MAX> {
     fn deserialize<D: Deserializer<'de>>(de: D) -> Result<Self, D::Error> {
         let [min, max] = [MIN, MAX].map(|bytes| format_limit(bytes, &BINARY_UNITS, "0B"));
-        deserialize_value(de, &format!("a size from {min} to {max}"), |value| match value {
-            Value::Integer(bytes) => in_range((*bytes).into(), MIN, MAX).map(|value| Self { value }),
-            Value::String(text) => in_range(parse_size(text)?.into(), MIN, MAX).map(|value| Self { value }),
-            _ => Err(wrong_type(value, "a string like \"1MiB\" or a number of bytes")),
-        })
+        deserialize_value(de, &format!("a size from {min} to {max}"), |value| in_range(size(value)?, MIN, MAX))
+            .map(|value| Self { value })
     }
 }
 
 /// An integer from `MIN` to `MAX`.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct CountIn<const MIN: u32, const MAX: u32> {
     pub(crate) value: u32,
 }
@@ -64,6 +61,20 @@ impl<'de, const MIN: u32, const MAX: u32> Deserialize<'de> for CountIn<MIN, MAX>
         let allowed = format!("a whole number from {MIN} to {MAX}");
         deserialize_value(de, &allowed, |value| in_range(as_integer(value)?.into(), MIN, MAX))
             .map(|value| Self { value })
+    }
+}
+
+/// Returns whether two values spell the same duration or size, such as "60s" and "1m".
+pub(crate) fn is_same_quantity(first: &Value, second: &Value) -> bool {
+    let [first, second] = [first, second].map(|value| (duration_in(value, 0, u64::MAX).ok(), size(value).ok()));
+    first == second && first != (None, None)
+}
+
+fn size(value: &Value) -> Result<i128, String> {
+    match value {
+        Value::Integer(bytes) => Ok((*bytes).into()),
+        Value::String(text) => Ok(parse_size(text)?.into()),
+        _ => Err(wrong_type(value, "a string like \"1MiB\" or a number of bytes")),
     }
 }
 
