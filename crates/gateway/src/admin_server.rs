@@ -1,7 +1,4 @@
-//! The admin listener, and the adapters that connect it to the engine and the layer.
-//!
-//! The admin crate does not depend on the layer, so this module converts between their types.
-//! A *mismatch* is a key that was reused for a different request.
+//! The admin listener, and its connection to the engine and the layer.
 
 use std::sync::Arc;
 
@@ -9,14 +6,15 @@ use axum::Router;
 use http::Response;
 use metrics_exporter_prometheus::PrometheusHandle;
 use oncekey::engine::Engine;
-use oncekey::{Observers, ResponseBody, ScopeKeyReuse, UnmatchedPath};
+use oncekey::{Observers, ResponseBody};
+use oncekey_core::{RecordId, Timestamp};
 use oncekey_store::Clock;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
+use crate::admin::view::{ScopeKeyReuse, UnmatchedPath};
 use crate::admin::{
-    Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, Tokens, install_metrics, publish_build, publish_reload,
-    router, run_metrics_upkeep,
+    Access, AdminOptions, Monitor, Node, Readiness, Tokens, install_metrics, publish_build, publish_reload, router,
 };
 use crate::config::Config;
 use crate::error::Error;
@@ -60,19 +58,18 @@ impl AdminServer {
         clock: Arc<dyn Clock>,
         has_proxy: bool,
     ) -> Result<(), Error> {
-        let recent = RecentMetrics::new(clock);
-        let sampler = Arc::clone(&recent).run(self.metrics.clone(), self.readiness.subscribe(), guarantees.subscribe());
+        let monitor = Monitor::new(clock);
+        let sampler =
+            Arc::clone(&monitor).run(self.metrics.clone(), self.readiness.subscribe(), guarantees.subscribe());
         self.background.spawn(sampler);
-        self.background.spawn(run_metrics_upkeep(self.metrics.clone()));
         let options = AdminOptions {
-            recent,
+            monitor,
             access: self.access.subscribe(),
             store_timeout: config.store.timeout,
             metrics: self.metrics.clone(),
             readiness: self.readiness.subscribe(),
             guarantees: guarantees.subscribe(),
-            node: node_hooks(engine, observers),
-            version: VERSION.to_owned(),
+            node: Arc::new(RunningNode { engine: engine.clone(), observers: observers.clone() }),
             has_proxy,
             store: engine.store().admin().cloned().map_err(Error::usage)?,
         };
@@ -87,38 +84,40 @@ pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, Err
     Access::new(tokens, loopback).map_err(to_error)
 }
 
-fn node_hooks(engine: &Engine<Response<ResponseBody>>, observers: &Observers) -> NodeHooks {
-    let to_view = |entry: ScopeKeyReuse| crate::admin::view::ScopeKeyReuse {
-        scope: entry.scope.value().to_owned(),
-        count: entry.count,
-        max_overcount: entry.max_overcount,
-    };
-    let to_path_view = |entry: UnmatchedPath| crate::admin::view::UnmatchedPath {
-        method: entry.method,
-        path: entry.path,
-        count: entry.requests,
-        idle_seconds: entry.idle.as_secs(),
-    };
-    NodeHooks {
-        invalidate: {
-            let engine = engine.clone();
-            Box::new(move |id| engine.invalidate(id))
-        },
-        trusts_clock: {
-            let engine = engine.clone();
-            Box::new(move || engine.trusts_clock())
-        },
-        is_store_time_trusted: {
-            let engine = engine.clone();
-            Box::new(move |now| engine.is_store_time_trusted(now))
-        },
-        key_reuse: {
-            let observers = observers.clone();
-            Box::new(move |limit| observers.top_key_reuse(limit).into_iter().map(to_view).collect())
-        },
-        unmatched: {
-            let observers = observers.clone();
-            Box::new(move || observers.unmatched_paths().into_iter().map(to_path_view).collect())
-        },
+struct RunningNode {
+    engine: Engine<Response<ResponseBody>>,
+    observers: Observers,
+}
+
+impl Node for RunningNode {
+    fn invalidate(&self, id: RecordId) {
+        self.engine.invalidate(id);
+    }
+
+    fn trusts_clock(&self) -> bool {
+        self.engine.trusts_clock()
+    }
+
+    fn is_store_time_trusted(&self, now: Timestamp) -> bool {
+        self.engine.is_store_time_trusted(now)
+    }
+
+    fn key_reuse(&self, limit: usize) -> Vec<ScopeKeyReuse> {
+        let scopes = self.observers.top_key_reuse(limit).into_iter().map(|entry| ScopeKeyReuse {
+            scope: entry.scope.value().to_owned(),
+            count: entry.count,
+            max_overcount: entry.max_overcount,
+        });
+        scopes.collect()
+    }
+
+    fn unmatched(&self) -> Vec<UnmatchedPath> {
+        let paths = self.observers.unmatched_paths().into_iter().map(|entry| UnmatchedPath {
+            method: entry.method,
+            path: entry.path,
+            count: entry.requests,
+            idle_seconds: entry.idle.as_secs(),
+        });
+        paths.collect()
     }
 }

@@ -142,8 +142,8 @@ impl GuaranteeMonitor {
     }
 
     fn publish(&self, levels: Guarantees) {
-        publish_guarantee(levels.lowest());
-        publish_assumed(levels.is_assumed());
+        publish_guarantee(levels.lowest);
+        publish_assumed(levels.is_assumed);
         self.current.send_replace(levels);
     }
 
@@ -191,8 +191,8 @@ fn compute_levels(routes: &Routes, store: &Guarantee) -> Guarantees {
         *lowest = level.min(*lowest);
     }
     let without_routes = if routes.is_sql_interface { transactional_level(store.level) } else { store.level };
-    let levels = Guarantees::new(without_routes, route_levels).with_assumed(store.is_assumed);
-    levels.with_shadow_routes(routes.shadow.clone())
+    let levels = Guarantees::new(without_routes, route_levels);
+    Guarantees { is_assumed: store.is_assumed, shadow: routes.shadow.clone(), ..levels }
 }
 
 /// Fails on the first route whose `min_guarantee` is not met.

@@ -1,7 +1,6 @@
 //! Access control for the admin server.
 
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::middleware::Next;
@@ -9,12 +8,13 @@ use axum::response::{IntoResponse, Response};
 use http::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderName, ORIGIN, WWW_AUTHENTICATE};
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use oncekey_store::Operator;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
+use tokio::sync::watch;
 
-use crate::admin::dashboard;
-use crate::admin::options::AdminState;
 use crate::admin::response::ApiError;
+use crate::admin::{changes, dashboard};
 
 /// An admin token. Only its SHA-256 is retained, so comparisons have a fixed length and the secret
 /// is not held in memory.
@@ -63,29 +63,18 @@ pub struct Tokens {
 pub struct IdenticalTokensError;
 
 /// The authorized caller. Added to the request extensions and recorded in the audit log.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone)]
 pub(crate) struct Caller {
-    pub(crate) role: Role,
+    /// `read_token`, `token`, or `local` for read-write access over loopback without a token.
+    pub(crate) role: &'static str,
     /// The peer address. Behind a proxy, this is the proxy's address.
-    pub(crate) address: Option<IpAddr>,
+    address: Option<IpAddr>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Role {
-    ReadOnly,
-    ReadWrite,
-    /// Read-write access over loopback, without a token.
-    Local,
-}
-
-impl Role {
-    /// The name used in the audit log and by the dashboard.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::ReadOnly => "read_token",
-            Self::ReadWrite => "token",
-            Self::Local => "local",
-        }
+impl Caller {
+    /// Describes the caller for the audit log.
+    pub(crate) fn operator(&self, reason: Option<String>) -> Result<Operator, String> {
+        changes::operator(self.role.to_owned(), "api", self.address.map(|address| address.to_string()), reason)
     }
 }
 
@@ -114,43 +103,24 @@ impl Access {
     }
 
     /// Authorizes a request and returns its role, or `None` for a public route.
-    fn check(&self, method: &Method, path: &str, headers: &HeaderMap) -> Result<Option<Role>, ApiError> {
-        match (self, RouteKind::from_path(path)) {
-            (_, RouteKind::Health)
-            | (Self::Tokens(_) | Self::HealthOnly, RouteKind::Metrics)
-            | (Self::Tokens(_), RouteKind::Dashboard) => Ok(None),
-            (Self::HealthOnly, RouteKind::Dashboard | RouteKind::Api) => Err(ApiError::new(
-                StatusCode::FORBIDDEN,
+    fn check(&self, method: &Method, path: &str, headers: &HeaderMap) -> Result<Option<&'static str>, ApiError> {
+        match (self, path) {
+            // Health checks expose nothing sensitive. `Host` is not checked because probes often omit it.
+            (_, "/healthz" | "/readyz") | (Self::Tokens(_) | Self::HealthOnly, "/metrics") => Ok(None),
+            // The dashboard's static files contain no data.
+            (Self::Tokens(_), _) if dashboard::is_asset(path) => Ok(None),
+            (Self::Tokens(tokens), _) => check_tokens(tokens, method, headers).map(Some),
+            (Self::Loopback, _) => check_local(method, headers).map(|()| Some("local")),
+            (Self::HealthOnly, _) => Err(forbidden(
                 "Without a token, this address serves only /healthz, /readyz and /metrics; set admin.token \
                  (ONCEKEY_ADMIN_TOKEN), or set admin.listen to a loopback address.",
             )),
-            (Self::Tokens(tokens), RouteKind::Api) => check_tokens(tokens, method, headers).map(Some),
-            (Self::Loopback, RouteKind::Metrics | RouteKind::Dashboard | RouteKind::Api) => {
-                check_local(method, headers).map(|()| Some(Role::Local))
-            }
         }
     }
 }
 
-/// Groups of routes with different access rules.
-enum RouteKind {
-    /// Exposes nothing sensitive. `Host` is not checked because health probes often omit it.
-    Health,
-    Metrics,
-    /// Static files that contain no data.
-    Dashboard,
-    Api,
-}
-
-impl RouteKind {
-    fn from_path(path: &str) -> Self {
-        match path {
-            "/healthz" | "/readyz" => Self::Health,
-            "/metrics" => Self::Metrics,
-            path if dashboard::is_asset(path) => Self::Dashboard,
-            _ => Self::Api,
-        }
-    }
+fn forbidden(detail: &str) -> ApiError {
+    ApiError::new(StatusCode::FORBIDDEN, detail)
 }
 
 /// The peer address, which the accept loop adds to each request.
@@ -158,8 +128,8 @@ impl RouteKind {
 pub(crate) struct Peer(pub(crate) IpAddr);
 
 /// Middleware that enforces the access policy.
-pub(crate) async fn authorize(State(admin): State<Arc<AdminState>>, mut request: Request, next: Next) -> Response {
-    let result = admin.options.access.borrow().check(request.method(), request.uri().path(), request.headers());
+pub(crate) async fn authorize(access: State<watch::Receiver<Access>>, mut request: Request, next: Next) -> Response {
+    let result = access.borrow().check(request.method(), request.uri().path(), request.headers());
     match result {
         Ok(role) => {
             let address = request.extensions().get::<Peer>().map(|peer| peer.0);
@@ -175,17 +145,15 @@ pub(crate) async fn authorize(State(admin): State<Arc<AdminState>>, mut request:
     }
 }
 
-fn check_tokens(tokens: &Tokens, method: &Method, headers: &HeaderMap) -> Result<Role, ApiError> {
+fn check_tokens(tokens: &Tokens, method: &Method, headers: &HeaderMap) -> Result<&'static str, ApiError> {
     let presented =
         single_header(headers, &AUTHORIZATION).and_then(|value| bearer_token(value.as_bytes())).unwrap_or_default();
     let matches = |token: &Option<AdminToken>| token.as_ref().is_some_and(|token| token.matches(presented));
     // Always compare both tokens so that timing reveals nothing about either.
     match (matches(&tokens.read_write), matches(&tokens.read_only)) {
-        (true, _) => Ok(Role::ReadWrite),
-        (false, true) if method.is_safe() => Ok(Role::ReadOnly),
-        (false, true) => {
-            Err(ApiError::new(StatusCode::FORBIDDEN, "This token is read-only; changes require admin.token."))
-        }
+        (true, _) => Ok("token"),
+        (false, true) if method.is_safe() => Ok("read_token"),
+        (false, true) => Err(forbidden("This token is read-only; changes require admin.token.")),
         (false, false) => {
             Err(ApiError::new(StatusCode::UNAUTHORIZED, "Send an admin token as `Authorization: Bearer TOKEN`."))
         }
@@ -201,15 +169,12 @@ fn bearer_token(value: &[u8]) -> Option<&[u8]> {
 fn check_local(method: &Method, headers: &HeaderMap) -> Result<(), ApiError> {
     let host = single_header(headers, &HOST).and_then(|host| host.to_str().ok()).filter(|host| is_loopback(host));
     let Some(host) = host else {
-        return Err(ApiError::new(
-            StatusCode::FORBIDDEN,
-            "The Host header must be 127.0.0.1, [::1] or localhost unless admin.token is set.",
-        ));
+        return Err(forbidden("The Host header must be 127.0.0.1, [::1] or localhost unless admin.token is set."));
     };
     if headers.contains_key(ORIGIN)
         && !single_header(headers, &ORIGIN).is_some_and(|origin| is_same_origin(origin, host))
     {
-        return Err(ApiError::new(StatusCode::FORBIDDEN, "Cross-origin requests require admin.token."));
+        return Err(forbidden("Cross-origin requests require admin.token."));
     }
     if !method.is_safe() && !single_header(headers, &CONTENT_TYPE).is_some_and(is_json) {
         return Err(ApiError::new(
@@ -223,10 +188,7 @@ fn check_local(method: &Method, headers: &HeaderMap) -> Result<(), ApiError> {
 /// Returns a header that occurs exactly once. Intermediaries may disagree on which of several values applies.
 fn single_header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a HeaderValue> {
     let mut values = headers.get_all(name).iter();
-    match (values.next(), values.next()) {
-        (Some(value), None) => Some(value),
-        _ => None,
-    }
+    values.next().filter(|_| values.next().is_none())
 }
 
 /// Returns whether a `Host` value names this machine. The port is ignored so that port forwarding

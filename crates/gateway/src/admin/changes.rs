@@ -4,14 +4,16 @@
 //! as `failed` so that a retry executes. To *purge* a record is to delete it.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
-use oncekey_core::{RecordId, State};
-use oncekey_store::{ActionResult, AdminAction, AdminCommand, Cursor, Filter, Operator, StoreAdmin, StoreError};
+use oncekey_core::{RecordId, RecordedResponse, State, Token};
+use oncekey_store::{
+    ActionResult, AdminAction, AdminCommand, Filter, MAX_ADMIN_BATCH, Operator, Resolution, StoreError,
+};
+use tokio::time::Instant;
 
-use crate::admin::resolution::ResolveRequest;
+use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::{BulkResultView, RecordView};
-
-const PAGE_SIZE: u32 = 1000;
 
 /// Maximum number of IDs in a summary. The counts include all records.
 const MAX_REPORTED_IDS: usize = 100;
@@ -19,175 +21,210 @@ const MAX_REPORTED_IDS: usize = 100;
 /// Maximum response body size for a bulk resolution, in bytes. Each record stores its own copy.
 const MAX_SHARED_BODY: usize = 64 * 1024;
 
+const MAX_REASON_CHARS: usize = 1000;
+
 /// An operator's action on one or more records.
-#[derive(Clone, Debug)]
-pub enum RecordAction {
-    /// Resolves records whose outcome is unknown.
-    Resolve(ResolveRequest),
+pub(crate) enum RecordAction {
+    /// Resolves unknown records with the response to replay, or with `None` if the operation had no effect.
+    Resolve(Option<Arc<RecordedResponse>>),
     /// Deletes records that are not being executed.
     Purge,
 }
 
 impl RecordAction {
-    /// Returns `resolve` or `purge`.
-    pub const fn verb(&self) -> &'static str {
-        match self {
-            Self::Resolve(_) => "resolve",
-            Self::Purge => "purge",
-        }
+    pub(crate) const fn verb(&self) -> &'static str {
+        if matches!(self, Self::Purge) { "purge" } else { "resolve" }
     }
 
     /// Describes how the next retry of an affected operation will be handled.
-    pub fn retry_message(&self) -> String {
+    pub(crate) fn retry_message(&self) -> String {
         match self {
-            Self::Resolve(ResolveRequest { response: Some(response) }) => {
+            Self::Resolve(Some(response)) => {
                 format!("The next retry gets the given response (status {}).", response.status.as_u16())
             }
-            Self::Resolve(ResolveRequest { response: None }) => {
-                "The next retry of the same request executes again.".to_owned()
-            }
+            Self::Resolve(None) => "The next retry of the same request executes again.".to_owned(),
             Self::Purge => "The next request with a purged key executes as a new operation.".to_owned(),
         }
     }
 
     /// Returns the state after the action, or `None` if the record is deleted.
-    pub fn target_state(&self) -> Option<State> {
+    pub(crate) const fn target_state(&self) -> Option<State> {
         match self {
-            Self::Resolve(request) => Some(request.state()),
+            Self::Resolve(Some(_)) => Some(State::Completed),
+            Self::Resolve(None) => Some(State::Failed),
             Self::Purge => None,
         }
     }
 
-    /// Whether the action applies to a record. A purge applies to queued operations but not to running ones.
-    pub fn applies_to(&self, record: &RecordView) -> bool {
+    /// Returns the result that the store would give for this record. A purge applies to queued operations
+    /// but not to running ones.
+    pub(crate) fn predict(&self, record: &RecordView) -> ActionResult {
         match self {
-            Self::Resolve(_) => record.state == State::Unknown.name(),
-            Self::Purge => record.state != State::Processing.name() || record.times.started_at.is_none(),
+            Self::Resolve(_) if record.state != State::Unknown => ActionResult::NotUnknown(record.state),
+            Self::Purge if record.state == State::Processing && record.started_at.is_some() => ActionResult::Live,
+            Self::Resolve(_) | Self::Purge => ActionResult::Done,
         }
     }
 
-    /// Builds an unfiltered store command. Fails if the system random number generator does.
-    pub fn command(&self, operator: Operator) -> Result<AdminCommand, getrandom::Error> {
-        let action = match self {
-            Self::Resolve(request) => AdminAction::Resolve(request.resolution()?),
-            Self::Purge => AdminAction::Purge,
-        };
-        Ok(AdminCommand { action, filter: None, operator: Some(operator) })
-    }
-
-    /// Builds an idempotent store command that affects only records that still match `filter`.
-    /// Fails if the system random number generator does.
-    pub fn filtered_command(&self, filter: &Filter, operator: Operator) -> Result<AdminCommand, getrandom::Error> {
-        Ok(AdminCommand { filter: Some(self.effective_filter(filter)), ..self.command(operator)? })
-    }
-
-    /// Restricts a resolution to unknown records.
-    fn effective_filter(&self, filter: &Filter) -> Filter {
-        let state = if matches!(self, Self::Resolve(_)) { Some(State::Unknown) } else { filter.state };
-        Filter { state, ..filter.clone() }
-    }
-
-    /// Returns an error message if the action cannot be applied in bulk with `filter`.
-    pub fn validation_error(&self, filter: &Filter) -> Option<String> {
-        let Self::Resolve(request) = self else { return None };
+    /// Checks that the action can be applied in bulk, and restricts a resolution to unknown records.
+    pub(crate) fn bulk_filter(&self, filter: Filter) -> Result<Filter, String> {
+        let Self::Resolve(response) = self else { return Ok(filter) };
         if let Some(state) = filter.state.filter(|state| *state != State::Unknown) {
-            return Some(format!("Only unknown records can be resolved, not {state} ones."));
+            return Err(format!("Only unknown records can be resolved, not {state} ones."));
         }
-        let size = request.response.as_deref()?.body.stored_bytes()?.len();
-        (size > MAX_SHARED_BODY).then(|| {
-            format!(
-                "A bulk resolution allows a body of at most {MAX_SHARED_BODY} bytes, because each record \
-                 stores a copy."
-            )
-        })
+        let body = response.as_ref().and_then(|response| response.body.stored_bytes());
+        if body.is_some_and(|body| body.len() > MAX_SHARED_BODY) {
+            return Err(format!(
+                "A bulk resolution allows a body of at most {MAX_SHARED_BODY} bytes, because each record stores a copy."
+            ));
+        }
+        Ok(Filter { state: Some(State::Unknown), ..filter })
+    }
+}
+
+/// An action, the records that it applies to, and its progress.
+pub(crate) struct Change {
+    pub(crate) action: RecordAction,
+    /// The store checks the filter again, so that a record that has changed since the search is skipped.
+    filter: Option<Filter>,
+    pub(crate) matched: Vec<RecordId>,
+    pub(crate) changed: Vec<RecordId>,
+    /// The matched records that the store did not change.
+    pub(crate) refused: Vec<(RecordId, ActionResult)>,
+    /// The number of records that were running or changed concurrently.
+    skipped: usize,
+    /// Whether a limit stopped the search or the change.
+    has_more: bool,
+}
+
+impl Change {
+    /// Prepares a change of the records with these IDs.
+    pub(crate) const fn new(action: RecordAction, matched: Vec<RecordId>) -> Self {
+        Self { action, filter: None, matched, changed: Vec::new(), refused: Vec::new(), skipped: 0, has_more: false }
     }
 
-    /// Summarizes a bulk change. `ids` are the changed records, or the matched ones in a dry run.
-    pub fn summary(&self, matched: usize, changed: usize, skipped: usize, ids: &[RecordId]) -> BulkResultView {
-        let ids = ids.iter().take(MAX_REPORTED_IDS).map(RecordId::to_string).collect();
-        let skipped = matches!(self, Self::Purge).then_some(skipped);
-        BulkResultView { matched, changed, skipped, ids, has_more: false, retry_message: self.retry_message() }
+    /// Prepares a change of up to `limit` records. `filter` comes from [`RecordAction::bulk_filter`].
+    pub(crate) async fn find(
+        session: Session<'_>,
+        action: RecordAction,
+        filter: Filter,
+        limit: usize,
+    ) -> Result<Self, StoreError> {
+        let mut change = Self { filter: Some(filter.clone()), ..Self::new(action, Vec::new()) };
+        // Redis can list a record twice.
+        let mut seen = HashSet::new();
+        let mut cursor = None;
+        loop {
+            let (records, next) = session.list(&filter, cursor, PAGE_SIZE).await?;
+            for record in records.iter().filter(|record| seen.insert(record.id)) {
+                if change.action.predict(record) != ActionResult::Done {
+                    change.skipped += 1;
+                } else if change.matched.len() < limit {
+                    change.matched.push(record.id);
+                } else {
+                    return Ok(Self { has_more: true, ..change });
+                }
+            }
+            cursor = next;
+            if cursor.is_none() {
+                return Ok(change);
+            }
+        }
     }
 
-    /// Explains why a record was skipped. Returns `None` if it was changed.
-    pub fn skip_reason(&self, id: RecordId, result: ActionResult) -> Option<String> {
-        match result {
-            ActionResult::Done => None,
-            ActionResult::NotFound => Some(format!("There is no record {id}, or it has expired.")),
-            ActionResult::Live => {
-                Some(format!("{id} is being executed; purging it could let a retry execute it twice."))
+    /// Changes the records in batches, one transaction each. No batch starts after `deadline`. After an
+    /// error, the finished batches stay applied.
+    pub(crate) async fn apply(
+        &mut self,
+        session: Session<'_>,
+        operator: &Operator,
+        deadline: Option<Instant>,
+    ) -> Result<(), StoreError> {
+        let action = match &self.action {
+            // The new token fences off a late outcome.
+            RecordAction::Resolve(Some(response)) => AdminAction::Resolve(Resolution::Completed {
+                response: Arc::clone(response),
+                token: Token::from_bytes(random_bytes()),
+            }),
+            RecordAction::Resolve(None) => AdminAction::Resolve(Resolution::Failed),
+            RecordAction::Purge => AdminAction::Purge,
+        };
+        let command = AdminCommand { action, filter: self.filter.clone(), operator: Some(operator.clone()) };
+        for batch in self.matched.chunks(MAX_ADMIN_BATCH) {
+            if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+                self.has_more = true;
+                break;
             }
-            ActionResult::NotUnknown(state) => Some(format!("{id} is {state}; only unknown records can be resolved.")),
-            ActionResult::Encrypted => {
-                Some(format!("{id} is encrypted; configure the `[encryption]` keys to store a response for it."))
+            let results = session.call(session.store.apply(batch, &command)).await;
+            // A call that failed may still have been applied, and the node would keep replaying the old response.
+            if let Some(node) = session.node {
+                batch.iter().for_each(|id| node.invalidate(*id));
             }
-            ActionResult::Unmatched => Some(format!("{id} changed concurrently and no longer matches.")),
+            let earlier = self.changed.len();
+            for (&id, result) in batch.iter().zip(results?) {
+                if result == ActionResult::Done {
+                    self.changed.push(id);
+                } else {
+                    self.skipped += usize::from(matches!(result, ActionResult::Live | ActionResult::Unmatched));
+                    self.refused.push((id, result));
+                }
+            }
+            if let ids @ [_, ..] = &self.changed[earlier..] {
+                let operation_id = (ids.len() == 1).then(|| ids[0].to_string());
+                let (change, call_id) = (self.action.verb(), &operator.call_id);
+                tracing::info!(change, changed = ids.len(), operation_id, call_id, "an operator changed records");
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the changed records, or the matched ones in a dry run.
+    pub(crate) fn ids(&self, is_dry_run: bool) -> &[RecordId] {
+        if is_dry_run { &self.matched } else { &self.changed }
+    }
+
+    pub(crate) fn summary(&self, is_dry_run: bool) -> BulkResultView {
+        BulkResultView {
+            matched: self.matched.len(),
+            changed: self.changed.len(),
+            skipped: matches!(self.action, RecordAction::Purge).then_some(self.skipped),
+            ids: self.ids(is_dry_run).iter().take(MAX_REPORTED_IDS).map(RecordId::to_string).collect(),
+            has_more: self.has_more,
+            retry_message: self.action.retry_message(),
         }
     }
 }
 
-/// The records that match a filter and are eligible for an action.
-#[derive(Clone, Debug, Default)]
-pub struct Matches {
-    /// The operation IDs, in the order of the store's listing.
-    pub ids: Vec<RecordId>,
-    /// The number of records that match the filter but are not eligible.
-    pub skipped: usize,
-    /// Whether the search stopped at the limit.
-    pub has_more: bool,
-}
-
-/// Finds up to `limit` records that `action` applies to. See [`oncekey_core::effective_state`] for
-/// `trust_clock`.
-pub async fn find_matches(
-    store: &dyn StoreAdmin,
-    filter: &Filter,
-    action: &RecordAction,
-    trust_clock: bool,
-    limit: usize,
-) -> Result<Matches, StoreError> {
-    let filter = action.effective_filter(filter);
-    let mut matches = Matches::default();
-    let mut seen = HashSet::new();
-    let mut cursor: Option<Cursor> = None;
-    loop {
-        let page = store.list(&filter, cursor.take(), PAGE_SIZE).await?;
-        for listed in &page.records {
-            let Some(view) = RecordView::from_listed(listed, trust_clock) else { continue };
-            if !action.applies_to(&view) {
-                matches.skipped += 1;
-                continue;
-            }
-            // Redis can list a record twice.
-            if !seen.insert(listed.record.identity.id()) {
-                continue;
-            }
-            if matches.ids.len() == limit {
-                matches.has_more = true;
-                return Ok(matches);
-            }
-            matches.ids.push(listed.record.identity.id());
-        }
-        match page.next {
-            Some(next) => cursor = Some(next),
-            None => return Ok(matches),
-        }
+/// Explains the store's result for one record.
+pub(crate) fn explain(id: RecordId, result: ActionResult) -> String {
+    match result {
+        ActionResult::Done => format!("{id} was changed."),
+        ActionResult::NotFound => format!("There is no record {id}, or it has expired."),
+        ActionResult::Live => format!("{id} is being executed; purging it could let a retry execute it twice."),
+        ActionResult::NotUnknown(state) => format!("{id} is {state}; only unknown records can be resolved."),
+        ActionResult::Encrypted => format!("{id} is encrypted; set `encryption.keys` to store a response for it."),
+        ActionResult::Unmatched => format!("{id} changed concurrently and no longer matches."),
     }
-}
-
-/// Counts the records that started running or otherwise changed after they were matched.
-pub fn count_skipped(results: &[ActionResult]) -> usize {
-    results.iter().filter(|result| matches!(result, ActionResult::Live | ActionResult::Unmatched)).count()
 }
 
 /// Describes an operator for the audit log and generates a call ID. `name` is a role or user, and
-/// `via` is `api` or `cli`. Fails if the system random number generator does.
-pub fn operator(
-    name: impl Into<String>,
+/// `via` is `api` or `cli`. Fails if the audit log cannot store the reason.
+pub(crate) fn operator(
+    name: String,
     via: &str,
     address: Option<String>,
     reason: Option<String>,
-) -> Result<Operator, getrandom::Error> {
-    let call_id = format!("{:016x}", getrandom::u64()?);
-    Ok(Operator { name: name.into(), via: via.to_owned(), address, reason, call_id })
+) -> Result<Operator, String> {
+    // Some stores cannot represent NUL.
+    if reason.as_ref().is_some_and(|reason| reason.chars().count() > MAX_REASON_CHARS || reason.contains('\0')) {
+        return Err(format!("the reason must have at most {MAX_REASON_CHARS} characters and no NUL"));
+    }
+    let call_id = format!("{:016x}", u64::from_le_bytes(random_bytes()));
+    Ok(Operator { name, via: via.to_owned(), address, reason, call_id })
+}
+
+fn random_bytes<const N: usize>() -> [u8; N] {
+    let mut bytes = [0; N];
+    getrandom::fill(&mut bytes).expect("the system random number generator should work");
+    bytes
 }

@@ -1,13 +1,15 @@
-//! Liveness and readiness checks.
+//! The endpoints for monitoring systems: liveness, readiness and Prometheus metrics.
 
-use std::sync::Arc;
-
-use axum::extract::{Query, State};
-use axum::response::{IntoResponse, Response};
+use axum::extract::Query;
 use http::StatusCode;
+use http::header::CONTENT_TYPE;
 use oncekey_core::RecordId;
 
-use crate::admin::options::{AdminState, Readiness};
+use crate::admin::monitor::Readiness;
+use crate::admin::options::Admin;
+
+/// The response until the node first becomes ready.
+pub(crate) const STARTING: (StatusCode, &str) = (StatusCode::SERVICE_UNAVAILABLE, "starting\n");
 
 /// Checks that the process is running.
 #[utoipa::path(
@@ -29,25 +31,32 @@ pub(crate) async fn live() -> &'static str {
         (status = 503, description = "The node is starting, draining or cannot reach the store.", body = String),
     ),
 )]
-pub(crate) async fn ready(State(admin): State<Arc<AdminState>>, query: Query<Vec<(String, String)>>) -> Response {
-    let readiness = *admin.options.readiness.borrow();
+pub(crate) async fn ready(admin: Admin, query: Query<Vec<(String, String)>>) -> (StatusCode, &'static str) {
+    let readiness = *admin.readiness.borrow();
     match readiness {
-        Readiness::Starting => return starting(),
-        Readiness::Draining => return (StatusCode::SERVICE_UNAVAILABLE, "draining\n").into_response(),
-        Readiness::Ready => {}
+        Readiness::Starting => STARTING,
+        Readiness::Draining => (StatusCode::SERVICE_UNAVAILABLE, "draining\n"),
+        Readiness::Ready if query.iter().any(|(name, _)| name == "store") && !is_store_available(&admin).await => {
+            (StatusCode::SERVICE_UNAVAILABLE, "store unavailable\n")
+        }
+        Readiness::Ready => (StatusCode::OK, "ready\n"),
     }
-    if query.iter().any(|(name, _)| name == "store") && !is_store_available(&admin).await {
-        return (StatusCode::SERVICE_UNAVAILABLE, "store unavailable\n").into_response();
-    }
-    "ready\n".into_response()
-}
-
-/// The response until the node first becomes ready.
-pub(crate) fn starting() -> Response {
-    (StatusCode::SERVICE_UNAVAILABLE, "starting\n").into_response()
 }
 
 /// Looks up a nonexistent record, which is the cheapest call that reaches the stored data.
-async fn is_store_available(admin: &AdminState) -> bool {
-    admin.call_store(admin.store().get(RecordId::from_bytes([0; 16]))).await.is_ok()
+async fn is_store_available(admin: &Admin) -> bool {
+    let result = admin.session().call(admin.store.get(RecordId::from_bytes([0; 16]))).await;
+    result.inspect_err(|error| tracing::warn!(%error, "store call failed in readiness check")).is_ok()
+}
+
+/// Returns metrics in the Prometheus text format.
+#[utoipa::path(
+    get, path = "/metrics", operation_id = "metrics", security(()),
+    responses(
+        (status = 200, description = "The current values.", body = String),
+        (status = 403, description = "The `Host` or `Origin` header is not allowed."),
+    ),
+)]
+pub(crate) async fn metrics(admin: Admin) -> ([(http::HeaderName, &'static str); 1], String) {
+    ([(CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], admin.metrics.render())
 }

@@ -1,17 +1,9 @@
-//! The Prometheus recorder and `/metrics`. Other crates report values through the `metrics` facade, and
+//! The Prometheus recorder. Other crates report values through the `metrics` facade, and
 //! this module supplies help text and histogram buckets.
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use axum::extract::State;
-use http::header::CONTENT_TYPE;
 use metrics::{describe_counter, describe_gauge, describe_histogram, gauge};
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
 use oncekey_core::GuaranteeLevel;
-use tokio::time::sleep;
-
-use crate::admin::options::AdminState;
 
 /// Counter names and help text.
 const COUNTERS: [(&str, &str); 11] = [
@@ -82,11 +74,8 @@ const HISTOGRAMS: [(&str, &str, &[f64]); 4] = [
     ),
 ];
 
-/// How often histogram samples are merged into buckets. Until then, each sample uses memory.
-const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
-
-/// Installs the global Prometheus recorder and describes all metrics. The caller must also run
-/// [`run_metrics_upkeep`].
+/// Installs the global Prometheus recorder and describes all metrics. Histogram samples use memory until the
+/// metrics are rendered, which the `Monitor` does regularly.
 ///
 /// Fails if a recorder is already installed.
 pub fn install_metrics() -> Result<PrometheusHandle, BuildError> {
@@ -105,14 +94,6 @@ pub fn install_metrics() -> Result<PrometheusHandle, BuildError> {
         describe_histogram!(name, help);
     }
     Ok(handle)
-}
-
-/// Limits the recorder's memory use even if it is never scraped. Never returns.
-pub async fn run_metrics_upkeep(handle: PrometheusHandle) {
-    loop {
-        sleep(UPKEEP_INTERVAL).await;
-        handle.run_upkeep();
-    }
 }
 
 /// Publishes the running version.
@@ -138,16 +119,4 @@ pub fn publish_guarantee(lowest: GuaranteeLevel) {
 /// Publishes whether the guarantee level comes from `assume_guarantee`, which oncekey cannot verify.
 pub fn publish_assumed(is_assumed: bool) {
     gauge!("oncekey_guarantee_assumed").set(f64::from(is_assumed));
-}
-
-/// Returns metrics in the Prometheus text format.
-#[utoipa::path(
-    get, path = "/metrics", operation_id = "metrics", security(()),
-    responses(
-        (status = 200, description = "The current values.", body = String),
-        (status = 403, description = "The `Host` or `Origin` header is not allowed."),
-    ),
-)]
-pub(crate) async fn render(State(admin): State<Arc<AdminState>>) -> ([(http::HeaderName, &'static str); 1], String) {
-    ([(CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], admin.options.metrics.render())
 }

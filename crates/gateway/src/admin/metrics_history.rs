@@ -1,36 +1,29 @@
-//! `GET /api/v1/metrics`: up to 24 hours of this node's metrics, for the dashboard's charts and tables.
+//! Up to 24 hours of this node's metrics, for the dashboard's charts and tables.
 //!
 //! The history is a few ring buffers of equal length and different resolutions. Its size depends only
 //! on the number of routes that have had traffic.
 
-mod reading;
+pub(super) mod reading;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Json;
-use axum::extract::State;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use self::reading::{NodeCounts, NodeGauges, Reading, RequestCounts, RouteKey, StoreGauges};
-use crate::admin::options::AdminState;
-use crate::admin::query::validate_params;
-use crate::admin::recent_metrics::SAMPLE_INTERVAL;
-use crate::admin::records::QueryParams;
-use crate::admin::response::{ApiError, ApiResult};
 use crate::admin::view::Guarantees;
+
+pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Each buffer keeps every Nth reading. They cover 10 minutes, 20 minutes, and 1, 6 and 24 hours.
 const STRIDES: [u32; 5] = [1, 2, 6, 36, 144];
 /// The readings per buffer, which delimit 120 intervals.
 const MAX_READINGS: usize = 121;
 
-const MIN_RANGE: Duration = Duration::from_mins(1);
-const MAX_RANGE: Duration = Duration::from_hours(24);
 /// The default range, and the period of [`MetricsView::recent`].
-const RECENT: Duration = Duration::from_mins(15);
+pub(crate) const RECENT: Duration = Duration::from_mins(15);
 
 /// Readings of this node's metrics since startup, with less detail for older ones.
 pub(crate) struct MetricsHistory {
@@ -91,56 +84,52 @@ struct RouteView {
     requests: RequestCounts,
 }
 
-/// The current time according to both of the node's clocks.
-#[derive(Clone, Copy)]
-pub(crate) struct Now {
-    /// Monotonic time, which orders the readings even if the system clock is set back.
-    pub(crate) elapsed: Duration,
-    pub(crate) unix: Duration,
-}
-
 impl MetricsHistory {
     pub(crate) fn new(started: Duration) -> Self {
         let initial = Arc::new(Reading::initial(started));
         Self { started, recorded: 0, buffers: STRIDES.map(|_| VecDeque::from([Arc::clone(&initial)])) }
     }
 
-    /// Adds a reading from the text of `/metrics`. Call it once per [`SAMPLE_INTERVAL`].
-    pub(crate) fn record(&mut self, at: Duration, text: &str) {
+    /// Adds a reading. Call it once per [`SAMPLE_INTERVAL`].
+    pub(crate) fn record(&mut self, reading: &Arc<Reading>) {
         // The initial reading stands in for a sample taken at startup, when the store's gauges are not
         // yet known.
-        if at < self.started + SAMPLE_INTERVAL / 2 {
+        if reading.at < self.started + SAMPLE_INTERVAL / 2 {
             return;
         }
         self.recorded += 1;
-        let reading = Arc::new(Reading::parse(at, text));
         for (buffer, stride) in self.buffers.iter_mut().zip(STRIDES) {
             if self.recorded.is_multiple_of(stride.into()) {
                 if buffer.len() == MAX_READINGS {
                     buffer.pop_front();
                 }
-                buffer.push_back(Arc::clone(&reading));
+                buffer.push_back(Arc::clone(reading));
             }
         }
     }
 
-    /// Summarizes the `range` that ends now. `text` is the current text of `/metrics`.
-    pub(crate) fn view(&self, now: Now, text: &str, range: Duration, guarantees: &Guarantees) -> MetricsView {
-        let current = Reading::parse(now.elapsed, text);
+    /// Summarizes the `range` that ends with `current`, which was read at the Unix time `now`.
+    pub(crate) fn view(
+        &self,
+        current: &Reading,
+        now: Duration,
+        range: Duration,
+        guarantees: &Guarantees,
+    ) -> MetricsView {
         let interval = |start: &Reading, end: &Reading| Interval {
-            end: now.unix.saturating_sub(now.elapsed.saturating_sub(end.at)).as_secs_f64(),
+            end: now.saturating_sub(current.at.saturating_sub(end.at)).as_secs_f64(),
             seconds: end.at.saturating_sub(start.at).as_secs_f64(),
             requests: end.requests.since(&start.requests),
             node: end.node.since(&start.node),
             wait_p95_seconds: end.wait_p95_since(start),
             store: end.store,
         };
-        let readings = self.readings(range, &current);
+        let readings = self.readings(range, current);
         MetricsView {
             intervals: readings.windows(2).map(|pair| interval(pair[0], pair[1])).collect(),
-            total: interval(readings[0], &current),
-            recent: interval(self.readings(RECENT, &current)[0], &current),
-            routes: route_views(readings[0], &current, guarantees),
+            total: interval(readings[0], current),
+            recent: interval(self.readings(RECENT, current)[0], current),
+            routes: route_views(readings[0], current, guarantees),
             node: current.gauges,
         }
     }
@@ -160,37 +149,18 @@ impl MetricsHistory {
 }
 
 fn route_views(start: &Reading, end: &Reading, guarantees: &Guarantees) -> Vec<RouteView> {
-    let enforcing = guarantees.routes().keys().map(|route| (route.clone(), false));
-    let shadow = guarantees.shadow().iter().map(|route| (route.clone(), true));
+    let enforcing = guarantees.routes.keys().map(|route| (route.clone(), false));
+    let shadow = guarantees.shadow.iter().map(|route| (route.clone(), true));
     let configured: BTreeSet<RouteKey> = enforcing.chain(shadow).collect();
     let keys: BTreeSet<&RouteKey> = configured.iter().chain(end.routes.iter().map(|(key, _)| key)).collect();
     let views = keys.into_iter().map(|key @ (route, shadow)| RouteView {
         route: route.clone(),
         shadow: *shadow,
         configured: configured.contains(key),
-        guarantee: guarantees.routes().get(route).filter(|_| !shadow).map(|level| level.name()),
+        guarantee: guarantees.routes.get(route).filter(|_| !shadow).map(|level| level.name()),
         requests: end.route(key).since(&start.route(key)),
     });
     views.filter(|view| view.configured || view.requests.keyed > 0.0).collect()
-}
-
-/// Returns this node's metrics for a time range that ends now, even while the store is unavailable.
-#[utoipa::path(
-    get, path = "/api/v1/metrics", operation_id = "metricsHistory",
-    params(("range" = Option<String>, Query, description = "A duration from `1m` to `24h` (default `15m`).")),
-    responses((status = 200, description = "The metrics.", body = MetricsView)),
-)]
-pub(crate) async fn show(State(admin): State<Arc<AdminState>>, query: QueryParams) -> ApiResult<MetricsView> {
-    let params = validate_params(query?.0, &["range"])?;
-    let range = params.first().map_or(Ok(RECENT), |(_, value)| parse_range(value))?;
-    let options = &admin.options;
-    let guarantees = options.guarantees.borrow().clone();
-    Ok(Json(options.recent.view(&options.metrics.render(), range, &guarantees)))
-}
-
-fn parse_range(value: &str) -> Result<Duration, ApiError> {
-    let range = humantime::parse_duration(value).ok().filter(|range| (MIN_RANGE..=MAX_RANGE).contains(range));
-    range.ok_or_else(|| ApiError::bad_request(format!("`range` is `{value}`; allowed: a duration from 1m to 24h.")))
 }
 
 #[cfg(test)]
@@ -214,12 +184,12 @@ mod tests {
     }
 
     fn view(history: &MetricsHistory, elapsed: Duration, text: &str, range: Duration, routes: &Guarantees) -> Value {
-        json!(history.view(Now { elapsed, unix: UNIX_START + elapsed }, text, range, routes))
+        json!(history.view(&Reading::parse(elapsed, text), UNIX_START + elapsed, range, routes))
     }
 
     /// Returns the view of a node that started a minute ago.
     fn first_minute(text: &str, routes: &Guarantees) -> Value {
-        view(&MetricsHistory::new(Duration::ZERO), MIN_RANGE, text, RECENT, routes)
+        view(&MetricsHistory::new(Duration::ZERO), Duration::from_mins(1), text, RECENT, routes)
     }
 
     #[test]
@@ -266,7 +236,7 @@ mod tests {
         let mut history = MetricsHistory::new(Duration::ZERO);
         let uptime = 25 * 3600;
         for seconds in (0..=uptime).step_by(5) {
-            history.record(Duration::from_secs(seconds.into()), &text(seconds));
+            history.record(&Arc::new(Reading::parse(Duration::from_secs(seconds.into()), &text(seconds))));
         }
         assert!(history.buffers.iter().all(|buffer| buffer.len() == MAX_READINGS));
         let now = Duration::from_secs(uptime.into());
@@ -287,9 +257,9 @@ mod tests {
     fn young_node_shows_a_long_range_in_full_detail() {
         let mut history = MetricsHistory::new(Duration::ZERO);
         for seconds in [0, 5, 10, 15] {
-            history.record(Duration::from_secs(seconds), "");
+            history.record(&Arc::new(Reading::initial(Duration::from_secs(seconds))));
         }
-        let view = view(&history, Duration::from_secs(16), "", MAX_RANGE, &enforcing(&[]));
+        let view = view(&history, Duration::from_secs(16), "", Duration::from_hours(24), &enforcing(&[]));
         let lengths: Vec<_> = view["intervals"].as_array().unwrap().iter().map(|item| &item["seconds"]).collect();
         assert_eq!(lengths, [5.0, 5.0, 6.0]);
     }
@@ -304,7 +274,7 @@ mod tests {
             requests("/removed", "executed", 5),
             requests("/removed-unused", "executed", 0),
         ];
-        let routes = enforcing(&["/enforced-now", "/idle"]).with_shadow_routes(vec!["/observed".to_owned()]);
+        let routes = Guarantees { shadow: vec!["/observed".to_owned()], ..enforcing(&["/enforced-now", "/idle"]) };
         let view = first_minute(&text.concat(), &routes);
         let summarize = |row: &Value| {
             let counts = &row["requests"];

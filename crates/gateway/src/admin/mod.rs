@@ -16,60 +16,69 @@
 //!
 //! # Use by the CLI
 //!
-//! The CLI shares [`view`], [`resolution`], [`audit`] and [`changes`], so that its
-//! behavior and `--json` output match the API.
+//! The CLI shares the modules `session`, `changes`, `resolution`, `audit` and `view`, so that its behavior and
+//! `--json` output match the API.
 
 mod access;
-pub mod audit;
+pub(crate) mod audit;
 mod bulk;
-pub mod changes;
+pub(crate) mod changes;
 mod dashboard;
 mod exposition;
 mod health;
-pub mod history;
+mod history;
 mod maintenance;
 mod metrics;
 mod metrics_history;
+mod monitor;
 mod openapi;
 mod options;
-mod query;
-mod recent_metrics;
 mod records;
-pub mod resolution;
+mod request;
+pub(crate) mod resolution;
 mod response;
 mod schema;
 mod serve;
+pub(crate) mod session;
 mod status;
 pub mod view;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
-use axum::extract::DefaultBodyLimit;
-use axum::middleware::{from_fn, from_fn_with_state};
+use axum::extract::{DefaultBodyLimit, Request, State};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::response::Response;
 use axum::routing::{get, post};
+use http::StatusCode;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
 
 pub use access::{Access, AdminToken, EmptyTokenError, IdenticalTokensError, Tokens};
-pub use maintenance::{SweepView, store_now};
-pub use metrics::{
-    install_metrics, publish_assumed, publish_build, publish_guarantee, publish_reload, run_metrics_upkeep,
-};
-pub use options::{AdminOptions, NodeHooks, Readiness};
-pub use recent_metrics::RecentMetrics;
+pub use metrics::{install_metrics, publish_assumed, publish_build, publish_guarantee, publish_reload};
+pub use monitor::{Monitor, Readiness};
+pub use options::AdminOptions;
+use response::ApiError;
 pub use serve::serve;
+pub use session::Node;
+
+/// The number of API calls that run at once. Additional calls wait. Each call may buffer 16 MiB,
+/// and admin calls must not starve application traffic.
+const MAX_CONCURRENT_CALLS: usize = 16;
+/// Time limit for an API call, including waiting for a permit and reading the body.
+const CALL_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Builds the router used until the store is open. It reports the process as live but not ready.
 pub fn startup_router() -> Router {
-    let not_ready = || async { health::starting() };
     Router::new()
         .route("/healthz", get(health::live))
-        .fallback(not_ready)
+        .fallback(health::STARTING)
         .layer(from_fn(response::add_security_headers))
 }
 
 /// Builds the admin router, including access control.
 pub fn router(options: AdminOptions) -> Router {
-    let admin = Arc::new(options::AdminState::new(options));
     let resolution_limit = DefaultBodyLimit::max(resolution::MAX_BYTES);
     let api = Router::new()
         .route("/api/v1/records", get(records::list))
@@ -77,24 +86,36 @@ pub fn router(options: AdminOptions) -> Router {
         .route("/api/v1/records/{id}/resolve", post(records::resolve).layer(resolution_limit))
         .route("/api/v1/records/resolve", post(bulk::resolve).layer(resolution_limit))
         .route("/api/v1/records/purge", post(bulk::purge))
-        .route("/api/v1/audit", get(audit::list))
+        .route("/api/v1/audit", get(maintenance::audit))
         .route("/api/v1/openapi.json", get(openapi::document))
         .route("/api/v1/sweep", post(maintenance::sweep))
         .route("/api/v1/stats", get(maintenance::stats))
         .route("/api/v1/status", get(status::status))
-        .route("/api/v1/metrics", get(metrics_history::show))
+        .route("/api/v1/metrics", get(status::metrics))
         .route("/api/v1/key-reuse", get(status::key_reuse))
         .route("/api/v1/unmatched", get(status::unmatched))
-        .layer(from_fn_with_state(Arc::clone(&admin), options::limit_calls));
+        .layer(from_fn_with_state(Arc::new(Semaphore::new(MAX_CONCURRENT_CALLS)), limit_calls));
     Router::new()
         .route("/healthz", get(health::live))
         .route("/readyz", get(health::ready))
-        .route("/metrics", get(metrics::render))
+        .route("/metrics", get(health::metrics))
         .merge(dashboard::routes())
         .merge(api)
-        .fallback(response::not_found)
+        .fallback(openapi::not_found)
         .method_not_allowed_fallback(response::method_not_allowed)
-        .layer(from_fn_with_state(Arc::clone(&admin), access::authorize))
+        .layer(from_fn_with_state(options.access.clone(), access::authorize))
         .layer(from_fn(response::add_security_headers))
-        .with_state(admin)
+        .with_state(Arc::new(options))
+}
+
+/// Limits the concurrency and duration of API calls. Health checks and metrics are exempt so that
+/// they respond while the API is busy.
+async fn limit_calls(permits: State<Arc<Semaphore>>, request: Request, next: Next) -> Result<Response, ApiError> {
+    let call = async {
+        // Acquiring cannot fail because the semaphore is never closed.
+        let _permit = permits.acquire().await;
+        next.run(request).await
+    };
+    let detail = "The call timed out. A change may have been applied; check the records before retrying.";
+    timeout(CALL_TIMEOUT, call).await.map_err(|_| ApiError::new(StatusCode::SERVICE_UNAVAILABLE, detail))
 }

@@ -1,13 +1,14 @@
 //! Generates the OpenAPI document. Doc comments on handlers and JSON types become its descriptions.
 
 use axum::Json;
+use http::StatusCode;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::openapi::{Content, Ref, RefOr, ResponseBuilder};
 use utoipa::{Modify, OpenApi, ToSchema};
 
-use crate::admin::response::{ErrorBody, PROBLEM_JSON};
-use crate::admin::{audit, bulk, health, maintenance, metrics, metrics_history, records, status};
+use crate::admin::response::{ApiError, ErrorBody, PROBLEM_JSON};
+use crate::admin::{bulk, health, maintenance, records, status};
 
 #[derive(OpenApi)]
 #[openapi(
@@ -18,9 +19,9 @@ use crate::admin::{audit, bulk, health, maintenance, metrics, metrics_history, r
                        have access, and changes require `Content-Type: application/json`.",
     ),
     paths(
-        health::live, health::ready, metrics::render,
+        health::live, health::ready, health::metrics,
         records::list, records::show, records::resolve, records::purge, bulk::resolve, bulk::purge,
-        audit::list, maintenance::sweep, maintenance::stats, status::status, metrics_history::show,
+        maintenance::audit, maintenance::sweep, maintenance::stats, status::status, status::metrics,
         status::key_reuse, status::unmatched, document,
     ),
     components(schemas(ErrorBody)),
@@ -36,6 +37,12 @@ struct ApiDoc;
 )]
 pub(crate) async fn document() -> Json<utoipa::openapi::OpenApi> {
     Json(ApiDoc::openapi())
+}
+
+/// Responds to an unknown path with the list of documented ones.
+pub(crate) async fn not_found() -> ApiError {
+    let paths: Vec<_> = ApiDoc::openapi().paths.paths.into_keys().collect();
+    ApiError::new(StatusCode::NOT_FOUND, format!("Available paths: / (the dashboard), {}.", paths.join(", ")))
 }
 
 /// Adds authentication and the common error responses, so that handlers need not repeat them.

@@ -3,15 +3,16 @@
 
 use axum::Json;
 use axum::extract::Request;
-use axum::extract::rejection::{BytesRejection, QueryRejection};
+use axum::extract::rejection::BytesRejection;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use http::{HeaderValue, StatusCode};
+use oncekey_store::StoreError;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::admin::resolution::{MAX_BYTES, ResolveRequestError};
+use crate::admin::resolution::MAX_BYTES;
 
 pub(crate) const PROBLEM_JSON: &str = "application/problem+json";
 
@@ -28,38 +29,39 @@ impl ApiError {
     pub(crate) fn new(status: StatusCode, detail: impl Into<String>) -> Self {
         Self { status, detail: detail.into() }
     }
+}
 
-    pub(crate) fn bad_request(detail: impl Into<String>) -> Self {
+/// A parser's message is a bad request.
+impl From<String> for ApiError {
+    fn from(detail: String) -> Self {
         Self::new(StatusCode::BAD_REQUEST, detail)
     }
-
-    pub(crate) fn record_not_found() -> Self {
-        Self::new(StatusCode::NOT_FOUND, "There is no record with this ID, or it has expired.")
-    }
 }
 
-impl From<getrandom::Error> for ApiError {
-    fn from(_: getrandom::Error) -> Self {
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "The system random number generator failed; nothing was changed.")
-    }
-}
-
-impl From<ResolveRequestError> for ApiError {
-    fn from(error: ResolveRequestError) -> Self {
-        Self::bad_request(error.to_string())
-    }
-}
-
-impl From<QueryRejection> for ApiError {
-    fn from(_: QueryRejection) -> Self {
-        Self::bad_request("The query is not in the form name=value&….")
+/// The store's message may reveal a host or file name, so it is only logged.
+impl From<StoreError> for ApiError {
+    fn from(error: StoreError) -> Self {
+        tracing::warn!(%error, "store call failed in admin request");
+        let detail = match error {
+            StoreError::NotApplied(_) => "The store is unavailable and nothing was changed; try again.",
+            StoreError::MayHaveBeenApplied(_) => {
+                "The store failed or timed out, and a change may have been applied; check the record before retrying."
+            }
+            StoreError::Corrupt(_) => "The record is unreadable, and is never treated as absent; see the log.",
+            StoreError::Misconfigured(_) => "The store is misconfigured; see the log. Retrying will not help.",
+        };
+        let is_permanent = matches!(error, StoreError::Corrupt(_) | StoreError::Misconfigured(_));
+        Self::new(
+            if is_permanent { StatusCode::INTERNAL_SERVER_ERROR } else { StatusCode::SERVICE_UNAVAILABLE },
+            detail,
+        )
     }
 }
 
 impl From<BytesRejection> for ApiError {
     fn from(rejection: BytesRejection) -> Self {
         if rejection.status() != StatusCode::PAYLOAD_TOO_LARGE {
-            return Self::bad_request("The request body is incomplete; nothing was changed.");
+            return Self::new(StatusCode::BAD_REQUEST, "The request body is incomplete; nothing was changed.");
         }
         let detail = format!(
             "The request body is too large (a resolution may have up to {MAX_BYTES} bytes); nothing was changed."
@@ -82,15 +84,6 @@ impl IntoResponse for ApiError {
         let body = ErrorBody { title, status: self.status.as_u16(), detail: &self.detail };
         (self.status, [(CONTENT_TYPE, PROBLEM_JSON)], Json(body)).into_response()
     }
-}
-
-pub(crate) async fn not_found() -> ApiError {
-    ApiError::new(
-        StatusCode::NOT_FOUND,
-        "Available paths: / (the dashboard), /healthz, /readyz, /metrics, /api/v1/records, /api/v1/records/{id}, /api/v1/records/{id}/resolve, \
-         /api/v1/records/resolve, /api/v1/records/purge, /api/v1/audit, /api/v1/sweep, /api/v1/stats, /api/v1/status, \
-         /api/v1/metrics, /api/v1/key-reuse, /api/v1/unmatched, /api/v1/openapi.json.",
-    )
 }
 
 /// The router adds the `Allow` header to this response.

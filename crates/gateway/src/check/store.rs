@@ -282,7 +282,7 @@ fn check_guarantee(result: Result<Guarantee, StoreError>, config: &Config, repor
         Ok(guarantee) => guarantee.assume(config.store.assume_guarantee),
         Err(error) => return report.error(GUARANTEE_CHECK, error, "check the store"),
     };
-    let level = guarantee_levels(&config.routes, &guarantee).lowest();
+    let level = guarantee_levels(&config.routes, &guarantee).lowest;
     report.ok(GUARANTEE_CHECK, format_args!("store: {}, weakest route: {level}", guarantee.level));
     for limit in &guarantee.limits {
         report.warn(GUARANTEE_CHECK, limit, None);

@@ -12,9 +12,7 @@ use clap_complete::Shell;
 
 use crate::config::{Environment, Flag, Purpose, Sources};
 
-pub(crate) use records::{
-    AuditArguments, ChangeArguments, RecordFilter, RecordSelector, RecordsCommand, ResolveAs, Selection,
-};
+pub(crate) use records::{AuditArguments, ChangeArguments, RecordSelector, RecordsCommand, ResolveAs, Selection};
 
 const EXAMPLES: &str = "\
 Examples:

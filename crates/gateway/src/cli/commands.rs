@@ -4,13 +4,11 @@ use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
 use std::sync::Arc;
 
-use oncekey_store::{AuditFilter, Filter, Operator, StoreAdmin};
+use oncekey_store::{AuditFilter, Operator, StoreAdmin};
 
 use crate::admin::changes::{self, RecordAction};
-use crate::admin::resolution::{self, parse_response, validate_reason};
-use crate::cli::arguments::{
-    AuditArguments, ChangeArguments, Command, CopyArguments, RecordFilter, RecordsCommand, ResolveAs, Selection,
-};
+use crate::admin::resolution::parse_response;
+use crate::cli::arguments::{AuditArguments, Command, CopyArguments, RecordsCommand, ResolveAs};
 use crate::cli::console::Console;
 use crate::cli::{check, demo, explain, manual, operator, verify};
 use crate::config::{Config, Environment, Sources, StoreConfig, load};
@@ -105,8 +103,7 @@ async fn copy(arguments: CopyArguments, environment: &Environment, console: &mut
 
 /// Builds the operator details for the audit log.
 fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, Error> {
-    let reason = validate_reason(reason).map_err(|error| Error::usage(format_args!("--reason: {error}")))?;
-    changes::operator(user, "cli", None, reason).map_err(Error::failed)
+    changes::operator(user, "cli", None, reason).map_err(|error| Error::usage(format_args!("--reason: {error}")))
 }
 
 /// Runs a `records` subcommand on behalf of `user`.
@@ -118,22 +115,16 @@ pub(crate) async fn records(
     console: &mut Console<'_>,
 ) -> Result<(), Error> {
     match command {
-        RecordsCommand::List { filter, .. } => {
-            let store = store.await?;
-            operator::list(&*store, &record_filter(filter), console).await
-        }
+        RecordsCommand::List { filter, .. } => operator::list(&*store.await?, &filter.into(), console).await,
         RecordsCommand::Show { record, body, .. } => operator::show(&*store.await?, record, body, console).await,
         RecordsCommand::Resolve { selection, outcome, response, change, .. } => {
-            let change = change_options(change, user)?;
-            let action = RecordAction::Resolve(read_resolution(outcome, response.as_deref())?);
-            let store = store.await?;
-            operator::change(&*store, &record_selection(selection), &action, &change, console).await
+            let operator = audit_operator(user, change.reason.clone())?;
+            let action = read_resolution(outcome, response.as_deref())?;
+            operator::change(&*store.await?, selection, action, &change, &operator, console).await
         }
         RecordsCommand::Purge { selection, change, .. } => {
-            let change = change_options(change, user)?;
-            let store = store.await?;
-            let selection = record_selection(selection);
-            operator::change(&*store, &selection, &RecordAction::Purge, &change, console).await
+            let operator = audit_operator(user, change.reason.clone())?;
+            operator::change(&*store.await?, selection, RecordAction::Purge, &change, &operator, console).await
         }
         RecordsCommand::Audit { query, .. } => {
             let AuditArguments { id, scope, key, limit } = query;
@@ -142,37 +133,12 @@ pub(crate) async fn records(
     }
 }
 
-/// Converts the arguments to a store filter.
-fn record_filter(filter: RecordFilter) -> Filter {
-    let RecordFilter { scope, key, state, route, older_than } = filter;
-    Filter { scope, key, state, route, older_than }
-}
-
-fn record_selection(selection: Selection) -> operator::Selection {
-    let Selection { id, all: _, filter } = selection;
-    match id {
-        Some(id) => operator::Selection::Id(id),
-        None => operator::Selection::Matching(record_filter(filter)),
+fn read_resolution(outcome: ResolveAs, response: Option<&Path>) -> Result<RecordAction, Error> {
+    if outcome == ResolveAs::Failed {
+        return Ok(RecordAction::Resolve(None));
     }
-}
-
-fn change_options(change: ChangeArguments, user: String) -> Result<operator::ChangeOptions, Error> {
-    let ChangeArguments { dry_run, yes, reason } = change;
-    Ok(operator::ChangeOptions { dry_run, yes, operator: audit_operator(user, reason)? })
-}
-
-fn read_resolution(outcome: ResolveAs, response: Option<&Path>) -> Result<resolution::ResolveRequest, Error> {
-    let response = match (outcome, response) {
-        (ResolveAs::Failed, _) => None,
-        (ResolveAs::Completed, None) => {
-            return Err(Error::usage("--as completed requires --response FILE with the response to replay"));
-        }
-        (ResolveAs::Completed, Some(file)) => {
-            let file_error =
-                |message: &dyn std::fmt::Display| Error::usage(format_args!("{}: {message}", file.display()));
-            let json = std::fs::read(file).map_err(|error| file_error(&error))?;
-            Some(parse_response(&json).map_err(|error| file_error(&error))?.into())
-        }
-    };
-    Ok(resolution::ResolveRequest { response })
+    let file =
+        response.ok_or_else(|| Error::usage("--as completed requires --response FILE with the response to replay"))?;
+    let action = std::fs::read(file).map_err(|error| error.to_string()).and_then(|json| parse_response(&json));
+    action.map_err(|error| Error::usage(format_args!("{}: {error}", file.display())))
 }

@@ -62,6 +62,11 @@ pub(crate) fn escape(text: &str) -> String {
     escape_where(text, needs_escape)
 }
 
+/// Formats and escapes a value for a table, or returns a dash if there is none.
+pub(crate) fn or_dash(value: Option<impl ToString>) -> String {
+    value.map_or_else(|| "-".to_owned(), |value| escape(&value.to_string()))
+}
+
 /// Like [`escape`], but preserves newlines and tabs.
 pub(crate) fn escape_lines(text: &str) -> String {
     escape_where(text, |character| needs_escape(character) && !matches!(character, '\n' | '\t'))

@@ -16,17 +16,13 @@ mod show;
 mod user;
 
 pub(crate) use audit::audit;
-pub(crate) use change::{ChangeOptions, Selection, change};
+pub(crate) use change::change;
 pub(crate) use copy::{copy, reactivate};
 pub(crate) use health::health;
 pub(crate) use list::list;
 pub(crate) use maintenance::{stats, sweep};
 pub(crate) use show::show;
 pub(crate) use user::current_user;
-
-/// A command does not run long enough to notice a jump of the store's clock, so it always trusts that
-/// clock to decide which records have expired.
-const TRUST_STORE_CLOCK: bool = true;
 
 #[cfg(test)]
 mod tests;

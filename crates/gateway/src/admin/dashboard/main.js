@@ -22,7 +22,7 @@ let isLoadingRecords = false;
 
 async function refreshGateway() {
   const refresh = ++latestRefresh;
-  const paths = ["/api/v1/status?samples=false", `/api/v1/metrics?range=${ranges.value}`, "/api/v1/unmatched", "/api/v1/key-reuse"];
+  const paths = ["/api/v1/status", `/api/v1/metrics?range=${ranges.value}`, "/api/v1/unmatched", "/api/v1/key-reuse"];
   const result = await Promise.all(paths.map(get)).then(
     ([status, metrics, unmatched, keyReuse]) => ({ status, metrics, unmatched, keyReuse }),
     (error) => ({ error }),

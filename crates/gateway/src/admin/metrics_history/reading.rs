@@ -9,9 +9,9 @@ use utoipa::ToSchema;
 use crate::admin::exposition::{self, Series};
 use crate::admin::metrics::WAIT_BUCKETS;
 
-/// Defines a struct of counters with a method that subtracts an earlier value from each.
+/// Defines a struct of counters that can be subtracted. A field with a metric name sums that metric.
 macro_rules! counters {
-    ($(#[$meta:meta])* struct $name:ident { $($(#[$field_meta:meta])* $field:ident,)* }) => {
+    ($(#[$meta:meta])* struct $name:ident { $($(#[$field_meta:meta])* $field:ident $(= $metric:literal)?,)* }) => {
         $(#[$meta])*
         #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, ToSchema)]
         pub(crate) struct $name {
@@ -19,8 +19,15 @@ macro_rules! counters {
         }
 
         impl $name {
-            pub(super) fn since(&self, earlier: &Self) -> Self {
+            pub(crate) fn since(&self, earlier: &Self) -> Self {
                 Self { $($field: (self.$field - earlier.$field).max(0.0),)* }
+            }
+
+            fn add_named(&mut self, series: &Series<'_>) {
+                match series.name {
+                    $($($metric => self.$field += series.value,)?)*
+                    _ => {}
+                }
             }
         }
     };
@@ -48,17 +55,17 @@ counters! {
         /// Keyed requests that were forwarded without a claim because the store was unavailable.
         fail_open,
         /// The number of duplicates that waited.
-        wait_count,
+        wait_count = "oncekey_wait_duration_seconds_count",
         /// Their total wait time.
-        wait_seconds,
+        wait_seconds = "oncekey_wait_duration_seconds_sum",
         /// The number of executions.
-        execution_count,
+        execution_count = "oncekey_execution_duration_seconds_count",
         /// Their total duration.
-        execution_seconds,
+        execution_seconds = "oncekey_execution_duration_seconds_sum",
         /// The number of requests whose overhead was measured.
-        overhead_count,
+        overhead_count = "oncekey_overhead_duration_seconds_count",
         /// The total latency that oncekey added to them.
-        overhead_seconds,
+        overhead_seconds = "oncekey_overhead_duration_seconds_sum",
     }
 }
 
@@ -66,21 +73,21 @@ counters! {
     /// Counts that do not belong to an enforcing route.
     struct NodeCounts {
         /// Keyed writes that matched no route.
-        unmatched,
+        unmatched = "oncekey_unmatched_keys_total",
         /// Keyed requests on routes in shadow mode.
         shadow,
         /// Expired records that this node deleted.
-        records_deleted,
+        records_deleted = "oncekey_records_deleted_total",
         /// Outcomes rejected because the writer no longer held the claim.
-        fenced,
+        fenced = "oncekey_fenced_writes_total",
         /// Store calls that failed or timed out.
-        store_errors,
+        store_errors = "oncekey_store_errors_total",
         /// Success responses on transactional routes without a committed record.
-        integration_errors,
+        integration_errors = "oncekey_integration_errors_total",
         /// Retries on transactional routes that got a 5xx or no response, and no commit.
-        repeated_failures,
+        repeated_failures = "oncekey_repeated_failures_total",
         /// Responses on transactional routes that differed from the committed one.
-        response_differences,
+        response_differences = "oncekey_response_differences_total",
     }
 }
 
@@ -114,53 +121,51 @@ pub(crate) struct NodeGauges {
 
 /// A route's name and whether it is in shadow mode. The two modes are counted separately, so that a
 /// reload never presents observed requests as protected ones.
-pub(super) type RouteKey = (String, bool);
+pub(crate) type RouteKey = (String, bool);
 
 /// Counters since startup and gauges, at one point in time.
 #[derive(Debug, Default)]
-pub(super) struct Reading {
-    /// The value of [`oncekey_store::Clock::elapsed`].
-    pub(super) at: Duration,
+pub(crate) struct Reading {
+    /// The value of [`oncekey_store::Clock::elapsed`], which orders the readings even if the system clock is
+    /// set back.
+    pub(crate) at: Duration,
     /// The sum over all enforcing routes.
-    pub(super) requests: RequestCounts,
-    pub(super) node: NodeCounts,
+    pub(crate) requests: RequestCounts,
+    pub(crate) node: NodeCounts,
+    /// Executions that completed, and those that could not reach the upstream.
+    pub(crate) upstream_responses: f64,
+    pub(crate) upstream_unreachable: f64,
+    /// Whether the last heartbeat succeeded. `None` before the first one.
+    pub(crate) is_store_up: Option<bool>,
     /// For each bucket, the number of waits that did not exceed its bound.
     wait_buckets: [f64; WAIT_BUCKETS.len()],
     /// Only the routes that have had traffic, in sorted order.
-    pub(super) routes: Box<[(RouteKey, RequestCounts)]>,
+    pub(crate) routes: Box<[(RouteKey, RequestCounts)]>,
     /// `None` while the store is unavailable, because its gauges then keep outdated values.
-    pub(super) store: Option<StoreGauges>,
-    pub(super) gauges: NodeGauges,
+    pub(crate) store: Option<StoreGauges>,
+    pub(crate) gauges: NodeGauges,
 }
 
 impl Reading {
     /// Returns the reading of a node that has just started.
-    pub(super) fn initial(at: Duration) -> Self {
+    pub(crate) fn initial(at: Duration) -> Self {
         Self { at, ..Self::default() }
     }
 
-    pub(super) fn parse(at: Duration, text: &str) -> Self {
+    pub(crate) fn parse(at: Duration, text: &str) -> Self {
         let mut reading = Self::initial(at);
         let mut routes = BTreeMap::new();
         let mut store = StoreGauges::default();
-        let mut is_store_up = true;
         for series in exposition::parse(text) {
             let Series { name, value, .. } = series;
             match name {
-                "oncekey_store_up" => is_store_up = value > 0.0,
+                "oncekey_store_up" => reading.is_store_up = Some(value > 0.0),
                 "oncekey_config_last_reload_successful" => reading.gauges.reload_failed = value < 1.0,
                 // Most series are zero, and skipping them keeps idle routes out of the history.
                 _ if value <= 0.0 => {}
                 "oncekey_store_clock_ahead" => reading.gauges.store_clock_ahead = true,
                 "oncekey_executions_in_flight" => reading.gauges.executions_in_flight = value,
                 "oncekey_waiters" => reading.gauges.waiters = value,
-                "oncekey_unmatched_keys_total" => reading.node.unmatched = value,
-                "oncekey_records_deleted_total" => reading.node.records_deleted = value,
-                "oncekey_fenced_writes_total" => reading.node.fenced = value,
-                "oncekey_store_errors_total" => reading.node.store_errors = value,
-                "oncekey_integration_errors_total" => reading.node.integration_errors = value,
-                "oncekey_repeated_failures_total" => reading.node.repeated_failures = value,
-                "oncekey_response_differences_total" => reading.node.response_differences = value,
                 "oncekey_store_size_bytes" => store.bytes = value,
                 "oncekey_sweep_lag_seconds" => store.sweep_lag_seconds = value,
                 "oncekey_queue_length" => store.queue_length = value,
@@ -172,10 +177,11 @@ impl Reading {
                 }
                 "oncekey_wait_duration_seconds_bucket" => reading.add_wait_bucket(&series),
                 _ if name.ends_with("_bucket") => {}
-                _ => reading.add_route_series(&series, &mut routes),
+                _ => reading.add_series(&series, &mut routes),
             }
         }
-        Self { routes: routes.into_iter().collect(), store: is_store_up.then_some(store), ..reading }
+        let store = reading.is_store_up.unwrap_or(true).then_some(store);
+        Self { routes: routes.into_iter().collect(), store, ..reading }
     }
 
     fn add_wait_bucket(&mut self, series: &Series<'_>) {
@@ -185,7 +191,8 @@ impl Reading {
         }
     }
 
-    fn add_route_series(&mut self, series: &Series<'_>, routes: &mut BTreeMap<RouteKey, RequestCounts>) {
+    fn add_series(&mut self, series: &Series<'_>, routes: &mut BTreeMap<RouteKey, RequestCounts>) {
+        self.node.add_named(series);
         // `-` stands for requests that match no route.
         let Some(route) = series.label("route").filter(|route| route != "-") else { return };
         let outcome = series.label("outcome").unwrap_or_default();
@@ -193,6 +200,11 @@ impl Reading {
             self.node.shadow += series.value;
             routes.entry((route, true)).or_default().add(series, outcome);
             return;
+        }
+        if outcome == "executed" {
+            self.upstream_responses += series.value;
+        } else if series.label("code").as_deref() == Some("upstream-unreachable") {
+            self.upstream_unreachable += series.value;
         }
         // Both modes report requests without a key under the same outcome.
         if outcome == "no_key" {
@@ -202,14 +214,14 @@ impl Reading {
         self.requests.add(series, &outcome);
     }
 
-    pub(super) fn route(&self, key: &RouteKey) -> RequestCounts {
+    pub(crate) fn route(&self, key: &RouteKey) -> RequestCounts {
         let index = self.routes.binary_search_by(|(candidate, _)| candidate.cmp(key));
         index.map(|index| self.routes[index].1).unwrap_or_default()
     }
 
     /// Estimates the 95th percentile of the waits since `earlier` in seconds, as Prometheus's
     /// `histogram_quantile` does. Returns `None` if no duplicate waited.
-    pub(super) fn wait_p95_since(&self, earlier: &Self) -> Option<f64> {
+    pub(crate) fn wait_p95_since(&self, earlier: &Self) -> Option<f64> {
         let rank = 0.95 * (self.requests.wait_count - earlier.requests.wait_count);
         if rank <= 0.0 {
             return None;
@@ -234,13 +246,7 @@ impl RequestCounts {
             "oncekey_problems_total" if series.label("code").as_deref() == Some("in-progress") => {
                 self.in_progress += value;
             }
-            "oncekey_wait_duration_seconds_count" => self.wait_count += value,
-            "oncekey_wait_duration_seconds_sum" => self.wait_seconds += value,
-            "oncekey_execution_duration_seconds_count" => self.execution_count += value,
-            "oncekey_execution_duration_seconds_sum" => self.execution_seconds += value,
-            "oncekey_overhead_duration_seconds_count" => self.overhead_count += value,
-            "oncekey_overhead_duration_seconds_sum" => self.overhead_seconds += value,
-            _ => {}
+            _ => self.add_named(series),
         }
     }
 

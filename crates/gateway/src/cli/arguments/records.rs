@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use oncekey_core::{RecordId, State};
+use oncekey_store::Filter;
 
 use super::StoreArguments;
 use crate::config::{Environment, Sources};
@@ -98,6 +99,12 @@ pub(crate) struct RecordFilter {
     /// Only records claimed at least this long ago, such as 90s or 48h
     #[arg(long, value_name = "DURATION", value_parser = crate::config::parse_duration)]
     pub(crate) older_than: Option<Duration>,
+}
+
+impl From<RecordFilter> for Filter {
+    fn from(RecordFilter { scope, key, state, route, older_than }: RecordFilter) -> Self {
+        Self { scope, key, state, route, older_than }
+    }
 }
 
 fn state_parser() -> impl clap::builder::TypedValueParser<Value = State> {

@@ -3,10 +3,9 @@
 use oncekey_store::{AuditFilter, StoreAdmin};
 
 use crate::admin::audit::{AuditListView, AuditView};
-use crate::cli::console::{Console, escape, table};
+use crate::admin::session::PAGE_SIZE;
+use crate::cli::console::{Console, escape, or_dash, table};
 use crate::error::Error;
-
-const PAGE_SIZE: u32 = 1000;
 
 /// Prints up to `limit` matching audit entries, newest first.
 pub(crate) async fn audit(
@@ -37,11 +36,10 @@ pub(crate) async fn audit(
 
 /// Formats entries as a table. Free-text columns come last so that they cannot misalign the others.
 /// `BEFORE` and `AFTER` are record states. `CALL` is an ID shared by all entries of one command or API
-/// call, `VIA` is `cli` or `api`, and `FROM` is the caller's address.
+/// call, `VIA` is `cli` or `api`, and `ADDRESS` is the caller's address.
 fn render_table(entries: &[AuditView]) -> String {
     let header =
         ["AT", "ACTION", "ID", "BEFORE", "AFTER", "CALL", "VIA", "OPERATOR", "ADDRESS", "REASON"].map(str::to_owned);
-    let or_dash = |text: Option<&str>| text.map_or_else(|| "-".to_owned(), escape);
     let rows = entries.iter().map(|entry| {
         let swept = entry.deleted.zip(entry.marked_unknown);
         [

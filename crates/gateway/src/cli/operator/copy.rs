@@ -13,11 +13,11 @@ use std::time::Duration;
 
 use oncekey_core::{Record, State, Timestamp};
 use oncekey_store::transfer::{CopyMarker, CopyStage, ExportPage, ExportedRecord, StoreTransfer};
-use oncekey_store::{AuditFilter, StoreError, change};
+use oncekey_store::{AuditFilter, StoreError, SweepStats, change};
 use serde::Serialize;
 use tokio::time::Instant;
 
-use crate::admin::{SweepView, store_now};
+use crate::admin::session::Session;
 use crate::cli::console::{Console, table};
 use crate::config::{StoreConfig, StoreUrl};
 use crate::error::Error;
@@ -204,13 +204,14 @@ impl Stores<'_> {
 
     /// Copies one namespace's records, holding at most two pages in memory.
     async fn copy_records(&self, totals: &mut CopyView, console: &mut Console<'_>) -> Result<(), StoreError> {
-        let Some(now) = store_now(self.source).await? else { return Ok(()) };
+        let (source, destination) = (Session::for_command(self.source), Session::for_command(self.destination));
+        let Some(now) = source.store_now().await? else { return Ok(()) };
         // Sweep both stores first, which marks the claims of stopped gateways unknown and deletes
         // expired records. Otherwise an expired record in one store would conflict with a newer record
         // for the same key in the other.
-        while SweepView::default().step(self.source, now).await? {}
-        if let Some(now) = store_now(self.destination).await? {
-            while SweepView::default().step(self.destination, now).await? {}
+        source.sweep_at(now, &mut SweepStats::default()).await?;
+        if let Some(now) = destination.store_now().await? {
+            destination.sweep_at(now, &mut SweepStats::default()).await?;
         }
 
         let namespace = self.source.namespace().as_str();

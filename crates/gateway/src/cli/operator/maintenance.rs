@@ -1,10 +1,10 @@
 //! Store maintenance commands: `oncekey sweep` and `oncekey stats`.
 
 use oncekey_core::GuaranteeLevel;
-use oncekey_store::{Operator, StoreAdmin, StoreError};
+use oncekey_store::{Operator, StoreAdmin};
 
+use crate::admin::session::Session;
 use crate::admin::view::StatsView;
-use crate::admin::{SweepView, store_now};
 use crate::cli::console::{Console, escape, table};
 use crate::config::RouteConfig;
 use crate::error::Error;
@@ -15,22 +15,12 @@ use crate::guarantee_levels;
 /// Unlike a running gateway, this command cannot detect clock jumps and always trusts the store's
 /// clock. The sweep is added to the audit log even if it fails partway.
 pub(crate) async fn sweep(store: &dyn StoreAdmin, operator: &Operator, console: &mut Console<'_>) -> Result<(), Error> {
-    let mut totals = SweepView::default();
-    let swept = sweep_all(store, &mut totals).await;
-    let logged = store.log_sweep(totals.stats(), operator).await;
-    swept.and(logged)?;
+    let totals = Session::for_command(store).sweep(operator).await?.expect("a command trusts the clock");
     if console.json {
         console.print_json(&totals)?;
     } else {
         let rows = [("deleted", totals.deleted), ("marked unknown", totals.marked_unknown)];
         console.print(&table(&rows.map(|(name, number)| [name.to_owned(), number.to_string()])))?;
-    }
-    Ok(())
-}
-
-async fn sweep_all(store: &dyn StoreAdmin, totals: &mut SweepView) -> Result<(), StoreError> {
-    if let Some(now) = store_now(store).await? {
-        while totals.step(store, now).await? {}
     }
     Ok(())
 }
@@ -45,7 +35,7 @@ pub(crate) async fn stats(
     let stats = store.stats().await?;
     let guarantee = store.guarantee().await?.assume(assumed);
     let levels = guarantee_levels(routes, &guarantee);
-    let view = StatsView::new(stats, &levels, store.describe(), env!("CARGO_PKG_VERSION"));
+    let view = StatsView::new(stats, &levels, store.describe());
     if console.json {
         console.print_json(&view)?;
     } else {
@@ -63,7 +53,7 @@ fn render_table(view: &StatsView) -> String {
     add_row("bytes", &view.bytes.to_string());
     add_row("guarantee", view.guarantee);
     add_row("store", &escape(&view.store));
-    add_row("version", &view.version);
+    add_row("version", view.version);
     for (route, level) in &view.route_guarantees {
         add_row(&format!("guarantee for {}", escape(route)), level);
     }

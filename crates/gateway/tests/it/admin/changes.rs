@@ -178,7 +178,7 @@ async fn invalid_resolution_changes_nothing() {
         (r#"{"as":"completed","response":{"status":204,"body":"a"}}"#, "no body"),
         (r#"{"as":"completed","response":{"status":200,"headers":{"a b":"c"}}}"#, "a b"),
         (r#"{"as":"completed","response":{"status":200,"headers":{"a":"b\r\nc: d"}}}"#, "header"),
-        (r#"{"as":"completed","response":{"status":200,"headers":[["a"]]}}"#, "invalid length"),
+        (r#"{"as":"completed","response":{"status":200,"headers":[["a"]]}}"#, "[[\"name\",\"value\"]]"),
         (r#"{"as":"completed","response":{"status":200,"headers":"a: b"}}"#, "[[\"name\",\"value\"]]"),
         (r#"{"as":"completed","response":{"status":200,"body_stored":false}}"#, "`body_base64`"),
         (long.as_str(), "1000"),

@@ -17,7 +17,7 @@ use oncekey_core::{
     Cause, Event, Fingerprint, GuaranteeLevel, OwnerId, Recipe, RecordId, RecordedResponse, State, Timestamp, Token,
 };
 use oncekey_gateway::admin::view::{Guarantees, ScopeKeyReuse, UnmatchedPath};
-use oncekey_gateway::admin::{Access, AdminOptions, NodeHooks, Readiness, RecentMetrics, router};
+use oncekey_gateway::admin::{Access, AdminOptions, Monitor, Node, Readiness, router};
 use oncekey_store::{Claim, ClaimResult, ManualClock, MemoryStore, Outcome, Store, SystemClock};
 use oncekey_testkit::store::FaultyStore;
 use oncekey_testkit::store::samples::identity;
@@ -65,29 +65,37 @@ pub(crate) async fn fixture_with(access: Access) -> Fixture {
         readiness: ready,
         guarantees,
         access: watch::channel(access).1,
-        recent: RecentMetrics::new(Arc::new(SystemClock)),
-        node: node_hooks(Arc::clone(&invalidated), Arc::clone(&trusts_clock)),
-        version: "1.2.3".to_owned(),
+        monitor: Monitor::new(Arc::new(SystemClock)),
+        node: Arc::new(TestNode { invalidated: Arc::clone(&invalidated), trusts_clock: Arc::clone(&trusts_clock) }),
         has_proxy: true,
     };
     Fixture { clock, store, invalidated, readiness, trusts_clock, router: router(options) }
 }
 
-fn node_hooks(invalidated: Arc<Mutex<Vec<RecordId>>>, trusts_clock: Arc<AtomicBool>) -> NodeHooks {
-    NodeHooks {
-        invalidate: Box::new(move |id| invalidated.lock().push(id)),
-        is_store_time_trusted: {
-            let trusts_clock = Arc::clone(&trusts_clock);
-            Box::new(move |_| trusts_clock.load(Ordering::Relaxed))
-        },
-        trusts_clock: Box::new(move || trusts_clock.load(Ordering::Relaxed)),
-        key_reuse: Box::new(|limit| {
-            let entry = ScopeKeyReuse { scope: "acc-1".to_owned(), count: 3, max_overcount: 1 };
-            std::iter::repeat_n(entry, limit.min(1)).collect()
-        }),
-        unmatched: Box::new(|| {
-            vec![UnmatchedPath { method: "POST".to_owned(), path: "/coupons".to_owned(), count: 2, idle_seconds: 7 }]
-        }),
+struct TestNode {
+    invalidated: Arc<Mutex<Vec<RecordId>>>,
+    trusts_clock: Arc<AtomicBool>,
+}
+
+impl Node for TestNode {
+    fn invalidate(&self, id: RecordId) {
+        self.invalidated.lock().push(id);
+    }
+
+    fn trusts_clock(&self) -> bool {
+        self.trusts_clock.load(Ordering::Relaxed)
+    }
+
+    fn is_store_time_trusted(&self, _: Timestamp) -> bool {
+        self.trusts_clock()
+    }
+
+    fn key_reuse(&self, _: usize) -> Vec<ScopeKeyReuse> {
+        vec![ScopeKeyReuse { scope: "acc-1".to_owned(), count: 3, max_overcount: 1 }]
+    }
+
+    fn unmatched(&self) -> Vec<UnmatchedPath> {
+        vec![UnmatchedPath { method: "POST".to_owned(), path: "/coupons".to_owned(), count: 2, idle_seconds: 7 }]
     }
 }
 

@@ -128,7 +128,6 @@ async fn invalid_metrics_parameters_name_the_allowed_values() {
         ("/api/v1/metrics?range=59s", "from 1m to 24h"),
         ("/api/v1/metrics?range=soon", "from 1m to 24h"),
         ("/api/v1/metrics?rnage=5m", "allowed: range"),
-        ("/api/v1/status?samples=no", "true, false"),
     ] {
         let response = fixture.get(path).await;
         assert_eq!(response.status, 400, "{path}");

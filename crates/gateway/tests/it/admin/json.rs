@@ -192,7 +192,7 @@ async fn stats_report_counts_and_guarantees() {
             "guarantee": "best_effort",
             "route_guarantees": {"/orders": "at_most_once", "/refunds": "best_effort"},
             "store": "memory",
-            "version": "1.2.3",
+            "version": env!("CARGO_PKG_VERSION"),
         })
     );
 }

@@ -1,0 +1,135 @@
+//! Reads and maintenance on behalf of an operator. The API and the CLI share them, so that they behave
+//! the same.
+
+use std::time::Duration;
+
+use oncekey_core::{RecordId, Timestamp};
+use oncekey_store::{AuditFilter, Cursor, Filter, Operator, StoreAdmin, StoreError, SweepStats};
+use tokio::time::timeout;
+
+use crate::admin::history;
+use crate::admin::view::{RecordDetail, RecordView, ResponseView, ScopeKeyReuse, SweepView, UnmatchedPath};
+
+/// The number of records or audit entries per store call. Small enough not to delay claims.
+pub(crate) const PAGE_SIZE: u32 = 1000;
+
+/// What the admin API needs from its running node.
+pub trait Node: Send + Sync {
+    /// Evicts a record from the replay cache.
+    fn invalidate(&self, id: RecordId);
+    /// Whether the node trusts the store's clock. It stops doing so when that clock jumps ahead, and no
+    /// records expire until it is trusted again.
+    fn trusts_clock(&self) -> bool;
+    /// Checks a fresh reading of the store's clock, to detect a jump that the node has not seen yet.
+    fn is_store_time_trusted(&self, now: Timestamp) -> bool;
+    /// Returns up to `limit` scopes that reused a key for a different request, highest count first.
+    fn key_reuse(&self, limit: usize) -> Vec<ScopeKeyReuse>;
+    /// Returns the paths of keyed writes that matched no route, highest count first.
+    fn unmatched(&self) -> Vec<UnmatchedPath>;
+}
+
+/// An operator's access to a store.
+#[derive(Clone, Copy)]
+pub(crate) struct Session<'a> {
+    pub(crate) store: &'a dyn StoreAdmin,
+    /// The time limit for each store call.
+    pub(crate) timeout: Duration,
+    /// `None` in a command. It does not run long enough to notice a jump of the store's clock, so it always
+    /// trusts that clock.
+    pub(crate) node: Option<&'a dyn Node>,
+}
+
+impl<'a> Session<'a> {
+    /// Creates the session of a command, which waits as long as the store takes.
+    pub(crate) const fn for_command(store: &'a dyn StoreAdmin) -> Self {
+        Self { store, timeout: Duration::MAX, node: None }
+    }
+
+    /// Awaits a store call. The store may still apply one that has timed out.
+    pub(crate) async fn call<T>(self, call: impl Future<Output = Result<T, StoreError>>) -> Result<T, StoreError> {
+        timeout(self.timeout, call).await.map_err(|elapsed| StoreError::MayHaveBeenApplied(elapsed.into()))?
+    }
+
+    fn trusts_clock(self) -> bool {
+        self.node.is_none_or(Node::trusts_clock)
+    }
+
+    /// Returns up to `limit` unexpired records and the cursor of the next page.
+    pub(crate) async fn list(
+        self,
+        filter: &Filter,
+        mut cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<(Vec<RecordView>, Option<Cursor>), StoreError> {
+        let mut records = Vec::new();
+        let mut missing = limit;
+        // The store also lists expired records. One read could therefore give a short or empty page, so
+        // keep reading until the page is full.
+        loop {
+            let page = self.call(self.store.list(filter, cursor, missing)).await?;
+            for listed in page.records {
+                if let Some(view) = RecordView::new(&listed.record, listed.now, listed.owner_alive, self.trusts_clock())
+                {
+                    records.push(view);
+                    missing = missing.saturating_sub(1);
+                }
+            }
+            cursor = page.next;
+            if missing == 0 || cursor.is_none() {
+                return Ok((records, cursor));
+            }
+        }
+    }
+
+    /// Returns a record with its history, or `None` if it does not exist or has expired.
+    pub(crate) async fn show(self, id: RecordId, with_response: bool) -> Result<Option<RecordDetail>, StoreError> {
+        let Some(found) = self.call(self.store.get(id)).await? else { return Ok(None) };
+        let Some(record) = RecordView::new(&found.record, found.now, found.owner_alive, self.trusts_clock()) else {
+            return Ok(None);
+        };
+        let filter = AuditFilter { id: Some(id), ..AuditFilter::default() };
+        let audit_log = self.call(self.store.audit_log(&filter, None, history::MAX_AUDIT_ENTRIES)).await?;
+        let history = history::history(&found.record, record.state, &audit_log.entries);
+        let response = with_response.then(|| found.response.as_deref().map(ResponseView::new));
+        Ok(Some(RecordDetail { record, history, response }))
+    }
+
+    /// Deletes all expired records and marks expired claims `unknown`. The sweep is added to the audit log
+    /// even if it fails partway.
+    ///
+    /// Returns `None` if the store's clock has jumped ahead, because records would be deleted too early.
+    pub(crate) async fn sweep(self, operator: &Operator) -> Result<Option<SweepView>, StoreError> {
+        let mut totals = SweepStats::default();
+        let sweep = async {
+            let Some(now) = self.store_now().await? else { return Ok(true) };
+            let is_trusted = self.node.is_none_or(|node| node.is_store_time_trusted(now));
+            if is_trusted {
+                self.sweep_at(now, &mut totals).await?;
+            }
+            Ok::<_, StoreError>(is_trusted)
+        };
+        let result = sweep.await;
+        let view = SweepView { deleted: totals.deleted, marked_unknown: totals.marked_unknown };
+        let logged = self.call(self.store.log_sweep(totals, operator)).await;
+        let is_trusted = result?;
+        logged.map(|()| is_trusted.then_some(view))
+    }
+
+    /// Reads the store's clock by listing one record. Returns `None` if the store is empty.
+    pub(crate) async fn store_now(self) -> Result<Option<Timestamp>, StoreError> {
+        let page = self.call(self.store.list(&Filter::default(), None, 1)).await?;
+        Ok(page.records.first().map(|listed| listed.now))
+    }
+
+    /// Sweeps in batches at the store's time `now`, and adds each batch to `totals`. Writes no audit entry.
+    pub(crate) async fn sweep_at(self, now: Timestamp, totals: &mut SweepStats) -> Result<(), StoreError> {
+        loop {
+            let batch = self.call(self.store.sweep(now, PAGE_SIZE)).await?;
+            totals.deleted += batch.deleted;
+            totals.marked_unknown += batch.marked_unknown;
+            if !batch.has_more {
+                return Ok(());
+            }
+        }
+    }
+}
