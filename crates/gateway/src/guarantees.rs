@@ -82,8 +82,8 @@ impl GuaranteeMonitor {
             guarantee.level = transactional_level(guarantee.level);
         }
         let levels = guarantee_levels(&inputs.routes, &guarantee);
-        publish_guarantee(levels.lowest());
-        publish_assumed(levels.is_assumed());
+        publish_guarantee(levels.lowest);
+        publish_assumed(levels.is_assumed);
         self.current.send_replace(levels);
     }
 
@@ -150,7 +150,7 @@ pub(crate) fn guarantee_levels(routes: &[RouteConfig], store: &Guarantee) -> Gua
             *lowest = level.min(*lowest);
         }
     }
-    Guarantees::new(store.level, levels).with_assumed(store.is_assumed).with_shadow_routes(shadow)
+    Guarantees { is_assumed: store.is_assumed, shadow, ..Guarantees::new(store.level, levels) }
 }
 
 /// Fails on the first route whose `min_guarantee` the store does not meet. Validation has already

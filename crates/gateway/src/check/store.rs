@@ -264,7 +264,7 @@ fn check_guarantee(result: Result<Guarantee, StoreError>, config: &Config, repor
         Ok(guarantee) => guarantee.assume(config.settings.assume_guarantee.map(|level| level.value)),
         Err(error) => return report.fail(GUARANTEE_CHECK, error, "check the store"),
     };
-    let level = guarantee_levels(&config.routes, &guarantee).lowest();
+    let level = guarantee_levels(&config.routes, &guarantee).lowest;
     report.ok(GUARANTEE_CHECK, format_args!("store: {}, weakest route: {level}", guarantee.level));
     for limit in &guarantee.limits {
         report.warn(GUARANTEE_CHECK, limit, None);

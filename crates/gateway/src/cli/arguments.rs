@@ -14,9 +14,7 @@ use tracing::level_filters::LevelFilter;
 
 use crate::config::{Flag, Purpose, Sources};
 
-pub(crate) use records::{
-    AuditArguments, ChangeArguments, RecordFilter, RecordSelector, RecordsCommand, ResolveAs, Selection,
-};
+pub(crate) use records::{AuditArguments, ChangeArguments, RecordSelector, RecordsCommand, ResolveAs, Selection};
 
 const EXAMPLES: &str = "\
 Examples:
