@@ -6,9 +6,7 @@ use std::time::Duration;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 use oncekey_core::{RecordId, State};
-
-use super::StoreArguments;
-use crate::config::{Environment, Sources};
+use oncekey_store::Filter;
 
 /// Subcommands of `records`.
 #[derive(Debug, Subcommand)]
@@ -17,8 +15,6 @@ pub(crate) enum RecordsCommand {
     List {
         #[command(flatten)]
         filter: RecordFilter,
-        #[command(flatten)]
-        output: RecordsOutput,
     },
     /// Show one record
     Show {
@@ -27,8 +23,6 @@ pub(crate) enum RecordsCommand {
         /// Show the recorded response too
         #[arg(long)]
         body: bool,
-        #[command(flatten)]
-        output: RecordsOutput,
     },
     /// Resolve records whose outcome is unknown
     ///
@@ -46,8 +40,6 @@ pub(crate) enum RecordsCommand {
         response: Option<PathBuf>,
         #[command(flatten)]
         change: ChangeArguments,
-        #[command(flatten)]
-        output: RecordsOutput,
     },
     /// Delete records
     ///
@@ -58,26 +50,12 @@ pub(crate) enum RecordsCommand {
         selection: Selection,
         #[command(flatten)]
         change: ChangeArguments,
-        #[command(flatten)]
-        output: RecordsOutput,
     },
     /// Show the audit log, newest first
     Audit {
         #[command(flatten)]
         query: AuditArguments,
-        #[command(flatten)]
-        output: RecordsOutput,
     },
-}
-
-/// Store selection and output format.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct RecordsOutput {
-    #[command(flatten)]
-    store: StoreArguments,
-    /// Print JSON
-    #[arg(long)]
-    pub(crate) json: bool,
 }
 
 /// Record filter. An empty filter matches all records.
@@ -98,6 +76,12 @@ pub(crate) struct RecordFilter {
     /// Only records claimed at least this long ago, such as 90s or 48h
     #[arg(long, value_name = "DURATION", value_parser = crate::config::parse_duration)]
     pub(crate) older_than: Option<Duration>,
+}
+
+impl From<RecordFilter> for Filter {
+    fn from(RecordFilter { scope, key, state, route, older_than }: RecordFilter) -> Self {
+        Self { scope, key, state, route, older_than }
+    }
 }
 
 fn state_parser() -> impl clap::builder::TypedValueParser<Value = State> {
@@ -182,20 +166,6 @@ impl RecordsCommand {
             }
             _ => Ok(()),
         }
-    }
-
-    pub(super) const fn output(&self) -> &RecordsOutput {
-        let (Self::List { output, .. }
-        | Self::Show { output, .. }
-        | Self::Resolve { output, .. }
-        | Self::Purge { output, .. }
-        | Self::Audit { output, .. }) = self;
-        output
-    }
-
-    /// Returns the configuration sources.
-    pub(crate) fn sources(&self, environment: Environment) -> Sources {
-        self.output().store.clone().sources(environment)
     }
 }
 
