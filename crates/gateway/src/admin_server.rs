@@ -3,10 +3,9 @@
 use std::sync::Arc;
 
 use axum::Router;
-use http::Response;
 use metrics_exporter_prometheus::PrometheusHandle;
 use oncekey::engine::Engine;
-use oncekey::{Observers, ResponseBody};
+use oncekey::{Observers};
 use oncekey_core::{RecordId, Timestamp};
 use oncekey_store::Clock;
 use tokio::net::TcpListener;
@@ -104,19 +103,15 @@ impl Node for RunningNode {
     }
 
     fn key_reuse(&self, limit: usize) -> Vec<ScopeKeyReuse> {
-        let scopes = self.observers.top_key_reuse(limit).into_iter().map(|entry| ScopeKeyReuse {
-            scope: entry.scope.value().to_owned(),
-            count: entry.count,
-            max_overcount: entry.max_overcount,
-        });
-        scopes.collect()
+        let scopes = self.observers.key_reuse().into_iter().take(limit);
+        scopes.map(|entry| ScopeKeyReuse { scope: entry.subject, count: entry.count }).collect()
     }
 
     fn unmatched(&self) -> Vec<UnmatchedPath> {
-        let paths = self.observers.unmatched_paths().into_iter().map(|entry| UnmatchedPath {
-            method: entry.method,
-            path: entry.path,
-            count: entry.requests,
+        let paths = self.observers.unmatched().into_iter().map(|entry| UnmatchedPath {
+            method: entry.subject.0,
+            path: entry.subject.1,
+            count: entry.count,
             idle_seconds: entry.idle.as_secs(),
         });
         paths.collect()

@@ -4,9 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::Response;
 use oncekey::engine::{self, Engine};
-use oncekey::{Observers, ResponseBody};
+use oncekey::{Observers};
 use oncekey_proxy::server::SharedHandler;
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::{server, tls};

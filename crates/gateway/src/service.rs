@@ -3,10 +3,9 @@
 
 use std::sync::{Arc, Once};
 
-use http::Response;
 use http::header::COOKIE;
 use oncekey::engine::{Engine, NotExecuted};
-use oncekey::{Cors, Idempotency, IdempotencyLayer, Observers, ResponseBody};
+use oncekey::{Cors, Idempotency, IdempotencyLayer, Observers};
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{Endpoint, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};

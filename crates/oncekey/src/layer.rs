@@ -25,7 +25,7 @@ use crate::service::keyed::{KeyedExchange, resume};
 use crate::service::operations::{self, OperationQuery};
 use crate::service::shadow;
 use crate::service::{InnerService, LayerState, MatchedRoute, pass_through};
-use crate::telemetry::Observers;
+use crate::telemetry::observers::Observers;
 use crate::telemetry::access_log::AccessLogEntry;
 use crate::telemetry::metrics::{OutcomeLabel, RouteMetrics, UnmatchedKeys};
 use crate::telemetry::spans::RequestSpan;
@@ -223,7 +223,7 @@ impl<S> Idempotency<S> {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unmatched, &span);
             if is_keyed_write(&head, &shared.routes) {
                 shared.unmatched_keys.record(&head.method, path);
-                shared.observers.unmatched.record(&head.method, path);
+                shared.observers.record_unmatched(&head.method, path);
             }
             return pass_through(inner, Request::from_parts(head, body));
         };

@@ -123,10 +123,8 @@ pub use response::problem_response;
 pub use route::scope::{InvalidScope, ScopeExtractor};
 pub use route::table::{RouteError, Routes};
 pub use route::{AsyncMode, ResponseOptions, Route};
-pub use telemetry::Observers;
-pub use telemetry::mismatches::ScopeKeyReuse;
+pub use telemetry::observers::{Observed, Observers};
 pub use telemetry::spans::ReplaySpan;
-pub use telemetry::unmatched::UnmatchedPath;
 
 /// Types for the less common options of routes.
 pub mod policy {

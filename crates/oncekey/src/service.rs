@@ -25,7 +25,7 @@ use crate::response::redirects::RecentRedirects;
 use crate::response::remove_own_headers;
 use crate::route::Route;
 use crate::route::table::Routes;
-use crate::telemetry::Observers;
+use crate::telemetry::observers::Observers;
 use crate::telemetry::metrics::{RouteMetrics, UnmatchedKeys};
 
 /// Shorthand for the bounds on a service that executes keyed requests.

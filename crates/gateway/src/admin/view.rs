@@ -253,10 +253,8 @@ pub(crate) struct ListView {
 pub struct ScopeKeyReuse {
     /// The scope's value.
     pub scope: String,
-    /// The estimated number of `key-reused` responses since the node started.
+    /// The number of `key-reused` responses. It restarts after 100 other scopes have had one.
     pub count: u64,
-    /// The maximum amount by which `count` is overestimated.
-    pub max_overcount: u64,
 }
 
 /// Writes to one path that carried a key but matched no route, and were therefore not protected.

@@ -178,7 +178,7 @@ impl KeyedExchange {
             }
             CallResult::Reply(Reply::KeyReused) => match layer.redirects.get(request_id) {
                 Some(response) => result = Reply::Replayed { response, waited: false, retryable: false }.into(),
-                None => layer.observers.mismatches.record(identity.scope()),
+                None => layer.observers.record_key_reuse(identity.scope()),
             },
             _ => {}
         }

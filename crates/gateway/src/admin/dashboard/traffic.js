@@ -128,8 +128,8 @@ export function renderUnmatched({ paths }, seconds) {
 
 /** Renders a response of `/api/v1/key-reuse`. */
 export function renderKeyReuse({ scopes }) {
-  updateTable("scopes", scopes.slice(0, MAX_SCOPES).map(({ scope, count, max_overcount: maxOvercount }) => element("tr", [
+  updateTable("scopes", scopes.slice(0, MAX_SCOPES).map(({ scope, count }) => element("tr", [
     element("td", button(clipped(scope), () => showRecords({ scope }), { class: "link" })),
-    numberCell(maxOvercount ? `${formatNumber(count - maxOvercount)} to ${formatNumber(count)}` : formatNumber(count)),
+    numberCell(formatNumber(count)),
   ])));
 }

@@ -91,7 +91,7 @@ impl Node for TestNode {
     }
 
     fn key_reuse(&self, _: usize) -> Vec<ScopeKeyReuse> {
-        vec![ScopeKeyReuse { scope: "acc-1".to_owned(), count: 3, max_overcount: 1 }]
+        vec![ScopeKeyReuse { scope: "acc-1".to_owned(), count: 3 }]
     }
 
     fn unmatched(&self) -> Vec<UnmatchedPath> {

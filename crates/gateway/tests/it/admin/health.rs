@@ -140,5 +140,5 @@ async fn key_reuse_lists_scopes_that_reused_keys() {
     let fixture = fixture().await;
     // The fixture reports one scope that reused a key.
     let scopes = fixture.get("/api/v1/key-reuse").await.json();
-    assert_eq!(scopes, serde_json::json!({"scopes":[{"scope":"acc-1","count":3,"max_overcount":1}]}));
+    assert_eq!(scopes, serde_json::json!({"scopes":[{"scope":"acc-1","count":3}]}));
 }
