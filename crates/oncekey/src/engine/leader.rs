@@ -25,6 +25,7 @@ use super::call::{Call, CallResult, Execution, ExecutionMode, Failure, Replies, 
 use super::decide::{Decision, DecisionContext, Reclaim, decide, is_running};
 use super::flight::{LeaderGuard, Phase};
 use super::late_claims::Cleanup;
+use super::lock::LockWait;
 use super::node::Node;
 use super::poller::PollResult;
 use super::settle::{Granted, Settlement, committed_response, settle, settle_fenced};
@@ -317,7 +318,7 @@ impl<'a> Leader<'a> {
         });
         match decision {
             Decision::WaitForOwner => {
-                self.may_have_run = true;
+                (self.caller.has_waited, self.may_have_run) = (true, true);
                 Ok(None)
             }
             Decision::Reclaim(reclaim) => {
@@ -342,7 +343,7 @@ impl<'a> Leader<'a> {
 
     /// Waits for another node's execution (protocol rule W1), until the record can be claimed again.
     async fn wait_for_owner(&mut self, call: &Call) -> Result<(), Replies> {
-        (self.caller.has_waited, self.may_have_run) = (true, true);
+        self.may_have_run = true;
         let _timer = call.timers.start_wait();
         let span = spans::wait(&self.caller.span, self.id);
         let result = self.poll_until_finished(call).instrument(span.clone()).await;
@@ -356,10 +357,12 @@ impl<'a> Leader<'a> {
         let mut next_read = Instant::now() + lock::READ_INTERVAL;
         loop {
             let read_at = next_read.min(self.wait_deadline());
-            let is_locked = lock::wait_for_unlock(&self.node.store, self.id, read_at).await;
+            let lock = lock::wait_for_unlock(&self.node.store, self.id, read_at).await;
+            // A lock that is merely held may be stale. The call is then a retry, not a duplicate.
+            self.caller.has_waited |= lock == LockWait::Freed;
             // The lock may be stale, so the record is also read at intervals and when the wait ends. An
             // application can commit its response long before its attempt ends and frees the lock.
-            if is_locked && Instant::now() < read_at && !self.policy.transactional && self.caller.is_listening() {
+            if lock == LockWait::Held && Instant::now() < read_at && !self.policy.transactional && self.caller.is_listening() {
                 continue;
             }
             next_read = Instant::now() + lock::READ_INTERVAL;

@@ -75,13 +75,24 @@ pub(super) async fn is_held_for(store: &StoreHandle, id: RecordId, fingerprint: 
     locks.get(id).await.is_some_and(|value| value.get(HOLDER_LEN..) == Some(&encode(fingerprint)))
 }
 
-/// Waits briefly for the lock to be freed, until `deadline` at the latest. Returns whether it is still held.
-pub(super) async fn wait_for_unlock(store: &StoreHandle, id: RecordId, deadline: Instant) -> bool {
-    let Some(locks) = store.locks() else { return false };
+/// How a wait for a lock ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LockWait {
+    /// Its holder freed it, so the holder was alive.
+    Freed,
+    Held,
+    /// There is no lock, or it has expired.
+    Absent,
+}
+
+/// Waits briefly for the lock to be freed, until `deadline` at the latest.
+pub(super) async fn wait_for_unlock(store: &StoreHandle, id: RecordId, deadline: Instant) -> LockWait {
+    let Some(locks) = store.locks() else { return LockWait::Absent };
     // Subscribe first, so that an unlock just after the read is not missed.
     let unlocked = locks.watch_unlock(id);
     if locks.get(id).await.is_none() {
-        return false;
+        return LockWait::Absent;
     }
-    timeout_at(deadline.min(Instant::now() + CHECK_INTERVAL), unlocked).await.is_err()
+    let freed = timeout_at(deadline.min(Instant::now() + CHECK_INTERVAL), unlocked).await;
+    if freed.is_ok() { LockWait::Freed } else { LockWait::Held }
 }

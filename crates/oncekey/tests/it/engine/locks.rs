@@ -116,8 +116,21 @@ async fn stale_lock_only_delays_a_replay() {
     let [owner, peer] = nodes(&fixture, fixture.store.clone().into(), &locks).await;
     owner.run(upstream.call("k")).await;
     let started = Instant::now();
-    assert_eq!(send(&peer, upstream.call_with_policy("k", long_wait_policy())).await, "waited run 1");
+    assert_eq!(send(&peer, upstream.call_with_policy("k", long_wait_policy())).await, "replay run 1");
     assert!(started.elapsed() < Duration::from_secs(3));
+}
+
+#[tokio::test(start_paused = true)]
+async fn stale_lock_does_not_turn_a_retry_into_a_duplicate() {
+    for behavior in [Behavior::FAIL, Behavior::Disconnect] {
+        let (fixture, upstream) = (Fixture::new(), Upstream::new());
+        let locks = MemoryLocks { loses_unlocks: true, ..MemoryLocks::default() };
+        let [owner, peer] = nodes(&fixture, fixture.store.clone().into(), &locks).await;
+        let call = || upstream.call_with_policy("k", Policy { on_unknown: OnUnknown::Retry, ..long_wait_policy() });
+        upstream.push(behavior);
+        owner.run(call()).await;
+        assert_eq!(send(&peer, call()).await, "executed run 2");
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -131,7 +144,7 @@ async fn lock_does_not_hide_the_record() {
 
         let policy = Policy { timing: Timing { duplicate_wait: Some(wait), ..Timing::default() }, ..Policy::default() };
         let started = Instant::now();
-        assert_eq!(send(&peer, upstream.call_with_policy("k", policy)).await, "waited run 1");
+        assert_eq!(send(&peer, upstream.call_with_policy("k", policy)).await, "replay run 1");
         assert!(started.elapsed() < Duration::from_secs(2));
     }
 }
