@@ -158,7 +158,9 @@ impl Change {
             let results = session.call(session.store.apply(batch, &command)).await;
             // A call that failed may still have been applied, and the node would keep replaying the old response.
             if let Some(node) = session.node {
-                batch.iter().for_each(|id| node.invalidate(*id));
+                for id in batch {
+                    node.invalidate(*id);
+                }
             }
             let earlier = self.changed.len();
             for (&id, result) in batch.iter().zip(results?) {

@@ -158,6 +158,7 @@ pub(crate) struct RecordDetail {
     /// The recorded response. Null if there is none, and omitted if it was not requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<ResponseView>)]
+    #[expect(clippy::option_option, reason = "omitted and null differ in JSON")]
     pub(crate) response: Option<Option<ResponseView>>,
 }
 
