@@ -16,7 +16,7 @@ use crate::admin::view::{ScopeKeyReuse, UnmatchedPath};
 use crate::admin::{
     Access, AdminOptions, Monitor, Node, Readiness, Tokens, install_metrics, publish_build, publish_reload, router,
 };
-use crate::config::Config;
+use crate::config::Settings;
 use crate::error::Error;
 use crate::guarantees::GuaranteeMonitor;
 use crate::process::Background;
@@ -31,7 +31,8 @@ pub(crate) struct AdminServer {
     pub(crate) readiness: watch::Sender<Readiness>,
     router: watch::Sender<Router>,
     metrics: PrometheusHandle,
-    background: Background,
+    /// The tasks that run for as long as the admin listener does.
+    pub(crate) background: Background,
 }
 
 impl AdminServer {
@@ -51,7 +52,7 @@ impl AdminServer {
     /// Starts serving metrics, the admin API and the dashboard. See [`AdminOptions::has_proxy`].
     pub(crate) fn enable_api(
         &self,
-        config: &Config,
+        settings: &Settings,
         engine: &Engine<Response<ResponseBody>>,
         observers: &Observers,
         guarantees: &GuaranteeMonitor,
@@ -65,7 +66,7 @@ impl AdminServer {
         let options = AdminOptions {
             monitor,
             access: self.access.subscribe(),
-            store_timeout: config.store.timeout,
+            store_timeout: settings.store_timeout.value,
             metrics: self.metrics.clone(),
             readiness: self.readiness.subscribe(),
             guarantees: guarantees.subscribe(),
