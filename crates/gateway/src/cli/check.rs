@@ -22,7 +22,7 @@ pub(crate) async fn run(sources: &Sources, console: &mut Console<'_>) -> Result<
     } else {
         console.print(&render(&report))?;
     }
-    Ok(report.into_result()?)
+    report.into_result()
 }
 
 /// Renders one row per check, followed by its hint.

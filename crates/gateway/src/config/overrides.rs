@@ -134,7 +134,6 @@ fn refers_to(value: &Value, variable: &str) -> bool {
     match value {
         Value::String(text) => text.strip_prefix("env:") == Some(variable),
         Value::Array(items) => items.iter().any(|item| refers_to(item, variable)),
-        Value::Table(table) => table.values().any(|item| refers_to(item, variable)),
         _ => false,
     }
 }

@@ -93,6 +93,10 @@ fn parse_non_empty_list<T>(value: &Value, parse: impl Fn(&str) -> Result<T, Stri
     if items.is_empty() { Err("the list is empty".to_owned()) } else { Ok(items) }
 }
 
+fn parse_one_or_more<T>(value: &Value, parse: impl Fn(&str) -> Result<T, String>) -> Result<Vec<T>, String> {
+    if let Value::String(text) = value { Ok(vec![parse(text)?]) } else { parse_non_empty_list(value, parse) }
+}
+
 fn non_empty_string(text: &str) -> Result<String, String> {
     if text.is_empty() { Err("the string is empty".to_owned()) } else { Ok(text.to_owned()) }
 }
@@ -190,10 +194,7 @@ pub(crate) fn issuer<'de, D: Deserializer<'de>>(de: D) -> Result<Option<String>,
 }
 
 pub(crate) fn audience<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<String>, D::Error> {
-    deserialize_value(de, "a string or a list of strings", |value| match value {
-        Value::String(text) => Ok(vec![non_empty_string(text)?]),
-        _ => parse_non_empty_list(value, non_empty_string),
-    })
+    deserialize_value(de, "a string or a list of strings", |value| parse_one_or_more(value, non_empty_string))
 }
 
 pub(crate) fn file<'de, D: Deserializer<'de>>(de: D) -> Result<Option<PathBuf>, D::Error> {
@@ -223,11 +224,8 @@ pub(crate) fn path_prefix<'de, D: Deserializer<'de>>(de: D) -> Result<String, D:
 pub(crate) fn type_base<'de, D: Deserializer<'de>, T: From<String>>(de: D) -> Result<T, D::Error> {
     deserialize_string(de, "a URI or path to which the problem code is appended", |text| {
         let is_uri_byte = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~:/?#[]@!$&'()*+,;=%".contains(&byte);
-        let scheme = text.split_once(':').map_or("", |(scheme, _)| scheme);
-        let has_scheme = scheme.starts_with(|first: char| first.is_ascii_alphabetic())
-            && scheme.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+-.".contains(&byte));
-        let is_valid =
-            text.len() <= MAX_TYPE_BASE_BYTES && text.bytes().all(is_uri_byte) && (has_scheme || text.starts_with('/'));
+        let is_absolute = text.starts_with('/') || Url::parse(text).is_ok();
+        let is_valid = is_absolute && text.len() <= MAX_TYPE_BASE_BYTES && text.bytes().all(is_uri_byte);
         if is_valid { Ok(text.to_owned().into()) } else { Err("invalid URI".to_owned()) }
     })
 }
@@ -295,10 +293,7 @@ pub(crate) fn key_sources<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<KeySou
         Err(error) => Err(format!("`{text}` is not a valid key source: {error}")),
     };
     deserialize_value(de, "a list of header:NAME, query:NAME, form:NAME, json:POINTER", |value| {
-        let sources = match value {
-            Value::String(text) => vec![parse(text)?],
-            _ => parse_non_empty_list(value, parse)?,
-        };
+        let sources = parse_one_or_more(value, parse)?;
         for (index, source) in sources.iter().enumerate() {
             if sources[..index].contains(source) {
                 return Err(format!("`{source}` is listed twice"));

@@ -28,7 +28,7 @@ fn profiles_supply_defaults_that_explicit_settings_override() {
         assert_eq!((route.route.get_key_header().as_str(), &*sources.join(" ")), (key_header, scope), "{text}");
         // Printing the configuration and loading it again must not change it.
         let printed = load_file(&loaded.to_toml()).expect(text);
-        assert_eq!(format!("{:?}", printed), format!("{:?}", loaded), "{text}");
+        assert_eq!(format!("{printed:?}"), format!("{loaded:?}"), "{text}");
     }
 }
 

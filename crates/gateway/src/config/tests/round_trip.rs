@@ -71,7 +71,7 @@ fn printed_config_round_trips() {
         let output = first.to_toml();
         let second = load_file(&output).expect(&output);
         assert_eq!(strip_comments(&first.to_toml()), strip_comments(&second.to_toml()));
-        assert_eq!(format!("{:?}", first), format!("{:?}", second));
+        assert_eq!(format!("{first:?}"), format!("{second:?}"));
     }
 }
 
@@ -81,7 +81,7 @@ fn overrides_round_trip() {
     let environment = Environment::from([("ONCEKEY_STREAM", "true"), ("ONCEKEY_UNKNOWN_STATUS", "504,4xx")]);
     let first = load_with("", environment, flags).expect("valid config");
     let second = load_file(&first.to_toml()).expect("valid config");
-    assert_eq!(format!("{:?}", first), format!("{:?}", second));
+    assert_eq!(format!("{first:?}"), format!("{second:?}"));
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn example_matches_defaults_plus_one_route() {
     let example = load_file(EXAMPLE).expect("valid config");
     let built_in =
         load_file("[[route]]\nmethods = [\"POST\"]\npath = \"/orders\"\nkey = \"required\"\n").expect("valid config");
-    assert_eq!(format!("{:?}", example), format!("{:?}", built_in));
+    assert_eq!(format!("{example:?}"), format!("{built_in:?}"));
     assert!(example.warnings.is_empty());
 }
 

@@ -53,17 +53,6 @@ fn parse_value(name: &str, text: &str) -> Result<HeaderValue, String> {
     }
 }
 
-/// Parses each name and value in a table of strings.
-fn parse_table<T>(value: &Value, parse: impl Fn(&str, &str) -> Result<T, String>) -> Result<Vec<T>, String> {
-    let table = value.as_table().ok_or_else(|| wrong_type(value, "a table"))?;
-    let mut entries = Vec::new();
-    for (name, value) in table {
-        let text = as_str(value).map_err(|error| format!("`{name}`: {error}"))?;
-        entries.push(parse(name, text)?);
-    }
-    Ok(entries)
-}
-
 /// Parses `key_header`, the request header that carries the idempotency key.
 pub(crate) fn key<'de, D: Deserializer<'de>>(de: D) -> Result<HeaderName, D::Error> {
     deserialize_string(de, "a header name, except framing and credential headers", |text| {
@@ -107,9 +96,11 @@ pub(crate) fn response<'de, D: Deserializer<'de>>(de: D) -> Result<HeaderMap, D:
         let (name, text) = line.split_once(':').ok_or_else(|| format!("`{line}` has no colon"))?;
         parse(name, text.trim())
     };
+    let parse_entry =
+        |(name, value): (&String, &Value)| parse(name, as_str(value).map_err(|error| format!("`{name}`: {error}"))?);
     let allowed = "a table of header names and values, or a list of \"NAME: VALUE\", except headers that oncekey sets";
     let headers = deserialize_value(de, allowed, |value| match value {
-        Value::Table(_) => parse_table(value, parse),
+        Value::Table(table) => table.iter().map(parse_entry).collect(),
         Value::Array(_) => parse_list(value, parse_line),
         _ => Err(wrong_type(value, "a table or a list")),
     });

@@ -15,7 +15,7 @@ async fn document(fixture: &Fixture) -> Value {
 
 /// Extracts the paths from the router's source code.
 fn routed_paths() -> BTreeSet<&'static str> {
-    let source = include_str!("../../../src/admin/mod.rs");
+    let source = include_str!("../../../src/admin.rs");
     source.split(".route(\"").skip(1).map(|rest| rest.split('"').next().unwrap()).collect()
 }
 
