@@ -93,20 +93,20 @@ fn check_queued_request(input: &[u8]) {
 }
 
 fn check_redis_value(input: &[u8]) {
+    const REDIS_HEADER_LEN: usize = 88;
     // A value is valid only under the ID of its own namespace, scope and key.
     let placeholder = oncekey_core::RecordId::from_bytes([0; 16]);
-    let subject = redis::RecordValue::new(placeholder, input.to_vec()).audit_subject();
     let identity = || {
-        let namespace = subject.namespace.parse::<Namespace>().ok()?;
-        let scope = Scope::new(&subject.scope_source, &subject.scope).ok()?;
-        Some(Identity::new(namespace, scope, Key::from_decoded(&subject.key).ok()?))
+        let [namespace, source, scope, key] = postcard::from_bytes::<[&str; 4]>(input.get(REDIS_HEADER_LEN..)?).ok()?;
+        let namespace = namespace.parse::<Namespace>().ok()?;
+        Some(Identity::new(namespace, Scope::new(source, scope).ok()?, Key::from_decoded(key).ok()?))
     };
     let id = identity().map_or(placeholder, |identity| identity.id());
     let read = |bytes: &[u8]| redis::RecordValue::new(id, bytes.to_vec());
     assert!(redis::RecordValue::new(placeholder, input.to_vec()).decode().is_err(), "a misplaced value was accepted");
 
     let value = read(input);
-    let (response, request) = (value.response(), value.request());
+    let response = value.response();
     let Ok((record, ticket)) = value.decode() else { return };
     let encoded = redis::encode(&record, ticket);
     let (mut again, ticket_again) = read(&encoded).decode().expect("an encoded record can be decoded");
@@ -127,7 +127,5 @@ fn check_redis_value(input: &[u8]) {
         assert_eq!(Some(response.status.as_u16()), record.response_status);
         assert_eq!(read(&[encoded, redis::encode_response(&response)].concat()).response(), Ok(Some(response)));
     }
-    if let Ok(Some((_, request))) = request {
-        assert_eq!([value.metadata(), &request.0].concat(), input);
-    }
+    assert_eq!([value.metadata(), &value.payload()].concat(), input);
 }

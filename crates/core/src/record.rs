@@ -12,7 +12,8 @@ use std::time::Duration;
 use crate::{Cause, Fingerprint, Identity, OwnerId, Timestamp, Token};
 
 /// The stored state of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, serde::Deserialize, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum State {
     /// A claim was granted and its outcome isn't recorded yet.
     Processing,

@@ -49,6 +49,11 @@ impl RecordedBody {
             Self::NotStored => None,
         }
     }
+
+    /// Returns the length of [`stored_bytes`](Self::stored_bytes), or 0 if there are none.
+    pub fn stored_len(&self) -> usize {
+        self.stored_bytes().map_or(0, Bytes::len)
+    }
 }
 
 impl std::fmt::Debug for RecordedBody {

@@ -1,6 +1,6 @@
 //! The oncekey admin server: health checks, metrics, record management and the dashboard.
 //!
-//! [`router`] builds the service for any [`oncekey_store::StoreAdmin`], and [`serve()`] runs it on a
+//! [`router`] builds the service for any [`oncekey_store::StoreHandle`], and [`serve()`] runs it on a
 //! listener separate from application traffic. The embedding program supplies readiness and
 //! guarantee levels through [`AdminOptions`].
 //!

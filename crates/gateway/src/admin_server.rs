@@ -72,7 +72,7 @@ impl AdminServer {
             guarantees: guarantees.subscribe(),
             node: Arc::new(RunningNode { engine: engine.clone(), observers: observers.clone() }),
             has_proxy,
-            store: engine.store().admin().cloned().map_err(Error::usage)?,
+            store: engine.store().clone(),
         };
         drop(self.router.send_replace(router(options)));
         Ok(())

@@ -179,8 +179,8 @@ impl Gateway {
         let verifier = jwt::verifier(settings, None, &node.admin.background, settings.start_timeout.value).await?;
         let store = node.engine.store();
         // Operations queued under an earlier configuration also need workers.
-        let needs_workers = has_async_route(&config)
-            || store.admin().map_err(Error::usage)?.gauges().await.is_ok_and(|gauges| gauges.oldest_queued.is_some());
+        let needs_workers =
+            has_async_route(&config) || store.stats().await.is_ok_and(|gauges| gauges.oldest_queued.is_some());
 
         let factory = ServiceFactory::new(node.engine.clone(), settings, node.observers.clone());
         let handler = SharedHandler::new(factory.build(&config, verifier.as_ref(), &tls)?);
@@ -214,7 +214,7 @@ impl Gateway {
         let (config, needs_restart, credentials) = read_files.await.map_err(Error::failed)??;
         reload::check_encryption(&self.config, &config, &needs_restart)?;
         if self.factory.has_workers() {
-            reload::check_queue(&self.config, &config, &**engine.store().admin().map_err(Error::usage)?).await?;
+            reload::check_queue(&self.config, &config, &engine.store()).await?;
         }
         let access = admin_access(credentials.admin_tokens, admin.loopback)?;
         let verifier = jwt::verifier(&config.settings, self.verifier.as_ref(), &admin.background, JWKS_TIMEOUT).await?;

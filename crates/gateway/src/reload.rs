@@ -5,7 +5,7 @@
 
 use http::Method;
 use oncekey_core::{KeyFormat, State};
-use oncekey_store::{Filter, StoreAdmin, StoreError};
+use oncekey_store::{Filter, StoreError, StoreHandle};
 use tokio::time::timeout;
 
 use crate::config::{Config, RouteConfig};
@@ -28,7 +28,7 @@ pub(crate) fn check_encryption(old: &Config, new: &Config, needs_restart: &[&str
 }
 
 /// Fails if a removed route has queued operations, or if the store cannot confirm that it has none.
-pub(crate) async fn check_queue(old: &Config, new: &Config, store: &dyn StoreAdmin) -> Result<(), Error> {
+pub(crate) async fn check_queue(old: &Config, new: &Config, store: &StoreHandle) -> Result<(), Error> {
     let removed: Vec<_> =
         endpoints(old).filter(|(method, route)| find_same_route(new, method, route).is_none()).collect();
     let time_limit = old.settings.start_timeout.value.max(old.settings.store_timeout.value);
@@ -45,8 +45,8 @@ pub(crate) async fn check_queue(old: &Config, new: &Config, store: &dyn StoreAdm
     Ok(())
 }
 
-async fn has_queued(store: &dyn StoreAdmin, method: &Method, route: &str) -> Result<bool, StoreError> {
-    if store.gauges().await?.oldest_queued.is_none() {
+async fn has_queued(store: &StoreHandle, method: &Method, route: &str) -> Result<bool, StoreError> {
+    if store.stats().await?.oldest_queued.is_none() {
         return Ok(false);
     }
     let filter = Filter { state: Some(State::Processing), route: Some(route.to_owned()), ..Filter::default() };

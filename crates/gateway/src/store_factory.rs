@@ -6,9 +6,8 @@ use std::time::Duration;
 use oncekey_postgres::{PostgresOptions, PostgresStore};
 use oncekey_redis::{RedisLocks, RedisOptions, RedisStore};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};
-use oncekey_store::encryption::{EncryptedStore, Keys};
-use oncekey_store::transfer::StoreTransfer;
-use oncekey_store::{MemoryStore, StoreAdmin, StoreError, StoreHandle, SystemClock};
+use oncekey_store::encryption::Keys;
+use oncekey_store::{MemoryStore, StoreError, StoreHandle, SystemClock};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
@@ -46,33 +45,27 @@ pub(crate) async fn open_for_gateway(
 }
 
 /// Opens the store for an operator command. Fails unless it exists and has the current schema.
-pub(crate) async fn open_admin(config: &Config) -> Result<Arc<dyn StoreAdmin>, Error> {
+pub(crate) async fn open_for_operator(config: &Config) -> Result<StoreHandle, Error> {
     let keys = config.encryption_keys()?;
     match &config.settings.store {
         StoreUrl::Memory => Err(memory_store_error()),
         url @ StoreUrl::Sqlite(path) if !path.exists() => Err(Error::unavailable(format_args!(
             "Store {url} does not exist; select the gateway's store with --store, --config or ONCEKEY_STORE."
         ))),
-        _ => open(&config.settings, keys, false).await?.admin().cloned().map_err(Error::usage),
+        _ => open(&config.settings, keys, false).await.map_err(Error::from),
     }
 }
 
 /// Opens the store for `copy`, without its locks and encryption. Fails unless the store
 /// exists and has the current schema.
-pub async fn open_for_copy(settings: &Settings) -> Result<Arc<dyn StoreTransfer>, Error> {
-    Ok(match &settings.store {
-        StoreUrl::Memory => return Err(memory_store_error()),
-        StoreUrl::Sqlite(path) if !path.exists() => {
-            return Err(Error::unavailable(format_args!("Store {} does not exist.", settings.store)));
+pub async fn open_for_copy(settings: &Settings) -> Result<StoreHandle, Error> {
+    match &settings.store {
+        StoreUrl::Memory => Err(memory_store_error()),
+        url @ StoreUrl::Sqlite(path) if !path.exists() => {
+            Err(Error::unavailable(format_args!("Store {url} does not exist.")))
         }
-        StoreUrl::Sqlite(path) => {
-            let options = SqliteOptions::new(path).with_namespace(settings.namespace.clone());
-            let task = spawn_blocking(move || SqliteStore::open(options, Arc::new(SystemClock)));
-            Arc::new(task.await.map_err(Error::failed)??)
-        }
-        StoreUrl::Postgres(url) => Arc::new(PostgresStore::open(postgres_options(url, settings)).await?),
-        StoreUrl::Redis(url) => Arc::new(RedisStore::open(redis_options(url, settings)).await?),
-    })
+        _ => Ok(open(&Settings { redis_lock: None, ..settings.clone() }, None, false).await?),
+    }
 }
 
 /// Opens the store without retrying. It encrypts if there are `keys`.
@@ -82,14 +75,14 @@ pub(crate) async fn open(
     migrate: bool,
 ) -> Result<StoreHandle, StoreError> {
     let namespace = settings.namespace.clone();
-    let store = match &settings.store {
+    let store: StoreHandle = match &settings.store {
         StoreUrl::Memory => MemoryStore::default().with_namespace(namespace).into(),
         StoreUrl::Sqlite(path) => open_sqlite(SqliteOptions::new(path).with_namespace(namespace), migrate).await?,
         StoreUrl::Postgres(url) => open_postgres(url, settings, migrate).await?,
         StoreUrl::Redis(url) => open_redis(redis_options(url, settings), migrate).await?.into(),
     };
     let Some(keys) = keys else { return Ok(store) };
-    Ok(EncryptedStore::new(store, keys, settings.encryption_unencrypted.value).into())
+    Ok(store.with_encryption(keys, settings.encryption_unencrypted.value))
 }
 
 /// Creates or upgrades the schema. Returns the old and new versions.

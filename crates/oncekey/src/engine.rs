@@ -59,7 +59,6 @@ mod gauges;
 mod late_claims;
 mod leader;
 mod limiter;
-mod metered;
 mod node;
 mod poller;
 mod random;

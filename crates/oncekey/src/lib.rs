@@ -138,7 +138,7 @@ pub mod policy {
 /// Encryption at rest for any store. See [`oncekey_store::encryption`] for what is encrypted.
 #[cfg(feature = "encryption")]
 pub mod encryption {
-    pub use oncekey_store::encryption::{EncryptedStore, Keys, KeysError, PlaintextPolicy};
+    pub use oncekey_store::encryption::{Keys, KeysError, PlaintextPolicy};
 }
 
 #[cfg(feature = "postgres")]

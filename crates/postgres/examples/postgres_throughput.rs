@@ -4,10 +4,8 @@
 //! a URL, the example starts PostgreSQL 15 with `fsync` on, so the result depends on the disk of
 //! the temporary directory. CPU time is not measured for an external server.
 
-use std::sync::Arc;
-
 use oncekey_postgres::{PostgresOptions, PostgresStore, migrate};
-use oncekey_store::Store;
+use oncekey_store::StoreHandle;
 use oncekey_testkit::store::throughput;
 use oncekey_testkit::{PostgresServer, Release};
 
@@ -20,7 +18,7 @@ async fn main() {
     });
     let options = PostgresOptions::from_url(&url).expect("valid URL");
     migrate(&options).await.expect("migrated");
-    let store: Arc<dyn Store> = Arc::new(PostgresStore::open(options).await.expect("the store opens"));
+    let store: StoreHandle = StoreHandle::from(PostgresStore::open(options).await.expect("the store opens"));
     let cpu_micros = || {
         let cpu_time = server.as_ref().map(|server| server.cpu_time().expect("server CPU time"));
         cpu_time.map_or(0, |time| u64::try_from(time.as_micros()).expect("CPU time fits in u64"))

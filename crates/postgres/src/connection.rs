@@ -6,10 +6,8 @@
 //! `prepared`).
 
 pub(crate) mod direct;
-pub(crate) mod pacing;
 pub(crate) mod prepared;
 pub(crate) mod tls;
-pub(crate) mod writer;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -17,41 +15,34 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use oncekey_core::Namespace;
-use oncekey_core::sql::Schema;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tokio_postgres::error::{DbError, Severity};
-use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{AsyncMessage, Client, Connection, Row, SimpleQueryMessage, SimpleQueryRow};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_util::task::TaskTracker;
 
 use crate::PostgresOptions;
-use crate::connection::pacing::Pacing;
 use crate::connection::prepared::{StatementCache, disable_jit};
 use crate::error::PgError;
-use crate::schema::row::PgTimestamp;
+use crate::types::{Param, PgTimestamp};
 
 /// The time limit for slow statements, such as sweeps and listings.
 const SCAN_TIMEOUT: Duration = Duration::from_mins(10);
-
-/// A parameter with an explicit type, so the server need not infer it.
-pub(crate) type Param<'a> = (&'a (dyn ToSql + Sync), Type);
 
 /// Connection settings and background tasks shared by all sessions.
 pub(crate) struct Server {
     options: PostgresOptions,
     tls: MakeRustlsConnect,
     tasks: TaskTracker,
-    pacing: Pacing,
 }
 
 #[derive(Clone)]
 struct OpenConnection {
     client: Arc<Client>,
     /// Set when the server sends a warning, which is the only sign that a successful commit did not
-    /// wait for its standby (see `writer`). Cleared by `take_warning`.
+    /// wait for its standby (see `records/writer.rs`). Cleared by `take_warning`.
     warned: Arc<AtomicBool>,
     /// `None` behind a pooler and in sessions for slow statements.
     prepared: Option<Arc<StatementCache>>,
@@ -69,7 +60,7 @@ pub(crate) struct Session {
 impl Server {
     pub(crate) fn new(options: PostgresOptions) -> Result<Arc<Self>, PgError> {
         let tls = tls::connector(&options.tls)?;
-        Ok(Arc::new(Self { options, tls, tasks: TaskTracker::new(), pacing: Pacing::default() }))
+        Ok(Arc::new(Self { options, tls, tasks: TaskTracker::new() }))
     }
 
     pub(crate) fn options(&self) -> &PostgresOptions {
@@ -80,10 +71,6 @@ impl Server {
         &self.options.namespace
     }
 
-    pub(crate) fn schema(&self) -> &Schema {
-        &self.options.schema
-    }
-
     /// Adapts a statement to the store's schema.
     pub(crate) fn qualify<'a>(&self, sql: &'a str) -> Cow<'a, str> {
         self.options.schema.qualify(sql)
@@ -91,10 +78,6 @@ impl Server {
 
     pub(crate) fn tasks(&self) -> &TaskTracker {
         &self.tasks
-    }
-
-    pub(crate) fn pacing(&self) -> &Pacing {
-        &self.pacing
     }
 
     /// Returns the test clock's time, which statements use instead of the server's.

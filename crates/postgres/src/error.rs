@@ -65,9 +65,6 @@ pub(crate) enum PgError {
     Connect(Arc<tokio_postgres::Error>),
     #[error("record {id}: {reason}")]
     Corrupt { id: RecordId, reason: &'static str },
-    /// A corrupt row whose record cannot be identified.
-    #[error("row with claim_no {claim_no} in `idempotency_keys` has an invalid id")]
-    InvalidId { claim_no: i64 },
     /// An invalid call or unexpected result.
     #[error("{0}")]
     Other(&'static str),
@@ -148,7 +145,7 @@ impl PgError {
     /// the privilege may be restored, and outcomes must still be recorded then.
     pub(crate) fn not_applied(self) -> StoreError {
         match &self {
-            Self::Corrupt { .. } | Self::InvalidId { .. } => StoreError::Corrupt(self.into()),
+            Self::Corrupt { .. } => StoreError::Corrupt(self.into()),
             _ => StoreError::NotApplied(self.into()),
         }
     }

@@ -27,21 +27,24 @@
 //!   Otherwise [`guarantee`](oncekey_store::Store::guarantee) reports which setting lowers it.
 //! - Expiry uses the server's clock. A failover to a server with a different clock changes the age
 //!   of records.
-//! - Counts in `stats` are exact up to 400 MB of records and sampled above that.
+//! - [`count`](oncekey_store::StoreHandle::count) is exact up to 400 MB of records and sampled above that.
 //! - Behind a pooler, statements are not prepared, so the server parses and plans each one.
 //! - A listing filtered by scope, key or route scans all records newer than its last result.
 
-mod admin;
+mod audit_log;
 mod connection;
 mod error;
 mod guarantee;
+mod listing;
 mod options;
 mod queue;
 mod records;
+mod row;
 mod schema;
 mod sql;
+mod stats;
 mod store;
-mod transfer;
+mod types;
 
 pub use error::SchemaError;
 pub use options::{PostgresOptions, UrlError};

@@ -1,109 +1,98 @@
-//! Reserves, reschedules and discards queued operations.
+//! Reserves and reschedules queued operations. `records/claims.rs` enqueues them.
 //!
-//! A new operation has a `turn`, its position in arrival order. Reserving or
-//! rescheduling it replaces the turn with `due_at`, the time when a worker may reserve it again.
+//! New operations are ordered by `enqueued_at`. Reserving or rescheduling one sets `due_at`, the time
+//! when a worker may reserve it again.
 //!
 //! Any number of nodes can poll concurrently, and each skips rows that another is reserving. The
 //! statement that finishes a record also deletes its request. A request can still outlive its
 //! operation, for example when an expired key is reused. Reserving therefore checks each request's
 //! record, and deletes such *orphans* instead of running them.
 
-pub(crate) mod enqueue;
-pub(crate) mod scan_cursor;
-
 use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{RecordId, Scope, Timestamp, Token};
-use oncekey_store::{QueuedRequest, ReservedOperation, RetrySchedule};
+use oncekey_store::{QueueEntry, QueuedRequest, ReservedOperation, RetrySchedule};
 use parking_lot::Mutex;
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::connection::{Param, Server, Session};
+use crate::connection::{Server, Session};
 use crate::error::PgError;
-use crate::queue::scan_cursor::{ScanCursor, ScanPosition};
-use crate::records::held::is_not_held;
-use crate::schema::row::{self, PgId, PgTimestamp, RECORD_COLUMNS, column, micros};
-use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NO_OWNER, NOW, QUEUED_LIFETIME, Statement};
+use crate::row::{self, RECORD_COLUMNS};
+use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NO_OWNER, NOW, QUEUED_LIFETIME, Statement, is_not_held};
+use crate::types::{Param, PgId, PgTimestamp, micros};
 
 /// Whether record `k` is the unfinished record of the request `queued`. A record that is newer than
 /// the request belongs to a later operation that reuses the key.
-pub(crate) const OWNS_REQUEST: &str =
+const OWNS_REQUEST: &str =
     "k.id = queued.id AND k.status IN ('processing', 'unknown') AND k.created_at <= queued.enqueued_at";
 
 /// Maximum operations per reservation.
 const MAX_RESERVED: u32 = 1000;
 
-/// Reserves and reads up to `$2` operations of the namespace `$6`.
-///
-/// `due_again` finds operations from the due time `$4`. If it yields too few, `never_reserved` finds
-/// new ones from the turn `$5` (see [`ScanCursor`]). Both skip locked rows,
-/// which another statement is reserving or finishing.
+/// Returns a statement that reserves and reads the operations in the CTE `chosen`, which `ctes` must
+/// define. Its parameters are listed in [`Queue::reserve`].
 ///
 /// An orphan has NULL in the record's columns. Even an empty queue returns one row, because the cursor
-/// needs the current time and the latest turn.
-///
-/// The subqueries hide the limit from the planner. Without table statistics, it would expect fewer
-/// rows than the limit and would sort the whole backlog.
-///
-/// `$3` is the length of the reservation.
-static RESERVE: Statement = Statement::new(|| {
+/// needs the current time.
+fn reserve_sql(ctes: &str) -> String {
     format!(
-        "WITH due_again AS MATERIALIZED (
-             SELECT id, turn, enqueued_at, due_at FROM oncekey.idempotency_queue
-             WHERE namespace = $6 AND due_at >= $4 AND due_at <= {NOW}
-             ORDER BY due_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
-         ), never_reserved AS MATERIALIZED (
-             SELECT id, turn, enqueued_at, due_at FROM oncekey.idempotency_queue
-             WHERE namespace = $6 AND turn IS NOT NULL AND turn >= $5
-             ORDER BY turn, enqueued_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
-         ), chosen AS MATERIALIZED (
-             SELECT * FROM due_again UNION ALL SELECT * FROM never_reserved LIMIT $2
-         ), reserved AS (
-             UPDATE oncekey.idempotency_queue SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
+        "WITH {ctes}, reserved AS (
+             UPDATE oncekey.idempotency_queue SET due_at = {NOW} + $3 * {MICROSECOND}
              WHERE id = ANY (ARRAY(SELECT id FROM chosen))
              RETURNING id, token, request
          )
-         SELECT {RECORD_COLUMNS}, last_value AS latest_turn, queued.id AS queue_id, queued.token AS queue_token,
-             queued.request, queued.due_at, queued.turn
-         FROM oncekey.idempotency_turns
+         SELECT {RECORD_COLUMNS}, queued.id AS queue_id, queued.token AS queue_token, request, enqueued_at, due_at
+         FROM (SELECT) AS one_row
              LEFT JOIN (reserved JOIN chosen USING (id)) AS queued ON true
              LEFT JOIN oncekey.idempotency_keys AS k ON {OWNS_REQUEST}
              LEFT JOIN oncekey.idempotency_nodes AS lease ON lease.owner = k.owner"
     )
+}
+
+/// Reserves operations that are due again and, if there are too few, new ones. Both scans skip locked
+/// rows, which another statement is reserving or finishing.
+///
+/// The subqueries hide the limit from the planner. Without table statistics, it would expect fewer
+/// rows than the limit and would sort the whole backlog.
+static RESERVE: Statement = Statement::new(|| {
+    reserve_sql(&format!(
+        "due_again AS MATERIALIZED (
+             SELECT id, enqueued_at, due_at FROM oncekey.idempotency_queue
+             WHERE namespace = $6 AND due_at >= $4 AND due_at <= {NOW}
+             ORDER BY due_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
+         ), never_reserved AS MATERIALIZED (
+             SELECT id, enqueued_at, due_at FROM oncekey.idempotency_queue
+             WHERE namespace = $6 AND due_at IS NULL AND enqueued_at >= $5
+             ORDER BY enqueued_at LIMIT (SELECT $2) FOR UPDATE SKIP LOCKED
+         ), chosen AS MATERIALIZED (
+             SELECT * FROM due_again UNION ALL SELECT * FROM never_reserved LIMIT $2
+         )"
+    ))
 });
 
-/// Like [`RESERVE`], but reserves only new operations, and none of the scope `$4`. `$5` is the turn at
-/// which to start and `$6` the namespace.
+/// Reserves only new operations, and none of the scope `$7`.
 ///
 /// The skipped scope may have a long backlog, and a scan in queue order would have to read all of it.
 /// The statement therefore chooses among three short lists: the first 64 operations in queue order, 64
 /// whose scope hash is below that of the skipped scope, and 64 whose hash is above it.
 static RESERVE_EXCEPT: Statement = Statement::new(|| {
-    format!(
-        "WITH ready AS NOT MATERIALIZED (
-             SELECT id, namespace, scope, turn, enqueued_at FROM oncekey.idempotency_queue WHERE turn IS NOT NULL
+    reserve_sql(
+        "ready AS NOT MATERIALIZED (
+             SELECT id, namespace, scope, enqueued_at FROM oncekey.idempotency_queue WHERE due_at IS NULL
          ), candidates AS MATERIALIZED (
-             (SELECT * FROM ready WHERE (namespace, turn) >= ($6, $5) AND namespace <= $6
-              ORDER BY namespace, turn, enqueued_at LIMIT (SELECT 64))
-             UNION (SELECT * FROM ready WHERE scope < hashtextextended($4, 0) ORDER BY scope, turn LIMIT (SELECT 64))
-             UNION (SELECT * FROM ready WHERE scope > hashtextextended($4, 0) ORDER BY scope, turn LIMIT (SELECT 64))
-         ), chosen AS MATERIALIZED (
-             SELECT id, turn FROM oncekey.idempotency_queue
+             (SELECT * FROM ready WHERE (namespace, enqueued_at) >= ($6, $5) AND namespace <= $6
+              ORDER BY namespace, enqueued_at LIMIT (SELECT 64))
+             UNION (SELECT * FROM ready WHERE scope < hashtextextended($7, 0) ORDER BY scope, enqueued_at LIMIT (SELECT 64))
+             UNION (SELECT * FROM ready WHERE scope > hashtextextended($7, 0) ORDER BY scope, enqueued_at LIMIT (SELECT 64))
+         ), locked AS MATERIALIZED (
+             SELECT id, enqueued_at, due_at FROM oncekey.idempotency_queue
              WHERE id = ANY (ARRAY(
-                 SELECT id FROM candidates WHERE namespace = $6 AND scope <> hashtextextended($4, 0)
-                 ORDER BY turn, enqueued_at LIMIT $2))
+                 SELECT id FROM candidates WHERE namespace = $6 AND scope <> hashtextextended($7, 0)
+                 ORDER BY enqueued_at LIMIT $2))
              FOR UPDATE SKIP LOCKED
-         ), reserved AS (
-             UPDATE oncekey.idempotency_queue SET turn = NULL, due_at = {NOW} + $3 * {MICROSECOND}
-             WHERE id = ANY (ARRAY(SELECT id FROM chosen WHERE turn IS NOT NULL))
-             RETURNING id, token, request, enqueued_at
-         )
-         SELECT {RECORD_COLUMNS}, queued.token AS queue_token, queued.request
-         FROM reserved AS queued
-             JOIN oncekey.idempotency_keys AS k ON {OWNS_REQUEST}
-             LEFT JOIN oncekey.idempotency_nodes AS lease ON lease.owner = k.owner"
+         ), chosen AS (SELECT * FROM locked WHERE due_at IS NULL)",
     )
 });
 
@@ -140,7 +129,7 @@ static RESCHEDULE: Statement = Statement::new(|| {
                  AND EXISTS (SELECT FROM oncekey.idempotency_queue WHERE id = $2)
              RETURNING k.id
          ), delayed AS (
-             UPDATE oncekey.idempotency_queue AS queued SET turn = NULL, due_at = {NOW} + $5 * {MICROSECOND}
+             UPDATE oncekey.idempotency_queue AS queued SET due_at = {NOW} + $5 * {MICROSECOND}
              FROM requeued WHERE queued.id = requeued.id
          )
          SELECT FROM requeued",
@@ -148,10 +137,51 @@ static RESCHEDULE: Statement = Statement::new(|| {
     )
 });
 
-/// Deletes a request if its record is `unknown`. The lock stops a retry from claiming the record
-/// between the check and the deletion.
-const DISCARD: &str = "DELETE FROM oncekey.idempotency_queue WHERE id = $1 AND token = $2 \
-    AND EXISTS (SELECT FROM oncekey.idempotency_keys WHERE id = $1 AND status = 'unknown' FOR SHARE)";
+/// Where scans start, by the server's clock.
+///
+/// Reserved operations leave dead index entries, which vacuum cannot remove during a long transaction
+/// such as a dump. To avoid rereading them on every scan, each process remembers how far it has drained
+/// the queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct ScanCursor {
+    /// The position among reserved and rescheduled operations.
+    due_at: Timestamp,
+    /// The position among new operations.
+    enqueued_at: Timestamp,
+    /// When the cursor was last moved to the beginning.
+    rewound_at: Timestamp,
+}
+
+impl ScanCursor {
+    const EPOCH: Timestamp = Timestamp::from_micros(0);
+    const START: Self = Self { due_at: Self::EPOCH, enqueued_at: Self::EPOCH, rewound_at: Self::EPOCH };
+
+    /// How far scans start behind the position already reached. Commits can finish out of order, so an
+    /// operation can become visible at a position that a scan has passed. If it is later than this
+    /// margin, it waits for the next full scan.
+    const COMMIT_LAG_MICROS: i64 = 10_000_000;
+
+    /// How often a scan starts at the beginning of the queue.
+    const FULL_SCAN_INTERVAL: Duration = Duration::from_mins(1);
+
+    /// Returns the cursor after a scan at `now` that reserved `entries`. If the batch was not full, the scan
+    /// found everything that was available.
+    fn advance(self, entries: &[QueueEntry], is_full: bool, now: Timestamp) -> Self {
+        if now < self.rewound_at || now.since(self.rewound_at) >= Self::FULL_SCAN_INTERVAL {
+            return Self { rewound_at: now, ..Self::START };
+        }
+        let behind = |time: Timestamp| Timestamp::from_micros(time.as_micros().saturating_sub(Self::COMMIT_LAG_MICROS));
+        let first_new = entries.iter().filter(|entry| entry.due.is_none()).map(|entry| entry.since).min();
+        match (is_full, first_new) {
+            (false, _) => Self { due_at: behind(now), enqueued_at: behind(now), ..self },
+            // New operations are taken only after all due ones, so only new operations can remain.
+            (true, Some(since)) => Self { due_at: behind(now), enqueued_at: behind(since), ..self },
+            (true, None) => {
+                Self { due_at: entries.iter().filter_map(|entry| entry.due).min().map_or(self.due_at, behind), ..self }
+            }
+        }
+    }
+}
 
 /// The operation queue. Every call commits, so the queue uses its own lazily opened connection to
 /// avoid delaying lookups.
@@ -162,88 +192,68 @@ pub(crate) struct Queue {
 
 impl Queue {
     pub(crate) fn new(server: &Arc<Server>) -> Self {
-        Self { session: Session::new(server), cursor: Mutex::default() }
+        Self { session: Session::new(server), cursor: Mutex::new(ScanCursor::START) }
     }
 
-    /// Returns the scan position. The queue is known to have no operations before it.
-    pub(crate) fn position(&self) -> ScanPosition {
-        self.cursor.lock().position()
+    /// Returns the time before which the queue is known to have no new operations.
+    pub(crate) fn start(&self) -> Timestamp {
+        self.cursor.lock().enqueued_at
     }
 
-    /// See [`oncekey_store::OperationQueue::reserve_due`].
-    pub(crate) async fn reserve_due(
+    /// See [`oncekey_store::Store::reserve`].
+    pub(crate) async fn reserve(
         &self,
         limit: u32,
         reserve_for: Duration,
+        except: Option<&Scope>,
     ) -> Result<Vec<ReservedOperation>, PgError> {
-        let limit = limit.min(MAX_RESERVED) as usize;
         let mut reserved = Vec::new();
-        while reserved.len() < limit {
-            let rows = self.reserve_batch(limit - reserved.len(), reserve_for).await?;
-            let mut orphans = Vec::new();
+        loop {
+            let limit = limit.min(MAX_RESERVED) as usize - reserved.len();
+            let cursor = *self.cursor.lock();
+            let params: [Param<'_>; 7] = [
+                (&self.session.server().clock_override(), Type::TIMESTAMPTZ),
+                (&i64::try_from(limit).unwrap_or(i64::MAX), Type::INT8),
+                (&micros(reserve_for), Type::INT8),
+                (&PgTimestamp(cursor.due_at), Type::TIMESTAMPTZ),
+                (&PgTimestamp(cursor.enqueued_at), Type::TIMESTAMPTZ),
+                (&self.session.server().namespace().as_str(), Type::TEXT),
+                (&except.map(|scope| self.scope_name(scope)), Type::TEXT),
+            ];
+            let rows =
+                self.session.query_cached(if except.is_some() { &RESERVE_EXCEPT } else { &RESERVE }, &params).await?;
+            let (mut entries, mut orphan_ids, mut orphan_tokens) = (Vec::new(), Vec::new(), Vec::new());
             for row in &rows {
-                match decode(row) {
-                    Ok(ReservedRow::Operation(operation)) => reserved.push(*operation),
-                    Ok(ReservedRow::Orphan(request)) => orphans.push(request),
-                    Ok(ReservedRow::Empty) => {}
+                let Some(id) = row.try_get::<_, Option<PgId>>("queue_id")? else { continue };
+                let entry = decode_entry(row)?;
+                let (request, queue_token) = (entry.request.clone(), entry.token);
+                entries.push(entry);
+                match row.try_get::<_, Option<PgId>>("id")?.map(|_| row::decode(row)) {
+                    Some(Ok(snapshot)) => reserved.push(ReservedOperation { snapshot, request, queue_token }),
                     // One corrupt operation must not block the others.
-                    Err(failure) => {
+                    Some(Err(failure)) => {
                         tracing::error!(%failure, "cannot read a queued operation; leaving it in the queue");
+                    }
+                    None => {
+                        orphan_ids.push(id);
+                        orphan_tokens.push(queue_token.as_bytes().to_vec());
                     }
                 }
             }
-            // Orphans count against the statement's limit, so another batch is needed to replace them.
-            if orphans.is_empty() {
-                break;
+            if let (None, Some(row)) = (except, rows.first()) {
+                let PgTimestamp(now) = row.try_get("now")?;
+                *self.cursor.lock() = cursor.advance(&entries, entries.len() == limit, now);
             }
-            self.delete_orphans(&orphans).await?;
+            if orphan_ids.is_empty() {
+                return Ok(reserved);
+            }
+            // Orphans count against the statement's limit, so another batch is needed to replace them.
+            let orphans: [Param<'_>; 2] = [(&orphan_ids, Type::UUID_ARRAY), (&orphan_tokens, Type::BYTEA_ARRAY)];
+            self.session.query_cached(&DELETE_ORPHANS, &orphans).await?;
         }
-        Ok(reserved)
     }
 
-    async fn reserve_batch(&self, limit: usize, reserve_for: Duration) -> Result<Vec<Row>, PgError> {
-        let from = self.cursor.lock().start_scan();
-        let now = self.session.server().clock_override();
-        let reserve_for = micros(reserve_for).max(1);
-        let params: [Param<'_>; 6] = [
-            (&now, Type::TIMESTAMPTZ),
-            (&i64::try_from(limit).unwrap_or(i64::MAX), Type::INT8),
-            (&reserve_for, Type::INT8),
-            (&PgTimestamp(from.due_at), Type::TIMESTAMPTZ),
-            (&from.turn, Type::INT8),
-            (&self.session.server().namespace().as_str(), Type::TEXT),
-        ];
-        let rows = self.session.query_cached(&RESERVE, &params).await?;
-        let (position, now) = next_position(&rows, limit, from)?;
-        self.cursor.lock().update(position, now);
-        Ok(rows)
-    }
-
-    /// See [`oncekey_store::OperationQueue::reserve_except`]. Orphaned and corrupt operations are
-    /// left for `reserve_due` to delete or report.
-    pub(crate) async fn reserve_except(
-        &self,
-        scope: &Scope,
-        limit: u32,
-        reserve_for: Duration,
-    ) -> Result<Vec<ReservedOperation>, PgError> {
-        let params: [Param<'_>; 6] = [
-            (&self.session.server().clock_override(), Type::TIMESTAMPTZ),
-            (&i64::from(limit), Type::INT8),
-            (&micros(reserve_for).max(1), Type::INT8),
-            (&self.scope_name(scope), Type::TEXT),
-            (&self.position().turn, Type::INT8),
-            (&self.session.server().namespace().as_str(), Type::TEXT),
-        ];
-        let rows = self.session.query_cached(&RESERVE_EXCEPT, &params).await?;
-        let decode = |row: &Row| {
-            let (queue_token, request) = decode_request(row).ok()?;
-            Some(ReservedOperation { snapshot: row::decode(row).ok()?.into_snapshot(None), request, queue_token })
-        };
-        Ok(rows.iter().filter_map(decode).collect())
-    }
-
-    /// See [`oncekey_store::OperationQueue::queued_bytes`].
+    /// See [`oncekey_store::Store::queued_bytes`].
     pub(crate) async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, PgError> {
         let namespace = self.session.server().namespace().as_str();
         let scope = scope.map(|scope| self.scope_name(scope));
@@ -257,105 +267,77 @@ impl Queue {
         format!("{} {} {}", self.session.server().namespace().as_str(), scope.source(), scope.value())
     }
 
-    async fn delete_orphans(&self, orphans: &[RequestId<'_>]) -> Result<(), PgError> {
-        let (ids, tokens): (Vec<PgId>, Vec<&[u8]>) = orphans.iter().map(|request| (request.id, request.token)).unzip();
-        self.session.query_cached(&DELETE_ORPHANS, &[(&ids, Type::UUID_ARRAY), (&tokens, Type::BYTEA_ARRAY)]).await?;
-        Ok(())
-    }
-
-    /// See [`oncekey_store::OperationQueue::reschedule`].
+    /// See [`oncekey_store::Store::reschedule`].
     pub(crate) async fn reschedule(
         &self,
         id: RecordId,
         token: Token,
         schedule: RetrySchedule,
     ) -> Result<bool, PgError> {
-        let now = self.session.server().clock_override();
-        let id = PgId(id);
-        let token = &token.as_bytes()[..];
-        let attempts = i32::try_from(schedule.attempts).unwrap_or(i32::MAX);
-        let delay = micros(schedule.delay);
         let params: [Param<'_>; 5] = [
-            (&now, Type::TIMESTAMPTZ),
-            (&id, Type::UUID),
-            (&token, Type::BYTEA),
-            (&attempts, Type::INT4),
-            (&delay, Type::INT8),
+            (&self.session.server().clock_override(), Type::TIMESTAMPTZ),
+            (&PgId(id), Type::UUID),
+            (&&token.as_bytes()[..], Type::BYTEA),
+            (&i32::try_from(schedule.attempts).unwrap_or(i32::MAX), Type::INT4),
+            (&micros(schedule.delay), Type::INT8),
         ];
         Ok(!self.session.query_cached(&RESCHEDULE, &params).await?.is_empty())
     }
 
-    /// See [`oncekey_store::OperationQueue::load_request`].
-    pub(crate) async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, PgError> {
-        const SELECT: &str =
-            "SELECT token AS queue_token, request FROM oncekey.idempotency_queue WHERE id = $1 AND namespace = $2";
+    /// See [`oncekey_store::Store::queue_entry`].
+    pub(crate) async fn entry(&self, id: RecordId) -> Result<Option<QueueEntry>, PgError> {
+        static SELECT: Statement = Statement::new(|| {
+            format!(
+                "SELECT queued.token AS queue_token, request, enqueued_at, due_at
+                 FROM oncekey.idempotency_queue AS queued JOIN oncekey.idempotency_keys AS k ON {OWNS_REQUEST}
+                 WHERE queued.id = $1 AND k.namespace = $2"
+            )
+        });
         let namespace = self.session.server().namespace().as_str();
-        let rows = self.session.read(SELECT, &[(&PgId(id), Type::UUID), (&namespace, Type::TEXT)]).await?;
-        rows.first().map(decode_request).transpose()
-    }
-
-    /// See [`oncekey_store::OperationQueue::discard`].
-    pub(crate) async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), PgError> {
-        let id = PgId(id);
-        let token = &queue_token.as_bytes()[..];
-        self.session.query_cached(DISCARD, &[(&id, Type::UUID), (&token, Type::BYTEA)]).await.map(drop)
+        let rows = self.session.read_cached(&SELECT, &[(&PgId(id), Type::UUID), (&namespace, Type::TEXT)]).await?;
+        rows.first().map(decode_entry).transpose()
     }
 }
 
-/// A decoded row of [`RESERVE`].
-enum ReservedRow<'a> {
-    Operation(Box<ReservedOperation>),
-    /// A request whose operation has finished.
-    Orphan(RequestId<'a>),
-    /// The only row if nothing was reserved.
-    Empty,
+fn decode_entry(row: &Row) -> Result<QueueEntry, PgError> {
+    let token = row.try_get::<_, &[u8]>("queue_token")?.try_into();
+    Ok(QueueEntry {
+        request: QueuedRequest(row.try_get::<_, Vec<u8>>("request")?.into()),
+        token: Token::from_bytes(token.map_err(|_| PgError::Other("token has the wrong length"))?),
+        since: row.try_get::<_, PgTimestamp>("enqueued_at")?.0,
+        due: row.try_get::<_, Option<PgTimestamp>>("due_at")?.map(|due| due.0),
+    })
 }
 
-/// Identifies a request by its record and by the token that queued it.
-struct RequestId<'a> {
-    id: PgId,
-    token: &'a [u8],
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-fn decode(row: &Row) -> Result<ReservedRow<'_>, PgError> {
-    let Some(id) = row.try_get::<_, Option<PgId>>("queue_id")? else { return Ok(ReservedRow::Empty) };
-    let token: &[u8] = row.try_get("queue_token")?;
-    // The record's columns are NULL if the join found no unfinished record for the request.
-    if row.try_get::<_, Option<i64>>(column::CLAIM_NO)?.is_none() {
-        return Ok(ReservedRow::Orphan(RequestId { id, token }));
+    fn at(seconds: i64) -> Timestamp {
+        Timestamp::from_micros(seconds * 1_000_000)
     }
-    let snapshot = row::decode(row)?.into_snapshot(None);
-    let (queue_token, request) = decode_request(row)?;
-    Ok(ReservedRow::Operation(Box::new(ReservedOperation { snapshot, request, queue_token })))
-}
 
-/// Decodes the columns `queue_token` and `request`.
-pub(crate) fn decode_request(row: &Row) -> Result<(Token, QueuedRequest), PgError> {
-    let token =
-        row.try_get::<_, &[u8]>("queue_token")?.try_into().map_err(|_| PgError::Other("token has the wrong length"))?;
-    Ok((Token::from_bytes(token), QueuedRequest(row.try_get::<_, Vec<u8>>("request")?.into())))
-}
-
-/// Returns how far a scan starting at `from` drained the queue, and the time of the scan.
-fn next_position(rows: &[Row], limit: usize, from: ScanPosition) -> Result<(ScanPosition, Timestamp), PgError> {
-    let first = rows.first().ok_or(PgError::Other("queue query returned no rows"))?;
-    let now = first.try_get::<_, PgTimestamp>(column::NOW)?.0;
-    let latest_turn = first.try_get("latest_turn")?;
-    let mut reserved = 0;
-    let mut due_times = Vec::new();
-    let mut turns = Vec::new();
-    for row in rows {
-        reserved += usize::from(row.try_get::<_, Option<PgId>>("queue_id")?.is_some());
-        due_times.extend(row.try_get::<_, Option<PgTimestamp>>("due_at")?.map(|at| at.0));
-        turns.extend(row.try_get::<_, Option<i64>>("turn")?);
+    #[test]
+    fn cursor_trails_scans_and_rewinds() {
+        let cursor = |due_at, enqueued_at, rewound_at| ScanCursor {
+            due_at: at(due_at),
+            enqueued_at: at(enqueued_at),
+            rewound_at: at(rewound_at),
+        };
+        let entry = |since, due: Option<i64>| QueueEntry {
+            request: QueuedRequest("request".into()),
+            token: Token::from_bytes([0; 16]),
+            since: at(since),
+            due: due.map(at),
+        };
+        for (case, entries, is_full, now, expected) in [
+            ("drained", vec![], false, 1030, cursor(1020, 1020, 1000)),
+            ("more new operations", vec![entry(100, Some(990)), entry(500, None)], true, 1030, cursor(1020, 490, 1000)),
+            ("more retries", vec![entry(100, Some(990))], true, 1030, cursor(980, 900, 1000)),
+            ("full scan after a minute", vec![], false, 1060, cursor(0, 0, 1060)),
+            ("clock went back", vec![], false, 999, cursor(0, 0, 999)),
+        ] {
+            assert_eq!(cursor(900, 900, 1000).advance(&entries, is_full, at(now)), expected, "{case}");
+        }
     }
-    let position = match turns.into_iter().min() {
-        // The batch is not full, so the scan found everything that was available.
-        _ if reserved < limit => ScanPosition { due_at: now, turn: latest_turn },
-        // New operations are taken only after all due ones, so only new operations can remain.
-        Some(turn) => ScanPosition { due_at: now, turn },
-        // Rescheduled operations filled the whole batch, so more may be due.
-        None => ScanPosition { due_at: due_times.into_iter().min().unwrap_or(from.due_at), turn: from.turn },
-    };
-    Ok((position, now))
 }

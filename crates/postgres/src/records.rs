@@ -1,13 +1,15 @@
 //! The operations behind [`Store`](oncekey_store::Store).
 //!
-//! Claims, outcomes and sweeps have their own modules. This one has lookups, leases and counters.
+//! Claims, outcomes, sweeps and updates have their own modules. This one has lookups, leases and
+//! counters.
 
 pub(crate) mod changes;
-pub(crate) mod claims;
-pub(crate) mod held;
-pub(crate) mod outcomes;
+mod claims;
+mod outcomes;
 pub(crate) mod reader;
 pub(crate) mod sweep;
+pub(crate) mod update;
+pub(crate) mod writer;
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -18,14 +20,15 @@ use tokio_postgres::types::Type;
 
 use crate::connection::Session;
 use crate::error::PgError;
-use crate::schema::row::{self, PgId, PgTimestamp, RECORD_COLUMNS, micros};
+use crate::row::{self, RECORD_COLUMNS};
 use crate::sql::{FEW_ROWS_HINT, Statement};
+use crate::types::{PgId, PgTimestamp, micros};
 
 /// Maximum records per statement. Limits both latency and the memory used by bodies.
 pub(crate) const MAX_BATCH: usize = 32;
 
 /// Reads records and responses in the order of `ids`. A corrupt record does not fail the others.
-pub(crate) async fn get_many(
+pub(crate) async fn get_with_responses(
     session: &Session,
     ids: &[RecordId],
 ) -> Result<Vec<Result<Option<RecordSnapshot>, PgError>>, PgError> {
@@ -41,13 +44,13 @@ pub(crate) async fn get_many(
         session.read_cached(&SELECT, &[(&now, Type::TIMESTAMPTZ), (&PgId::array(ids), Type::UUID_ARRAY)]).await?;
     let mut rows_by_id = HashMap::new();
     for row in &rows {
-        rows_by_id.insert(row.try_get::<_, PgId>(row::column::ID)?.0, row);
+        rows_by_id.insert(row::first_id(row)?, row);
     }
     Ok(ids.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect())
 }
 
 /// Reads records without their responses, omitting those that are missing or in another namespace.
-pub(crate) async fn get_metadata(session: &Session, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, PgError> {
+pub(crate) async fn get_many(session: &Session, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, PgError> {
     static SELECT: Statement = Statement::new(|| {
         format!(
             "SELECT {RECORD_COLUMNS}
@@ -60,8 +63,7 @@ pub(crate) async fn get_metadata(session: &Session, ids: &[RecordId]) -> Result<
     let now = session.server().clock_override();
     let rows =
         session.read_cached(&SELECT, &[(&now, Type::TIMESTAMPTZ), (&PgId::array(ids), Type::UUID_ARRAY)]).await?;
-    let found = rows.iter().map(|row| Ok(row::decode(row)?.into_snapshot(None)));
-    let mut found = found.collect::<Result<Vec<_>, PgError>>()?;
+    let mut found = rows.iter().map(row::decode).collect::<Result<Vec<_>, _>>()?;
     found.retain(|found| found.belongs_to(session.server().namespace()));
     Ok(found)
 }
@@ -79,8 +81,8 @@ pub(crate) async fn heartbeat(
             SELECT coalesce($1, clock_timestamp()) AS now, copy_marker FROM oncekey.oncekey_schema
         ), renewed AS (
             INSERT INTO oncekey.idempotency_nodes (owner, alive_until)
-            SELECT $2, now + $3 * interval '1 microsecond' FROM store
-            WHERE copy_marker IS NULL OR copy_marker LIKE 'complete %'
+            SELECT $2, CASE WHEN $3 = 0 THEN '-infinity' ELSE now + $3 * interval '1 microsecond' END FROM store
+            WHERE $3 = 0 OR copy_marker IS NULL OR copy_marker LIKE 'complete %'
             ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until
         )
         SELECT now, copy_marker FROM store";
@@ -93,10 +95,17 @@ pub(crate) async fn heartbeat(
     Ok((row.try_get::<_, PgTimestamp>(0)?.0, row.try_get(1)?))
 }
 
-/// See [`oncekey_store::Store::release_lease`].
-pub(crate) async fn release_lease(session: &Session, owner: OwnerId) -> Result<(), PgError> {
-    const RELEASE: &str = "DELETE FROM oncekey.idempotency_nodes WHERE owner = $1";
-    session.query(RELEASE, &[(&&owner.as_bytes()[..], Type::BYTEA)]).await.map(drop)
+/// Returns the marker left by `oncekey copy`, and whether any node has a lease.
+pub(crate) async fn copy_status(session: &Session) -> Result<(Option<String>, bool), PgError> {
+    // A heartbeat that began before the marker was set can still commit a lease. The table lock waits
+    // for it. Otherwise the copy could find no leases and start while a node is active.
+    const WAIT: &str = "DO $$ BEGIN LOCK oncekey.idempotency_nodes IN SHARE MODE; END $$";
+    const SELECT: &str = "SELECT copy_marker, EXISTS (SELECT FROM oncekey.idempotency_nodes \
+        WHERE alive_until > coalesce($1, statement_timestamp())) FROM oncekey.oncekey_schema";
+    session.read(WAIT, &[]).await?;
+    let rows = session.read(SELECT, &[(&session.server().clock_override(), Type::TIMESTAMPTZ)]).await?;
+    let row = rows.first().ok_or(PgError::Other("copy marker query returned no rows"))?;
+    Ok((row.try_get(0)?, row.try_get(1)?))
 }
 
 /// Attempts for a replay count update that hits a deadlock.

@@ -2,7 +2,6 @@
 
 pub(crate) mod functions;
 pub(crate) mod preflight;
-pub(crate) mod row;
 
 use oncekey_core::sql::VERSION;
 use oncekey_store::StoreError;

@@ -12,7 +12,7 @@
 
 use std::sync::LazyLock;
 
-use oncekey_core::OwnerId;
+use oncekey_core::{OwnerId, Record, State};
 use oncekey_store::queue::FOREVER;
 
 /// The text of a statement that is assembled from fragments on first use.
@@ -55,3 +55,31 @@ pub(crate) const FEW_ROWS_HINT: &str = "ordinal BETWEEN 1 AND 1000000";
 
 /// An always-true condition that sets the lock timeout to `$2`, once and before the first row.
 pub(crate) const SET_LOCK_TIMEOUT: &str = "(SELECT set_config('lock_timeout', $2, true)) IS NOT NULL";
+
+/// The value of the queue's `scope` column, for a row with the identity columns of a record.
+pub(crate) const SCOPE_HASH: &str = "hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0)";
+
+/// Makes an insert into the queue replace a request that an earlier operation left behind.
+pub(crate) const REPLACE_REQUEST: &str = "ON CONFLICT (id) DO UPDATE SET \
+    token = excluded.token, request = excluded.request, enqueued_at = excluded.enqueued_at, due_at = excluded.due_at";
+
+/// Returns the condition that a statement can change record `k` without waiting for an application. If
+/// an application may have locked the row, the condition tries to lock it and is false if that fails.
+///
+/// A call to `oncekey.complete` locks, or *holds*, a running transactional record until the application
+/// commits. Waiting for that would delay every other key on the connection (protocol rule X4).
+///
+/// `id` is the SQL expression for the ID in the statement's input. If the subquery used `k.id` instead,
+/// a table scan would lock unrelated records.
+pub(crate) fn is_not_held(id: &str) -> String {
+    format!(
+        "(NOT k.transactional OR k.status <> 'processing' OR EXISTS (
+             SELECT FROM oncekey.idempotency_keys AS unlocked WHERE unlocked.id = {id} FOR UPDATE SKIP LOCKED))"
+    )
+}
+
+/// Returns whether an application may have locked `record`, in which case [`is_not_held`] skips an
+/// otherwise valid write.
+pub(crate) fn may_be_held(record: &Record) -> bool {
+    record.transactional && record.state == State::Processing
+}

@@ -1,9 +1,9 @@
-//! The store type and its trait implementations, which delegate to `records`, `admin` and `queue`.
+//! The store type, which hands each call to a writer or a connection.
 //!
 //! Claims and outcomes are conditional writes. If one changes nothing, the store reads the record and
 //! uses `oncekey_store::change` to learn why. A record is *held* while an application's open
 //! transaction locks its row through `oncekey.complete`. The store does not wait for such a lock (see
-//! `records/held.rs`).
+//! `is_not_held`).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,26 +12,22 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::change::{self, ClaimChange, OutcomeChange};
-use oncekey_store::transfer::check_in_service;
+use oncekey_store::transfer::{CopyMarker, CopyStatus, check_in_service};
 use oncekey_store::{
-    ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
-    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, ReservedOperation, Resolution,
-    ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult,
-    resolve_as_admin,
+    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page, QueueEntry,
+    RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
+use tokio_postgres::types::Type;
 
-use crate::admin::{self, audit_log, gauges, listing};
-use crate::connection::writer::Writer;
 use crate::connection::{Server, Session};
 use crate::error::PgError;
 use crate::queue::Queue;
-use crate::queue::enqueue::Enqueue;
-use crate::records::changes::Change;
-use crate::records::claims::{ClaimAttempt, PendingClaim};
-use crate::records::outcomes::PendingOutcome;
+use crate::records::changes::{Change, ChangeResult, Finish};
 use crate::records::reader::Reader;
-use crate::records::{self, held, sweep};
-use crate::{PostgresOptions, guarantee, schema};
+use crate::records::writer::Writer;
+use crate::records::{self, sweep, update};
+use crate::sql::may_be_held;
+use crate::{PostgresOptions, audit_log, guarantee, listing, schema, stats};
 
 /// Attempts for a write whose record changes between the conflict and the following read.
 const MAX_ATTEMPTS: u32 = 5;
@@ -41,8 +37,9 @@ const MAX_ATTEMPTS: u32 = 5;
 /// Writes that were submitted before the store is dropped still finish, as long as the runtime is running.
 pub struct PostgresStore {
     /// Writes claims and outcomes.
-    changes: Writer<Change>,
-    enqueues: Writer<Enqueue>,
+    changes: Writer,
+    /// Writes claims with requests, so that large or numerous requests do not delay the other claims.
+    enqueues: Writer,
     queue: Queue,
     /// For short statements. Each session is shared with one of the `readers`.
     lookups: Vec<Arc<Session>>,
@@ -50,8 +47,8 @@ pub struct PostgresStore {
     /// The round-robin counter for `lookups` and `readers`.
     next: AtomicUsize,
     /// For statements that may scan or block. Requests and heartbeats must not wait behind them.
-    pub(crate) scans: Session,
-    location: String,
+    scans: Session,
+    info: StoreInfo,
 }
 
 impl PostgresStore {
@@ -64,7 +61,8 @@ impl PostgresStore {
     /// [`SchemaError`](crate::SchemaError) source if the schema is missing or incompatible. Returns
     /// `NotApplied` if the server is unreachable.
     pub async fn open(options: PostgresOptions) -> Result<Self, StoreError> {
-        let location = options.redacted_url();
+        let (namespace, sql_schema) = (options.namespace.clone(), Some(options.schema.clone()));
+        let info = StoreInfo { namespace, location: options.redacted_url(), sql_schema };
         // Three connections are set aside: two for claims and outcomes, and one for scans.
         let lookup_count = options.connections.saturating_sub(3).max(1);
         let server = Server::new(options).map_err(PgError::into_open_error)?;
@@ -79,7 +77,7 @@ impl PostgresStore {
             lookups,
             next: AtomicUsize::new(0),
             scans,
-            location,
+            info,
         })
     }
 
@@ -96,31 +94,29 @@ impl PostgresStore {
         let next = self.next.fetch_add(1, Ordering::Relaxed);
         &self.lookups[next % self.lookups.len()]
     }
+}
 
-    /// Picks a reader, round-robin.
-    fn reader(&self) -> &Reader {
-        let next = self.next.fetch_add(1, Ordering::Relaxed);
-        &self.readers[next % self.readers.len()]
+impl std::fmt::Debug for PostgresStore {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("PostgresStore").field("location", &self.info.location).finish_non_exhaustive()
+    }
+}
+
+#[async_trait]
+impl Store for PostgresStore {
+    fn info(&self) -> &StoreInfo {
+        &self.info
     }
 
-    /// Reads a record of this namespace, without waiting for other lookups to join the batch.
-    async fn fetch(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        let found = self.reader().get(id).await.map_err(PgError::not_applied)?;
-        Ok(found.filter(|found| found.belongs_to(self.namespace())))
-    }
-
-    /// Attempts a claim with `write` and interprets any existing record.
-    async fn claim_with<F>(&self, claim: &Claim, write: impl Fn() -> F + Send + Sync) -> Result<ClaimResult, StoreError>
-    where
-        F: Future<Output = Result<Option<ClaimAttempt>, StoreError>> + Send,
-    {
-        claim.check_namespace(self.namespace())?;
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+        let writer = if claim.request.is_some() { &self.enqueues } else { &self.changes };
+        let claim = Arc::new(claim);
         let id = claim.identity.id();
         for _ in 0..MAX_ATTEMPTS {
-            let existing = match write().await? {
-                Some(ClaimAttempt::Granted { attempt, now }) => return Ok(ClaimResult::Granted { attempt, now }),
-                Some(ClaimAttempt::Exists(found)) => Some(*found),
-                None => self.fetch(id).await?,
+            let existing = match writer.run(Change::Claim(claim.clone())).await? {
+                Some(ChangeResult::Written { attempt, now, .. }) => return Ok(ClaimResult::Granted { attempt, now }),
+                Some(ChangeResult::Exists(found)) => Some(*found),
+                None => self.get(id).await?,
             };
             if existing.is_none() && claim.must_exist {
                 return Err(StoreError::record_missing());
@@ -130,12 +126,12 @@ impl PostgresStore {
             if found.record.identity != claim.identity {
                 return Err(PgError::Corrupt { id, reason: "two operations have the same record ID" }.not_applied());
             }
-            match change::on_claim(Some((&found.record, found.owner_alive)), claim, found.now) {
+            match change::on_claim(Some((&found.record, found.owner_alive)), &claim, found.now) {
                 ClaimChange::AlreadyGranted { attempt } => return Ok(ClaimResult::Granted { attempt, now: found.now }),
                 ClaimChange::Exists => return Ok(ClaimResult::Exists(Box::new(found))),
                 // The claim is allowed, but the write skips a row that an application has locked.
                 // Retrying cannot succeed until that transaction ends, so report the existing record.
-                ClaimChange::Put(_) if held::may_be_held(&found.record) => {
+                ClaimChange::Put(_) if may_be_held(&found.record) => {
                     return Ok(ClaimResult::Exists(Box::new(found)));
                 }
                 // The record has become replaceable, so try again.
@@ -144,36 +140,19 @@ impl PostgresStore {
         }
         Err(PgError::Contended.not_applied())
     }
-}
 
-impl std::fmt::Debug for PostgresStore {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("PostgresStore").field("location", &self.location).finish_non_exhaustive()
-    }
-}
-
-#[async_trait]
-impl Store for PostgresStore {
-    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        let claim = Arc::new(claim);
-        self.claim_with(&claim, || self.changes.claim(PendingClaim::new(claim.clone()))).await
-    }
-
-    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        let status = outcome.response.as_ref().map(|response| response.status.as_u16());
+    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         for _ in 0..MAX_ATTEMPTS {
-            let pending = PendingOutcome::new(id, token, outcome.clone());
-            let pending =
-                pending.ok_or_else(|| PgError::Other("an outcome must be completed, failed or unknown").not_applied());
-            if let Some(times) = self.changes.record_outcome(pending?).await? {
-                return Ok(WriteResult::Written { expires: times.expires, now: times.now });
+            let change = Change::Finish(Finish { id, token, outcome: outcome.clone() });
+            if let Some(ChangeResult::Written { now, expires, .. }) = self.changes.run(change).await? {
+                return Ok(WriteResult::Written { expires, now });
             }
-            let Some(found) = self.fetch(id).await? else { return Ok(WriteResult::Fenced(None)) };
-            match change::on_outcome(&found.record, token, outcome.event, status, found.now) {
+            let Some(found) = self.get(id).await? else { return Ok(WriteResult::Fenced(None)) };
+            match change::on_outcome(&found.record, token, outcome.event, outcome.status(), found.now) {
                 OutcomeChange::AlreadyWritten(expires) => return Ok(WriteResult::Written { expires, now: found.now }),
                 OutcomeChange::Fenced => return Ok(WriteResult::Fenced(Some(Box::new(found)))),
                 // The outcome is valid, but the write skips a row that an application has locked.
-                _ if held::may_be_held(&found.record) => return Err(PgError::Held.not_applied()),
+                _ if may_be_held(&found.record) => return Err(PgError::Held.not_applied()),
                 // The record changed after the write and now accepts the outcome, so try again.
                 OutcomeChange::Put(_) | OutcomeChange::Delete => {}
             }
@@ -182,25 +161,19 @@ impl Store for PostgresStore {
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        let found = self.reader().get_paced(id).await.map_err(PgError::not_applied)?;
-        Ok(found.filter(|found| found.belongs_to(self.namespace())))
+        let reader = &self.readers[self.next.fetch_add(1, Ordering::Relaxed) % self.readers.len()];
+        let found = reader.get(id).await.map_err(PgError::not_applied)?;
+        Ok(found.filter(|found| found.belongs_to(&self.info.namespace)))
     }
 
-    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        if ids.is_empty() {
-            return Ok(Vec::new());
-        }
-        records::get_metadata(self.lookup_session(), ids).await.map_err(PgError::not_applied)
+    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        records::get_many(self.lookup_session(), ids).await.map_err(PgError::not_applied)
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
         let (now, marker) =
             records::heartbeat(self.lookup_session(), owner, lease).await.map_err(PgError::into_write_error)?;
-        check_in_service(marker.as_deref()).map(|()| now)
-    }
-
-    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        records::release_lease(self.lookup_session(), owner).await.map_err(PgError::into_write_error)
+        check_in_service(marker.as_deref().filter(|_| !lease.is_zero())).map(|()| now)
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
@@ -208,14 +181,7 @@ impl Store for PostgresStore {
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        if replays.is_empty() {
-            return Ok(());
-        }
         records::add_replays(&self.scans, replays).await.map_err(PgError::into_write_error)
-    }
-
-    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
-        resolve_as_admin(self, id, resolution).await
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
@@ -223,61 +189,17 @@ impl Store for PostgresStore {
         Ok(settings.guarantee())
     }
 
-    fn namespace(&self) -> &Namespace {
-        self.scans.server().namespace()
-    }
-
-    fn describe(&self) -> String {
-        self.location.clone()
-    }
-
-    fn into_handle(self: Arc<Self>) -> StoreHandle {
-        let schema = self.scans.server().schema().clone();
-        StoreHandle::full(self).with_sql_completion(schema)
-    }
-}
-
-#[async_trait]
-impl StoreAdmin for PostgresStore {
-    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        listing::list(&self.scans, filter, cursor, limit).await.map_err(PgError::not_applied)
-    }
-
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        admin::apply(&self.scans, ids, command).await.map_err(PgError::into_write_error)
-    }
-
-    async fn audit_log(
+    async fn reserve(
         &self,
-        filter: &AuditFilter,
-        cursor: Option<Cursor>,
         limit: u32,
-    ) -> Result<AuditPage, StoreError> {
-        audit_log::list(&self.scans, filter, cursor, limit).await.map_err(PgError::not_applied)
+        reserve_for: Duration,
+        except: Option<&Scope>,
+    ) -> Result<Vec<ReservedOperation>, StoreError> {
+        self.queue.reserve(limit, reserve_for, except).await.map_err(PgError::into_write_error)
     }
 
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        audit_log::log_sweep(&self.scans, stats, operator).await.map_err(PgError::into_write_error)
-    }
-
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        listing::stats(&self.scans).await.map_err(PgError::not_applied)
-    }
-
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        gauges::read(&self.scans, self.queue.position()).await.map_err(PgError::not_applied)
-    }
-}
-
-#[async_trait]
-impl OperationQueue for PostgresStore {
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        let claim = Arc::new(claim);
-        self.claim_with(&claim, || self.enqueues.run(Enqueue::new(claim.clone(), request.clone()))).await
-    }
-
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.queue.reserve_due(limit, reserve_for).await.map_err(PgError::into_write_error)
+    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
+        self.queue.queued_bytes(scope).await.map_err(PgError::not_applied)
     }
 
     async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
@@ -287,28 +209,49 @@ impl OperationQueue for PostgresStore {
         // If the token matches and the request exists, only an application's row lock can have
         // prevented the write. Return an error, because `false` would mean that retrying is pointless.
         let is_running =
-            self.fetch(id).await?.is_some_and(|found| found.record.token == token && held::may_be_held(&found.record));
-        if is_running && self.load_request(id).await?.is_some() { Err(PgError::Held.not_applied()) } else { Ok(false) }
+            self.get(id).await?.is_some_and(|found| found.record.token == token && may_be_held(&found.record));
+        if is_running && self.queue_entry(id).await?.is_some() { Err(PgError::Held.not_applied()) } else { Ok(false) }
     }
 
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        self.queue.discard(id, queue_token).await.map_err(PgError::into_write_error)
+    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+        self.queue.entry(id).await.map_err(PgError::not_applied)
     }
 
-    async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
-        self.queue.load_request(id).await.map_err(PgError::not_applied)
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        let before = Cursor::upper_bound(cursor.as_ref())?;
+        listing::list(&self.scans, filter, before, limit).await.map_err(PgError::not_applied)
     }
 
-    async fn reserve_except(
+    async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
+        update::apply(&self.scans, &updates).await.map_err(PgError::into_write_error)
+    }
+
+    async fn audit_log(
         &self,
-        scope: &Scope,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
         limit: u32,
-        reserve_for: Duration,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.queue.reserve_except(scope, limit, reserve_for).await.map_err(PgError::into_write_error)
+    ) -> Result<AuditPage, StoreError> {
+        let before = Cursor::upper_bound(cursor.as_ref())?;
+        audit_log::list(&self.scans, filter, before, limit).await.map_err(PgError::not_applied)
     }
 
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        self.queue.queued_bytes(scope).await.map_err(PgError::not_applied)
+    async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError> {
+        stats::read(&self.scans, counting, self.queue.start()).await.map_err(PgError::not_applied)
+    }
+
+    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
+        listing::namespaces(&self.scans).await.map_err(PgError::not_applied)
+    }
+
+    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
+        let (marker, has_leases) = records::copy_status(&self.scans).await.map_err(PgError::not_applied)?;
+        Ok(CopyStatus { marker: marker.map(|marker| marker.parse()).transpose()?, has_leases })
+    }
+
+    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
+        let (update, marker) =
+            ("UPDATE oncekey.oncekey_schema SET copy_marker = $1", marker.map(CopyMarker::to_string));
+        self.scans.query(update, &[(&marker, Type::TEXT)]).await.map(drop).map_err(PgError::into_write_error)
     }
 }

@@ -31,18 +31,20 @@
 //! - Settled records are listed by a scan, in no particular order. Their counts and all sizes are
 //!   estimates.
 
-mod admin;
+mod audit_log;
 mod connection;
 mod error;
 mod guarantee;
+mod index_scan;
+mod listing;
 mod locks;
 mod options;
 mod queue;
 mod records;
 mod schema;
 mod scripts;
+mod stats;
 mod store;
-mod transfer;
 
 pub use error::Error;
 pub use locks::RedisLocks;

@@ -1,28 +1,26 @@
-//! Reserves, reschedules and discards queued operations. The `claims` module enqueues them.
+//! Reserves and reschedules queued operations. The `claims` module enqueues them.
 //!
 //! Each bucket (see `schema/keys.rs`) has its own queue. A worker reserves operations, which hides them
 //! from other workers for a while. So that one long queue cannot starve the rest, this module serves
 //! buckets round-robin, and `scripts/reserve_due.lua` does the same for scopes within a bucket.
 //!
-//! The request is part of its record's value, so both are deleted together. Calls that change a request
-//! pass `queue_token`, the token of the claim that queued it, so that they cannot affect a newer request
-//! with the same key.
+//! The request is part of its record's value, so both are deleted together.
 
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::{RecordId, State, Timestamp, Token};
-use oncekey_store::{QueuedRequest, ReservedOperation, RetrySchedule, change};
+use oncekey_core::{RecordId, Timestamp, Token};
+use oncekey_store::{QueueEntry, QueuedRequest, ReservedOperation, RetrySchedule, change};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
-use crate::records::update::{Plan, Purpose, Write, update_existing};
+use crate::records::update::{Plan, Purpose, Write, update};
 use crate::records::{self, Reading};
 use crate::schema::keys::BUCKETS;
-use crate::schema::record::{self, Payload};
+use crate::schema::record::{self, Payload, RecordValue};
 use crate::scripts::{QUEUED_BYTES, READY, RESERVE_DUE};
 
 /// How long cached queue lengths are used. A bucket that was empty is skipped until the next refresh,
@@ -54,10 +52,10 @@ impl Default for Scheduler {
 }
 
 impl Scheduler {
-    /// See [`oncekey_store::OperationQueue::reserve_due`]. Uses cached queue lengths, and refreshes them
+    /// See [`oncekey_store::Store::reserve`]. Uses cached queue lengths, and refreshes them
     /// when they are stale or yield fewer than `limit` operations. `skipped_scope` is the digest of a scope
     /// to skip, or empty.
-    pub(crate) async fn reserve_due(
+    pub(crate) async fn reserve(
         &self,
         client: &RedisClient,
         skipped_scope: &[u8],
@@ -119,7 +117,7 @@ impl Scheduler {
         reserved: &mut Vec<ReservedOperation>,
     ) -> Result<(), Error> {
         let shares = self.0.lock().allocate(limit);
-        let reserve_for = record::micros(reserve_for).max(1);
+        let reserve_for = record::micros(reserve_for);
         let calls = (0..BUCKETS).zip(shares).filter(|(_, share)| *share > 0).map(|(bucket, share)| {
             // A retry would reserve different operations. If the reply is lost, these become due
             // again when the reservation expires.
@@ -185,13 +183,17 @@ fn decode_reserved(now: Timestamp, entry: Value) -> Option<ReservedOperation> {
     let decode = || -> Result<ReservedOperation, Error> {
         let [id, snapshot] = entry.into_array()?;
         let found = Reading::parse(id.id()?, now, snapshot)?.found.ok_or(Error::UnexpectedReply)?;
-        let (ticket, request) = found.value.request()?.ok_or(Error::UnexpectedReply)?;
-        Ok(ReservedOperation { snapshot: found.metadata()?, request, queue_token: ticket.token })
+        let queue_token = found.value.decode()?.1.ok_or(Error::UnexpectedReply)?.token;
+        Ok(ReservedOperation {
+            snapshot: found.metadata()?,
+            request: QueuedRequest(found.value.payload()),
+            queue_token,
+        })
     };
     decode().inspect_err(|failure| tracing::error!(%failure, "skipping a queued operation that cannot be decoded")).ok()
 }
 
-/// See [`oncekey_store::OperationQueue::reschedule`]. Returns `false` if the request was discarded, since no
+/// See [`oncekey_store::Store::reschedule`]. Returns `false` if the request was discarded, since no
 /// worker could execute it.
 pub(crate) async fn reschedule(
     client: &RedisClient,
@@ -199,7 +201,8 @@ pub(crate) async fn reschedule(
     token: Token,
     schedule: RetrySchedule,
 ) -> Result<bool, Error> {
-    update_existing(client, id, false, |found| {
+    update(client, records::read_one_metadata(client, id).await?, |reading| {
+        let Some(found) = &reading.found else { return Ok(Plan::Return(false)) };
         let (record, ticket) = found.value.decode()?;
         // A record has a ticket only while it holds a queued request.
         Ok(match ticket.and(change::on_reschedule(&record, token, schedule, found.now)) {
@@ -213,30 +216,28 @@ pub(crate) async fn reschedule(
     .await
 }
 
-/// See [`oncekey_store::OperationQueue::discard`].
-pub(crate) async fn discard(client: &RedisClient, id: RecordId, queue_token: Token) -> Result<(), Error> {
-    update_existing(client, id, (), |found| {
-        Ok(match found.value.decode()? {
-            (record, Some(ticket)) if ticket.token == queue_token && record.state == State::Unknown => {
-                Plan::Write(Write::put(Purpose::Progress, record, Payload::None), ())
-            }
-            _ => Plan::Return(()),
-        })
-    })
-    .await
-}
-
-/// See [`oncekey_store::OperationQueue::queued_bytes`]. `scope` is a scope digest.
+/// See [`oncekey_store::Store::queued_bytes`]. `scope` is a scope digest.
 pub(crate) async fn queued_bytes(client: &RedisClient, scope: Option<[u8; 8]>) -> Result<u64, Error> {
     let sample_size = (TOTAL_SAMPLE_SIZE / client.keys().buckets().len()).max(MIN_BUCKET_SAMPLE_SIZE);
     let call = |bucket| client.script(&QUEUED_BYTES, bucket).arg(scope.as_slice().as_flattened()).arg(sample_size);
     client.run_per_bucket(call).await?.iter().map(Value::count).sum()
 }
 
-/// See [`oncekey_store::OperationQueue::load_request`].
-pub(crate) async fn load_request(client: &RedisClient, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, Error> {
-    let Some(value) = records::read_value(client, id).await? else { return Ok(None) };
-    Ok(value.request()?.map(|(ticket, request)| (ticket.token, request)))
+/// See [`oncekey_store::Store::queue_entry`].
+pub(crate) async fn entry(client: &RedisClient, id: RecordId) -> Result<Option<QueueEntry>, Error> {
+    let (keys, bucket) = (client.keys(), client.keys().bucket(id));
+    let value = match client.run(Call::plain(bucket, redis::cmd("GET")).arg(keys.record(id))).await? {
+        Value::Nil => return Ok(None),
+        value => RecordValue::new(id, value.bytes()?),
+    };
+    let (record, Some(ticket)) = value.decode()? else { return Ok(None) };
+    // The `later` index holds reserved and rescheduled operations, scored by their due time.
+    let call = Call::plain(bucket, redis::cmd("ZSCORE")).arg(keys.index(bucket, "later"));
+    let due = match client.run(call.arg(ticket.member(&record.identity))).await? {
+        Value::Nil => None,
+        score => Some(score.score()?),
+    };
+    Ok(Some(QueueEntry { request: QueuedRequest(value.payload()), token: ticket.token, since: ticket.since, due }))
 }
 
 #[cfg(test)]

@@ -14,14 +14,15 @@ pub(crate) mod update;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use oncekey_core::{OwnerId, RecordId, State, Timestamp};
+use oncekey_core::{Namespace, OwnerId, RecordId, State, Timestamp};
 use oncekey_store::RecordSnapshot;
 
 use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
+use crate::schema::keys::SHARED_BUCKET;
 use crate::schema::record::{self, Header, RecordValue};
-use crate::scripts::{HEARTBEAT, READ, REPLAYS};
+use crate::scripts::{HAS_LEASES, HEARTBEAT, READ, REPLAYS};
 
 /// Records per script call. This limits how long a script blocks the server.
 const CHUNK_SIZE: usize = 256;
@@ -124,13 +125,9 @@ pub(crate) async fn read_metadata(
     Ok(readings)
 }
 
-/// Reads a record's whole value, including a queued request.
-pub(crate) async fn read_value(client: &RedisClient, id: RecordId) -> Result<Option<RecordValue>, Error> {
-    let keys = client.keys();
-    match client.run(Call::plain(keys.bucket(id), redis::cmd("GET")).arg(keys.record(id))).await? {
-        Value::Nil => Ok(None),
-        value => Ok(Some(RecordValue::new(id, value.bytes()?))),
-    }
+/// Reads a record without its response.
+pub(crate) async fn read_one_metadata(client: &RedisClient, id: RecordId) -> Result<Reading, Error> {
+    read_metadata(client, &[id], None).await?.pop().ok_or(Error::UnexpectedReply)
 }
 
 /// Reads the records of a bucket's running claims, oldest first, after skipping `offset` of them. Returns
@@ -152,8 +149,8 @@ pub(crate) async fn get(client: &RedisClient, id: RecordId) -> Result<Option<Rec
     read(client, id).await?.found.as_ref().map(StoredRecord::snapshot).transpose()
 }
 
-/// See [`oncekey_store::Store::get_metadata`].
-pub(crate) async fn get_metadata(client: &RedisClient, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, Error> {
+/// See [`oncekey_store::Store::get_many`].
+pub(crate) async fn get_many(client: &RedisClient, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, Error> {
     let readings = read_metadata(client, ids, None).await?;
     readings.iter().filter_map(|reading| reading.found.as_ref()).map(StoredRecord::metadata).collect()
 }
@@ -169,12 +166,20 @@ pub(crate) async fn heartbeat(client: &RedisClient, owner: OwnerId, lease: Durat
     times.into_iter().max().ok_or(Error::UnexpectedReply)
 }
 
-/// See [`oncekey_store::Store::release_lease`].
-pub(crate) async fn release_lease(client: &RedisClient, owner: OwnerId) -> Result<(), Error> {
-    let call = |bucket| {
-        Call::plain(bucket, redis::cmd("HDEL")).arg(client.keys().index(bucket, "owners")).arg(&owner.as_bytes()[..])
-    };
-    client.run_per_bucket(call).await.map(drop)
+/// Returns whether a node of any of `namespaces` holds a valid lease.
+pub(crate) async fn has_leases(client: &RedisClient, namespaces: Vec<Namespace>) -> Result<bool, Error> {
+    for namespace in namespaces {
+        // A successful heartbeat writes to every bucket, so one bucket is enough.
+        let keys = client.keys().with_namespace(namespace);
+        // Empty unless a test overrides the clock.
+        let now = client.options().clock.as_ref().map(|clock| clock.now().as_micros().to_be_bytes());
+        let arguments = [now.as_slice().as_flattened()];
+        let call = Call::script(&HAS_LEASES, SHARED_BUCKET, keys.for_script(SHARED_BUCKET).each_ref(), arguments);
+        if client.run(call).await?.count()? > 0 {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// See [`oncekey_store::Store::add_replays`]. A lost reply is not retried, to avoid counting twice.

@@ -9,15 +9,17 @@ pub(crate) mod record;
 
 use oncekey_core::Namespace;
 use oncekey_store::StoreError;
+use oncekey_store::transfer::CopyMarker;
 
 use crate::RedisOptions;
 use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::schema::keys::{BUCKETS, SHARED_BUCKET};
+use crate::scripts::SET_COPY_MARKER;
 
 /// The layout version of this build.
-const LAYOUT_VERSION: u32 = 4;
+const LAYOUT_VERSION: u32 = 5;
 
 const LAYOUT_KEY: &str = "layout";
 
@@ -26,6 +28,9 @@ const BUCKETS_KEY: &str = "buckets";
 
 /// A hash whose fields are the namespaces in use, other than the default one.
 const NAMESPACES_KEY: &str = "namespaces";
+
+/// The key that marks the store as the source or destination of a copy.
+const COPY_KEY: &str = "copy";
 
 /// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,4 +132,19 @@ pub(crate) async fn namespaces(client: &RedisClient) -> Result<Vec<Namespace>, E
     }
     namespaces.sort_by(|left, right| left.as_str().cmp(right.as_str()));
     Ok(namespaces)
+}
+
+/// Returns the marker left by `oncekey copy`.
+pub(crate) async fn copy_marker(client: &RedisClient) -> Result<Option<CopyMarker>, StoreError> {
+    match client.run(Call::plain(SHARED_BUCKET, redis::cmd("GET")).arg(client.keys().shared(COPY_KEY))).await? {
+        Value::Nil => Ok(None),
+        marker => marker.text()?.parse().map(Some),
+    }
+}
+
+/// See [`oncekey_store::Store::set_copy_marker`].
+pub(crate) async fn set_copy_marker(client: &RedisClient, marker: Option<&CopyMarker>) -> Result<(), Error> {
+    let marker = marker.map(CopyMarker::to_string).unwrap_or_default();
+    let call = Call::script(&SET_COPY_MARKER, SHARED_BUCKET, [client.keys().shared(COPY_KEY)], ["", &marker]);
+    client.run(Call { wait_for_replicas: true, ..call }).await.map(drop)
 }

@@ -35,7 +35,6 @@ script!(REPLAYS, "bucket.lua" "replays.lua", writes: true);
 script!(SWEEP, "bucket.lua" "sweep.lua", writes: true);
 script!(UNINDEX, "bucket.lua" "unindex.lua", writes: true);
 script!(INDEX_PAGE, "bucket.lua" "index_page.lua", writes: false);
-script!(LOG_SWEEP, "bucket.lua" "log_sweep.lua", writes: true);
 script!(PREFLIGHT, "bucket.lua" "preflight.lua", writes: true);
 script!(READY, "bucket.lua" "queue.lua" "ready.lua", writes: false);
 script!(QUEUED_BYTES, "bucket.lua" "queue.lua" "queued_bytes.lua", writes: false);

@@ -1,40 +1,38 @@
-//! The store type and its trait implementations, which delegate to `records`, `admin` and `queue`.
+//! The store type, which delegates each call to a module.
 
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::future::join;
+use futures_util::future::{join, join_all};
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
-use oncekey_store::transfer::StoreTransfer as _;
+use oncekey_store::transfer::{CopyMarker, CopyStatus};
 use oncekey_store::{
-    ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges, Guarantee,
-    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, ReservedOperation, Resolution,
-    ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult,
-    resolve_as_admin,
+    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page, QueueEntry,
+    RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
 
-use crate::admin::{self, audit_log, gauges, listing};
 use crate::connection::{Call, RedisClient};
 use crate::options::RedisOptions;
 use crate::queue::{self, Scheduler};
 use crate::records::batch::Batcher;
 use crate::records::notifications::CompletionListener;
-use crate::records::{self, claims, outcomes, sweep};
+use crate::records::{self, claims, outcomes, sweep, update};
 use crate::schema::keys;
 use crate::scripts::{CLAIM, SETTLE};
-use crate::{guarantee, schema};
+use crate::{audit_log, guarantee, listing, schema, stats};
 
 /// A store backed by Redis or Valkey. Dropping it closes its connections, but does not cancel
 /// commands that were already sent.
 pub struct RedisStore {
-    pub(crate) client: Arc<RedisClient>,
+    client: Arc<RedisClient>,
+    info: StoreInfo,
     claims: Batcher,
     outcomes: Batcher,
     listener: CompletionListener,
     scheduler: Scheduler,
-    /// Serves `reserve_except`, whose queue lengths leave out one scope.
+    /// Serves reservations that skip a scope, which its queue lengths leave out.
     except_scheduler: Scheduler,
 }
 
@@ -44,6 +42,8 @@ impl RedisStore {
     /// Returns `NotApplied` if no master is available, and `Misconfigured` if the credentials,
     /// certificate file or layout version are invalid.
     pub async fn open(options: RedisOptions) -> Result<Self, StoreError> {
+        let info =
+            StoreInfo { namespace: options.keys.namespace().clone(), location: options.location(), sql_schema: None };
         let client = Arc::new(RedisClient::new(options)?);
         schema::check(&client).await?;
         Ok(Self {
@@ -57,42 +57,40 @@ impl RedisStore {
             }),
             outcomes: Batcher::start(&client, |client, bucket| client.script(&SETTLE, bucket)),
             client,
+            info,
             listener: CompletionListener::default(),
             scheduler: Scheduler::default(),
             except_scheduler: Scheduler::default(),
         })
     }
-
-    /// Atomically deletes a claim and its index entries, for callers that record the outcome in
-    /// another store. Does nothing if the claim has been taken over.
-    pub async fn withdraw(&self, id: RecordId, token: Token) -> Result<(), StoreError> {
-        Ok(outcomes::withdraw(&self.client, &self.outcomes, id, token).await?)
-    }
 }
 
 impl std::fmt::Debug for RedisStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("RedisStore").field("url", &self.describe()).finish_non_exhaustive()
+        f.debug_struct("RedisStore").field("url", &self.info.location).finish_non_exhaustive()
     }
 }
 
 #[async_trait]
 impl Store for RedisStore {
+    fn info(&self) -> &StoreInfo {
+        &self.info
+    }
+
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        claim.check_namespace(self.namespace())?;
         claims::claim(&self.client, &self.claims, &claim).await
     }
 
-    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        Ok(outcomes::record_outcome(&self.client, &self.outcomes, id, token, &outcome).await?)
+    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        Ok(outcomes::finish(&self.client, &self.outcomes, id, token, &outcome).await?)
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
         Ok(records::get(&self.client, id).await?)
     }
 
-    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        Ok(records::get_metadata(&self.client, ids).await?)
+    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        Ok(records::get_many(&self.client, ids).await?)
     }
 
     fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
@@ -101,21 +99,19 @@ impl Store for RedisStore {
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
         let renewal = records::heartbeat(&self.client, owner, lease);
-        let restore = join(schema::restore_marker(&self.client), schema::register(&self.client, self.namespace()));
+        let restore = join(schema::restore_marker(&self.client), schema::register(&self.client, &self.info.namespace));
         let (now, _) = join(renewal, restore).await;
         let now = now?;
         // A node must not use a store that is being copied. `oncekey copy` sets a marker in the store
         // and then checks for leases. Writing the lease before reading the marker ensures that at
         // least one side notices the other.
-        if let Some(Err(refusal)) = self.copy_marker().await?.map(|marker| marker.check_in_service()) {
-            self.release_lease(owner).await?;
+        if !lease.is_zero()
+            && let Some(Err(refusal)) = schema::copy_marker(&self.client).await?.map(|marker| marker.check_in_service())
+        {
+            records::heartbeat(&self.client, owner, Duration::ZERO).await?;
             return Err(refusal);
         }
         Ok(now)
-    }
-
-    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        Ok(records::release_lease(&self.client, owner).await?)
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
@@ -126,35 +122,41 @@ impl Store for RedisStore {
         Ok(records::add_replays(&self.client, replays).await?)
     }
 
-    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
-        resolve_as_admin(self, id, resolution).await
-    }
-
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
         Ok(guarantee::guarantee(&self.client).await?)
     }
 
-    fn namespace(&self) -> &Namespace {
-        self.client.keys().namespace()
+    async fn reserve(
+        &self,
+        limit: u32,
+        reserve_for: Duration,
+        except: Option<&Scope>,
+    ) -> Result<Vec<ReservedOperation>, StoreError> {
+        let scheduler = if except.is_some() { &self.except_scheduler } else { &self.scheduler };
+        let except = except.map(|scope| keys::scope_digest(&self.info.namespace, scope));
+        Ok(scheduler.reserve(&self.client, except.as_slice().as_flattened(), limit, reserve_for).await?)
     }
 
-    fn describe(&self) -> String {
-        self.client.options().location()
+    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
+        let scope = scope.map(|scope| keys::scope_digest(&self.info.namespace, scope));
+        Ok(queue::queued_bytes(&self.client, scope).await?)
     }
 
-    fn into_handle(self: Arc<Self>) -> StoreHandle {
-        StoreHandle::full(self)
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        Ok(queue::reschedule(&self.client, id, token, schedule).await?)
     }
-}
 
-#[async_trait]
-impl StoreAdmin for RedisStore {
+    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+        Ok(queue::entry(&self.client, id).await?)
+    }
+
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
         Ok(listing::list(&self.client, filter, cursor, limit).await?)
     }
 
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        Ok(admin::apply(&self.client, ids, command).await?)
+    async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
+        let results = join_all(updates.iter().map(|update| update::apply(&self.client, update))).await;
+        Ok(results.into_iter().collect::<Result<_, _>>()?)
     }
 
     async fn audit_log(
@@ -166,54 +168,20 @@ impl StoreAdmin for RedisStore {
         Ok(audit_log::list(&self.client, filter, cursor, limit).await?)
     }
 
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        Ok(audit_log::log_sweep(&self.client, stats, operator).await?)
+    async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError> {
+        Ok(stats::read(&self.client, counting).await?)
     }
 
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        Ok(gauges::stats(&self.client).await?)
+    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
+        Ok(schema::namespaces(&self.client).await?)
     }
 
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        Ok(gauges::gauges(&self.client).await?)
-    }
-}
-
-#[async_trait]
-impl OperationQueue for RedisStore {
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        claim.check_namespace(self.namespace())?;
-        claims::read_and_claim(&self.client, &claim, Some(&request)).await
+    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
+        let has_leases = records::has_leases(&self.client, self.namespaces().await?).await?;
+        Ok(CopyStatus { marker: schema::copy_marker(&self.client).await?, has_leases })
     }
 
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        Ok(self.scheduler.reserve_due(&self.client, &[], limit, reserve_for).await?)
-    }
-
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        Ok(queue::reschedule(&self.client, id, token, schedule).await?)
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        Ok(queue::discard(&self.client, id, queue_token).await?)
-    }
-
-    async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
-        Ok(queue::load_request(&self.client, id).await?)
-    }
-
-    async fn reserve_except(
-        &self,
-        scope: &Scope,
-        limit: u32,
-        reserve_for: Duration,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        let except = keys::scope_digest(self.namespace(), scope);
-        Ok(self.except_scheduler.reserve_due(&self.client, &except, limit, reserve_for).await?)
-    }
-
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        let scope = scope.map(|scope| keys::scope_digest(self.namespace(), scope));
-        Ok(queue::queued_bytes(&self.client, scope).await?)
+    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
+        Ok(schema::set_copy_marker(&self.client, marker).await?)
     }
 }

@@ -10,7 +10,7 @@
 use std::sync::Arc;
 
 use oncekey_sqlite::{SqliteOptions, SqliteStore, migrate};
-use oncekey_store::{Store, SystemClock};
+use oncekey_store::{StoreHandle, SystemClock};
 use oncekey_testkit::store::throughput;
 
 #[tokio::main]
@@ -24,6 +24,6 @@ async fn main() {
     }
     migrate(&options).expect("create database");
     let store = Arc::new(SqliteStore::open(options, Arc::new(SystemClock)).expect("open database"));
-    let measured: Arc<dyn Store> = store.clone();
+    let measured = StoreHandle::from(store.clone());
     throughput(&measured, "commits", || store.commits()).await;
 }

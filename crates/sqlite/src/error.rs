@@ -55,10 +55,9 @@ pub(crate) enum Error {
     Sqlite(#[from] rusqlite::Error),
     #[error("record {id}: {reason}")]
     Corrupt { id: RecordId, reason: &'static str },
-    #[error("row {seq} of table `records` has an unreadable ID")]
-    UnreadableId { seq: i64 },
-    #[error("the record was deleted before it could be claimed")]
-    RecordMissing,
+    /// An error that is already in its final form.
+    #[error(transparent)]
+    Store(#[from] StoreError),
     /// An invalid argument or unsupported environment.
     #[error("{0}")]
     Rejected(&'static str),
@@ -78,15 +77,19 @@ pub(crate) enum Error {
 }
 
 impl Error {
+    /// Returns whether SQLite failed to run a statement, which may then have been applied in part.
+    pub(crate) fn is_failed_statement(&self) -> bool {
+        matches!(self, Self::Sqlite(rusqlite::Error::SqliteFailure(..)))
+    }
+
     /// Converts the error of a call that had no effect: a read, a failed statement or a rollback.
     pub(crate) fn not_applied(self) -> StoreError {
-        let corrupt = match &self {
-            Self::RecordMissing => return StoreError::record_missing(),
-            Self::Corrupt { .. } | Self::UnreadableId { .. } => true,
-            Self::Sqlite(error) => is_corrupt(error),
-            _ => false,
-        };
-        if corrupt { StoreError::Corrupt(self.into()) } else { StoreError::NotApplied(self.into()) }
+        match self {
+            Self::Store(error) => error,
+            Self::Corrupt { .. } => StoreError::Corrupt(self.into()),
+            Self::Sqlite(ref error) if is_corrupt(error) => StoreError::Corrupt(self.into()),
+            _ => StoreError::NotApplied(self.into()),
+        }
     }
 
     /// Converts the error of a submitted call whose result is unknown.

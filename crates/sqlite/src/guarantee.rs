@@ -4,58 +4,35 @@ use std::path::Path;
 
 use oncekey_core::GuaranteeLevel;
 use oncekey_store::Guarantee;
+use rusqlite::Connection;
 
-use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
 
 /// The value of `PRAGMA synchronous = FULL`. Higher values are stricter.
 const SYNCHRONOUS_FULL: i64 = 2;
 
-/// Reads the durability settings of the writer's connection.
-pub(crate) struct ReadSettings;
-
-pub(crate) struct Settings {
-    synchronous: i64,
-    journal: String,
-}
-
-impl Operation for ReadSettings {
-    type Output = Settings;
-
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Settings, Error> {
-        let connection = transaction.connection();
-        Ok(Settings {
-            synchronous: connection.pragma_query_value(None, "synchronous", |row| row.get(0))?,
-            journal: connection.pragma_query_value(None, "journal_mode", |row| row.get(0))?,
-        })
+/// Derives the guarantee from the settings of the writer's connection.
+pub(crate) fn read(connection: &Connection, path: &Path) -> Result<Guarantee, Error> {
+    let mut guarantee = expected_guarantee(path);
+    if connection.pragma_query_value(None, "synchronous", |row| row.get::<_, i64>(0))? < SYNCHRONOUS_FULL {
+        let reason = "`PRAGMA synchronous` is below FULL: a power failure loses recent commits";
+        guarantee.limit(GuaranteeLevel::BestEffort, reason);
     }
-}
-
-impl Settings {
-    /// Returns the guarantee level and the reasons, if any, why it is below `at_most_once`.
-    pub(crate) fn guarantee(&self, path: &Path) -> Guarantee {
-        let mut guarantee = Guarantee::default();
-        if self.synchronous < SYNCHRONOUS_FULL {
-            guarantee.limit(
-                GuaranteeLevel::BestEffort,
-                "`PRAGMA synchronous` is below FULL: a power failure loses recent commits",
-            );
-        }
-        if self.journal != "wal" {
-            guarantee
-                .limit(GuaranteeLevel::BestEffort, format!("`PRAGMA journal_mode` is {} instead of wal", self.journal));
-        }
-        if let Some(file_system) = describe_if_non_durable(path) {
-            guarantee
-                .limit(GuaranteeLevel::BestEffort, format!("the database file {} is on {file_system}", path.display()));
-        }
-        guarantee
+    let journal: String = connection.pragma_query_value(None, "journal_mode", |row| row.get(0))?;
+    if journal != "wal" {
+        guarantee.limit(GuaranteeLevel::BestEffort, format!("`PRAGMA journal_mode` is {journal} instead of wal"));
     }
+    Ok(guarantee)
 }
 
 /// Returns the guarantee that a store at `path` would have, without creating or opening the file.
 pub fn expected_guarantee(path: &Path) -> Guarantee {
-    Settings { synchronous: SYNCHRONOUS_FULL, journal: "wal".to_owned() }.guarantee(path)
+    let mut guarantee = Guarantee::default();
+    if let Some(file_system) = describe_if_non_durable(path) {
+        guarantee
+            .limit(GuaranteeLevel::BestEffort, format!("the database file {} is on {file_system}", path.display()));
+    }
+    guarantee
 }
 
 /// File systems that may lose committed writes, by Linux magic number.

@@ -26,17 +26,18 @@
 //! - A listing filtered by scope, key or route scans all records newer than its last result.
 //! - Opening, migrating and dropping the store block the calling thread.
 
-mod admin;
+mod audit_log;
 mod connection;
 mod error;
 mod guarantee;
+mod listing;
 mod options;
 mod queue;
 mod records;
+mod row;
 mod schema;
-mod sql;
+mod stats;
 mod store;
-mod transfer;
 
 pub use error::SchemaError;
 pub use guarantee::expected_guarantee;

@@ -1,106 +1,63 @@
-//! The operations behind [`Store`](oncekey_store::Store).
+//! The operations on records. Those that write run in the writer's transaction.
 //!
-//! Claims, outcomes and sweeps have their own modules. This one has lookups, leases and counters.
+//! Claims, outcomes, sweeps and updates have their own modules. This one has lookups, leases and
+//! counters.
 
 pub(crate) mod claims;
 pub(crate) mod outcomes;
 pub(crate) mod sweep;
+pub(crate) mod update;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{OwnerId, RecordId, Timestamp};
-use oncekey_store::transfer::check_in_service;
-use oncekey_store::{RecordSnapshot, StoreError};
+use oncekey_store::transfer::{CopyStatus, check_in_service};
+use oncekey_store::{RecordSnapshot, change};
 use rusqlite::{Connection, params};
 
-use crate::connection::writer::{Operation, Transaction};
 use crate::error::Error;
-use crate::schema::row::{self, RECORD_COLUMNS};
-use crate::sql::Statement;
-use crate::transfer::read_marker;
+use crate::row::{self, COLUMN_COUNT, RECORD_COLUMNS, Statement};
 
-/// Reads a record and its response. `now` must be taken before the query, so that a lease renewed
-/// concurrently does not appear expired.
+/// Reads a record and its response.
 pub(crate) fn get(connection: &Connection, id: RecordId, now: Timestamp) -> Result<Option<RecordSnapshot>, Error> {
     static GET: Statement = Statement::new(|| {
         format!(
             "SELECT {RECORD_COLUMNS}, head, body
-             FROM records LEFT JOIN nodes USING (owner) LEFT JOIN responses USING (seq) WHERE id = ?1"
+             FROM records LEFT JOIN nodes USING (owner) LEFT JOIN responses USING (seq) WHERE id = ?2"
         )
     });
     let mut statement = connection.prepare_cached(&GET)?;
-    let mut rows = statement.query([id.as_bytes()])?;
+    let mut rows = statement.query(params![now.as_micros(), id.as_bytes()])?;
     let Some(row) = rows.next()? else { return Ok(None) };
-    let stored = row::decode(row)?;
-    let response = row::decode_response(row, row::COLUMN_COUNT, &stored.record)?;
-    Ok(Some(RecordSnapshot { response: response.map(Arc::new), ..stored.into_snapshot(now) }))
-}
-
-/// Reads records without their responses, skipping missing ones.
-pub(crate) fn get_metadata(
-    connection: &Connection,
-    ids: &[RecordId],
-    now: Timestamp,
-) -> Result<Vec<RecordSnapshot>, Error> {
-    let found = ids.iter().filter_map(|id| row::find(connection, *id).transpose());
-    found.map(|stored| Ok(stored?.into_snapshot(now))).collect()
+    let (_, mut found) = row::decode(row)?;
+    row::decode_response(row, COLUMN_COUNT, &mut found)?;
+    Ok(Some(found))
 }
 
 /// See [`oncekey_store::Store::heartbeat`].
-pub(crate) struct Heartbeat {
-    pub(crate) owner: OwnerId,
-    pub(crate) lease: Duration,
-}
-
-impl Operation for Heartbeat {
-    /// The error means that `oncekey copy` has taken the store out of service.
-    type Output = Result<Timestamp, StoreError>;
-
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Self::Output, Error> {
-        if let Err(refusal) = check_in_service(read_marker(transaction.connection())?.as_deref()) {
-            return Ok(Err(refusal));
-        }
-        let now = transaction.now();
-        let until = now.after(self.lease).as_micros();
-        transaction.write(None, |connection| {
-            let mut upsert = connection.prepare_cached(
-                "INSERT INTO nodes (owner, alive_until) VALUES (?1, ?2) \
-                 ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until",
-            )?;
-            Ok(upsert.execute(params![self.owner.as_bytes(), until])?)
-        })?;
-        Ok(Ok(now))
+pub(crate) fn heartbeat(connection: &Connection, owner: OwnerId, lease: Duration, now: Timestamp) -> Result<(), Error> {
+    if !lease.is_zero() {
+        let mut select = connection.prepare_cached("SELECT marker FROM copy_marker")?;
+        check_in_service(select.query_row([], |row| row.get::<_, Option<String>>(0))?.as_deref())?;
     }
-}
-
-/// See [`oncekey_store::Store::release_lease`].
-pub(crate) struct ReleaseLease(pub(crate) OwnerId);
-
-impl Operation for ReleaseLease {
-    type Output = ();
-
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
-        transaction.write(None, |connection| {
-            connection.prepare_cached("DELETE FROM nodes WHERE owner = ?1")?.execute([self.0.as_bytes()])?;
-            Ok(())
-        })
-    }
+    let mut upsert = connection.prepare_cached("INSERT OR REPLACE INTO nodes (owner, alive_until) VALUES (?1, ?2)")?;
+    upsert.execute(params![owner.as_bytes(), change::lease_expiry(now, lease).as_micros()])?;
+    Ok(())
 }
 
 /// See [`oncekey_store::Store::add_replays`].
-pub(crate) struct AddReplays(pub(crate) Vec<(RecordId, u32)>);
-
-impl Operation for AddReplays {
-    type Output = ();
-
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
-        transaction.write(None, |connection| {
-            let mut update = connection.prepare_cached("UPDATE records SET replays = replays + ?2 WHERE id = ?1")?;
-            for (id, count) in &self.0 {
-                update.execute(params![id.as_bytes(), count])?;
-            }
-            Ok(())
-        })
+pub(crate) fn add_replays(connection: &Connection, replays: &[(RecordId, u32)]) -> Result<(), Error> {
+    let mut update = connection.prepare_cached("UPDATE records SET replays = replays + ?2 WHERE id = ?1")?;
+    for (id, count) in replays {
+        update.execute(params![id.as_bytes(), count])?;
     }
+    Ok(())
+}
+
+/// See [`oncekey_store::Store::copy_status`].
+pub(crate) fn copy_status(connection: &Connection, now: Timestamp) -> Result<CopyStatus, Error> {
+    let select = "SELECT marker, EXISTS (SELECT 1 FROM nodes WHERE alive_until > ?1) FROM copy_marker";
+    let (marker, has_leases): (Option<String>, _) =
+        connection.query_row(select, [now.as_micros()], |row| row.try_into())?;
+    Ok(CopyStatus { marker: marker.map(|marker| marker.parse()).transpose()?, has_leases })
 }

@@ -1,7 +1,5 @@
 //! Creates the schema and checks its version. `schema/tables.sql` defines the tables.
 
-pub(crate) mod row;
-
 use std::io::ErrorKind;
 
 use oncekey_store::StoreError;
@@ -14,8 +12,8 @@ use crate::error::{Error, SchemaError};
 /// `PRAGMA application_id` of an oncekey database: "okey".
 const APPLICATION_ID: i64 = 0x6f6b_6579;
 
-/// The schema version. Versions 1 to 7 belong to development builds and are refused.
-pub(crate) const VERSION: u32 = 8;
+/// The schema version. Versions 1 to 8 belong to development builds and are refused.
+pub(crate) const VERSION: u32 = 9;
 
 /// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

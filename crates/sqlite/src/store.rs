@@ -1,4 +1,4 @@
-//! The store type and its trait implementations, which delegate to `records`, `admin` and `queue`.
+//! The store type, which hands each call to the writer or to a reader thread.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,27 +6,20 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_store::transfer::{CopyMarker, CopyStatus};
 use oncekey_store::{
-    ActionResult, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Cursor, Filter, Gauges, Guarantee,
-    OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, ReservedOperation, Resolution,
-    ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult,
-    resolve_as_admin,
+    AuditFilter, AuditPage, Claim, ClaimResult, Clock, Counting, Cursor, Filter, FullRecord, Gauges, Guarantee,
+    Outcome, Page, QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo,
+    SweepStats, Update, WriteResult,
 };
+use rusqlite::Connection;
 
-use crate::admin::audit_log::{self, LogSweep};
-use crate::admin::{ApplyCommand, gauges, listing};
 use crate::connection::reader::ReaderPool;
 use crate::connection::writer::Writer;
 use crate::connection::{self, DatabaseFile};
 use crate::error::Error;
-use crate::guarantee::ReadSettings;
-use crate::queue::reserve::{self, ReserveDue};
-use crate::queue::{self, Discard, Reschedule};
-use crate::records::claims::InsertClaim;
-use crate::records::outcomes::RecordOutcome;
-use crate::records::sweep::Sweep;
-use crate::records::{self, AddReplays, Heartbeat, ReleaseLease};
-use crate::{SqliteOptions, schema};
+use crate::records::{self, claims, outcomes, sweep, update};
+use crate::{SqliteOptions, audit_log, guarantee, listing, queue, row, schema, stats};
 
 /// The attempts for a claim whose conflicting record keeps being deleted.
 const MAX_CLAIM_ATTEMPTS: u32 = 5;
@@ -36,13 +29,13 @@ pub struct SqliteStore {
     // Fields drop in order, and the writer must close after the readers. SQLite removes the
     // write-ahead log when the last connection closes, which a read-only connection cannot do.
     /// Threads for short reads.
-    pub(crate) lookups: ReaderPool,
+    lookups: ReaderPool,
     /// A thread for slow reads, such as listings.
-    pub(crate) scans: ReaderPool,
-    pub(crate) writer: Writer,
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) database: DatabaseFile,
-    pub(crate) options: SqliteOptions,
+    scans: ReaderPool,
+    writer: Writer,
+    clock: Arc<dyn Clock>,
+    database: DatabaseFile,
+    info: StoreInfo,
     commits: Arc<AtomicU64>,
 }
 
@@ -64,8 +57,9 @@ impl SqliteStore {
         let lookups = ReaderPool::start(&database, &options, "oncekey-reader", 2)?;
         let scans = ReaderPool::start(&database, &options, "oncekey-scanner", 1)?;
         let writer = Writer::start(database.clone(), options.clone(), clock.clone(), commits.clone())?;
-
-        Ok(Self { lookups, scans, writer, clock, database, options, commits })
+        let location = format!("sqlite:{}", database.path.display());
+        let info = StoreInfo { namespace: options.namespace, location, sql_schema: None };
+        Ok(Self { lookups, scans, writer, clock, database, info, commits })
     }
 
     /// Returns the number of transactions that this store has committed, for measuring batching.
@@ -73,41 +67,21 @@ impl SqliteStore {
         self.commits.load(Ordering::Relaxed)
     }
 
-    async fn insert_claim(&self, claim: Claim, request: Option<QueuedRequest>) -> Result<ClaimResult, StoreError> {
-        claim.check_namespace(self.namespace())?;
-        for _ in 0..MAX_CLAIM_ATTEMPTS {
-            let found = match self.writer.run(InsertClaim::new(claim.clone(), request.clone())).await? {
-                ClaimResult::Exists(found) => *found,
-                granted @ ClaimResult::Granted { .. } => return Ok(granted),
-            };
-            // A large response needs a second read. If the record was deleted before that read, the
-            // key is free again, so repeat the claim.
-            if let Some(found) = self.with_response(found).await? {
-                return Ok(ClaimResult::Exists(Box::new(found)));
-            }
-        }
-        Err(StoreError::NotApplied("the record was deleted each time before it could be read".into()))
-    }
-
-    async fn reserve(
+    /// Runs a read on one of `readers`, passing it the store's namespace and the current time.
+    async fn read<T: Send + 'static>(
         &self,
-        except: Option<Scope>,
-        limit: u32,
-        reserve_for: Duration,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        let reserved =
-            self.writer.run(ReserveDue { namespace: self.namespace().clone(), except, limit, reserve_for }).await?;
-        if reserved.is_empty() {
-            return Ok(Vec::new());
-        }
-        self.lookups.run(move |connection| reserve::load_requests(connection, reserved)).await
+        readers: &ReaderPool,
+        read: impl FnOnce(&Connection, &Namespace, Timestamp) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        let (namespace, clock) = (self.info.namespace.clone(), self.clock.clone());
+        readers.run(move |connection| read(connection, &namespace, clock.now())).await
     }
 
     /// Loads the response if the writer omitted it. This rereads the record, so the result may be a
     /// newer version, or `None` if it was deleted.
     async fn with_response(&self, found: RecordSnapshot) -> Result<Option<RecordSnapshot>, StoreError> {
         if found.response.is_some() || found.record.response_status.is_none() {
-            return Ok(found.belongs_to(self.namespace()).then_some(found));
+            return Ok(found.belongs_to(&self.info.namespace).then_some(found));
         }
         self.get(found.record.identity.id()).await
     }
@@ -121,12 +95,33 @@ impl std::fmt::Debug for SqliteStore {
 
 #[async_trait]
 impl Store for SqliteStore {
-    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        self.insert_claim(claim, None).await
+    fn info(&self) -> &StoreInfo {
+        &self.info
     }
 
-    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        match self.writer.run(RecordOutcome { id, token, outcome }).await? {
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+        let (id, size) = (claim.identity.id(), claim.request.as_ref().map_or(0, |request| request.0.len()));
+        let claim = Arc::new(claim);
+        for _ in 0..MAX_CLAIM_ATTEMPTS {
+            let claim = claim.clone();
+            let result = self.writer.run(Some(id), size, move |connection, now| claims::claim(connection, &claim, now));
+            let found = match result.await? {
+                ClaimResult::Exists(found) => *found,
+                granted @ ClaimResult::Granted { .. } => return Ok(granted),
+            };
+            // A large response needs a second read. If the record was deleted before that read, the
+            // key is free again, so repeat the claim.
+            if let Some(found) = self.with_response(found).await? {
+                return Ok(ClaimResult::Exists(Box::new(found)));
+            }
+        }
+        Err(StoreError::NotApplied("the record was deleted each time before it could be read".into()))
+    }
+
+    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        let size = outcome.size();
+        let finish = move |connection: &Connection, now| outcomes::finish(connection, id, token, &outcome, now);
+        match self.writer.run(Some(id), size, finish).await? {
             WriteResult::Fenced(Some(found)) => {
                 Ok(WriteResult::Fenced(self.with_response(*found).await?.map(Box::new)))
             }
@@ -135,75 +130,85 @@ impl Store for SqliteStore {
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        let clock = self.clock.clone();
-        let found = self.lookups.run(move |connection| records::get(connection, id, clock.now())).await?;
-        Ok(found.filter(|found| found.belongs_to(self.namespace())))
+        let found = self.read(&self.lookups, move |connection, _, now| records::get(connection, id, now)).await?;
+        Ok(found.filter(|found| found.belongs_to(&self.info.namespace)))
     }
 
-    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        let clock = self.clock.clone();
+    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         let ids = ids.to_vec();
-        let mut found =
-            self.lookups.run(move |connection| records::get_metadata(connection, &ids, clock.now())).await?;
-        found.retain(|found| found.belongs_to(self.namespace()));
-        Ok(found)
+        self.read(&self.lookups, move |connection, namespace, now| {
+            let rows = ids.iter().map(|id| row::find(connection, *id, now)).collect::<Result<Vec<_>, _>>()?;
+            Ok(rows.into_iter().flatten().map(|(_, found)| found).filter(|found| found.belongs_to(namespace)).collect())
+        })
+        .await
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        self.writer.run(Heartbeat { owner, lease }).await?
-    }
-
-    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        self.writer.run(ReleaseLease(owner)).await
+        self.writer
+            .run(None, 0, move |connection, now| records::heartbeat(connection, owner, lease, now).map(|()| now))
+            .await
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
-        self.writer.run(Sweep { namespace: self.namespace().clone(), now, limit }).await
+        let namespace = self.info.namespace.clone();
+        self.writer.run(None, 0, move |connection, _| sweep::sweep(connection, &namespace, now, limit)).await
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
-        if replays.is_empty() {
-            return Ok(());
-        }
-        self.writer.run(AddReplays(replays.to_vec())).await
-    }
-
-    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
-        resolve_as_admin(self, id, resolution).await
+        let replays = replays.to_vec();
+        self.writer.run(None, 0, move |connection, _| records::add_replays(connection, &replays)).await
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        Ok(self.writer.run(ReadSettings).await?.guarantee(&self.database.path))
+        let path = self.database.path.clone();
+        self.writer.run(None, 0, move |connection, _| guarantee::read(connection, &path)).await
     }
 
-    fn namespace(&self) -> &Namespace {
-        &self.options.namespace
+    async fn reserve(
+        &self,
+        limit: u32,
+        reserve_for: Duration,
+        except: Option<&Scope>,
+    ) -> Result<Vec<ReservedOperation>, StoreError> {
+        let (namespace, except) = (self.info.namespace.clone(), except.map(queue::scope_name));
+        let reserve = move |connection: &Connection, now: Timestamp| {
+            queue::reserve(connection, &namespace, limit, now.after(reserve_for), except.as_deref(), now)
+        };
+        let reserved = self.writer.run(None, 0, reserve).await?;
+        self.read(&self.lookups, move |connection, _, now| queue::load(connection, &reserved, now)).await
     }
 
-    fn describe(&self) -> String {
-        format!("sqlite:{}", self.database.path.display())
+    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
+        let scope = scope.map(queue::scope_name).unwrap_or_default();
+        self.read(&self.lookups, move |connection, namespace, _| queue::bytes(connection, namespace, &scope)).await
     }
 
-    fn into_handle(self: Arc<Self>) -> StoreHandle {
-        StoreHandle::full(self)
-    }
-}
-
-#[async_trait]
-impl StoreAdmin for SqliteStore {
-    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        let clock = self.clock.clone();
-        let filter = filter.clone();
-        let namespace = self.namespace().clone();
-        self.scans
-            .run(move |connection| listing::list(connection, &namespace, &filter, cursor, limit, clock.now()))
-            .await
-    }
-
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         self.writer
-            .run(ApplyCommand { namespace: self.namespace().clone(), ids: ids.to_vec(), command: command.clone() })
+            .run(Some(id), 0, move |connection, now| queue::reschedule(connection, id, token, schedule, now))
             .await
+    }
+
+    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+        self.read(&self.lookups, move |connection, namespace, _| queue::entry(connection, namespace, id)).await
+    }
+
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        let (filter, before) = (filter.clone(), Cursor::upper_bound(cursor.as_ref())?);
+        self.read(&self.scans, move |connection, namespace, now| {
+            listing::list(connection, namespace, &filter, before, limit, now)
+        })
+        .await
+    }
+
+    /// Applies all updates in one transaction.
+    async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
+        let namespace = self.info.namespace.clone();
+        let size = updates.iter().filter_map(|update| update.put.as_ref()).map(FullRecord::size).sum();
+        let apply = move |connection: &Connection, now| {
+            updates.iter().map(|update| update::apply(connection, &namespace, update, now)).collect()
+        };
+        self.writer.run(None, size, apply).await
     }
 
     async fn audit_log(
@@ -212,64 +217,30 @@ impl StoreAdmin for SqliteStore {
         cursor: Option<Cursor>,
         limit: u32,
     ) -> Result<AuditPage, StoreError> {
-        let filter = filter.clone();
-        let namespace = self.namespace().clone();
-        self.scans.run(move |connection| audit_log::list(connection, &namespace, &filter, cursor, limit)).await
+        let (filter, before) = (filter.clone(), Cursor::upper_bound(cursor.as_ref())?);
+        self.read(&self.scans, move |connection, namespace, _| {
+            audit_log::list(connection, namespace, &filter, before, limit)
+        })
+        .await
     }
 
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.writer.run(LogSweep { namespace: self.namespace().clone(), stats, operator: operator.clone() }).await
-    }
-
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        let clock = self.clock.clone();
+    async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError> {
         let path = self.database.path.clone();
-        let namespace = self.namespace().clone();
-        self.scans.run(move |connection| listing::stats(connection, &namespace, &path, clock.now())).await
+        let limit = if counting == Counting::Exact { i64::MAX } else { stats::SCAN_LIMIT };
+        self.read(&self.scans, move |connection, namespace, now| stats::read(connection, namespace, &path, now, limit))
+            .await
     }
 
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        let clock = self.clock.clone();
-        let path = self.database.path.clone();
-        let namespace = self.namespace().clone();
-        self.scans.run(move |connection| gauges::gauges(connection, &namespace, &path, clock.now())).await
-    }
-}
-
-#[async_trait]
-impl OperationQueue for SqliteStore {
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        self.insert_claim(claim, Some(request)).await
+    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
+        self.scans.run(listing::namespaces).await
     }
 
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.reserve(None, limit, reserve_for).await
+    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
+        self.read(&self.scans, |connection, _, now| records::copy_status(connection, now)).await
     }
 
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.writer.run(Reschedule { id, token, schedule }).await
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        self.writer.run(Discard { id, queue_token }).await
-    }
-
-    async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
-        let namespace = self.options.namespace.clone();
-        self.lookups.run(move |connection| queue::load_request(connection, &namespace, id)).await
-    }
-
-    async fn reserve_except(
-        &self,
-        scope: &Scope,
-        limit: u32,
-        reserve_for: Duration,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.reserve(Some(scope.clone()), limit, reserve_for).await
-    }
-
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        let (namespace, scope) = (self.options.namespace.clone(), scope.cloned());
-        self.lookups.run(move |connection| queue::queued_bytes(connection, &namespace, scope.as_ref())).await
+    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
+        let (update, marker) = ("UPDATE copy_marker SET marker = ?1", marker.map(CopyMarker::to_string));
+        self.writer.run(None, 0, move |connection, _| Ok(connection.execute(update, [&marker])?)).await.map(drop)
     }
 }

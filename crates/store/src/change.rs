@@ -8,16 +8,15 @@
 //! A claim is live until its deadline passes or its node's lease expires. The lease is not part of
 //! the record, so the store looks it up and passes `owner_alive`.
 
+use std::time::Duration;
+
 use oncekey_core::record::Times;
 use oncekey_core::{
     EffectiveState, Event, OwnerId, Record, State, Timestamp, Token, TransitionError, effective_state, transition,
 };
 
-use crate::queue::FOREVER;
-use crate::{
-    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditSubject, Claim, Operator, Resolution,
-    RetrySchedule,
-};
+use crate::queue::{FOREVER, RetrySchedule};
+use crate::record::{Claim, RecordSnapshot};
 
 /// The last argument of [`transition`] for updates that need no token. Only an outcome must present one.
 const TOKEN_ACCEPTED: bool = true;
@@ -153,6 +152,12 @@ pub fn on_reschedule(record: &Record, token: Token, schedule: RetrySchedule, now
     })
 }
 
+/// Returns when a lease that is renewed at `now` expires. An ended lease expires in the distant past,
+/// so that it stays ended even if the clock goes back.
+pub fn lease_expiry(now: Timestamp, lease: Duration) -> Timestamp {
+    if lease.is_zero() { Timestamp::from_micros(0) } else { now.after(lease) }
+}
+
 /// Returns the state adjusted for the time `now`: normally `unknown` if the claim has expired, and
 /// `None` if the record has. A clock that jumped ahead would make valid records look expired, so the
 /// caller must be able to trust `now`.
@@ -191,95 +196,13 @@ pub fn on_claim_expiry(record: &Record, owner_alive: bool, now: Timestamp) -> Op
     Some(finish(record, event, state, None, expired_at))
 }
 
-/// The change that an admin command requires for one record.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CommandChange {
-    /// Store this record with the resolution's response, and the audit entry if there is one.
-    Put(Box<Record>, Option<AuditEntry>),
-    /// Delete the record and store the audit entry if there is one.
-    Delete(Option<AuditEntry>),
-    /// Write nothing and return this result.
-    Unchanged(ActionResult),
-}
-
-/// Applies an admin command to a record at `now`.
-pub fn on_command(record: &Record, owner_alive: bool, command: &AdminCommand, now: Timestamp) -> CommandChange {
-    let matches = || command.filter.as_ref().is_none_or(|filter| filter.matches(record, owner_alive, now));
-    match &command.action {
-        // Only an earlier call with the same command can have stored this token, so this is a retry
-        // and must succeed. It is checked before the filter, which the resolved record may no longer
-        // match.
-        AdminAction::Resolve(Resolution::Completed { token, .. })
-            if record.state == State::Completed && record.token == *token =>
-        {
-            CommandChange::Unchanged(ActionResult::Done)
-        }
-        _ if !matches() => CommandChange::Unchanged(ActionResult::Unmatched),
-        AdminAction::Resolve(resolution) => {
-            on_resolution(record, owner_alive, resolution, command.operator.as_ref(), now)
-        }
-        AdminAction::Purge if is_live(record, owner_alive, now) => CommandChange::Unchanged(ActionResult::Live),
-        AdminAction::Purge => {
-            // The claim is not live, so a `processing` record is effectively unknown unless it is queued.
-            let claim_expired = record.state == State::Processing && !record.is_queued();
-            let before = if claim_expired { State::Unknown } else { record.state };
-            CommandChange::Delete(audit_entry(record, command.operator.as_ref(), before, None, now))
-        }
-    }
-}
-
-/// Resolves a record whose effective state at `now` is `unknown` (protocol rule A3).
-fn on_resolution(
-    record: &Record,
-    owner_alive: bool,
-    resolution: &Resolution,
-    operator: Option<&Operator>,
-    now: Timestamp,
-) -> CommandChange {
-    let (event, status, token) = match resolution {
-        Resolution::Completed { response, token } => (Event::ResolveCompleted, Some(response.status.as_u16()), *token),
-        Resolution::Failed => (Event::ResolveFailed, None, record.token),
-    };
-    let Some(before) = current_state(record, owner_alive, now) else {
-        return CommandChange::Unchanged(ActionResult::NotFound);
-    };
-    // Readers of an encrypted record reject a plaintext response, since anyone with access to the
-    // store could have forged it. Storing one would therefore make the record unreadable.
-    let is_plaintext = matches!(resolution, Resolution::Completed { response, .. } if !response.is_encrypted());
-    if before == State::Unknown && is_plaintext && record.fingerprint.ciphertext().is_some() {
-        return CommandChange::Unchanged(ActionResult::Encrypted);
-    }
+/// Applies an operator's `event` to a record whose effective state at `now` is `unknown` (protocol rule
+/// A3). Returns `None` in any other state. `status` is that of the new response, if any.
+pub(crate) fn on_resolution(found: &RecordSnapshot, event: Event, status: Option<u16>) -> Option<Record> {
     // An expired claim is stored as `processing` until a sweep marks it, and `transition` does not
     // allow resolving that state. Apply the expiry first, as the sweep would.
-    let expired = on_claim_expiry(record, owner_alive, now);
-    let record = expired.as_ref().unwrap_or(record);
-    match transition(Some(record.state), event, TOKEN_ACCEPTED) {
-        Ok(state) => {
-            let resolved = Record { token, ..finish(record, event, state, status, now) };
-            let entry = audit_entry(&resolved, operator, before, Some(state), now);
-            CommandChange::Put(Box::new(resolved), entry)
-        }
-        Err(_) => CommandChange::Unchanged(ActionResult::NotUnknown(before)),
-    }
-}
-
-fn audit_entry(
-    record: &Record,
-    operator: Option<&Operator>,
-    before: State,
-    after: Option<State>,
-    now: Timestamp,
-) -> Option<AuditEntry> {
-    let identity = &record.identity;
-    let subject = AuditSubject {
-        id: identity.id(),
-        namespace: identity.namespace().as_str().to_owned(),
-        scope_source: identity.scope().source().to_owned(),
-        scope: identity.scope().value().to_owned(),
-        key: identity.key().as_str().to_owned(),
-        route: record.origin.route.to_string(),
-    };
-    let response_status = record.response_status.filter(|_| after.is_some());
-    let change = AuditChange::Record { subject, before, after, response_status };
-    operator.map(|operator| AuditEntry { at: now, operator: operator.clone(), change })
+    let expired = on_claim_expiry(&found.record, found.owner_alive, found.now);
+    let record = expired.as_ref().unwrap_or(&found.record);
+    let state = transition(Some(record.state), event, TOKEN_ACCEPTED).ok()?;
+    Some(finish(record, event, state, status, found.now))
 }

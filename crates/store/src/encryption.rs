@@ -1,17 +1,17 @@
 //! Encryption at rest for any oncekey store.
 //!
-//! [`EncryptedStore`] encrypts on write and decrypts on read, transparently to the wrapped store
-//! and to callers.
+//! A handle [with encryption](crate::StoreHandle::with_encryption) encrypts on write and decrypts on
+//! read, transparently to the store and to callers.
 //!
 //! ```
 //! # use std::sync::Arc;
-//! # use oncekey_store::MemoryStore;
-//! use oncekey_store::encryption::{EncryptedStore, Keys, PlaintextPolicy};
+//! # use oncekey_store::{MemoryStore, StoreHandle};
+//! use oncekey_store::encryption::{Keys, PlaintextPolicy};
 //!
 //! # fn main() -> Result<(), oncekey_store::encryption::KeysError> {
 //! // Each key is 32 random bytes in base64. The first key encrypts and all keys decrypt.
 //! let keys = Keys::parse(["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="])?;
-//! let store = EncryptedStore::new(MemoryStore::default(), Arc::new(keys), PlaintextPolicy::Allow);
+//! let store = StoreHandle::from(MemoryStore::default()).with_encryption(Arc::new(keys), PlaintextPolicy::Allow);
 //! # let _ = store;
 //! # Ok(())
 //! # }
@@ -34,10 +34,9 @@
 //! record or restore an older version without detection. The audit log contains no responses and is
 //! not encrypted.
 
-mod codec;
+mod cipher;
 mod envelope;
 mod keys;
-mod store;
 
+pub use cipher::PlaintextPolicy;
 pub use keys::{KeyId, Keys, KeysError};
-pub use store::{EncryptedStore, PlaintextPolicy};

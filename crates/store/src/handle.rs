@@ -1,14 +1,27 @@
-//! A shared reference to a store and its capabilities.
+//! The client through which everything uses a store.
 
+use std::error::Error;
 use std::fmt;
-use std::ops::Deref;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Duration;
 
+use metrics::{Counter, Histogram, counter, histogram};
 use oncekey_core::sql::Schema;
+use oncekey_core::{Event, Namespace, OwnerId, RecordId, RecordedResponse, Scope, State, Timestamp, Token};
+use tokio::time::Instant;
 
-use crate::{OperationLocks, OperationQueue, Store, StoreAdmin, StoreError};
+use crate::audit::{AuditFilter, AuditPage};
+use crate::error::StoreError;
+use crate::guarantee::Guarantee;
+use crate::listing::{Counting, Cursor, Filter, Gauges, Page, Stats};
+use crate::locks::OperationLocks;
+use crate::queue::RetrySchedule;
+use crate::record::{Claim, ClaimResult, FullRecord, Outcome, RecordSnapshot, ReservedOperation, WriteResult};
+use crate::store::{Expected, Store, SweepStats, Update};
 
-/// A [`Store`] and its optional capabilities. It is cheap to clone and dereferences to the store.
+/// The client of a [`Store`]. It adds metrics, operator actions and, optionally, encryption and locks.
+/// It is cheap to clone.
 ///
 /// Any store, or `Arc` of a store, converts into a handle:
 ///
@@ -19,64 +32,90 @@ use crate::{OperationLocks, OperationQueue, Store, StoreAdmin, StoreError};
 /// # async fn main() -> Result<(), oncekey_store::StoreError> {
 /// let store = StoreHandle::from(MemoryStore::default());
 /// assert_eq!(store.describe(), "memory");
-/// assert_eq!(store.admin()?.gauges().await?.backlog, 0);
+/// assert_eq!(store.stats().await?.backlog, 0);
 /// # Ok(())
 /// # }
 /// ```
 ///
-/// The constructors are for implementing [`Store::into_handle`]. A backend uses [`full`](Self::full)
-/// or [`minimal`](Self::minimal), and a wrapper around another store uses [`wrap`](Self::wrap).
+/// The conversion registers the store's metrics, so install the metrics recorder first.
 #[derive(Clone)]
 pub struct StoreHandle(Arc<Parts>);
 
 #[derive(Clone)]
 struct Parts {
     store: Arc<dyn Store>,
-    admin: Option<Arc<dyn StoreAdmin>>,
-    queue: Option<Arc<dyn OperationQueue>>,
+    cipher: Option<Arc<dyn Cipher>>,
     locks: Option<Arc<dyn OperationLocks>>,
-    is_encrypted: bool,
-    sql_schema: Option<Schema>,
+    /// The duration of each kind of [`Call`].
+    durations: [Histogram; 5],
+    errors: Counter,
+    deleted: Counter,
+    marked_unknown: Counter,
+}
+
+/// The values of the label `op`. Calls that are rare or may scan are not timed.
+#[derive(Clone, Copy)]
+pub(crate) enum Call {
+    Claim,
+    Renew,
+    Complete,
+    Lookup,
+    Sweep,
+    Untimed,
+}
+
+/// Times a store call. A call that is dropped early has timed out and counts as an error.
+struct CallTimer<'a> {
+    parts: &'a Parts,
+    call: Call,
+    started: Instant,
+    failed: bool,
+}
+
+impl Drop for CallTimer<'_> {
+    fn drop(&mut self) {
+        if let Some(duration) = self.parts.durations.get(self.call as usize) {
+            duration.record(self.started.elapsed());
+        }
+        if self.failed {
+            self.parts.errors.increment(1);
+        }
+    }
+}
+
+/// Encrypts and decrypts stored values. The `encryption` feature provides the only implementation.
+pub(crate) trait Cipher: Send + Sync {
+    /// Encrypts the fingerprint and any queued request.
+    fn encrypt_claim(&self, claim: &mut Claim) -> Result<(), StoreError>;
+
+    /// Encrypts a response so that only a record with this ID, token and state can decrypt it.
+    fn encrypt_response(
+        &self,
+        id: RecordId,
+        token: Token,
+        state: State,
+        response: &RecordedResponse,
+    ) -> Result<RecordedResponse, StoreError>;
+
+    /// On error, the record stays [marked as encrypted](RecordSnapshot::is_encrypted).
+    fn decrypt_record(&self, found: &mut RecordSnapshot) -> Result<(), Box<dyn Error>>;
+
+    /// Decrypts the record and its request.
+    fn decrypt_operation(&self, reserved: &mut ReservedOperation) -> Result<(), Box<dyn Error>>;
 }
 
 impl StoreHandle {
-    /// Creates a handle with every capability.
-    pub fn full<S: StoreAdmin + OperationQueue>(store: Arc<S>) -> Self {
-        Self::minimal(store.clone()).with_admin(store.clone()).with_queue(store)
-    }
-
-    /// Creates a handle without capabilities. Add them by passing the same store to the `with_` methods.
-    pub fn minimal(store: Arc<dyn Store>) -> Self {
-        Self(Arc::new(Parts { store, admin: None, queue: None, locks: None, is_encrypted: false, sql_schema: None }))
-    }
-
-    /// Adds the [`StoreAdmin`] capability.
-    #[must_use]
-    pub fn with_admin(mut self, admin: Arc<dyn StoreAdmin>) -> Self {
-        Arc::make_mut(&mut self.0).admin = Some(admin);
-        self
-    }
-
-    /// Adds the [`OperationQueue`] capability.
-    #[must_use]
-    pub fn with_queue(mut self, queue: Arc<dyn OperationQueue>) -> Self {
-        Arc::make_mut(&mut self.0).queue = Some(queue);
-        self
-    }
-
-    /// Creates a handle that has the same capabilities as this one and sends every call to `wrapper`.
-    ///
-    /// The wrapper must implement every trait so that no call can bypass it. Otherwise an encrypting
-    /// wrapper could store queued requests in plaintext.
-    #[must_use]
-    pub fn wrap<W: StoreAdmin + OperationQueue>(&self, wrapper: Arc<W>) -> Self {
+    /// Creates a handle without encryption and locks.
+    pub fn new(store: Arc<dyn Store>) -> Self {
         Self(Arc::new(Parts {
-            admin: self.0.admin.is_some().then(|| wrapper.clone() as _),
-            queue: self.0.queue.is_some().then(|| wrapper.clone() as _),
-            store: wrapper,
-            locks: self.0.locks.clone(),
-            is_encrypted: self.0.is_encrypted,
-            sql_schema: self.0.sql_schema.clone(),
+            store,
+            cipher: None,
+            locks: None,
+            durations: ["claim", "renew", "complete", "lookup", "sweep"]
+                .map(|op| histogram!("oncekey_store_duration_seconds", "op" => op)),
+            errors: counter!("oncekey_store_errors_total"),
+            deleted: counter!("oncekey_records_deleted_total"),
+            marked_unknown: counter!("oncekey_claims_expired_total"),
         }))
     }
 
@@ -87,94 +126,288 @@ impl StoreHandle {
         self
     }
 
+    #[cfg(feature = "encryption")]
+    pub(crate) fn with_cipher(mut self, cipher: Arc<dyn Cipher>) -> Self {
+        Arc::make_mut(&mut self.0).cipher = Some(cipher);
+        self
+    }
+
+    /// Returns the backend. Calls to it bypass encryption and metrics.
+    pub fn backend(&self) -> &Arc<dyn Store> {
+        &self.0.store
+    }
+
     /// Returns the locks, if there are any.
     pub fn locks(&self) -> Option<&dyn OperationLocks> {
         self.0.locks.as_deref()
     }
 
-    /// Returns whether this store, or one that it wraps, encrypts its records.
+    /// Returns the namespace that the store is bound to.
+    pub fn namespace(&self) -> &Namespace {
+        &self.0.store.info().namespace
+    }
+
+    /// Returns the store's type and location for display, without credentials.
+    pub fn describe(&self) -> String {
+        self.0.store.info().location.clone()
+    }
+
+    /// Returns whether this handle encrypts its records.
     pub fn is_encrypted(&self) -> bool {
-        self.0.is_encrypted
-    }
-
-    /// Declares that the store encrypts its records.
-    #[must_use]
-    pub fn mark_encrypted(mut self) -> Self {
-        Arc::make_mut(&mut self.0).is_encrypted = true;
-        self
-    }
-
-    /// Declares that applications can complete the store's records by calling `complete` in `schema`.
-    #[must_use]
-    pub fn with_sql_completion(mut self, schema: Schema) -> Self {
-        Arc::make_mut(&mut self.0).sql_schema = Some(schema);
-        self
-    }
-
-    /// Returns whether applications can call `oncekey.complete`. It cannot write encrypted records.
-    pub fn supports_sql_completion(&self) -> bool {
-        self.0.sql_schema.is_some() && !self.0.is_encrypted
+        self.0.cipher.is_some()
     }
 
     /// Returns the PostgreSQL schema of the SQL interface, if the store has one.
     pub fn sql_schema(&self) -> Option<&Schema> {
-        self.0.sql_schema.as_ref()
+        self.0.store.info().sql_schema.as_ref()
     }
 
-    /// Returns the administrative interface, or an error if the store has none.
-    pub fn admin(&self) -> Result<&Arc<dyn StoreAdmin>, CapabilityError> {
-        self.0.admin.as_ref().ok_or(CapabilityError::Admin)
+    /// Returns whether applications can call `oncekey.complete`. It cannot write encrypted records.
+    pub fn supports_sql_completion(&self) -> bool {
+        self.sql_schema().is_some() && !self.is_encrypted()
     }
 
-    /// Returns the operation queue, or an error if the store has none.
-    pub fn queue(&self) -> Result<&Arc<dyn OperationQueue>, CapabilityError> {
-        self.0.queue.as_ref().ok_or(CapabilityError::Queue)
+    /// See [`Store::claim`]. Fails with `Misconfigured` for a claim in another namespace.
+    pub async fn claim(&self, mut claim: Claim) -> Result<ClaimResult, StoreError> {
+        if claim.identity.namespace() != self.namespace() {
+            let (claimed, bound) = (claim.identity.namespace().as_str(), self.namespace().as_str());
+            let message =
+                format!("cannot claim a key in the namespace `{claimed}`; the store was opened for `{bound}`");
+            return Err(StoreError::Misconfigured(message.into()));
+        }
+        if let Some(cipher) = &self.0.cipher {
+            cipher.encrypt_claim(&mut claim)?;
+        }
+        let mut result = self.measure(Call::Claim, self.0.store.claim(claim)).await?;
+        if let ClaimResult::Exists(found) = &mut result {
+            self.decrypt(found);
+        }
+        Ok(result)
     }
-}
 
-impl Deref for StoreHandle {
-    type Target = dyn Store;
+    /// See [`Store::finish`]. Fails with `NotApplied` for an event that is not an outcome.
+    pub async fn finish(&self, id: RecordId, token: Token, mut outcome: Outcome) -> Result<WriteResult, StoreError> {
+        if !outcome.event.is_outcome() {
+            return Err(StoreError::NotApplied(format!("{:?} is not an outcome event", outcome.event).into()));
+        }
+        // Only `Complete` and `Fail` have a response.
+        let state = if outcome.event == Event::Complete { State::Completed } else { State::Failed };
+        outcome.response = outcome.response.map(|response| self.encrypt(id, token, state, response)).transpose()?;
+        let mut result = self.measure(Call::Complete, self.0.store.finish(id, token, outcome)).await?;
+        if let WriteResult::Fenced(Some(found)) = &mut result {
+            self.decrypt(found);
+        }
+        Ok(result)
+    }
 
-    fn deref(&self) -> &dyn Store {
-        &*self.0.store
+    /// See [`Store::get`].
+    pub async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+        let mut found = self.measure(Call::Lookup, self.0.store.get(id)).await?;
+        if let Some(found) = &mut found {
+            self.decrypt(found);
+        }
+        Ok(found)
+    }
+
+    /// See [`Store::get_many`].
+    pub async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        let mut found = self.measure(Call::Lookup, self.0.store.get_many(ids)).await?;
+        self.decrypt_quietly(&mut found);
+        Ok(found)
+    }
+
+    /// See [`Store::watch_completion`].
+    pub fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
+        self.0.store.watch_completion(ids)
+    }
+
+    /// See [`Store::heartbeat`].
+    pub async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
+        let call = if lease.is_zero() { Call::Untimed } else { Call::Renew };
+        self.measure(call, self.0.store.heartbeat(owner, lease)).await
+    }
+
+    /// Reads the store's clock.
+    pub async fn now(&self) -> Result<Timestamp, StoreError> {
+        // This owner never has a lease, so ending it changes nothing.
+        self.heartbeat(OwnerId::UNASSIGNED, Duration::ZERO).await
+    }
+
+    /// See [`Store::sweep`].
+    pub async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
+        let stats = self.measure(Call::Sweep, self.0.store.sweep(now, limit)).await?;
+        self.0.deleted.increment(stats.deleted);
+        self.0.marked_unknown.increment(stats.marked_unknown);
+        Ok(stats)
+    }
+
+    /// See [`Store::add_replays`].
+    pub async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+        if replays.is_empty() {
+            return Ok(());
+        }
+        self.measure(Call::Untimed, self.0.store.add_replays(replays)).await
+    }
+
+    /// See [`Store::guarantee`].
+    pub async fn guarantee(&self) -> Result<Guarantee, StoreError> {
+        self.measure(Call::Untimed, self.0.store.guarantee()).await
+    }
+
+    /// See [`Store::reserve`]. Operations that cannot be decrypted are logged, and stay queued until
+    /// their key is configured.
+    pub async fn reserve(
+        &self,
+        limit: u32,
+        reserve_for: Duration,
+        except: Option<&Scope>,
+    ) -> Result<Vec<ReservedOperation>, StoreError> {
+        // With a zero duration, an operation would be due again within the same call.
+        let reserve_for = reserve_for.max(Duration::from_micros(1));
+        let mut reserved = self.measure(Call::Lookup, self.0.store.reserve(limit, reserve_for, except)).await?;
+        if let Some(cipher) = &self.0.cipher {
+            reserved.retain_mut(|operation| {
+                let Err(error) = cipher.decrypt_operation(operation) else { return true };
+                let id = operation.snapshot.record.identity.id();
+                tracing::error!(operation = %id, %error, "cannot decrypt a queued request; leaving it in the queue");
+                false
+            });
+        }
+        Ok(reserved)
+    }
+
+    /// See [`Store::reschedule`].
+    pub async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.measure(Call::Complete, self.0.store.reschedule(id, token, schedule)).await
+    }
+
+    /// Removes the request queued under `queue_token` so that no worker executes it. The record is retained.
+    ///
+    /// Does nothing unless the record is stored as `unknown`. Otherwise a late call could leave a
+    /// record that has been queued again without its request, and it would never run or expire.
+    pub async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+        let store = &self.0.store;
+        let discard = async {
+            // A new request also replaces the record's token. Reading the record first therefore makes
+            // the update fail if the request is replaced after the check below.
+            let Some(RecordSnapshot { record, response, .. }) = store.get(id).await? else { return Ok(()) };
+            if record.state == State::Unknown
+                && store.queue_entry(id).await?.is_some_and(|entry| entry.token == queue_token)
+            {
+                let expected = Expected::Version(record.token, record.state);
+                let put = Some(FullRecord { record, response, queued: None });
+                store.update(vec![Update { id, expected, put, audit: None }]).await?;
+            }
+            Ok(())
+        };
+        self.measure(Call::Complete, discard).await
+    }
+
+    /// See [`Store::queued_bytes`].
+    pub async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
+        self.measure(Call::Untimed, self.0.store.queued_bytes(scope)).await
+    }
+
+    /// See [`Store::list`].
+    pub async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        let mut page = self.measure(Call::Untimed, self.0.store.list(filter, cursor, limit)).await?;
+        self.decrypt_quietly(&mut page.records);
+        Ok(page)
+    }
+
+    /// See [`Store::audit_log`].
+    pub async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        self.measure(Call::Untimed, self.0.store.audit_log(filter, cursor, limit)).await
+    }
+
+    /// Returns values for monitoring. It is cheap enough for every node to call every few seconds, so
+    /// large counts are estimates.
+    pub async fn stats(&self) -> Result<Gauges, StoreError> {
+        self.measure(Call::Untimed, self.0.store.stats(Counting::Bounded)).await
+    }
+
+    /// Counts the records as exactly as the store can, possibly by a full scan.
+    pub async fn count(&self) -> Result<Stats, StoreError> {
+        Ok(self.measure(Call::Untimed, self.0.store.stats(Counting::Exact)).await?.stats)
+    }
+
+    /// See [`Store::update`]. It takes records in their stored form.
+    pub(crate) async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
+        if updates.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.measure(Call::Untimed, self.0.store.update(updates)).await
+    }
+
+    /// Records the duration and any failure of a call.
+    pub(crate) async fn measure<T>(
+        &self,
+        call: Call,
+        future: impl Future<Output = Result<T, StoreError>>,
+    ) -> Result<T, StoreError> {
+        let mut timer = CallTimer { parts: &self.0, call, started: Instant::now(), failed: true };
+        let result = future.await;
+        timer.failed = result.as_ref().is_err_and(|error| !error.is_record_missing());
+        result
+    }
+
+    /// Returns the form in which a record with this ID, token and state stores `response`.
+    pub(crate) fn encrypt(
+        &self,
+        id: RecordId,
+        token: Token,
+        state: State,
+        response: Arc<RecordedResponse>,
+    ) -> Result<Arc<RecordedResponse>, StoreError> {
+        match &self.0.cipher {
+            Some(cipher) => cipher.encrypt_response(id, token, state, &response).map(Arc::new),
+            None => Ok(response),
+        }
+    }
+
+    /// A record that cannot be decrypted is returned as unreadable. Reporting it as absent would let its
+    /// operation execute again.
+    fn decrypt(&self, found: &mut RecordSnapshot) {
+        if let Some(Err(error)) = self.0.cipher.as_ref().map(|cipher| cipher.decrypt_record(found)) {
+            tracing::error!(operation = %found.record.identity.id(), %error, "cannot read record: decryption failed");
+        }
+    }
+
+    /// Does not log failures, because waiting duplicates would repeat them on every poll.
+    fn decrypt_quietly(&self, records: &mut [RecordSnapshot]) {
+        if let Some(cipher) = &self.0.cipher {
+            for found in records {
+                let _ = cipher.decrypt_record(found);
+            }
+        }
     }
 }
 
 impl<S: Store> From<S> for StoreHandle {
     fn from(store: S) -> Self {
-        Arc::new(store).into_handle()
+        Self::new(Arc::new(store))
     }
 }
 
-impl<S: Store + ?Sized> From<Arc<S>> for StoreHandle {
+impl<S: Store> From<Arc<S>> for StoreHandle {
     fn from(store: Arc<S>) -> Self {
-        store.into_handle()
+        Self::new(store)
+    }
+}
+
+impl From<Arc<dyn Store>> for StoreHandle {
+    fn from(store: Arc<dyn Store>) -> Self {
+        Self::new(store)
     }
 }
 
 impl fmt::Debug for StoreHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("StoreHandle").field(&self.describe()).finish()
-    }
-}
-
-/// The store lacks a capability. Converts into [`StoreError::Misconfigured`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum CapabilityError {
-    /// The store does not implement [`StoreAdmin`].
-    #[error("this store does not support listing or changing records; use another store")]
-    Admin,
-    /// The store does not implement [`OperationQueue`].
-    #[error("this store does not support queued operations; remove `async` from the route or use another store")]
-    Queue,
-    /// See [`StoreHandle::supports_sql_completion`].
-    #[error("this store does not support `oncekey.complete`; use PostgreSQL without encryption")]
-    SqlCompletion,
-}
-
-impl From<CapabilityError> for StoreError {
-    fn from(error: CapabilityError) -> Self {
-        Self::Misconfigured(Box::new(error))
     }
 }

@@ -4,16 +4,8 @@
 //! `oncekey-core` evaluates fingerprints, states and expiry, using the store's clock. This keeps
 //! stores small and lets one conformance suite (`oncekey_testkit::store`) test all of them.
 //!
-//! | Trait | Needed for |
-//! |---|---|
-//! | [`Store`] | Executing and replaying requests |
-//! | [`StoreAdmin`] | The admin API, operator commands and store gauges |
-//! | [`OperationQueue`] | Asynchronous routes |
-//! | [`OperationLocks`] | Keeping duplicates away from the store |
-//! | [`transfer::StoreTransfer`] | `oncekey copy` |
-//!
-//! Only `Store` is required. A [`StoreHandle`] holds a store and its optional *capabilities*:
-//! `StoreAdmin` and `OperationQueue`.
+//! Everything else calls a store through a [`StoreHandle`]. The handle does what is the same for every
+//! store: metrics, encryption, operator actions and copying.
 //!
 //! The crate also provides [`MemoryStore`], a non-durable store for tests and trials, and the
 //! [`Clock`] abstraction.
@@ -29,24 +21,32 @@ pub mod tls;
 pub mod transfer;
 
 mod admin;
+mod audit;
 mod clock;
+mod copy;
 mod error;
 mod guarantee;
 mod handle;
+mod listing;
 mod locks;
 mod memory;
+mod record;
 mod store;
 
-pub use admin::{
-    AUDIT_RETENTION, ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditPage,
-    AuditSubject, Cursor, Filter, Gauges, ListedRecord, MAX_ADMIN_BATCH, MAX_AUDIT_ENTRIES, Operator, Page,
-    PurgeResult, Resolution, ResolveResult, Stats, StoreAdmin, resolve_as_admin,
+pub use admin::{ActionResult, AdminAction, AdminCommand, MAX_ADMIN_BATCH, Resolution};
+pub use audit::{
+    AUDIT_RETENTION, AuditChange, AuditEntry, AuditFilter, AuditPage, AuditSubject, MAX_AUDIT_ENTRIES, Operator,
 };
 pub use clock::{Clock, ManualClock, SystemClock};
+pub use copy::{PAGE_BYTES, PAGE_RECORDS};
 pub use error::StoreError;
 pub use guarantee::Guarantee;
-pub use handle::{CapabilityError, StoreHandle};
+pub use handle::StoreHandle;
+pub use listing::{Counting, Cursor, Filter, Gauges, Page, Stats};
 pub use locks::OperationLocks;
 pub use memory::MemoryStore;
-pub use queue::{OperationQueue, QueuedRequest, ReservedOperation, RetrySchedule};
-pub use store::{Claim, ClaimResult, ExpectedRecord, Outcome, RecordSnapshot, Store, SweepStats, WriteResult};
+pub use queue::{QueueEntry, QueuedRequest, RetrySchedule};
+pub use record::{
+    Claim, ClaimResult, ExpectedRecord, FullRecord, Outcome, RecordSnapshot, ReservedOperation, WriteResult,
+};
+pub use store::{Expected, Store, StoreInfo, SweepStats, Update};

@@ -1,22 +1,20 @@
 //! An in-memory store for tests, trials and the `memory:` URL.
 
-mod audit_log;
-mod queue;
 mod table;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{GuaranteeLevel, Namespace, OwnerId, Record, RecordId, Scope, State, Timestamp, Token};
-use parking_lot::Mutex;
+use oncekey_core::{GuaranteeLevel, Namespace, OwnerId, RecordId, Scope, State, Timestamp, Token};
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::change::{self, ClaimChange, OutcomeChange};
+use crate::transfer::{CopyMarker, CopyStatus};
 use crate::{
-    ActionResult, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Cursor,
-    Filter, Gauges, Guarantee, ListedRecord, MAX_ADMIN_BATCH, OperationQueue, Operator, Outcome, Page, QueuedRequest,
-    RecordSnapshot, ReservedOperation, Resolution, ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError,
-    StoreHandle, SweepStats, SystemClock, WriteResult, resolve_as_admin,
+    AUDIT_RETENTION, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Counting, Cursor, Expected, Filter, FullRecord,
+    Gauges, Guarantee, Outcome, Page, QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Stats, Store,
+    StoreError, StoreInfo, SweepStats, SystemClock, Update, WriteResult,
 };
 use table::{EncodedResponse, Entry, Table};
 
@@ -25,20 +23,26 @@ use table::{EncodedResponse, Entry, Table};
 /// Share it with an `Arc`. Calls wait only for a mutex and take full effect on the first poll.
 pub struct MemoryStore {
     clock: Arc<dyn Clock>,
-    namespace: Namespace,
+    info: StoreInfo,
     table: Mutex<Table>,
 }
 
 impl MemoryStore {
     /// Creates an empty store that uses `clock`.
     pub fn new(clock: Arc<dyn Clock>) -> Self {
-        Self { clock, namespace: Namespace::default(), table: Mutex::default() }
+        let info = StoreInfo { namespace: Namespace::default(), location: "memory".to_owned(), sql_schema: None };
+        Self { clock, info, table: Mutex::default() }
     }
 
     /// Returns an empty store with the same clock that is bound to `namespace` instead of `default`.
     #[must_use]
     pub fn with_namespace(self, namespace: Namespace) -> Self {
-        Self { namespace, ..Self::new(self.clock) }
+        Self { info: StoreInfo { namespace, ..self.info }, ..Self::new(self.clock) }
+    }
+
+    /// Locks the table and then reads the clock.
+    fn lock(&self) -> (MutexGuard<'_, Table>, Timestamp) {
+        (self.table.lock(), self.clock.now())
     }
 }
 
@@ -55,133 +59,118 @@ impl std::fmt::Debug for MemoryStore {
     }
 }
 
-impl MemoryStore {
-    /// Makes a claim and enqueues `request`, if given.
-    fn make_claim(&self, claim: &Claim, request: Option<QueuedRequest>) -> Result<ClaimResult, StoreError> {
-        claim.check_namespace(&self.namespace)?;
+#[async_trait]
+impl Store for MemoryStore {
+    fn info(&self) -> &StoreInfo {
+        &self.info
+    }
+
+    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
         let id = claim.identity.id();
-        let mut table = self.table.lock();
-        let now = self.clock.now();
-        let entry = table.get(id);
-        if entry.is_some_and(|entry| entry.record.identity != claim.identity) {
+        let (mut table, now) = self.lock();
+        let existing = table.records.get(&id).map(|entry| (&*entry.record, table.is_alive(entry.record.owner, now)));
+        if existing.is_some_and(|(record, _)| record.identity != claim.identity) {
             return Err(StoreError::Corrupt(format!("two operations share the id {id}").into()));
         }
-        let existing = entry.map(|entry| (&*entry.record, table.is_alive(entry.record.owner, now)));
-        match change::on_claim(existing, claim, now) {
+        match change::on_claim(existing, &claim, now) {
             ClaimChange::Put(record) => {
                 let attempt = record.attempts;
-                if claim.replaces.is_some_and(|expected| expected.expired) {
-                    table.queue.remove(id); // The queued request expired with its record.
-                }
-                if let Some(request) = request {
-                    table.queue.add(id, claim.token, request, record.identity.scope().clone(), now);
-                }
-                table.put_claim(id, record);
+                let seq = table.by_claim.last_key_value().map_or(0, |(seq, _)| seq + 1);
+                // Another attempt still needs the queued request, but a new operation does not.
+                let is_retry = claim.replaces.is_some_and(|expected| !expected.expired);
+                let kept = table.remove(id).filter(|_| is_retry).and_then(|replaced| replaced.queued);
+                let new =
+                    claim.request.map(|request| QueueEntry { request, token: claim.token, since: now, due: None });
+                table.insert(Entry { record, response: None, queued: new.map(Box::new).or(kept), seq });
                 Ok(ClaimResult::Granted { attempt, now })
             }
             ClaimChange::AlreadyGranted { attempt } => Ok(ClaimResult::Granted { attempt, now }),
-            ClaimChange::Exists => match entry {
-                Some(entry) => Ok(ClaimResult::Exists(Box::new(snapshot(&table, entry, now)))),
-                None => Err(StoreError::record_missing()),
-            },
+            ClaimChange::Exists => {
+                Ok(ClaimResult::Exists(Box::new(table.snapshot(id, now).ok_or_else(StoreError::record_missing)?)))
+            }
         }
     }
-}
 
-fn snapshot(table: &Table, entry: &Entry, now: Timestamp) -> RecordSnapshot {
-    let response = entry.response.as_ref().map(|response| Arc::new(response.decode()));
-    RecordSnapshot { response, ..metadata(table, entry, now) }
-}
-
-/// Returns a snapshot without the response.
-fn metadata(table: &Table, entry: &Entry, now: Timestamp) -> RecordSnapshot {
-    RecordSnapshot {
-        record: Record::clone(&entry.record),
-        response: None,
-        owner_alive: table.is_alive(entry.record.owner, now),
-        now,
-    }
-}
-
-/// Returns the exclusive upper sequence number of a page.
-fn parse_cursor(cursor: Option<Cursor>) -> Result<u64, StoreError> {
-    let Some(Cursor(text)) = cursor else { return Ok(u64::MAX) };
-    text.parse().map_err(|_| StoreError::NotApplied("invalid cursor for this store".into()))
-}
-
-#[async_trait]
-impl Store for MemoryStore {
-    async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
-        self.make_claim(&claim, None)
-    }
-
-    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        if !outcome.event.is_outcome() {
-            return Err(StoreError::NotApplied(format!("{:?} is not an outcome event", outcome.event).into()));
-        }
+    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         let response = outcome.response.as_deref().map(EncodedResponse::new);
-        let mut table = self.table.lock();
-        let now = self.clock.now();
-        let Some(entry) = table.get(id) else { return Ok(WriteResult::Fenced(None)) };
-        let status = outcome.response.as_ref().map(|response| response.status.as_u16());
-        match change::on_outcome(&entry.record, token, outcome.event, status, now) {
+        let (mut table, now) = self.lock();
+        let Some(entry) = table.records.get(&id) else { return Ok(WriteResult::Fenced(None)) };
+        let expires = match change::on_outcome(&entry.record, token, outcome.event, outcome.status(), now) {
             OutcomeChange::Put(record) => {
                 let expires = record.times.expires.unwrap_or(now);
-                if matches!(record.state, State::Completed | State::Failed) {
-                    table.queue.remove(id);
-                }
-                table.put(id, *record, response);
-                Ok(WriteResult::Written { expires, now })
+                table.modify(id, |entry| {
+                    // An unknown operation keeps its request because it may be retried.
+                    entry.queued.take_if(|_| record.state != State::Unknown);
+                    (entry.record, entry.response) = (record, response);
+                });
+                expires
             }
             OutcomeChange::Delete => {
-                table.queue.remove(id);
                 table.remove(id);
-                Ok(WriteResult::Written { expires: now, now })
+                now
             }
-            OutcomeChange::AlreadyWritten(expires) => Ok(WriteResult::Written { expires, now }),
-            OutcomeChange::Fenced => Ok(WriteResult::Fenced(Some(Box::new(snapshot(&table, entry, now))))),
-        }
+            OutcomeChange::AlreadyWritten(expires) => expires,
+            OutcomeChange::Fenced => return Ok(WriteResult::Fenced(table.snapshot(id, now).map(Box::new))),
+        };
+        Ok(WriteResult::Written { expires, now })
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
-        let table = self.table.lock();
-        let now = self.clock.now();
-        Ok(table.get(id).map(|entry| snapshot(&table, entry, now)))
+        let (table, now) = self.lock();
+        Ok(table.snapshot(id, now))
     }
 
-    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        let table = self.table.lock();
-        let now = self.clock.now();
-        let entries = ids.iter().filter_map(|id| table.get(*id));
-        Ok(entries.map(|entry| metadata(&table, entry, now)).collect())
+    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        let (table, now) = self.lock();
+        Ok(ids.iter().filter_map(|id| table.metadata(*id, now)).collect())
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        let mut table = self.table.lock();
-        let now = self.clock.now();
-        table.owners.insert(owner, now.after(lease));
+        let (mut table, now) = self.lock();
+        table.owners.insert(owner, change::lease_expiry(now, lease));
         Ok(now)
     }
 
-    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        self.table.lock().owners.remove(&owner);
-        Ok(())
-    }
-
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
-        Ok(self.table.lock().sweep(now, limit))
+        let (mut table, limit) = (self.table.lock(), limit as usize);
+        // Expire claims first, so that a very old claim is also deleted in the same sweep.
+        let running = table.indexes.running.iter().map(|id| &table.records[id].record);
+        let ended =
+            running.filter_map(|record| change::on_claim_expiry(record, table.is_alive(record.owner, now), now));
+        let ended: Vec<_> = ended.take(limit).collect();
+        let marked = ended.len();
+        for record in ended {
+            table.modify(record.identity.id(), |entry| *entry.record = record);
+        }
+        let mut deleted = 0;
+        while deleted < limit
+            && let Some(&(_, id)) = table.indexes.by_expiry.first().filter(|(expires, _)| *expires <= now)
+        {
+            table.remove(id);
+            deleted += 1;
+        }
+        while let Some(oldest) =
+            table.audit_log.first_entry().filter(|oldest| oldest.get().at.after(AUDIT_RETENTION) <= now)
+        {
+            oldest.remove();
+        }
+        // A missing lease also counts as expired.
+        table.owners.retain(|_, until| now < *until);
+        Ok(SweepStats {
+            deleted: deleted as u64,
+            marked_unknown: marked as u64,
+            has_more: marked.max(deleted) == limit,
+        })
     }
 
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
         let mut table = self.table.lock();
         for (id, count) in replays {
-            table.add_replays(*id, *count);
+            if let Some(entry) = table.records.get_mut(id) {
+                entry.record.replays = entry.record.replays.saturating_add(u64::from(*count));
+            }
         }
         Ok(())
-    }
-
-    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
-        resolve_as_admin(self, id, resolution).await
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
@@ -190,50 +179,83 @@ impl Store for MemoryStore {
         Ok(guarantee)
     }
 
-    fn namespace(&self) -> &Namespace {
-        &self.namespace
+    async fn reserve(
+        &self,
+        limit: u32,
+        reserve_for: Duration,
+        except: Option<&Scope>,
+    ) -> Result<Vec<ReservedOperation>, StoreError> {
+        let (mut table, now) = self.lock();
+        let due = table.indexes.delayed.iter().take_while(|(due, _)| except.is_none() && *due <= now).map(|(_, id)| id);
+        let ready = table.indexes.ready.iter().map(|(.., id)| id);
+        let ready = ready.filter(|id| Some(table.records[*id].record.identity.scope()) != except);
+        let reserve = |id: &RecordId| {
+            let QueueEntry { request, token, .. } = *table.records[id].queued.clone()?;
+            Some(ReservedOperation { snapshot: table.metadata(*id, now)?, request, queue_token: token })
+        };
+        let reserved: Vec<_> = due.chain(ready).filter_map(reserve).take(limit as usize).collect();
+        for operation in &reserved {
+            table.modify(operation.snapshot.record.identity.id(), |entry| entry.delay_until(now.after(reserve_for)));
+        }
+        Ok(reserved)
     }
 
-    fn describe(&self) -> String {
-        "memory".to_owned()
-    }
-
-    fn into_handle(self: Arc<Self>) -> StoreHandle {
-        StoreHandle::full(self)
-    }
-}
-
-#[async_trait]
-impl StoreAdmin for MemoryStore {
-    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
         let table = self.table.lock();
-        let now = self.clock.now();
-        let before = parse_cursor(cursor)?;
-        let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-        let mut page = Page { records: Vec::new(), next: None };
-        let mut last = None;
-        for (seq, entry) in table.newest_before(before) {
-            let owner_alive = table.is_alive(entry.record.owner, now);
-            if !filter.matches(&entry.record, owner_alive, now) {
-                continue;
-            }
-            if page.records.len() == limit {
-                page.next = last.map(|seq: u64| Cursor(seq.to_string()));
-                break;
-            }
-            page.records.push(ListedRecord { record: Record::clone(&entry.record), owner_alive, now });
-            last = Some(seq);
-        }
-        Ok(page)
+        let queued = table.queued().filter(|(record, _)| scope.is_none_or(|scope| record.identity.scope() == scope));
+        Ok(queued.map(|(_, entry)| entry.request.0.len() as u64).sum())
     }
 
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        if ids.len() > MAX_ADMIN_BATCH {
-            return Err(StoreError::NotApplied("too many records for one admin command".into()));
-        }
-        let mut table = self.table.lock();
-        let now = self.clock.now();
-        Ok(ids.iter().map(|id| table.apply(*id, command, now)).collect())
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        let (mut table, now) = self.lock();
+        // An operation cannot be requeued without its request.
+        let entry = table.records.get(&id).filter(|entry| entry.queued.is_some());
+        let Some(record) = entry.and_then(|entry| change::on_reschedule(&entry.record, token, schedule, now)) else {
+            return Ok(false);
+        };
+        table.modify(id, |entry| {
+            *entry.record = record;
+            entry.delay_until(now.after(schedule.delay));
+        });
+        Ok(true)
+    }
+
+    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+        Ok(self.table.lock().records.get(&id).and_then(|entry| entry.queued.as_deref().cloned()))
+    }
+
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        let (table, now) = self.lock();
+        let older = table.by_claim.range(..Cursor::upper_bound(cursor.as_ref())?).rev();
+        let records = older.filter_map(|(seq, id)| Some((*seq, table.metadata(*id, now)?)));
+        let matching = records.filter(|(_, found)| filter.matches(found));
+        Cursor::paginate(matching.map(Ok), limit).map(|(records, next)| Page { records, next })
+    }
+
+    async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
+        let (mut table, now) = self.lock();
+        let apply = |Update { id, expected, put, audit }| {
+            let found = table.metadata(id, now).map(|found| (found.record, found.owner_alive));
+            let actual = match found {
+                Some((record, owner_alive)) if change::is_live(&record, owner_alive, now) => return false,
+                Some((record, _)) => Expected::Version(record.token, record.state),
+                None => Expected::Absent,
+            };
+            if actual != expected {
+                return false;
+            }
+            let oldest = table.by_claim.first_key_value().map_or(0, |(seq, _)| *seq);
+            let seq = table.remove(id).map_or(oldest - 1, |replaced| replaced.seq);
+            if let Some(FullRecord { record, response, queued }) = put {
+                let response = response.as_deref().map(EncodedResponse::new);
+                table.insert(Entry { record: Box::new(record), response, queued: queued.map(Box::new), seq });
+            }
+            if let Some(entry) = audit {
+                table.log(entry);
+            }
+            true
+        };
+        Ok(updates.into_iter().map(apply).collect())
     }
 
     async fn audit_log(
@@ -242,74 +264,46 @@ impl StoreAdmin for MemoryStore {
         cursor: Option<Cursor>,
         limit: u32,
     ) -> Result<AuditPage, StoreError> {
-        let before = parse_cursor(cursor)?;
-        Ok(self.table.lock().audit_log.page(filter, before, usize::try_from(limit).unwrap_or(usize::MAX)))
+        let table = self.table.lock();
+        let older = table.audit_log.range(..Cursor::upper_bound(cursor.as_ref())?).rev();
+        let matching = older.filter(|(_, entry)| filter.matches(entry)).map(|(seq, entry)| Ok((*seq, entry.clone())));
+        Cursor::paginate(matching, limit).map(|(entries, next)| AuditPage { entries, next })
     }
 
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        let mut table = self.table.lock();
-        let change = AuditChange::Sweep { deleted: stats.deleted, marked_unknown: stats.marked_unknown };
-        table.audit_log.add(AuditEntry { at: self.clock.now(), operator: operator.clone(), change });
-        Ok(())
-    }
-
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        let now = self.clock.now();
-        Ok(self.table.lock().gauges(now).stats)
-    }
-
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        let now = self.clock.now();
-        Ok(self.table.lock().gauges(now))
-    }
-}
-
-#[async_trait]
-impl OperationQueue for MemoryStore {
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        self.make_claim(&claim, Some(request))
-    }
-
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        let mut table = self.table.lock();
-        let now = self.clock.now();
-        Ok(table.reserve_due(None, limit, reserve_for, now))
-    }
-
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        let mut table = self.table.lock();
-        let now = self.clock.now();
-        let rescheduled = table.get(id).and_then(|entry| change::on_reschedule(&entry.record, token, schedule, now));
-        // An operation cannot be requeued without its request.
-        let Some(record) = rescheduled.filter(|_| table.queue.get(id).is_some()) else { return Ok(false) };
-        table.put(id, record, None);
-        table.queue.delay_until(id, now.after(schedule.delay));
-        Ok(true)
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        let mut table = self.table.lock();
-        let is_unknown = table.get(id).is_some_and(|entry| entry.record.state == State::Unknown);
-        if is_unknown && table.queue.get(id).is_some_and(|(token, _)| token == queue_token) {
-            table.queue.remove(id);
+    /// Takes time in proportion to the number of `processing` records.
+    async fn stats(&self, _: Counting) -> Result<Gauges, StoreError> {
+        let (table, now) = self.lock();
+        let mut counts = table.indexes.counts;
+        let mut oldest_processing = None;
+        for record in table.indexes.running.iter().map(|id| &table.records[id].record) {
+            if change::is_live(record, table.is_alive(record.owner, now), now) {
+                oldest_processing = oldest_processing.max(Some(now.since(record.times.started)));
+            } else {
+                // An expired claim is stored as `processing` until a sweep, but is reported as unknown.
+                counts[State::Processing as usize] -= 1;
+                counts[State::Unknown as usize] += 1;
+            }
         }
-        Ok(())
+        let first_expired = table.indexes.by_expiry.first().filter(|(expires, _)| *expires <= now);
+        Ok(Gauges {
+            stats: Stats::new(counts, table.indexes.bytes),
+            oldest_processing,
+            oldest_expired: first_expired.map(|(expires, _)| now.since(*expires)),
+            backlog: (table.indexes.ready.len() + table.indexes.delayed.len()) as u64,
+            oldest_queued: table.queued().map(|(_, entry)| now.since(entry.since)).max(),
+        })
     }
 
-    async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
-        Ok(self.table.lock().queue.get(id).map(|(token, request)| (token, request.clone())))
+    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
+        Ok(vec![self.info.namespace.clone()])
     }
 
-    async fn reserve_except(
-        &self,
-        scope: &Scope,
-        limit: u32,
-        reserve_for: Duration,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        Ok(self.table.lock().reserve_due(Some(scope), limit, reserve_for, self.clock.now()))
+    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
+        let (table, now) = self.lock();
+        Ok(CopyStatus { marker: None, has_leases: table.owners.values().any(|until| now < *until) })
     }
 
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        Ok(self.table.lock().queue.bytes(scope))
+    async fn set_copy_marker(&self, _: Option<&CopyMarker>) -> Result<(), StoreError> {
+        Err(StoreError::Misconfigured("a `memory:` store cannot take part in a copy".into()))
     }
 }

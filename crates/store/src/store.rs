@@ -1,37 +1,35 @@
-//! The [`Store`] trait and its argument and result types.
-//!
-//! A claim is *live* until its deadline passes or the lease of its *owner*, the node that made it,
-//! expires. An expired *claim* leaves its record in place. An expired *record* has outlived its TTL,
-//! so its key can be used again.
+//! The [`Store`] trait, which every backend implements.
 
 use std::pin::Pin;
-use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::record::{Lifetimes, Origin};
-use oncekey_core::{
-    Cause, Event, Fingerprint, Identity, Namespace, OwnerId, Record, RecordId, RecordedResponse, State, Timestamp,
-    Token,
-};
+use oncekey_core::sql::Schema;
+use oncekey_core::{Namespace, OwnerId, RecordId, Scope, State, Timestamp, Token};
 
-use crate::{Guarantee, Resolution, ResolveResult, StoreError, StoreHandle};
+use crate::audit::{AuditEntry, AuditFilter, AuditPage};
+use crate::error::StoreError;
+use crate::guarantee::Guarantee;
+use crate::listing::{Counting, Cursor, Filter, Gauges, Page};
+use crate::queue::{QueueEntry, RetrySchedule};
+use crate::record::{Claim, ClaimResult, FullRecord, Outcome, RecordSnapshot, ReservedOperation, WriteResult};
+use crate::transfer::{CopyMarker, CopyStatus};
 
-/// The storage operations needed to execute and replay requests. A store is shared by all tasks of a
-/// process, and usually by other processes too.
+/// A storage backend. It is shared by all tasks of a process, and usually by other processes too.
+/// Callers use it through a [`StoreHandle`](crate::StoreHandle), which validates their arguments.
 ///
 /// Every call can be retried with the same arguments after an error. Writes compare tokens, so a
-/// repeated write takes effect once and reports success. Dropping a future neither cancels nor
-/// undoes a submitted write.
+/// repeated write takes effect once. Dropping a future neither cancels nor undoes a submitted write.
 ///
-/// A store is bound to one [namespace](Self::namespace) when it is opened. This trait and the
-/// capability traits read and change only that namespace, so callers need no filter. An ID from
-/// another namespace is absent, and a claim in one fails with `Misconfigured`. Only
-/// [`sweep`](Self::sweep) may affect other namespaces, by clearing their expired data.
+/// A store is bound to one [namespace](StoreInfo::namespace) when it is opened, and an ID from another
+/// namespace is absent. Only [`sweep`](Self::sweep) and the methods for copies affect other namespaces.
 ///
 /// All timestamps come from the store's clock. Results that depend on time include the store's `now`.
 #[async_trait]
 pub trait Store: Send + Sync + 'static {
+    /// Returns the facts that are fixed when the store is opened.
+    fn info(&self) -> &StoreInfo;
+
     /// Inserts a `processing` record or returns the existing one (protocol rule E1). A granted
     /// claim is durable.
     ///
@@ -46,16 +44,16 @@ pub trait Store: Send + Sync + 'static {
     /// Writes the outcome of the claim `token` if [`oncekey_core::transition`] allows it. `Written`
     /// means that the outcome is durable.
     ///
-    /// [`Event::Release`] deletes the record and any queued request. Repeating it therefore yields
+    /// [`Release`](oncekey_core::Event::Release) deletes the record and any queued request. Repeating it therefore yields
     /// `Fenced`, unlike other outcomes.
-    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError>;
+    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError>;
 
     /// Returns a record with its response, even if it has expired but has not been deleted yet.
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError>;
 
     /// Returns several records without their responses, omitting IDs that do not exist. Used to
     /// poll records owned by other nodes.
-    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError>;
+    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError>;
 
     /// Returns a future that completes when one of these records finishes on any node, or `None` if
     /// the store has no notifications.
@@ -65,14 +63,12 @@ pub trait Store: Send + Sync + 'static {
         None
     }
 
-    /// Keeps the claims of `owner` valid for `lease` from now. Returns the store's time.
+    /// Keeps the claims of `owner` valid for `lease` from now, and returns the store's time. A zero
+    /// `lease` ends the lease, after which readers treat the owner's `processing` records as unknown.
     ///
-    /// Fails with `Misconfigured` if a [copy](crate::transfer) has taken the store out of service.
+    /// Any other lease fails with `Misconfigured` if a [copy](crate::transfer) has taken the store out
+    /// of service.
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError>;
-
-    /// Ends the lease of `owner` immediately. From then on, readers treat its `processing` records
-    /// as unknown.
-    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError>;
 
     /// Runs one sweep batch: marks expired claims `unknown`, deletes expired records and prunes the
     /// audit log. Each step affects at most `limit` items.
@@ -87,142 +83,126 @@ pub trait Store: Send + Sync + 'static {
     /// Adds to the replay counts of records, ignoring IDs that do not exist.
     async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError>;
 
-    /// Resolves a record that is `unknown` or whose claim has expired, without an audit entry.
-    ///
-    /// A store that implements [`StoreAdmin`](crate::StoreAdmin) can delegate to
-    /// [`resolve_as_admin`](crate::resolve_as_admin).
-    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError>;
-
     /// Determines the guarantee level from the store's current settings. The result is not cached.
     async fn guarantee(&self) -> Result<Guarantee, StoreError>;
 
-    /// Returns the namespace that this store is bound to.
-    fn namespace(&self) -> &Namespace;
-
-    /// Returns the store's type and location for display, without credentials.
-    fn describe(&self) -> String;
-
-    /// Returns a handle that exposes this store's capabilities. See [`StoreHandle`] for its constructors.
-    fn into_handle(self: Arc<Self>) -> StoreHandle;
-}
-
-/// A request to claim a record. Retries of the call must use the same token.
-#[derive(Clone, Debug)]
-pub struct Claim {
-    /// Namespace, scope and key.
-    pub identity: Identity,
-    /// 128 random bits, new for each claim.
-    pub token: Token,
-    /// The claiming process.
-    pub owner: OwnerId,
-    /// The request's fingerprint.
-    pub fingerprint: Fingerprint,
-    /// Request details shown to operators.
-    pub origin: Origin,
-    /// The lifetimes to store in the record. The deadline is the store's time plus `run`.
-    pub lifetimes: Lifetimes,
-    /// The existing record that this claim may replace.
-    pub replaces: Option<ExpectedRecord>,
-    /// Why an earlier attempt of the replaced record may have taken effect. It becomes
-    /// [`Record::cause`], so that a worker still knows it after the operation is queued again.
-    pub cause: Option<Cause>,
-    /// If there is no record, fails with [`StoreError::record_missing`] instead of inserting one.
+    /// Reserves up to `limit` unfinished queued operations and hides them from later calls for
+    /// `reserve_for`. The cost depends on `limit`, not on the backlog.
     ///
-    /// Workers set this so that they never start an operation that was purged after they reserved it.
-    /// Repeating an unacknowledged enqueue with this flag reveals whether the first call was applied,
-    /// without writing anything.
-    pub must_exist: bool,
-    /// See [`Record::transactional`]. Only valid if the store
-    /// [supports it](StoreHandle::supports_sql_completion).
-    pub transactional: bool,
+    /// Due retries come first, followed by new operations, oldest first. A store may order different
+    /// scopes or partitions independently. With `except`, it skips that scope and all retries.
+    async fn reserve(
+        &self,
+        limit: u32,
+        reserve_for: Duration,
+        except: Option<&Scope>,
+    ) -> Result<Vec<ReservedOperation>, StoreError>;
+
+    /// Returns the size in bytes of all stored requests, or of those of one scope. It is called
+    /// several times a second, so the size of a large backlog may be an estimate.
+    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError>;
+
+    /// Requeues an operation that was started under `token`.
+    ///
+    /// Returns `true` if this or an earlier call requeued it, and `false` if the record has another
+    /// token, has finished or no longer has a request.
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError>;
+
+    /// Returns the queued request of an unfinished record, without reserving it.
+    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError>;
+
+    /// Lists up to `limit` matching records from `cursor`, most recently claimed first.
+    ///
+    /// Records are returned as stored, but the state filter uses the effective state
+    /// ([`oncekey_core::effective_state`]).
+    ///
+    /// In a store with [native expiry](Store::sweep), completed and failed records follow all others
+    /// in no particular order. No record is skipped, but a record may be listed twice.
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError>;
+
+    /// Applies each update whose record is as expected and has no live claim, atomically with its audit
+    /// entry. Returns whether each was applied. No record may occur twice.
+    async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError>;
+
+    /// Lists up to `limit` audit entries from `cursor`, newest first. Sweeps enforce
+    /// [`MAX_AUDIT_ENTRIES`](crate::MAX_AUDIT_ENTRIES) and [`AUDIT_RETENTION`](crate::AUDIT_RETENTION).
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError>;
+
+    /// Returns record counts and other values for monitoring. In a store with
+    /// [native expiry](Store::sweep), the counts of completed and failed records are always estimates.
+    async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError>;
+
+    /// Lists the namespaces that may have data in the underlying database, possibly by a full scan.
+    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError>;
+
+    /// Returns the copy marker, and whether any node uses the database.
+    async fn copy_status(&self) -> Result<CopyStatus, StoreError>;
+
+    /// Replaces or removes the copy marker. A concurrent heartbeat either sees the new marker or is
+    /// seen by the next call to [`copy_status`](Self::copy_status).
+    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError>;
 }
 
-impl Claim {
-    /// Fails with `Misconfigured` unless a store that is bound to `namespace` may accept this claim.
-    pub fn check_namespace(&self, namespace: &Namespace) -> Result<(), StoreError> {
-        if self.identity.namespace() == namespace {
-            return Ok(());
-        }
-        let (claimed, bound) = (self.identity.namespace().as_str(), namespace.as_str());
-        let message = format!("cannot claim a key in the namespace `{claimed}`; the store was opened for `{bound}`");
-        Err(StoreError::Misconfigured(message.into()))
+/// The facts about a store that never change.
+#[derive(Clone, Debug)]
+pub struct StoreInfo {
+    /// The namespace that the store is bound to.
+    pub namespace: Namespace,
+    /// The store's type and location for display, without credentials.
+    pub location: String,
+    /// The PostgreSQL schema of the SQL interface, if the store has one.
+    pub sql_schema: Option<Schema>,
+}
+
+/// A compare-and-set of one record.
+#[derive(Clone, Debug)]
+pub struct Update {
+    /// The record's ID.
+    pub id: RecordId,
+    /// What the store must contain for the update to apply.
+    pub expected: Expected,
+    /// What the store contains afterwards, or `None` to delete the record.
+    ///
+    /// An existing record can only be finished: its state, token, cause, end time, expiry and response
+    /// change, and its queued request is deleted. A new record is listed as older than all others,
+    /// because a copy inserts the newest record first.
+    pub put: Option<FullRecord>,
+    /// The entry to add to the audit log.
+    pub audit: Option<AuditEntry>,
+}
+
+impl Update {
+    /// Returns an update that only adds `entry` to the audit log. It names an ID that no record has,
+    /// so it always applies and may occur many times in one call.
+    pub const fn log(entry: AuditEntry) -> Self {
+        Self { id: RecordId::from_bytes([0; 16]), expected: Expected::Absent, put: None, audit: Some(entry) }
     }
 }
 
-/// The record that a claim expects to replace.
+/// The condition of an [`Update`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ExpectedRecord {
-    /// The expected token.
-    pub token: Token,
-    /// The expected state.
-    pub state: State,
-    /// Whether the record had expired, in which case the claim starts a new operation. Otherwise
-    /// `created`, `attempts`, `replays` and the fingerprint with its recipe carry over.
-    pub expired: bool,
+pub enum Expected {
+    /// There is no record.
+    Absent,
+    /// The record has this token and stored state.
+    Version(Token, State),
+    /// The record exists and could not be decoded, so its token and state are not known.
+    Corrupt,
 }
 
-/// The result of a claim.
-#[derive(Clone, Debug)]
-pub enum ClaimResult {
-    /// The caller owns the record.
-    Granted {
-        /// The attempt number, starting at 1.
-        attempt: u32,
-        /// The store's time of the claim.
-        now: Timestamp,
-    },
-    /// An existing record prevents the claim.
-    Exists(Box<RecordSnapshot>),
-}
-
-/// A record and its owner's status at one point in time.
-#[derive(Clone, Debug)]
-pub struct RecordSnapshot {
-    /// The record as stored.
-    pub record: Record,
-    /// The response, if there is one and the call loads it. Shared between waiters.
-    pub response: Option<Arc<RecordedResponse>>,
-    /// Whether the owner's lease was valid at `now`.
-    pub owner_alive: bool,
-    /// The store's time of the read.
-    pub now: Timestamp,
-}
-
-impl RecordSnapshot {
-    /// Returns whether a store that is bound to `namespace` may return this record.
-    pub fn belongs_to(&self, namespace: &Namespace) -> bool {
-        self.record.identity.namespace() == namespace
+impl Expected {
+    /// Returns the expected token and state, if they are known.
+    pub const fn version(&self) -> Option<(&Token, State)> {
+        match self {
+            Self::Version(token, state) => Some((token, *state)),
+            Self::Absent | Self::Corrupt => None,
+        }
     }
-
-    /// Returns whether the record is still encrypted because its key is missing or its data is
-    /// corrupt (`record-unreadable`). It must not be treated as absent before it expires.
-    pub fn is_encrypted(&self) -> bool {
-        self.record.fingerprint.ciphertext().is_some()
-            || self.response.as_ref().is_some_and(|response| response.is_encrypted())
-    }
-}
-
-/// The outcome that an owner records to finish its claim.
-#[derive(Clone, Debug)]
-pub struct Outcome {
-    /// An event for which [`Event::is_outcome`] is true.
-    pub event: Event,
-    /// The response. Always present with `Complete`, and present with `Fail` for a retryable response.
-    pub response: Option<Arc<RecordedResponse>>,
-}
-
-/// The result of writing an outcome.
-#[derive(Clone, Debug)]
-pub enum WriteResult {
-    /// This or an earlier call wrote the outcome.
-    Written {
-        /// When the record expires.
-        expires: Timestamp,
-        /// The store's time of the write.
-        now: Timestamp,
-    },
-    /// The write was rejected because the record is missing or has a different token or an incompatible state.
-    Fenced(Option<Box<RecordSnapshot>>),
 }
 
 /// The result of a sweep batch.

@@ -1,4 +1,4 @@
-//! Moving records between stores, for `oncekey copy`.
+//! The markers that `oncekey copy` leaves in a store.
 //!
 //! Two stores with the same records must never serve at once, because each would grant its own
 //! claims and run the same queued operations. A copy therefore leaves a [`CopyMarker`] in both
@@ -6,84 +6,16 @@
 
 use std::fmt;
 use std::str::FromStr;
-use std::sync::Arc;
 
-use async_trait::async_trait;
-use oncekey_core::{Namespace, Record, RecordId, RecordedResponse, Timestamp, Token};
+use crate::error::StoreError;
 
-use crate::{AuditEntry, Cursor, QueuedRequest, StoreAdmin, StoreError};
-
-/// The maximum number of records in an [`ExportPage`].
-pub const PAGE_RECORDS: u16 = 500;
-
-/// The size at which an [`ExportPage`] is full, in bytes of responses and requests. The last record
-/// may exceed it.
-pub const PAGE_BYTES: u32 = 4 * 1024 * 1024;
-
-/// Reads and writes records exactly as they are stored.
-///
-/// Only durable backends implement this trait. Wrappers do not, so encrypted data stays encrypted.
-/// Every call can be repeated after an error or a cancellation.
-#[async_trait]
-pub trait StoreTransfer: StoreAdmin {
-    /// Lists the namespaces that may have data in the underlying database, possibly by a full scan.
-    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError>;
-
-    /// Returns whether a node of any namespace holds a valid lease.
-    async fn has_leases(&self) -> Result<bool, StoreError>;
-
-    /// Returns the marker, which all namespaces share.
-    async fn copy_marker(&self) -> Result<Option<CopyMarker>, StoreError>;
-
-    /// Replaces or removes the marker. A concurrent heartbeat either sees the new marker or is
-    /// seen by the next call to [`has_leases`](Self::has_leases).
-    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError>;
-
-    /// Reads a page of this namespace's records. Fails with `Corrupt` instead of skipping a record.
-    /// The store must not change between pages.
-    async fn export(&self, cursor: Option<Cursor>) -> Result<ExportPage, StoreError>;
-
-    /// Inserts the records that do not exist yet, each atomically with its response and request.
-    /// They must belong to this namespace.
-    ///
-    /// Existing records are never changed. Returns the IDs of those with a different token or state.
-    async fn import(&self, records: Vec<ExportedRecord>) -> Result<Vec<RecordId>, StoreError>;
-
-    /// Appends audit entries in order, skipping those that an earlier call has imported.
-    async fn import_audit_log(&self, entries: Vec<AuditEntry>) -> Result<(), StoreError>;
-}
-
-/// A page of exported records.
-#[derive(Clone, Debug, Default)]
-pub struct ExportPage {
-    /// The records. A page may be empty without being the last one.
-    pub records: Vec<ExportedRecord>,
-    /// The cursor for the next page, or `None` on the last page.
-    pub next: Option<Cursor>,
-}
-
-/// A record and all data that is stored with it.
+/// Tells whether a store can take part in a copy. All namespaces share it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ExportedRecord {
-    /// The record.
-    pub record: Record,
-    /// The recorded response.
-    pub response: Option<Arc<RecordedResponse>>,
-    /// The queue entry of an unfinished queued operation.
-    pub queued: Option<QueueEntry>,
-}
-
-/// A queued request and its schedule.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct QueueEntry {
-    /// The request to execute.
-    pub request: QueuedRequest,
-    /// The token of the claim that enqueued the operation.
-    pub token: Token,
-    /// When the operation was accepted.
-    pub since: Timestamp,
-    /// When a reserved or rescheduled operation is due again.
-    pub due: Option<Timestamp>,
+pub struct CopyStatus {
+    /// The marker of the latest copy.
+    pub marker: Option<CopyMarker>,
+    /// Whether any node holds a valid lease.
+    pub has_leases: bool,
 }
 
 /// Marks a store as the source or destination of a copy. `Display` and `FromStr`

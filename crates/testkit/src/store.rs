@@ -24,6 +24,7 @@
 pub mod cases;
 pub mod samples;
 
+mod actions;
 mod clock;
 mod expect;
 mod faulty;
@@ -34,6 +35,7 @@ mod suite;
 mod throughput;
 
 pub use crate::{namespace_suite, suite};
+pub use actions::Actions;
 pub use clock::advance_time;
 pub use expect::{existing_record, fenced, granted, written};
 pub use faulty::{Fault, FaultyStore, Op};

@@ -6,9 +6,6 @@ use std::path::Path;
 
 use crate::Result;
 
-/// The crates that still have cycles.
-const UNCHECKED: [&str; 4] = ["postgres", "redis", "sqlite", "store"];
-
 /// The product code of each top-level module, including its submodules.
 type Modules = BTreeMap<String, String>;
 
@@ -16,11 +13,7 @@ type Modules = BTreeMap<String, String>;
 pub(super) fn check(crates: &Path) -> Result<Vec<String>> {
     let mut violations = Vec::new();
     for package in fs::read_dir(crates)? {
-        let package = package?;
-        if UNCHECKED.iter().any(|name| package.file_name() == *name) {
-            continue;
-        }
-        let source = package.path().join("src");
+        let source = package?.path().join("src");
         let mut modules = Modules::new();
         for entry in fs::read_dir(&source)? {
             let path = entry?.path();

@@ -16,7 +16,7 @@ CREATE TABLE oncekey.oncekey_schema (
 CREATE TABLE oncekey.idempotency_keys (
     -- The operation ID. It is derived from the namespace, scope and key, and verified on every read.
     id UUID NOT NULL PRIMARY KEY,
-    -- The sequence number of the current claim, which orders listings.
+    -- The sequence number of the current claim, which orders listings. It is negative in a copied record.
     claim_no BIGINT NOT NULL,
 
     -- When the first claim was made, when the current claim was made, and when that claim expires.
@@ -107,44 +107,12 @@ CREATE TABLE oncekey.idempotency_audit (
     seq BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     -- When the change was made.
     created_at TIMESTAMPTZ NOT NULL,
-    -- The kind of change.
-    action TEXT COLLATE "C" NOT NULL CHECK (action IN ('resolve', 'purge', 'sweep')),
-
-    -- The operation ID of the affected record. NULL for a sweep, as are the other record columns.
+    -- The operation ID of the affected record, or NULL for a sweep.
     id UUID,
     -- The record's namespace. For a sweep, the namespace of the operator who started it.
-    namespace TEXT COLLATE "C",
-    -- Where the record's scope came from, such as a header.
-    scope_source TEXT COLLATE "C",
-    -- The record's scope.
-    account_id TEXT COLLATE "C",
-    -- The record's idempotency key.
-    idempotency_key TEXT COLLATE "C",
-    -- The record's route.
-    route TEXT,
-    -- The effective state before the change.
-    before TEXT COLLATE "C",
-    -- The state after the change. NULL if the record was purged.
-    after TEXT COLLATE "C",
-    -- The status of the response to replay, if the change stored one.
-    response_status SMALLINT,
-
-    -- The number of records that a sweep deleted.
-    deleted BIGINT,
-    -- The number of claims that a sweep marked unknown.
-    marked_unknown BIGINT,
-
-    -- The role of the API token, or the operating system user who ran the command.
-    operator_name TEXT NOT NULL,
-    -- How the change was made: `api` or `cli`.
-    interface TEXT NOT NULL,
-    -- The caller's network address, if known.
-    source_address TEXT,
-    -- The reason that the operator gave, if any.
-    reason TEXT,
-    -- An ID shared by all entries from one API call or command.
-    call_id TEXT NOT NULL,
-    CHECK ((action = 'sweep') = (id IS NULL))
+    namespace TEXT COLLATE "C" NOT NULL,
+    -- The operator and the change.
+    entry JSONB NOT NULL
 );
 
 -- The history of one record.
@@ -162,12 +130,9 @@ CREATE TABLE oncekey.idempotency_queue (
     enqueued_at TIMESTAMPTZ NOT NULL,
     -- A hash of namespace and scope. Colliding scopes share their limits.
     scope BIGINT NOT NULL,
-    -- The position in arrival order. NULL once the operation has been reserved or rescheduled.
-    turn BIGINT,
-    -- When a worker may take a reserved or rescheduled operation again.
+    -- When a worker may take a reserved or rescheduled operation again. NULL for a new operation.
     due_at TIMESTAMPTZ,
-    namespace TEXT COLLATE "C" NOT NULL,
-    CHECK ((turn IS NULL) <> (due_at IS NULL))
+    namespace TEXT COLLATE "C" NOT NULL
 ) WITH (
     -- Rows are short-lived but the backlog can be large, so vacuum should depend mostly on the
     -- number of dead rows and little on the table size.
@@ -182,15 +147,12 @@ CREATE TABLE oncekey.idempotency_queue (
 -- Requests are often compressed or encrypted, and are read once.
 ALTER TABLE oncekey.idempotency_queue ALTER COLUMN request SET STORAGE EXTERNAL;
 
--- Queue order: by turn, then by age. Deduplication is off because scans reread a posting list until
+-- New operations, by age. Deduplication is off because scans reread a posting list until
 -- all its entries are dead, and here they die one at a time.
-CREATE INDEX idempotency_queue_turn ON oncekey.idempotency_queue (namespace, turn, enqueued_at)
-    WITH (deduplicate_items = off) WHERE turn IS NOT NULL;
+CREATE INDEX idempotency_queue_new ON oncekey.idempotency_queue (namespace, enqueued_at)
+    WITH (deduplicate_items = off) WHERE due_at IS NULL;
 -- Finds operations outside a busy scope.
-CREATE INDEX idempotency_queue_scope ON oncekey.idempotency_queue (scope, turn) WHERE turn IS NOT NULL;
+CREATE INDEX idempotency_queue_scope ON oncekey.idempotency_queue (scope, enqueued_at) WHERE due_at IS NULL;
 -- Reserved and rescheduled operations.
 CREATE INDEX idempotency_queue_due ON oncekey.idempotency_queue (namespace, due_at)
     WITH (deduplicate_items = off) WHERE due_at IS NOT NULL;
-
--- Numbers queued operations in arrival order.
-CREATE SEQUENCE oncekey.idempotency_turns MINVALUE 0 OWNED BY oncekey.idempotency_queue.turn;

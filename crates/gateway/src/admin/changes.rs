@@ -149,7 +149,7 @@ impl Change {
             RecordAction::Resolve(None) => AdminAction::Resolve(Resolution::Failed),
             RecordAction::Purge => AdminAction::Purge,
         };
-        let command = AdminCommand { action, filter: self.filter.clone(), operator: Some(operator.clone()) };
+        let command = AdminCommand { action, filter: self.filter.clone(), operator: operator.clone() };
         for batch in self.matched.chunks(MAX_ADMIN_BATCH) {
             if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
                 self.has_more = true;

@@ -53,6 +53,6 @@ pub(crate) async fn sweep(admin: Admin, caller: Extension<Caller>, body: Body) -
     responses((status = 200, description = "The statistics.", body = StatsView)),
 )]
 pub(crate) async fn stats(admin: Admin) -> ApiResult<StatsView> {
-    let stats = admin.session().call(admin.store.stats()).await?;
+    let stats = admin.session().call(admin.store.count()).await?;
     Ok(Json(StatsView::new(stats, &admin.guarantees.borrow(), admin.store.describe())))
 }

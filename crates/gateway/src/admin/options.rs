@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use metrics_exporter_prometheus::PrometheusHandle;
-use oncekey_store::StoreAdmin;
+use oncekey_store::StoreHandle;
 use tokio::sync::watch;
 
 use crate::admin::access::Access;
@@ -19,7 +19,7 @@ pub(crate) type Admin = State<Arc<AdminOptions>>;
 /// Configuration and dependencies of the admin server.
 pub struct AdminOptions {
     /// The record store.
-    pub store: Arc<dyn StoreAdmin>,
+    pub store: StoreHandle,
     /// Time limit for one store call. A timeout results in a 503 response.
     pub store_timeout: Duration,
     /// The recorder that `/metrics` shows; see [`crate::admin::install_metrics`].
@@ -40,6 +40,6 @@ pub struct AdminOptions {
 
 impl AdminOptions {
     pub(crate) fn session(&self) -> Session<'_> {
-        Session { store: &*self.store, timeout: self.store_timeout, node: Some(&*self.node) }
+        Session { store: &self.store, timeout: self.store_timeout, node: Some(&*self.node) }
     }
 }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use oncekey_core::{RecordId, Timestamp};
-use oncekey_store::{AuditFilter, Cursor, Filter, Operator, StoreAdmin, StoreError, SweepStats};
+use oncekey_store::{AuditFilter, Cursor, Filter, Operator, StoreError, StoreHandle, SweepStats};
 use tokio::time::timeout;
 
 use crate::admin::history;
@@ -31,7 +31,7 @@ pub trait Node: Send + Sync {
 /// An operator's access to a store.
 #[derive(Clone, Copy)]
 pub(crate) struct Session<'a> {
-    pub(crate) store: &'a dyn StoreAdmin,
+    pub(crate) store: &'a StoreHandle,
     /// The time limit for each store call.
     pub(crate) timeout: Duration,
     /// `None` in a command. It does not run long enough to notice a jump of the store's clock, so it always
@@ -41,7 +41,7 @@ pub(crate) struct Session<'a> {
 
 impl<'a> Session<'a> {
     /// Creates the session of a command, which waits as long as the store takes.
-    pub(crate) const fn for_command(store: &'a dyn StoreAdmin) -> Self {
+    pub(crate) const fn for_command(store: &'a StoreHandle) -> Self {
         Self { store, timeout: Duration::MAX, node: None }
     }
 

@@ -2,9 +2,8 @@
 
 use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
-use std::sync::Arc;
 
-use oncekey_store::{AuditFilter, Operator, StoreAdmin};
+use oncekey_store::{AuditFilter, Operator, StoreHandle};
 
 use crate::admin::changes::{self, RecordAction};
 use crate::admin::resolution::parse_response;
@@ -37,22 +36,22 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Error> {
         Command::Copy(arguments) => copy(arguments, &sources, console).await,
         Command::Records(command) => {
             let user = operator::current_user(&sources.environment);
-            records(command, store_factory::open_admin(&load(&sources)?), user, console).await
+            records(command, store_factory::open_for_operator(&load(&sources)?), user, console).await
         }
         Command::Health => operator::health(load(&sources)?.settings.admin_listen, console).await,
         Command::Sweep { reason } => {
             let operator = audit_operator(operator::current_user(&sources.environment), reason)?;
-            let store = store_factory::open_admin(&load(&sources)?).await?;
-            operator::sweep(&*store, &operator, console).await
+            let store = store_factory::open_for_operator(&load(&sources)?).await?;
+            operator::sweep(&store, &operator, console).await
         }
         Command::Stats => {
             let config = load(&sources)?;
-            let store = store_factory::open_admin(&config).await?;
+            let store = store_factory::open_for_operator(&config).await?;
             // Without a file, `config.routes` holds only the implicit route, whose guarantee level may
             // differ from those of the gateway's routes. With no routes, `stats` reports the store's
             // level.
             let routes = if sources.file.is_some() { config.routes.as_slice() } else { &[] };
-            operator::stats(&*store, routes, config.settings.assume_guarantee.map(|level| level.value), console).await
+            operator::stats(&store, routes, config.settings.assume_guarantee.map(|level| level.value), console).await
         }
         Command::Completions { shell } => manual::print_completions(shell, console),
         Command::Man { out } => manual::write_pages(out.as_deref(), console),
@@ -94,25 +93,25 @@ fn audit_operator(user: String, reason: Option<String>) -> Result<Operator, Erro
 /// `store` is awaited after validating the arguments, so that usage errors are reported first.
 pub(crate) async fn records(
     command: RecordsCommand,
-    store: impl Future<Output = Result<Arc<dyn StoreAdmin>, Error>>,
+    store: impl Future<Output = Result<StoreHandle, Error>>,
     user: String,
     console: &mut Console<'_>,
 ) -> Result<(), Error> {
     match command {
-        RecordsCommand::List { filter } => operator::list(&*store.await?, &filter.into(), console).await,
-        RecordsCommand::Show { record, body } => operator::show(&*store.await?, record, body, console).await,
+        RecordsCommand::List { filter } => operator::list(&store.await?, &filter.into(), console).await,
+        RecordsCommand::Show { record, body } => operator::show(&store.await?, record, body, console).await,
         RecordsCommand::Resolve { selection, outcome, response, change } => {
             let operator = audit_operator(user, change.reason.clone())?;
             let action = read_resolution(outcome, response.as_deref())?;
-            operator::change(&*store.await?, selection, action, &change, &operator, console).await
+            operator::change(&store.await?, selection, action, &change, &operator, console).await
         }
         RecordsCommand::Purge { selection, change } => {
             let operator = audit_operator(user, change.reason.clone())?;
-            operator::change(&*store.await?, selection, RecordAction::Purge, &change, &operator, console).await
+            operator::change(&store.await?, selection, RecordAction::Purge, &change, &operator, console).await
         }
         RecordsCommand::Audit { query } => {
             let AuditArguments { id, scope, key, limit } = query;
-            operator::audit(&*store.await?, &AuditFilter { id, scope, key }, limit, console).await
+            operator::audit(&store.await?, &AuditFilter { id, scope, key }, limit, console).await
         }
     }
 }

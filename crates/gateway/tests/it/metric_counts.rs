@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use fixture::{Behavior, Fixture, numbered_key, on_postgres, on_sqlite, record_id};
 use oncekey_core::Token;
-use oncekey_store::{Resolution, ResolveResult, Store, StoreAdmin};
-use oncekey_testkit::store::{Fault, Op, samples};
+use oncekey_store::{ActionResult, Resolution, Store};
+use oncekey_testkit::store::{Actions as _, Fault, Op, samples};
 use tokio::task::JoinSet;
 
 /// Number of keys in each concurrent phase.
@@ -157,8 +157,7 @@ async fn fenced_outcomes(fixture: &mut Fixture) {
             fixture.store.release_lease(owner).await.expect("release lease");
             let resolution =
                 Resolution::Completed { response: samples::response("settled"), token: Token::from_bytes([n; 16]) };
-            if fixture.store.resolve(record_id(&key), resolution).await.expect("resolve record") == ResolveResult::Done
-            {
+            if fixture.store.resolve(record_id(&key), resolution).await.expect("resolve record") == ActionResult::Done {
                 break;
             }
         }
@@ -172,12 +171,12 @@ async fn fenced_outcomes(fixture: &mut Fixture) {
 }
 
 async fn sweep_expired(fixture: &mut Fixture) {
-    let stored: u64 = fixture.store.stats().await.expect("stats").records.values().sum();
+    let stored: u64 = fixture.store.handle().count().await.expect("stats").records.values().sum();
     assert!(stored > 2 * KEYS);
     // Advance far enough for every record to expire, including the unknown ones.
     fixture.clock.advance(Duration::from_hours(31 * 24));
     let now = fixture.store.heartbeat(samples::owner(), Duration::from_secs(30)).await.expect("send heartbeat");
-    oncekey::engine::sweep(&*fixture.engine.store(), now, 50).await.expect("sweep");
-    assert_eq!(fixture.store.stats().await.expect("stats").records.values().sum::<u64>(), 0);
+    oncekey::engine::sweep(&fixture.engine.store(), now, 50).await.expect("sweep");
+    assert_eq!(fixture.store.handle().count().await.expect("stats").records.values().sum::<u64>(), 0);
     fixture.expected.swept += stored;
 }

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use oncekey_core::Scope;
-use oncekey_store::{OperationQueue, StoreError};
+use oncekey_store::{StoreError, StoreHandle};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
@@ -82,7 +82,7 @@ impl Backlog {
     /// Reserves space for a request. Returns `None` if the queue or the scope's share of it is full.
     pub(crate) async fn reserve<'a>(
         &'a self,
-        queue: &dyn OperationQueue,
+        store: &StoreHandle,
         scope: &'a Scope,
         bytes: u64,
     ) -> Option<QueueSpace<'a>> {
@@ -90,7 +90,7 @@ impl Backlog {
         // could clear this scope's size first, and the scope would appear to have nothing queued.
         let measuring = timeout(MEASURE_TIMEOUT, async {
             let mut measured_at = self.measured_at.lock().await;
-            if let Err(error) = self.measure(&mut measured_at, queue, scope, bytes).await {
+            if let Err(error) = self.measure(&mut measured_at, store, scope, bytes).await {
                 tracing::warn!(%error, "cannot measure the backlog; using its last known size");
             }
             measured_at
@@ -111,14 +111,14 @@ impl Backlog {
     async fn measure(
         &self,
         measured_at: &mut Option<Instant>,
-        queue: &dyn OperationQueue,
+        store: &StoreHandle,
         scope: &Scope,
         bytes: u64,
     ) -> Result<(), StoreError> {
         let max_age = if self.state.lock().is_nearly_full(bytes) { MAX_AGE_WHEN_NEARLY_FULL } else { MAX_AGE };
         if measured_at.is_none_or(|at| at.elapsed() >= max_age) {
             let before = self.state.lock().stored.total;
-            let measured = queue.queued_bytes(None).await;
+            let measured = store.queued_bytes(None).await;
             *measured_at = Some(Instant::now());
             let stored = &mut self.state.lock().stored;
             stored.scopes.clear();
@@ -134,7 +134,7 @@ impl Backlog {
             // requests stored during the query are counted.
             state.stored.scopes.insert(scope.clone(), 0);
         }
-        let measured = queue.queued_bytes(Some(scope)).await?;
+        let measured = store.queued_bytes(Some(scope)).await?;
         *self.state.lock().stored.scopes.entry(scope.clone()).or_default() += measured;
         Ok(())
     }

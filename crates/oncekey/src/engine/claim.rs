@@ -14,7 +14,6 @@ use oncekey_store::{Claim, ClaimResult, QueuedRequest, RecordSnapshot, RetrySche
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::engine::late_claims::LateClaim;
-use crate::engine::metered::store_errors;
 use crate::engine::recorder::{AbandonAction, ExecutionId, Recorder};
 
 /// The delay before retrying an ambiguous claim.
@@ -67,14 +66,12 @@ type ClaimFuture = BoxFuture<'static, Result<ClaimResult, StoreError>>;
 
 fn send(store: &StoreHandle, claim: &Claim, purpose: &ClaimPurpose) -> ClaimFuture {
     let store = store.clone();
-    let claim = claim.clone();
-    let purpose = purpose.clone();
-    Box::pin(async move {
-        match purpose {
-            ClaimPurpose::Enqueue(request) => store.queue()?.enqueue(claim, request).await,
-            ClaimPurpose::Execute | ClaimPurpose::Dequeue(_) => store.claim(claim).await,
-        }
-    })
+    let request = match purpose {
+        ClaimPurpose::Enqueue(request) => Some(request.clone()),
+        ClaimPurpose::Execute | ClaimPurpose::Dequeue(_) => None,
+    };
+    let claim = Claim { request, ..claim.clone() };
+    Box::pin(async move { store.claim(claim).await })
 }
 
 /// Requests a claim until the store responds or `timeout` elapses.
@@ -149,7 +146,7 @@ pub(crate) async fn acquire_claim(
             }
             Err(_) => {
                 tracing::warn!(operation = %id, "claim exceeded store_timeout and was abandoned");
-                store_errors().increment(1); // The call continues and may still succeed.
+                metrics::counter!("oncekey_store_errors_total").increment(1); // The call continues and may still succeed.
                 guard.abandon_after(pending);
                 return Err(ClaimError::Unavailable);
             }

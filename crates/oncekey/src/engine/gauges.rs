@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use metrics::{Gauge, gauge};
 use oncekey_core::State;
-use oncekey_store::{Gauges, StoreAdmin, StoreHandle};
+use oncekey_store::{Gauges, StoreHandle};
 use tokio::time::{sleep, timeout};
 
 use crate::engine::recorder::Recorder;
@@ -39,10 +39,7 @@ impl GaugeUpdater {
     /// Polls forever. The gauges retain their last values while the store is unavailable.
     pub(crate) async fn run(&self, store: &StoreHandle, recorder: &Recorder) {
         loop {
-            let oldest_in_store = match store.admin() {
-                Ok(admin) => self.poll(&**admin).await,
-                Err(_) => None,
-            };
+            let oldest_in_store = self.poll(store).await;
             // Include local claims, because the store may be unavailable or only sample its records.
             let oldest = oldest_in_store.max(recorder.oldest_claim()).unwrap_or_default();
             self.oldest_processing.set(oldest.as_secs_f64());
@@ -51,8 +48,8 @@ impl GaugeUpdater {
     }
 
     /// Publishes the store's gauges and returns the age of its oldest claim.
-    async fn poll(&self, store: &dyn StoreAdmin) -> Option<Duration> {
-        match timeout(QUERY_TIMEOUT, store.gauges()).await {
+    async fn poll(&self, store: &StoreHandle) -> Option<Duration> {
+        match timeout(QUERY_TIMEOUT, store.stats()).await {
             Ok(Ok(gauges)) => {
                 self.publish(&gauges);
                 gauges.oldest_processing

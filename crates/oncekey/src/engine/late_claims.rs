@@ -106,7 +106,7 @@ impl LateClaims {
 
     async fn check(&self, batch: &[LateClaim]) -> Result<(), StoreError> {
         let ids: Vec<_> = batch.iter().map(|claim| claim.id).collect();
-        let found = self.store.get_metadata(&ids).await?;
+        let found = self.store.get_many(&ids).await?;
         let mut writes = Vec::new();
         for claim in batch {
             if found.iter().any(|snapshot| claim.has_arrived(&snapshot.record)) {

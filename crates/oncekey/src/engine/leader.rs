@@ -229,8 +229,7 @@ impl<A: Send + 'static> Leader<A> {
     async fn enqueue(&self, request: QueuedRequest, retry: &RetryState) -> Next<A> {
         let accepted = SharedOutcome::Accepted { newly_queued: true };
         let node = &self.cx.node;
-        let Ok(queue) = node.store.queue() else { return Next::reply(SharedOutcome::StoreUnavailable) };
-        let Some(space) = node.backlog.reserve(&**queue, self.call().identity.scope(), request.0.len() as u64).await
+        let Some(space) = node.backlog.reserve(&node.store, self.call().identity.scope(), request.0.len() as u64).await
         else {
             return self.on_full_queue(retry).await;
         };
@@ -358,6 +357,7 @@ impl<A: Send + 'static> Leader<A> {
             replaces: retry.replaces,
             cause: retry.cause,
             must_exist: retry.reserved.is_some(),
+            request: None,
             transactional: false,
         }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use metrics::{Counter, Gauge, counter, gauge};
 use oncekey_core::{Cause, OwnerId, RecordId, Timestamp};
-use oncekey_store::{Clock, RecordSnapshot, Store, StoreError, StoreHandle, SweepStats};
+use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle, SweepStats};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
@@ -15,7 +15,6 @@ use tokio_util::task::TaskTracker;
 use crate::engine::backlog::Backlog;
 use crate::engine::gauges::GaugeUpdater;
 use crate::engine::limiter::FairLimiter;
-use crate::engine::metered::MeteredStore;
 use crate::engine::poller::Poller;
 use crate::engine::random;
 use crate::engine::recorder::Recorder;
@@ -77,7 +76,6 @@ impl Node {
         clock: Arc<dyn Clock>,
         settings: Settings,
     ) -> Result<Arc<Self>, StoreError> {
-        let store = StoreHandle::from(MeteredStore::new(store));
         let store_up = gauge!("oncekey_store_up");
         gauge!("oncekey_store_clock_ahead").set(0.0);
         let owner = OwnerId::from_bytes(random::bits());
@@ -234,7 +232,7 @@ impl Node {
                 tracing::debug!("skipping sweep: the store's time is unavailable or untrusted");
                 continue;
             };
-            match sweep(&*self.store, now, batch).await {
+            match sweep(&self.store, now, batch).await {
                 Ok(stats) => {
                     if stats.marked_unknown > 0 {
                         tracing::warn!(count = stats.marked_unknown, cause = %Cause::OwnerLost, "marked expired claims unknown");
@@ -289,7 +287,10 @@ impl Node {
         self.background.tasks.wait().await;
         let _ = timeout(self.settings.store_timeout, self.flush_replays()).await;
         // From here on, all nodes treat unrecorded outcomes as unknown.
-        if !matches!(timeout(self.settings.store_timeout, self.store.release_lease(self.owner)).await, Ok(Ok(()))) {
+        if !matches!(
+            timeout(self.settings.store_timeout, self.store.heartbeat(self.owner, Duration::ZERO)).await,
+            Ok(Ok(_))
+        ) {
             tracing::warn!("cannot release the lease; this node's claims remain until it expires");
         }
         aborted
@@ -298,7 +299,7 @@ impl Node {
 
 /// Sweeps in batches until nothing is left. `now` must be a reading of the store's clock that the
 /// caller trusts.
-pub async fn sweep(store: &dyn Store, now: Timestamp, batch: u32) -> Result<SweepStats, StoreError> {
+pub async fn sweep(store: &StoreHandle, now: Timestamp, batch: u32) -> Result<SweepStats, StoreError> {
     let mut total = SweepStats::default();
     loop {
         let step = store.sweep(now, batch).await?;

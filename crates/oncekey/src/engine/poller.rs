@@ -78,6 +78,6 @@ async fn run(store: StoreHandle, mut requests: mpsc::Receiver<PollRequest>) {
 
 /// Returns the records that exist, or `None` if the query fails or times out.
 async fn read_records(store: &StoreHandle, ids: &[RecordId]) -> Option<HashMap<RecordId, RecordSnapshot>> {
-    let Ok(Ok(snapshots)) = timeout(QUERY_TIMEOUT, store.get_metadata(ids)).await else { return None };
+    let Ok(Ok(snapshots)) = timeout(QUERY_TIMEOUT, store.get_many(ids)).await else { return None };
     Some(snapshots.into_iter().map(|snapshot| (snapshot.record.identity.id(), snapshot)).collect())
 }

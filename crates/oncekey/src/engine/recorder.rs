@@ -84,7 +84,7 @@ impl Recorder {
     /// case the record becomes unknown when its claim expires.
     pub(crate) async fn write(&self, id: RecordId, token: Token, outcome: Outcome) -> Option<WriteResult> {
         let event = outcome.event;
-        let result = retry_write(id, self.retry_for, || self.store.record_outcome(id, token, outcome.clone())).await;
+        let result = retry_write(id, self.retry_for, || self.store.finish(id, token, outcome.clone())).await;
         // A release deletes the record, so retrying one that already succeeded also returns
         // `Fenced`. That is not a lost claim and is not counted.
         if matches!(result, Some(WriteResult::Fenced(_))) && event != Event::Release {
@@ -97,15 +97,13 @@ impl Recorder {
     /// Like [`Self::write`], but does not log or count a fenced write. On a transactional route,
     /// fencing is normal: it happens whenever the application commits first.
     pub(crate) async fn try_write(&self, id: RecordId, token: Token, outcome: Outcome) -> Option<WriteResult> {
-        retry_write(id, self.retry_for, || self.store.record_outcome(id, token, outcome.clone())).await
+        retry_write(id, self.retry_for, || self.store.finish(id, token, outcome.clone())).await
     }
 
     /// Requeues an operation, retrying on errors. Returns `Some(false)` if the claim was fenced, and
     /// `None` if the store did not confirm the write. The node then keeps trying in the background.
     pub(crate) async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Option<bool> {
-        let rescheduled =
-            retry_write(id, self.retry_for, || async { self.store.queue()?.reschedule(id, token, schedule).await })
-                .await;
+        let rescheduled = retry_write(id, self.retry_for, || self.store.reschedule(id, token, schedule)).await;
         if rescheduled.is_none() {
             self.late_claims.watch(LateClaim::abandoned(id, token, AbandonAction::Requeue(schedule)));
         }
@@ -179,8 +177,8 @@ impl AbandonAction {
     /// Writes the action once. It has no effect unless the record has `token`.
     pub(crate) async fn apply(self, store: &StoreHandle, id: RecordId, token: Token) -> Result<(), StoreError> {
         match self {
-            Self::Record(event) => store.record_outcome(id, token, Outcome { event, response: None }).await.map(drop),
-            Self::Requeue(schedule) => store.queue()?.reschedule(id, token, schedule).await.map(drop),
+            Self::Record(event) => store.finish(id, token, Outcome { event, response: None }).await.map(drop),
+            Self::Requeue(schedule) => store.reschedule(id, token, schedule).await.map(drop),
         }
     }
 }

@@ -32,7 +32,7 @@ pub type ResumeFn<A> = Arc<dyn Fn(&ReservedOperation) -> Result<Call<A>, String>
 /// The longest time between two polls of the queue by an idle node.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// How long to skip `reserve_except`, the search for operations outside the busiest scope, after it
+/// How long to skip the search for operations outside the busiest scope after it
 /// found none.
 const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -42,7 +42,6 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 /// worker. A scope that holds half of them therefore gets more only if no other scope is waiting.
 pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: ResumeFn<A>) {
     let node = &dispatcher.node;
-    let Ok(queue) = node.store.queue() else { return };
     let lease = node.settings.lease;
     let mut running = Running::default();
     let mut next_search = Instant::now();
@@ -64,9 +63,9 @@ pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: Re
         }
         let requested_at = node.clock.elapsed();
         let mut reserved = Vec::new();
-        // `reserve_except` skips the busy scope, and `reserve_due` fills the remaining workers from
+        // The first call skips the busy scope, and the second fills the remaining workers from
         // any scope. Do not skip two different scopes in consecutive rounds. Two busy scopes could
-        // otherwise take every worker in turn, and starve the retries that only `reserve_due`
+        // otherwise take every worker in turn, and starve the retries that only the second call
         // returns.
         let busy = running.scope_occupying(workers.div_ceil(2)).or(previously_busy);
         let may_skip = |busy: &Scope| {
@@ -75,14 +74,14 @@ pub(crate) async fn run<A: Send + 'static>(dispatcher: Dispatcher<A>, resume: Re
         };
         skipped_scope = busy.filter(may_skip);
         if let Some(busy) = &skipped_scope {
-            reserved = reserve(node, queue.reserve_except(busy, to_limit(free), lease)).await;
+            reserved = reserve(node, node.store.reserve(to_limit(free), lease, Some(busy))).await;
             if reserved.is_empty() {
                 next_search = Instant::now() + SEARCH_INTERVAL;
             }
         }
         if reserved.len() < free {
             let limit = to_limit(free - reserved.len());
-            reserved.extend(reserve(node, queue.reserve_due(limit, lease)).await);
+            reserved.extend(reserve(node, node.store.reserve(limit, lease, None)).await);
         }
         let queue_drained = reserved.len() < free;
         for operation in reserved {
@@ -199,9 +198,7 @@ async fn process<A: Send + 'static>(
 
 async fn discard(node: &Node, reserved: &ReservedOperation) {
     let id = reserved.snapshot.record.identity.id();
-    if let Ok(queue) = node.store.queue()
-        && let Err(error) = queue.discard(id, reserved.queue_token).await
-    {
+    if let Err(error) = node.store.discard(id, reserved.queue_token).await {
         tracing::warn!(operation = %id, %error, "cannot discard a queued request that will not be executed");
     }
 }

@@ -2,7 +2,7 @@
 
 use http::{HeaderName, Method};
 use oncekey_core::{KeySource, Scope, normalize_path};
-use oncekey_store::{CapabilityError, StoreHandle};
+use oncekey_store::StoreHandle;
 use percent_encoding::percent_decode_str;
 
 use crate::route::Route;
@@ -17,9 +17,9 @@ pub enum RouteError {
     /// A route that uses `oncekey.complete` has a setting that would bypass or contradict the commit.
     #[error("route {0} cannot use `{1}` with `transactional = true`; remove one of them")]
     SqlCompletionConflict(String, &'static str),
-    /// The route needs a capability that the store lacks.
-    #[error("route {0}: {1}")]
-    Unsupported(String, CapabilityError),
+    /// The route has `transactional = true`, but the store cannot complete records through SQL.
+    #[error("route {0}: this store does not support `oncekey.complete`; use PostgreSQL without encryption")]
+    SqlCompletionUnsupported(String),
     /// A webhook route could respond with 202, after which the sender would never redeliver.
     #[error("route {0}: the `webhook` profile cannot queue requests or use 202 as its in-progress status")]
     EarlyAcknowledgement(String),
@@ -175,15 +175,11 @@ impl Routes {
         &self.all[index]
     }
 
-    /// Checks that `store` has every capability that the routes need.
+    /// Checks that `store` supports all routes.
     pub(crate) fn check_store(&self, store: &StoreHandle) -> Result<(), RouteError> {
         for route in &self.all {
-            let unsupported = |error| RouteError::Unsupported(route.name().to_owned(), error);
             if route.policy.transactional && !store.supports_sql_completion() {
-                return Err(unsupported(CapabilityError::SqlCompletion));
-            }
-            if route.is_async() {
-                store.queue().map_err(unsupported)?;
+                return Err(RouteError::SqlCompletionUnsupported(route.name().to_owned()));
             }
         }
         Ok(())

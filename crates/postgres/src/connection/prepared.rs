@@ -17,8 +17,9 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Row, Statement};
 
-use crate::connection::{Param, Server, direct};
+use crate::connection::{Server, direct};
 use crate::error::PgError;
+use crate::types::Param;
 
 /// A connection stops preparing statements after this many invalidations.
 const MAX_INVALIDATIONS: u32 = 5;

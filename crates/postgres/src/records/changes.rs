@@ -4,133 +4,181 @@
 //! flush cost as much as writing a dozen records.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::RecordId;
-use oncekey_store::StoreError;
+use oncekey_core::{Event, RecordId, Timestamp};
+use oncekey_store::{Claim, RecordSnapshot};
+use tokio_postgres::types::Type;
 
 use crate::connection::Session;
-use crate::connection::writer::{BatchWrite, ItemResult, Writer};
 use crate::error::PgError;
-use crate::records::claims::{self, ClaimAttempt, DuplicateRate, PendingClaim};
-use crate::records::outcomes::{self, OutcomeTimes, PendingOutcome};
+pub(crate) use crate::records::outcomes::Finish;
+use crate::records::{self, claims, outcomes};
+use crate::row;
 use crate::sql::Statement;
+use crate::types::{Params, PgTimestamp};
 
 /// A pending write to one record.
 pub(crate) enum Change {
-    Claim(PendingClaim),
-    Outcome(PendingOutcome),
+    Claim(Arc<Claim>),
+    Finish(Finish),
 }
 
-/// The result of a [`Change`] of the same kind.
-pub(crate) enum ChangeResult {
-    Claim(ClaimAttempt),
-    Outcome(OutcomeTimes),
+impl Change {
+    pub(super) fn id(&self) -> RecordId {
+        match self {
+            Self::Claim(claim) => claim.identity.id(),
+            Self::Finish(finish) => finish.id,
+        }
+    }
+
+    /// Returns the size of the request or the response's body in bytes.
+    pub(super) fn size(&self) -> usize {
+        match self {
+            Self::Claim(claim) => claim.request.as_ref().map_or(0, |request| request.0.len()),
+            Self::Finish(finish) => finish.outcome.size(),
+        }
+    }
+
+    /// Outcomes take priority because a finished response is waiting for them.
+    pub(super) fn is_urgent(&self) -> bool {
+        matches!(self, Self::Finish(_))
+    }
 }
+
+/// The result of a [`Change`].
+pub(crate) enum ChangeResult {
+    /// The change was written at `now`. Every statement returns these values after the record's ID.
+    Written { attempt: u32, now: Timestamp, expires: Timestamp },
+    /// The claim was not attempted, because this record exists.
+    Exists(Box<RecordSnapshot>),
+}
+
+/// The results of a batch. A change has none if its record is missing or prevents it.
+pub(super) type Results = HashMap<RecordId, Result<ChangeResult, PgError>>;
 
 /// Writes claims and then outcomes in one statement.
 ///
 /// This order prevents deadlocks between nodes. A row locked for an outcome blocks only other
 /// nodes' claims, and a statement that is blocked on a claim has not yet locked any row for its own
 /// outcomes.
-///
-/// `$1` to `$18` are the parameters of `claims::query_with_claims`, and `$19` to `$24` are `outcomes::OutcomeColumns`.
-/// Only the result rows of claims have an attempt count.
 static CLAIM_AND_FINISH: Statement = Statement::new(|| {
     format!(
         "WITH claimed AS ({insert_claims}), finished AS ({finish_first_attempts})
-         SELECT id, attempts, started_at, NULL::timestamptz FROM claimed
-         UNION ALL SELECT * FROM finished",
+         SELECT * FROM claimed UNION ALL SELECT * FROM finished",
         insert_claims = *claims::INSERT,
-        finish_first_attempts = outcomes::finish_first_attempts_sql(claims::CLAIM_PARAMS + 1)
+        finish_first_attempts = outcomes::finish_first_attempts_sql(claims::NEXT_PARAM)
     )
 });
 
-impl Writer<Change> {
-    /// Writes a claim. Returns `None` if an existing record prevents it.
-    pub(crate) async fn claim(&self, claim: PendingClaim) -> Result<Option<ClaimAttempt>, StoreError> {
-        let result = self.run(Change::Claim(claim)).await?;
-        Ok(result.and_then(|result| if let ChangeResult::Claim(claim) = result { Some(claim) } else { None }))
-    }
+/// The moving average of duplicates per thousand claims.
+///
+/// A duplicate normally takes two statements: an insert that does nothing, and a read. While duplicates
+/// are frequent, the read runs first, so that they need no write at all.
+#[derive(Debug, Default)]
+pub(super) struct DuplicateRate(usize);
 
-    /// Writes an outcome. Returns `None` if the record is missing or its token or state does not match.
-    pub(crate) async fn record_outcome(&self, outcome: PendingOutcome) -> Result<Option<OutcomeTimes>, StoreError> {
-        let result = self.run(Change::Outcome(outcome)).await?;
-        Ok(result.and_then(|result| if let ChangeResult::Outcome(recorded) = result { Some(recorded) } else { None }))
+impl DuplicateRate {
+    /// At this rate, reading first is cheaper than attempting the insert.
+    const HIGH: usize = 300;
+
+    fn update(&mut self, claims: &[&Claim], results: &Results) {
+        let is_granted =
+            |claim: &Claim| matches!(results.get(&claim.identity.id()), Some(Ok(ChangeResult::Written { .. })));
+        let duplicates = claims.iter().filter(|claim| !is_granted(claim)).count();
+        if let Some(rate) = (duplicates * 1000).checked_div(claims.len()) {
+            // Each batch has a weight of one eighth, so one unusual batch moves the rate only a little.
+            self.0 = (self.0 * 7 + rate) / 8;
+        }
     }
 }
 
-impl BatchWrite for Change {
-    type Output = ChangeResult;
-    type State = DuplicateRate;
-
-    fn id(&self) -> RecordId {
-        match self {
-            Self::Claim(claim) => claim.id(),
-            Self::Outcome(outcome) => outcome.id(),
+/// Writes a batch that has at most one change per record and is sorted by ID. Waits up to
+/// `lock_timeout` for row locks. Each statement commits by itself and can be repeated.
+pub(super) async fn write(
+    batch: &[&Change],
+    session: &Session,
+    lock_timeout: Duration,
+    duplicates: &mut DuplicateRate,
+) -> Result<Results, PgError> {
+    let (mut claims, mut outcomes) = (Vec::<&Claim>::new(), Vec::<&Finish>::new());
+    for change in batch {
+        match change {
+            Change::Claim(claim) => claims.push(claim),
+            Change::Finish(finish) => outcomes.push(finish),
         }
     }
+    let mut results = Results::with_capacity(batch.len());
+    let new_params = || {
+        let mut params = Params::default();
+        params.value(Type::TIMESTAMPTZ, session.server().clock_override());
+        params.value(Type::TEXT, lock_timeout.as_millis().max(1).to_string());
+        params
+    };
 
-    fn size(&self) -> usize {
-        match self {
-            Self::Claim(_) => 0,
-            Self::Outcome(outcome) => outcome.size(),
-        }
+    let (replacing, first_claims): (Vec<&Claim>, Vec<&Claim>) =
+        claims.iter().partition(|claim| claim.replaces.is_some());
+    if !replacing.is_empty() {
+        let mut params = new_params();
+        claims::add_columns(&mut params, &replacing);
+        claims::add_requests(&mut params, &replacing);
+        claims::add_expected(&mut params, &replacing);
+        run(session, &claims::REPLACE, &params, &mut results).await?;
     }
-
-    /// Outcomes take priority because a finished response is waiting for them.
-    fn is_urgent(&self) -> bool {
-        matches!(self, Self::Outcome(_))
-    }
-
-    fn can_wait(&self) -> bool {
-        matches!(self, Self::Claim(claim) if claim.is_transactional())
-    }
-
-    async fn write(
-        batch: &[&Self],
-        session: &Session,
-        lock_timeout: Duration,
-        duplicates: &mut DuplicateRate,
-    ) -> Result<Vec<ItemResult<Self>>, PgError> {
-        let mut claims = Vec::new();
-        let mut outcomes = Vec::new();
-        let mut other_outcomes = Vec::new();
-        for change in batch {
-            match change {
-                Self::Claim(claim) => claims.push(claim),
-                Self::Outcome(outcome) if outcome.has_fast_path() => outcomes.push(outcome),
-                Self::Outcome(outcome) => other_outcomes.push(outcome),
+    if duplicates.0 >= DuplicateRate::HIGH {
+        let ids: Vec<_> = first_claims.iter().map(|claim| claim.identity.id()).collect();
+        for ids in ids.chunks(records::MAX_BATCH) {
+            for (id, found) in ids.iter().zip(records::get_with_responses(session, ids).await?) {
+                results.extend(found.transpose().map(|found| (*id, found.map(Box::new).map(ChangeResult::Exists))));
             }
         }
-        let mut claim_results = HashMap::with_capacity(claims.len());
-        let mut recorded = HashMap::with_capacity(outcomes.len());
-        // First write the claims that replace a record. New claims then share one statement with the
-        // outcomes of ordinary first attempts (the fast path). All other outcomes follow separately.
-        let new_claims =
-            claims::replace_or_find_existing(&claims, session, lock_timeout, duplicates, &mut claim_results).await?;
-        if new_claims.is_empty() {
-            outcomes::write_first_attempts(&outcomes, session, lock_timeout, &mut recorded).await?;
-        } else {
-            let columns = outcomes::OutcomeColumns::new(&outcomes);
-            let rows = if outcomes.is_empty() {
-                claims::query_with_claims(&claims::INSERT, &new_claims, &[], session, lock_timeout).await?
-            } else {
-                claims::query_with_claims(&CLAIM_AND_FINISH, &new_claims, &columns.params(), session, lock_timeout)
-                    .await?
-            };
-            claims::collect_results(&mut claim_results, &rows)?;
-            outcomes::collect_results(&mut recorded, &rows)?;
-        }
-        outcomes.append(&mut other_outcomes);
-        outcomes::write_remaining(outcomes, session, lock_timeout, &mut recorded).await?;
-        duplicates.update(&claims, &claim_results);
-        let take_result = |change: &&Self| match change {
-            Self::Claim(claim) => claim_results.remove(&claim.id()).map(|result| result.map(ChangeResult::Claim)),
-            Self::Outcome(outcome) => {
-                recorded.remove(&outcome.id()).map(|recorded| Ok(ChangeResult::Outcome(recorded)))
-            }
-        };
-        Ok(batch.iter().map(take_result).collect())
     }
+
+    // A replacement may have failed because the expected record was deleted. The key is then free, so
+    // such claims are also tried as inserts.
+    claims.retain(|claim| !claim.must_exist && !results.contains_key(&claim.identity.id()));
+    let (enqueues, inserts): (Vec<&Claim>, Vec<&Claim>) = claims.iter().partition(|claim| claim.request.is_some());
+    if !enqueues.is_empty() {
+        let mut params = new_params();
+        claims::add_columns(&mut params, &enqueues);
+        claims::add_requests(&mut params, &enqueues);
+        run(session, &claims::ENQUEUE, &params, &mut results).await?;
+    }
+
+    // New claims share one statement with the outcomes of ordinary first attempts (the fast path).
+    let mut common = outcomes.clone();
+    common.retain(|finish| matches!(finish.outcome.event, Event::Complete | Event::Fail));
+    let mut params = new_params();
+    if !inserts.is_empty() {
+        claims::add_columns(&mut params, &inserts);
+    }
+    if !common.is_empty() {
+        outcomes::add_columns(&mut params, &common);
+    }
+    match (inserts.is_empty(), common.is_empty()) {
+        (false, false) => run(session, &CLAIM_AND_FINISH, &params, &mut results).await?,
+        (false, true) => run(session, &claims::INSERT, &params, &mut results).await?,
+        (true, false) => run(session, &outcomes::FINISH_FIRST_ATTEMPTS, &params, &mut results).await?,
+        (true, true) => {}
+    }
+
+    outcomes.retain(|finish| !results.contains_key(&finish.id));
+    if !outcomes.is_empty() {
+        let mut params = new_params();
+        outcomes::add_columns(&mut params, &outcomes);
+        outcomes::add_transitions(&mut params, &outcomes);
+        run(session, &outcomes::FINISH, &params, &mut results).await?;
+    }
+    duplicates.update(&first_claims, &results);
+    Ok(results)
+}
+
+async fn run(session: &Session, sql: &'static str, params: &Params<'_>, results: &mut Results) -> Result<(), PgError> {
+    for row in session.query_cached(sql, &params.to_vec()).await? {
+        let (PgTimestamp(now), PgTimestamp(expires)) = (row.try_get(2)?, row.try_get(3)?);
+        let attempt = row.try_get::<_, i32>(1)?.unsigned_abs();
+        results.insert(row::first_id(&row)?, Ok(ChangeResult::Written { attempt, now, expires }));
+    }
+    Ok(())
 }

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use oncekey_core::RecordId;
 use oncekey_store::RecordSnapshot;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, timeout_at};
 
 use crate::connection::Session;
 use crate::error::PgError;
@@ -17,9 +16,6 @@ use crate::records::{self, MAX_BATCH};
 /// A pending lookup.
 struct Job {
     id: RecordId,
-    /// Whether the lookup may wait briefly for others to join its batch (see
-    /// [`Pacing`](crate::connection::pacing::Pacing)).
-    can_wait: bool,
     reply: oneshot::Sender<Result<Option<RecordSnapshot>, PgError>>,
 }
 
@@ -37,17 +33,8 @@ impl Reader {
 
     /// Reads a record and its response from a snapshot taken after this call.
     pub(crate) async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, PgError> {
-        self.submit(id, false).await
-    }
-
-    /// Like [`get`](Self::get), but may wait a few milliseconds to share a statement with other lookups.
-    pub(crate) async fn get_paced(&self, id: RecordId) -> Result<Option<RecordSnapshot>, PgError> {
-        self.submit(id, true).await
-    }
-
-    async fn submit(&self, id: RecordId, can_wait: bool) -> Result<Option<RecordSnapshot>, PgError> {
         let (reply, receiver) = oneshot::channel();
-        self.0.send(Job { id, can_wait, reply }).await.map_err(|_| PgError::Closed)?;
+        self.0.send(Job { id, reply }).await.map_err(|_| PgError::Closed)?;
         receiver.await.unwrap_or(Err(PgError::Closed))
     }
 }
@@ -55,28 +42,15 @@ impl Reader {
 /// Runs lookups in batches until the queue closes.
 async fn run(session: Arc<Session>, mut queue: mpsc::Receiver<Job>) {
     let mut jobs = Vec::with_capacity(MAX_BATCH);
-    let pacing = session.server().pacing();
-    let mut last_start = Instant::now();
     while queue.recv_many(&mut jobs, MAX_BATCH).await > 0 {
-        let deadline = last_start + pacing.interval();
-        while jobs.len() < MAX_BATCH
-            && jobs.iter().all(|job| job.can_wait)
-            && Instant::now() < deadline
-            && let Ok(Some(job)) = timeout_at(deadline, queue.recv()).await
-        {
-            jobs.push(job);
-        }
-        last_start = Instant::now();
         // Skip cancelled lookups.
         jobs.retain(|job| !job.reply.is_closed());
         if jobs.is_empty() {
             continue;
         }
         let ids: Vec<_> = jobs.iter().map(|job| job.id).collect();
-        match records::get_many(&session, &ids).await {
+        match records::get_with_responses(&session, &ids).await {
             Ok(found) => {
-                let snapshots = found.iter().filter_map(|result| result.as_ref().ok()?.as_ref());
-                pacing.update(snapshots);
                 for (job, result) in jobs.drain(..).zip(found) {
                     _ = job.reply.send(result);
                 }

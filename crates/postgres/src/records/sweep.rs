@@ -12,11 +12,11 @@ use oncekey_core::Timestamp;
 use oncekey_store::SweepStats;
 use tokio_postgres::types::Type;
 
-use crate::admin::audit_log;
-use crate::connection::{Param, Session};
+use crate::audit_log;
+use crate::connection::Session;
 use crate::error::PgError;
-use crate::schema::row::PgTimestamp;
 use crate::sql::{IS_RUNNING, IS_SAFE_TO_RETRY, MICROSECOND, Statement};
+use crate::types::{Param, PgTimestamp};
 
 /// Ends claims whose deadline has passed or whose owner has no lease. Returns whether each became
 /// `unknown`. A claim past its deadline ends as of that deadline, so the result does not depend on when

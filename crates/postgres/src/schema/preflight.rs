@@ -7,8 +7,8 @@ use tokio_postgres::types::Type;
 
 use crate::connection::{Server, Session};
 use crate::error::PgError;
-use crate::schema::row::PgTimestamp;
 use crate::schema::{TABLES, current_version};
+use crate::types::PgTimestamp;
 use crate::{PostgresOptions, guarantee};
 
 /// Precedes the queries that return lists. `$1` is the store's schema, and `$2` lists its tables.
@@ -22,17 +22,10 @@ const MISSING_PRIVILEGES: &str = "SELECT 'USAGE on schema ' || nspname FROM pg_n
     WHERE nspname = $1 AND NOT has_schema_privilege(oid, 'USAGE') \
     UNION ALL SELECT 'a row security policy on ' || relname FROM own \
     WHERE relname = ANY ($2) AND row_security_active(oid) AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid = own.oid) \
-    UNION ALL SELECT wanted || ' on ' || name \
-    FROM (VALUES ('idempotency_keys', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
-                 ('idempotency_nodes', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
-                 ('idempotency_audit', ARRAY['SELECT', 'INSERT', 'DELETE']), \
-                 ('idempotency_queue', ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']), \
-                 ('oncekey_schema', ARRAY['SELECT'])) AS tables (name, rights), unnest(rights) AS wanted \
-    WHERE NOT has_table_privilege((SELECT oid FROM own WHERE relname = name), wanted) \
-    UNION ALL SELECT wanted || ' on ' || name \
-    FROM (VALUES ('idempotency_claims', 'USAGE'), ('idempotency_turns', 'SELECT'), ('idempotency_turns', 'UPDATE')) \
-        AS sequences (name, wanted) \
-    WHERE NOT has_sequence_privilege((SELECT oid FROM own WHERE relname = name), wanted)";
+    UNION ALL SELECT wanted || ' on ' || relname FROM own, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS wanted \
+    WHERE (relname = ANY ($2) OR relname = 'oncekey_schema' AND wanted = 'SELECT') AND NOT has_table_privilege(oid, wanted) \
+    UNION ALL SELECT 'USAGE on idempotency_claims' \
+    WHERE NOT has_sequence_privilege((SELECT oid FROM own WHERE relname = 'idempotency_claims'), 'USAGE')";
 
 /// Lists the tables that do not exist.
 const ABSENT_TABLES: &str =

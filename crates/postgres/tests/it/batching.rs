@@ -4,10 +4,9 @@
 //! `fixture.rs`). `db` is a separate SQL connection. Rows with the same `xmin` were written by the
 //! same transaction. Tests corrupt a record by making its `recipe` column invalid.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_store::{ClaimResult, Store, StoreError};
+use oncekey_store::{ClaimResult, StoreError};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{existing_record, granted, samples, written};
@@ -50,15 +49,15 @@ async fn locked_row_does_not_block_batch() {
     let free = store.grant("other").await;
     // All three are submitted before the writer runs, so they form one batch.
     let (outcome, other, granted_meanwhile) = tokio::join!(
-        store.finish(&locked, samples::completed("x")),
-        store.finish(&free, samples::completed("y")),
+        store.end(&locked, samples::completed("x")),
+        store.end(&free, samples::completed("y")),
         store.claim(claim),
     );
     assert!(matches!(outcome, Err(StoreError::NotApplied(_))), "{outcome:?}");
     written(&other);
     granted(&granted_meanwhile);
     db.execute("ROLLBACK").await;
-    written(&store.finish(&locked, samples::completed("x")).await);
+    written(&store.end(&locked, samples::completed("x")).await);
 }
 
 /// An uncommitted `DELETE` blocks a claim for the same key. The first outcome shares that claim's
@@ -76,7 +75,7 @@ async fn blocked_claim_does_not_delay_outcomes() {
     db.execute(delete).await;
     let outcomes = async {
         for claim in [&first, &second] {
-            written(&store.finish(claim, samples::completed("x")).await);
+            written(&store.end(claim, samples::completed("x")).await);
         }
         db.execute("COMMIT").await;
     };
@@ -92,7 +91,7 @@ async fn contending_nodes_survive_deadlocks() {
     let database = migrated(&POSTGRES_15).await;
     let mut stores = Vec::new();
     for _ in 0..3 {
-        stores.push(Arc::new(open_with_lock_timeout(&POSTGRES_15.url(&database), clock(), TEST_TIMEOUT).await));
+        stores.push(open_with_lock_timeout(&POSTGRES_15.url(&database), clock(), TEST_TIMEOUT).await);
     }
     let mut claims = JoinSet::new();
     for n in 0..600 {
@@ -104,7 +103,7 @@ async fn contending_nodes_survive_deadlocks() {
             let is_granted =
                 matches!(store.claim(claim.clone()).await.expect("call succeeds"), ClaimResult::Granted { .. });
             if is_granted {
-                written(&store.finish(&claim, samples::failed()).await);
+                written(&store.end(&claim, samples::failed()).await);
             }
             store.add_replays(&[(claim.identity.id(), 1)]).await.expect("counted");
             u32::from(is_granted)
@@ -128,7 +127,7 @@ async fn concurrent_writes_share_commits() {
     for claim in claims {
         let store = store.clone();
         outcomes.spawn(async move {
-            written(&store.finish(&claim, samples::completed("an answer")).await);
+            written(&store.end(&claim, samples::completed("an answer")).await);
         });
     }
     outcomes.join_all().await;
@@ -145,7 +144,7 @@ async fn claims_and_outcomes_share_commits() {
         let new = claim_for(&format!("new-{n}"));
         granted(&store.claim(old.clone()).await);
         calls.spawn(async move {
-            let recording = store.finish(&old, samples::completed("x"));
+            let recording = store.end(&old, samples::completed("x"));
             let (recorded, claimed) = tokio::join!(recording, store.claim(new));
             written(&recorded);
             granted(&claimed);
@@ -167,7 +166,7 @@ async fn records_are_stored_densely() {
     let db = SqlClient::connect_to(&server.url(&database)).await;
     for n in 0..600 {
         let claim = store.grant(&format!("key-{n}")).await;
-        written(&store.finish(&claim, samples::completed("an answer")).await);
+        written(&store.end(&claim, samples::completed("an answer")).await);
         if n % 50 == 0 {
             db.execute("VACUUM oncekey.idempotency_keys").await;
         }
@@ -227,7 +226,7 @@ async fn frequent_duplicates_are_read_before_insert() {
     let running = store.grant("running").await;
     let completed = store.grant("ended").await;
     store.grant("damaged").await;
-    written(&store.finish(&completed, samples::completed("x")).await);
+    written(&store.end(&completed, samples::completed("x")).await);
     let damage = "UPDATE oncekey.idempotency_keys SET recipe = 'none' WHERE idempotency_key = 'damaged'";
     db.execute(damage).await;
     // The first 20 duplicates raise the store's duplicate rate until it reads before inserting.

@@ -8,11 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{OwnerId, State};
-use oncekey_postgres::PostgresStore;
-use oncekey_store::{Claim, ClaimResult, Clock, ManualClock, OperationQueue, QueuedRequest, Store, StoreError};
+use oncekey_store::{Claim, ClaimResult, Clock, ManualClock, QueuedRequest, StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
-use oncekey_testkit::store::{granted, samples, written};
+use oncekey_testkit::store::{Actions as _, granted, samples, written};
 use oncekey_testkit::{CommitFaultProxy, CutPoint, TEST_TIMEOUT};
 
 use crate::fixture::{StoreExt, clock, migrated, open_with_lock_timeout, retry_of};
@@ -32,8 +31,8 @@ const CUT_POINTS: [CutPoint; 2] = [CutPoint::BeforeCommit, CutPoint::AfterCommit
 struct Harness {
     proxy: CommitFaultProxy,
     clock: Arc<ManualClock>,
-    store: PostgresStore,
-    rival: PostgresStore,
+    store: StoreHandle,
+    rival: StoreHandle,
 }
 
 impl Harness {
@@ -101,7 +100,7 @@ async fn interrupted_reclaim_is_recovered_by_token() {
     let harness = Harness::new().await;
     for at in CUT_POINTS {
         let first = harness.store.grant(&format!("{at:?}")).await;
-        written(&harness.store.finish(&first, samples::failed()).await);
+        written(&harness.store.end(&first, samples::failed()).await);
         harness.race_interrupted_claim(REPLACE, at, 2, || retry_of(&first, State::Failed)).await;
     }
 }
@@ -116,7 +115,7 @@ async fn interrupted_enqueue_is_recovered_by_token() {
         harness.cut(ENQUEUE, at, harness.store.enqueue(own.clone(), request())).await;
         assert_eq!(harness.is_committed(&own).await, at == CutPoint::AfterCommit);
         assert_eq!(granted(&harness.store.enqueue(own.clone(), request()).await), 0);
-        let reserved = harness.rival.reserve_due(10, Duration::from_hours(1)).await.expect("reserve succeeds");
+        let reserved = harness.rival.reserve(10, Duration::from_hours(1), None).await.expect("reserve succeeds");
         assert!(reserved.len() == 1 && reserved[0].queue_token == own.token, "{at:?}: {reserved:?}");
     }
 }
@@ -126,12 +125,12 @@ async fn interrupted_outcome_is_written_once() {
     let harness = Harness::new().await;
     for at in CUT_POINTS {
         let own = harness.store.grant(&format!("{at:?}")).await;
-        harness.cut(OUTCOME, at, harness.store.finish(&own, samples::completed("x"))).await;
+        harness.cut(OUTCOME, at, harness.store.end(&own, samples::completed("x"))).await;
         let expected = if at == CutPoint::AfterCommit { State::Completed } else { State::Processing };
         assert_eq!(harness.rival.snapshot(&own).await.record.state, expected, "{at:?}");
         harness.clock.advance(Duration::from_secs(1));
-        let retried = written(&harness.store.finish(&own, samples::completed("x")).await);
-        assert_eq!(retried, written(&harness.store.finish(&own, samples::completed("x")).await), "{at:?}");
+        let retried = written(&harness.store.end(&own, samples::completed("x")).await);
+        assert_eq!(retried, written(&harness.store.end(&own, samples::completed("x")).await), "{at:?}");
         assert_eq!(harness.rival.snapshot(&own).await.response, Some(samples::response("x")));
     }
 }
@@ -142,7 +141,7 @@ async fn next_sweep_finishes_interrupted_sweep() {
         let harness = Harness::new().await;
         let overdue = harness.store.grant("overdue").await;
         let expiring = harness.store.grant("expiring").await;
-        written(&harness.store.finish(&expiring, samples::completed("x")).await);
+        written(&harness.store.end(&expiring, samples::completed("x")).await);
         let state = async |claim: &Claim| {
             harness.rival.get(claim.identity.id()).await.expect("read succeeds").map(|found| found.record.state)
         };
@@ -161,7 +160,7 @@ async fn next_sweep_finishes_interrupted_sweep() {
         assert_eq!(marked_count, u64::from(marked == State::Processing), "{at:?}");
         assert_eq!(state(&overdue).await, Some(State::Unknown));
         // The owner's late outcome is still accepted.
-        written(&harness.store.finish(&overdue, samples::completed("late")).await);
+        written(&harness.store.end(&overdue, samples::completed("late")).await);
 
         harness.clock.advance(expiring.lifetimes.ttl);
         harness.cut(DELETE, at, harness.store.sweep(harness.clock.now(), 100)).await;

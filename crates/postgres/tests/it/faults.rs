@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use oncekey_core::{GuaranteeLevel, State};
 use oncekey_postgres::PostgresStore;
-use oncekey_store::{ClaimResult, Store, StoreAdmin, StoreError};
+use oncekey_store::{ClaimResult, StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
-use oncekey_testkit::store::{existing_record, granted, samples, written};
+use oncekey_testkit::store::{Actions as _, existing_record, granted, samples, written};
 use oncekey_testkit::{CloseMode, FaultProxy, PostgresServer, Release, TEST_TIMEOUT, wait_until};
 use tokio::task::JoinSet;
 
@@ -42,12 +42,12 @@ async fn lose_acknowledgement<T: Debug>(
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
 }
 
-async fn open_via_proxy(proxy: &FaultProxy, database: &str, time_limit: Duration) -> PostgresStore {
+async fn open_via_proxy(proxy: &FaultProxy, database: &str, time_limit: Duration) -> StoreHandle {
     let options = options(&PostgresServer::url_at(proxy.address(), database))
         .with_clock(clock())
         .with_timeout(time_limit)
         .with_lock_timeout(time_limit / 2);
-    PostgresStore::open(options).await.expect("opens")
+    StoreHandle::from(PostgresStore::open(options).await.expect("opens"))
 }
 
 /// The connection drops during the commit. A retry with the same token succeeds, and a competing claim is denied.
@@ -64,7 +64,7 @@ async fn claim_survives_lost_acknowledgement() {
     db.wait_for_count("SELECT count(*) FROM oncekey.idempotency_keys WHERE idempotency_key = 'k'", 1).await;
     granted(&store.claim(own.clone()).await);
     assert!(matches!(store.claim(claim_for("k")).await, Ok(ClaimResult::Exists(_))));
-    written(&store.finish(&own, samples::completed("x")).await);
+    written(&store.end(&own, samples::completed("x")).await);
 }
 
 #[tokio::test]
@@ -76,10 +76,10 @@ async fn outcome_survives_lost_acknowledgement() {
     let own = store.grant("k").await;
     // Record one outcome so that the statement is prepared. Otherwise the lock below would block its
     // preparation, and the connection would be cut before the write was sent.
-    written(&store.finish(&first, samples::completed("x")).await);
+    written(&store.end(&first, samples::completed("x")).await);
     let db = SqlClient::connect(&database).await;
-    lose_acknowledgement(&proxy, &db, store.finish(&own, samples::completed("x"))).await;
-    written(&store.finish(&own, samples::completed("x")).await);
+    lose_acknowledgement(&proxy, &db, store.end(&own, samples::completed("x"))).await;
+    written(&store.end(&own, samples::completed("x")).await);
     let found = store.snapshot(&own).await;
     assert_eq!(found.response, Some(samples::response("x")));
 }
@@ -159,7 +159,7 @@ async fn claims_after_crash(setting: &str, level: GuaranteeLevel) -> usize {
     }
     run_blocking(&server, PostgresServer::crash).await;
     let ids: Vec<_> = (0..50).map(|n| claim_for(&format!("key-{n}")).identity.id()).collect();
-    store.get_metadata(&ids).await.expect("metadata read").len()
+    store.get_many(&ids).await.expect("metadata read").len()
 }
 
 #[tokio::test]
@@ -217,13 +217,13 @@ async fn login_failure_after_open_is_retryable() {
         POSTGRES_15.execute(&database, &sql).await.expect("locked out, and its sessions have ended");
     }
     // The first call may still use the terminated connection.
-    let _ = store.finish(&own, samples::completed("x")).await;
-    let rejected = store.finish(&own, samples::completed("x")).await;
+    let _ = store.end(&own, samples::completed("x")).await;
+    let rejected = store.end(&own, samples::completed("x")).await;
     assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
     let opened = PostgresStore::open(options(&url)).await;
     assert!(matches!(opened, Err(StoreError::Misconfigured(_))), "open reports a permanent error: {opened:?}");
     POSTGRES_15.execute(&database, &format!("ALTER ROLE {role} LOGIN")).await.expect("login restored");
-    written(&store.finish(&own, samples::completed("x")).await);
+    written(&store.end(&own, samples::completed("x")).await);
 }
 
 /// A corrupt record must never be treated as absent.
@@ -231,7 +231,7 @@ async fn login_failure_after_open_is_retryable() {
 async fn corrupt_record_is_reported_and_purgeable() {
     let (store, db) = store_and_client().await;
     let own = store.grant("k").await;
-    written(&store.finish(&own, samples::completed("x")).await);
+    written(&store.end(&own, samples::completed("x")).await);
     // Each change makes the row invalid. For example, a different `account_id` no longer hashes to the
     // record's ID, and `v9` is not a known fingerprint version.
     for damage in [
@@ -253,7 +253,7 @@ async fn corrupt_record_is_reported_and_purgeable() {
         assert!(matches!(store.claim(claim_for("k")).await, Ok(ClaimResult::Exists(_))), "{damage}");
     }
     db.execute("UPDATE oncekey.idempotency_keys SET recipe = 'v9'").await;
-    assert_eq!(store.purge(own.identity.id()).await.expect("purged"), oncekey_store::PurgeResult::Done);
+    assert_eq!(store.purge(own.identity.id()).await.expect("purged"), oncekey_store::ActionResult::Done);
     store.grant("k").await;
 }
 
@@ -278,5 +278,5 @@ async fn takeover_waits_for_concurrent_heartbeat() {
     };
     let (result, ()) = tokio::join!(takeover, heartbeat);
     assert!(existing_record(result).owner_alive);
-    written(&store.finish(&owned, samples::completed("x")).await);
+    written(&store.end(&owned, samples::completed("x")).await);
 }

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use oncekey_core::State;
 use oncekey_postgres::{PostgresOptions, PostgresStore, migrate};
-use oncekey_store::encryption::{EncryptedStore, Keys, PlaintextPolicy};
+use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{
-    Claim, ClaimResult, Clock, ExpectedRecord, ManualClock, Outcome, RecordSnapshot, Store, StoreError, WriteResult,
+    Claim, ClaimResult, Clock, ExpectedRecord, ManualClock, Outcome, RecordSnapshot, StoreError, StoreHandle,
+    WriteResult,
 };
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15, POSTGRES_18};
-use oncekey_testkit::store::{Fixture, START, block_on, granted, samples};
+use oncekey_testkit::store::{Actions, Fixture, START, block_on, granted, samples};
 use oncekey_testkit::{Postgres, PostgresServer, Release, wait_until};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio_postgres::{Client, NoTls};
@@ -38,26 +39,26 @@ pub(crate) async fn migrated(server: &Postgres) -> String {
     server.database_like(migrate_template).await.expect("new database should be created")
 }
 
-pub(crate) async fn open(url: &str, clock: Arc<dyn Clock>) -> PostgresStore {
-    PostgresStore::open(options(url).with_clock(clock)).await.expect("the store opens")
+pub(crate) async fn open(url: &str, clock: Arc<dyn Clock>) -> StoreHandle {
+    StoreHandle::from(PostgresStore::open(options(url).with_clock(clock)).await.expect("the store opens"))
 }
 
-pub(crate) async fn open_with_lock_timeout(url: &str, clock: Arc<dyn Clock>, lock_timeout: Duration) -> PostgresStore {
+pub(crate) async fn open_with_lock_timeout(url: &str, clock: Arc<dyn Clock>, lock_timeout: Duration) -> StoreHandle {
     let options = options(url)
         .with_clock(clock)
         .with_lock_timeout(lock_timeout)
         .with_timeout(lock_timeout + Duration::from_secs(10));
-    PostgresStore::open(options).await.expect("the store opens")
+    StoreHandle::from(PostgresStore::open(options).await.expect("the store opens"))
 }
 
-pub(crate) async fn open_with_server_clock(url: &str) -> PostgresStore {
-    PostgresStore::open(options(url)).await.expect("the store opens")
+pub(crate) async fn open_with_server_clock(url: &str) -> StoreHandle {
+    StoreHandle::from(PostgresStore::open(options(url)).await.expect("the store opens"))
 }
 
 /// Opens a store and an SQL client on a new database.
-pub(crate) async fn store_and_client() -> (Arc<PostgresStore>, SqlClient) {
+pub(crate) async fn store_and_client() -> (StoreHandle, SqlClient) {
     let database = migrated(&POSTGRES_15).await;
-    (Arc::new(open(&POSTGRES_15.url(&database), clock()).await), SqlClient::connect(&database).await)
+    (open(&POSTGRES_15.url(&database), clock()).await, SqlClient::connect(&database).await)
 }
 
 /// Starts a server that no other test uses.
@@ -78,18 +79,18 @@ pub(crate) fn retry_of(previous: &Claim, state: State) -> Claim {
 }
 
 /// Shorthands for common store calls.
-pub(crate) trait StoreExt: Store {
+pub(crate) trait StoreExt: Actions {
     /// Claims `key`. Panics unless the claim is granted.
     async fn grant(&self, key: &str) -> Claim {
         let claim = samples::claim_for(key);
-        granted(&self.claim(claim.clone()).await);
+        granted(&self.handle().claim(claim.clone()).await);
         claim
     }
 
     /// Retries a claim with the same token until the result is definite.
     async fn claim_until_definite(&self, claim: &Claim) -> Result<ClaimResult, StoreError> {
         wait_until("a claim result", || async {
-            match self.claim(claim.clone()).await {
+            match self.handle().claim(claim.clone()).await {
                 Err(StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_)) => None,
                 result => Some(result),
             }
@@ -97,16 +98,16 @@ pub(crate) trait StoreExt: Store {
         .await
     }
 
-    async fn finish(&self, claim: &Claim, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        self.record_outcome(claim.identity.id(), claim.token, outcome).await
+    async fn end(&self, claim: &Claim, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        self.handle().finish(claim.identity.id(), claim.token, outcome).await
     }
 
     async fn snapshot(&self, claim: &Claim) -> RecordSnapshot {
-        self.get(claim.identity.id()).await.expect("read succeeds").expect("record exists")
+        self.handle().get(claim.identity.id()).await.expect("read succeeds").expect("record exists")
     }
 }
 
-impl StoreExt for PostgresStore {}
+impl StoreExt for StoreHandle {}
 
 /// A separate connection for inspecting tables and holding locks.
 pub(crate) struct SqlClient {
@@ -221,8 +222,8 @@ pub(crate) fn direct_18() -> Fixture {
 /// Two encrypted stores in the middle of a key rotation.
 pub(crate) fn encrypted() -> Fixture {
     let mut fixture = direct_15();
-    fixture.store = EncryptedStore::new(fixture.store, keys(&[OLD_KEY, NEW_KEY]), PlaintextPolicy::Allow).into();
-    fixture.other = EncryptedStore::new(fixture.other, keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow).into();
+    fixture.store = fixture.store.with_encryption(keys(&[OLD_KEY, NEW_KEY]), PlaintextPolicy::Allow);
+    fixture.other = fixture.other.with_encryption(keys(&[NEW_KEY, OLD_KEY]), PlaintextPolicy::Allow);
     fixture
 }
 

@@ -4,12 +4,8 @@
 //! and after. The server updates those counters with a delay, which `db.flushed_count` waits out. Some
 //! tests also run through PgBouncer (`Target::Pooled`), where the store cannot use session settings.
 
-use std::sync::Arc;
-
 use oncekey_core::State;
-use oncekey_postgres::PostgresStore;
-use oncekey_store::transfer::StoreTransfer;
-use oncekey_store::{Cursor, Filter, Store, StoreAdmin};
+use oncekey_store::{Filter, StoreHandle};
 use oncekey_testkit::Release;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::{START, samples, written};
@@ -39,15 +35,15 @@ async fn unanalyzed_database() -> (String, SqlClient) {
 }
 
 /// Runs every per-request store call on `keys` concurrently. Updates each record twice.
-async fn run_requests(store: &Arc<PostgresStore>, keys: std::ops::Range<u32>) {
+async fn run_requests(store: &StoreHandle, keys: std::ops::Range<u32>) {
     let mut calls = JoinSet::new();
     for n in keys {
         let store = store.clone();
         calls.spawn(async move {
             let claim = store.grant(&format!("key-{n}")).await;
             store.claim(samples::claim(&claim.identity, samples::owner())).await.expect("duplicate succeeds");
-            store.get_metadata(&[claim.identity.id()]).await.expect("metadata read");
-            written(&store.finish(&claim, samples::completed("x")).await);
+            store.get_many(&[claim.identity.id()]).await.expect("metadata read");
+            written(&store.end(&claim, samples::completed("x")).await);
             store.get(claim.identity.id()).await.expect("read");
             store.add_replays(&[(claim.identity.id(), 1)]).await.expect("counted");
         });
@@ -64,7 +60,7 @@ async fn requests_never_scan_table() {
         // The counter does not start at zero, because creating the indexes scanned the empty table.
         let before = db.flushed_count(SCANS).await;
         let url = target.url(&database);
-        let store = Arc::new(open(&url, clock()).await);
+        let store = open(&url, clock()).await;
         run_requests(&store, 0..300).await;
         store.sweep(START, 1000).await.expect("swept");
         drop(store);
@@ -80,13 +76,13 @@ async fn requests_never_scan_table() {
 async fn prepared_plans_survive_table_growth() {
     let (database, db) = unanalyzed_database().await;
     let before = db.flushed_count(SCANS).await;
-    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
+    let store = open(&POSTGRES_15.url(&database), clock()).await;
     store.grant("first").await;
     db.execute("VACUUM ANALYZE oncekey.idempotency_keys").await;
     // Run every prepared statement. Replay counting is not prepared and may scan a tiny table.
     let claim = store.grant("second").await;
-    store.get_metadata(&[claim.identity.id()]).await.expect("metadata read");
-    written(&store.finish(&claim, samples::completed("x")).await);
+    store.get_many(&[claim.identity.id()]).await.expect("metadata read");
+    written(&store.end(&claim, samples::completed("x")).await);
     store.get(claim.identity.id()).await.expect("read");
     let prepare = "SET plan_cache_mode = force_generic_plan; \
         PREPARE lookup (uuid[]) AS SELECT * FROM oncekey.idempotency_keys WHERE id = ANY ($1); EXPLAIN EXECUTE lookup ('{}')";
@@ -108,7 +104,7 @@ async fn gauges_sample_large_table() {
     let (database, db) = unanalyzed_database().await;
     db.execute(&FILL.replace("5000", "30000")).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let gauges = store.gauges().await.expect("gauges");
+    let gauges = store.stats().await.expect("gauges");
     // The count is estimated from a sample of the table, so it needs a wide tolerance.
     assert!(gauges.stats.records["completed"].abs_diff(30_000) < 8_000, "{gauges:?}");
     assert_eq!((gauges.stats.records["processing"], gauges.oldest_processing), (0, None));
@@ -132,7 +128,7 @@ async fn gauges_read_bounded_number_of_rows() {
         let scans = db.flushed_count(SCANS).await;
         let fetched = db.count(ROWS_FETCHED).await;
         let store = open(&target.url(&database), clock()).await;
-        store.gauges().await.expect("gauges");
+        store.stats().await.expect("gauges");
         drop(store);
         assert_eq!(db.flushed_count(ROWS_FETCHED).await, fetched + expected_fetches, "{change}");
         assert_eq!(db.flushed_count(SCANS).await, scans, "scans of the whole table, {change}");
@@ -142,13 +138,13 @@ async fn gauges_read_bounded_number_of_rows() {
     }
 }
 
-/// Listings and exports combine several partial indexes. None of them may fall back to a scan.
+/// Listings combine several partial indexes. None of them may fall back to a scan.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn listings_and_exports_never_scan_table() {
+async fn listings_never_scan_table() {
     let (database, db) = unanalyzed_database().await;
     // The placeholder rows cannot be decoded, so they lie outside the pages that the test reads.
     db.execute(&FILL.replace("5000", "30000")).await;
-    let store = Arc::new(open(&POSTGRES_15.url(&database), clock()).await);
+    let store = open(&POSTGRES_15.url(&database), clock()).await;
     run_requests(&store, 0..20).await;
     store.grant("running").await;
     for prepare in ["", "ANALYZE oncekey.idempotency_keys"] {
@@ -162,8 +158,6 @@ async fn listings_and_exports_never_scan_table() {
             let page = store.list(&Filter { state, ..Filter::default() }, None, 10).await.expect("listed");
             assert_eq!(page.records.len(), expected, "{state:?}");
         }
-        // The cursor skips the placeholder rows, which leaves 20 completed records and the running one.
-        assert_eq!(store.export(Some(Cursor("30000".to_owned()))).await.expect("exported").records.len(), 21);
         assert_eq!(db.flushed_count(SCANS).await, scans, "scans of the whole table, {prepare}");
         assert!(db.count(ROWS_FETCHED).await - fetched < 200, "{prepare}");
     }

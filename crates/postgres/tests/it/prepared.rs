@@ -3,7 +3,7 @@
 //! The proxy injects no faults here. For the statements that contain a given text, `statements`
 //! counts the executions and `parsed` counts how often they were parsed.
 
-use oncekey_postgres::PostgresStore;
+use oncekey_store::StoreHandle;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{samples, written};
@@ -17,10 +17,10 @@ const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
 const OUTCOME: &str = "status = outcome.state";
 const READ: &str = "WHERE k.id = ANY";
 
-async fn run_requests(store: &PostgresStore) {
+async fn run_requests(store: &StoreHandle) {
     for n in 0..10 {
         let claim = store.grant(&format!("key-{n}")).await;
-        written(&store.finish(&claim, samples::completed("x")).await);
+        written(&store.end(&claim, samples::completed("x")).await);
         store.snapshot(&claim).await;
     }
 }

@@ -7,13 +7,12 @@
 use std::time::Duration;
 
 use oncekey_core::{OwnerId, State};
-use oncekey_postgres::PostgresStore;
 use oncekey_store::{
-    Claim, ExpectedRecord, OperationQueue, PurgeResult, QueuedRequest, ReservedOperation, Resolution, ResolveResult,
-    RetrySchedule, Store, StoreAdmin, StoreError,
+    ActionResult, Claim, ExpectedRecord, QueuedRequest, ReservedOperation, Resolution, RetrySchedule, StoreError,
+    StoreHandle,
 };
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::store::{granted, samples, written};
+use oncekey_testkit::store::{Actions as _, granted, samples, written};
 use oncekey_testkit::{Pooler, Postgres, Release, by_tier};
 use tokio::task::JoinSet;
 
@@ -31,8 +30,8 @@ fn request() -> QueuedRequest {
     QueuedRequest("a request".into())
 }
 
-async fn reserve(store: &PostgresStore, limit: u32) -> Vec<ReservedOperation> {
-    store.reserve_due(limit, RESERVATION).await.expect("reserve succeeds")
+async fn reserve(store: &StoreHandle, limit: u32) -> Vec<ReservedOperation> {
+    store.reserve(limit, RESERVATION, None).await.expect("reserve succeeds")
 }
 
 fn worker_claim(reserved: &ReservedOperation) -> Claim {
@@ -108,7 +107,7 @@ async fn cost_is_independent_of_queue_length() {
             granted(&store.claim(claim.clone()).await);
             let schedule = RetrySchedule { delay: RESERVATION, attempts: 1 };
             assert!(store.reschedule(claim.identity.id(), claim.token, schedule).await.expect("rescheduled"));
-            written(&store.finish(&claim, samples::completed("x")).await);
+            written(&store.end(&claim, samples::completed("x")).await);
         }
         drop(store);
         // Each of the 20 rounds reserves 16 operations and reschedules one.
@@ -146,7 +145,7 @@ async fn skipping_scope_does_not_read_its_backlog() {
     .await;
     let before = db.flushed_count(READS).await;
     let store = open(&POSTGRES_15.url(&database), clock()).await;
-    let reserved = store.reserve_except(samples::identity("many", "k").scope(), 16, RESERVATION).await;
+    let reserved = store.reserve(16, RESERVATION, Some(samples::identity("many", "k").scope())).await;
     assert_eq!(reserved.expect("reserve succeeds").len(), 1);
     drop(store);
     let reads = db.flushed_count(READS).await - before;
@@ -155,7 +154,7 @@ async fn skipping_scope_does_not_read_its_backlog() {
 }
 
 /// Polls until the statistics update, then returns the index entries read per poll.
-async fn reads_per_poll(store: &PostgresStore, db: &SqlClient) -> i64 {
+async fn reads_per_poll(store: &StoreHandle, db: &SqlClient) -> i64 {
     let (scans, reads) = index_usage(db).await;
     loop {
         assert_eq!(reserve(store, 16).await.len(), 0);
@@ -208,17 +207,17 @@ async fn finishing_operation_deletes_request() {
         let id = claim.identity.id();
         granted(&store.claim(claim.clone()).await);
         match outcome {
-            "completed" => _ = written(&store.record_outcome(id, claim.token, samples::completed("x")).await),
-            "failed" => _ = written(&store.record_outcome(id, claim.token, samples::failed()).await),
+            "completed" => _ = written(&store.finish(id, claim.token, samples::completed("x")).await),
+            "failed" => _ = written(&store.finish(id, claim.token, samples::failed()).await),
             _ => {
-                written(&store.record_outcome(id, claim.token, samples::unknown()).await);
+                written(&store.finish(id, claim.token, samples::unknown()).await);
                 assert_eq!(db.count(count_requests).await, 1, "an unknown operation may still be retried");
             }
         }
         match outcome {
-            "purged" => assert_eq!(store.purge(id).await.expect("call succeeds"), PurgeResult::Done),
+            "purged" => assert_eq!(store.purge(id).await.expect("call succeeds"), ActionResult::Done),
             "resolved" => {
-                assert_eq!(store.resolve(id, Resolution::Failed).await.expect("call succeeds"), ResolveResult::Done);
+                assert_eq!(store.resolve(id, Resolution::Failed).await.expect("call succeeds"), ActionResult::Done);
             }
             "swept" => {
                 let later = reserved.snapshot.now.after(claim.lifetimes.unknown_ttl + RESERVATION);
@@ -240,12 +239,12 @@ async fn reused_key_does_not_inherit_request() {
     granted(&store.enqueue(queued_claim("acc-1", "k"), request()).await);
     let lost = worker_claim(&reserve(&store, 1).await.pop().expect("operation is queued"));
     granted(&store.claim(lost.clone()).await);
-    written(&store.finish(&lost, samples::unknown()).await);
+    written(&store.end(&lost, samples::unknown()).await);
     clock.advance(lost.lifetimes.unknown_ttl);
     let replaces = ExpectedRecord { token: lost.token, state: State::Unknown, expired: true };
     granted(&store.claim(samples::retry(&lost.identity, samples::owner(), replaces)).await);
     assert_eq!(reserve(&store, 1).await.len(), 0);
-    assert_eq!(store.gauges().await.expect("gauges").backlog, 0, "the orphaned request is deleted");
+    assert_eq!(store.stats().await.expect("gauges").backlog, 0, "the orphaned request is deleted");
 }
 
 /// Concurrent enqueues are batched, and a rejected row (text containing NUL) does not fail its batch.

@@ -6,12 +6,12 @@ use oncekey_postgres::{
     FunctionStatus, PostgresStore, SchemaError, inspect_functions, migrate, migration_sql, preflight,
 };
 use oncekey_store::{
-    ActionResult, AdminAction, AuditFilter, MAX_AUDIT_ENTRIES, OperationQueue, QueuedRequest, Resolution, Store,
-    StoreAdmin, StoreError, SweepStats,
+    ActionResult, AdminAction, AuditFilter, MAX_AUDIT_ENTRIES, QueuedRequest, Resolution, StoreError, StoreHandle,
+    SweepStats,
 };
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 use oncekey_testkit::store::samples::claim_for;
-use oncekey_testkit::store::{START, granted, samples, written};
+use oncekey_testkit::store::{Actions as _, START, granted, samples, written};
 use tokio::task::JoinSet;
 use tokio_postgres::error::SqlState;
 
@@ -130,14 +130,16 @@ async fn schemas_keep_separate_records() {
     // `user` is a reserved word, and the namespace looks like a qualified name.
     let other = options(&format!("{}?oncekey_schema=user", PGBOUNCER.url(&database)));
     assert_eq!(migrate(&other).await.expect("migrated").from, 0);
-    PostgresStore::open(other.clone()).await.expect("opens").grant("k").await;
+    StoreHandle::from(PostgresStore::open(other.clone()).await.expect("opens")).grant("k").await;
     assert_eq!(preflight(&other).await.expect("inspected").other_schemas, ["oncekey"]);
     assert_eq!(inspect_functions(&other).await.expect("inspected"), FunctionStatus::Installed);
 
     let db = SqlClient::connect(&database).await;
     db.execute("UPDATE \"user\".idempotency_keys SET namespace = 'oncekey.eu', transactional = true").await;
-    let store = PostgresStore::open(other.with_namespace("oncekey.eu".parse().expect("valid"))).await.expect("opens");
-    assert!(store.gauges().await.expect("gauges").oldest_processing.is_some());
+    let store = StoreHandle::from(
+        PostgresStore::open(other.with_namespace("oncekey.eu".parse().expect("valid"))).await.expect("opens"),
+    );
+    assert!(store.stats().await.expect("gauges").oldest_processing.is_some());
 }
 
 #[tokio::test]
@@ -193,18 +195,18 @@ async fn role_without_ddl_can_serve() {
     POSTGRES_15.execute(&database, &role).await.expect("role should be created");
     let options = options(&POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_app@")));
     migrate(&options).await.expect("nothing to do");
-    let store = PostgresStore::open(options.clone()).await.expect("opens");
+    let store = StoreHandle::from(PostgresStore::open(options.clone()).await.expect("opens"));
     let claim = claim_for("k");
     let now = store.heartbeat(claim.owner, samples::LIFETIMES.ttl).await.expect("heartbeat should succeed");
     granted(&store.claim(claim).await);
     store.sweep(now, 10).await.expect("swept");
-    store.stats().await.expect("counted");
+    store.count().await.expect("counted");
     store.log_sweep(SweepStats::default(), &samples::operator("c")).await.expect("logged");
     assert_eq!(store.audit_log(&AuditFilter::default(), None, 1).await.expect("listed").entries.len(), 1);
     store.guarantee().await.expect("guarantee");
     let queued = samples::claim(&samples::identity("acc-1", "later"), OwnerId::UNASSIGNED);
     granted(&store.enqueue(queued, QueuedRequest("a request".into())).await);
-    assert_eq!(store.reserve_due(1, samples::LIFETIMES.run).await.expect("reserve succeeds").len(), 1);
+    assert_eq!(store.reserve(1, samples::LIFETIMES.run, None).await.expect("reserve succeeds").len(), 1);
     assert_eq!(preflight(&options).await.expect("inspected").missing, Vec::<String>::new());
 
     let revoke = format!("REVOKE DELETE ON oncekey.idempotency_queue FROM {database}_app");
@@ -220,7 +222,7 @@ async fn failed_audit_write_rolls_back_change() {
     let mut ids = Vec::new();
     for key in ["k-1", "k-2"] {
         let claim = store.grant(key).await;
-        written(&store.finish(&claim, samples::unknown()).await);
+        written(&store.end(&claim, samples::unknown()).await);
         ids.push(claim.identity.id());
     }
     let rename = |from: &str, to: &str| format!("ALTER TABLE oncekey.{from} RENAME TO {to}");

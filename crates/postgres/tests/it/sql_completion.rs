@@ -11,14 +11,10 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use oncekey_core::policy::RecordingPolicy;
 use oncekey_core::response::strip_reserved;
 use oncekey_core::{Event, OwnerId, RecordedResponse, State, claim_header};
-use oncekey_postgres::PostgresStore;
-use oncekey_store::{
-    Claim, OperationQueue, Outcome, PurgeResult, QueuedRequest, RetrySchedule, Store, StoreAdmin, StoreError,
-    SystemClock,
-};
+use oncekey_store::{ActionResult, Claim, Outcome, QueuedRequest, RetrySchedule, StoreError, StoreHandle, SystemClock};
 use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::store::{existing_record, fenced, granted, samples, written};
+use oncekey_testkit::store::{Actions as _, existing_record, fenced, granted, samples, written};
 
 use crate::fixture::{SqlClient, StoreExt, Target, migrated, open_with_lock_timeout, retry_of};
 
@@ -33,16 +29,16 @@ const SCHEDULE: RetrySchedule = RetrySchedule { delay: Duration::ZERO, attempts:
 
 /// Opens the store and a connection that plays the application. The lock timeout is very long, so a
 /// store write that wrongly waits for a lock fails the test instead of timing out unnoticed.
-async fn connect(url: &str) -> (PostgresStore, SqlClient) {
+async fn connect(url: &str) -> (StoreHandle, SqlClient) {
     (open_with_lock_timeout(url, Arc::new(SystemClock), 10 * TEST_TIMEOUT).await, SqlClient::connect_to(url).await)
 }
 
-async fn setup(target: Target) -> (PostgresStore, SqlClient) {
+async fn setup(target: Target) -> (StoreHandle, SqlClient) {
     connect(&target.url(&migrated(target.server()).await)).await
 }
 
 /// Grants a transactional claim. Its owner has no lease, so another claim can replace it at once.
-async fn grant_transactional(store: &PostgresStore, key: &str) -> Claim {
+async fn grant_transactional(store: &StoreHandle, key: &str) -> Claim {
     let claim = Claim { transactional: true, ..samples::claim_for(key) };
     granted(&store.claim(claim.clone()).await);
     claim
@@ -86,18 +82,18 @@ async fn either_the_application_or_the_gateway_ends_an_attempt() {
             db.execute(&begin).await;
             complete(&db, &committed).await.unwrap();
             db.execute("COMMIT").await;
-            let found = fenced(store.finish(&committed, outcome.clone()).await).expect("record");
+            let found = fenced(store.end(&committed, outcome.clone()).await).expect("record");
             assert_eq!(found.response, Some(samples::response("order")));
             assert_eq!(complete(&db, &committed).await.unwrap_err(), STALE_CLAIM);
 
             // The gateway finishes first, so the application's call fails.
             let late = grant_transactional(&store, &format!("late-{key}")).await;
             db.execute(&begin).await;
-            written(&store.finish(&late, outcome).await);
+            written(&store.end(&late, outcome).await);
             let code = complete(&db, &late).await.unwrap_err();
             assert!(code == STALE_CLAIM || code == SERIALIZATION_FAILURE, "{code}");
             db.execute("ROLLBACK").await;
-            fenced(store.finish(&late, samples::completed("late")).await);
+            fenced(store.end(&late, samples::completed("late")).await);
         }
     }
 }
@@ -199,7 +195,7 @@ async fn headers_are_filtered_like_those_of_a_live_response() {
 }
 
 /// Like [`setup`], but the application uses a role without privileges. Also returns the name of the database.
-async fn setup_unprivileged() -> (PostgresStore, SqlClient, String) {
+async fn setup_unprivileged() -> (StoreHandle, SqlClient, String) {
     let database = migrated(&POSTGRES_15).await;
     let role = format!("{database}_shop");
     let prepare = format!("CREATE ROLE {role}; GRANT USAGE ON SCHEMA oncekey TO {role}");
@@ -263,14 +259,14 @@ async fn no_write_waits_for_a_row_that_an_application_holds() {
             }
             // Writes that would end the attempt fail at once.
             for outcome in [samples::failed(), Outcome { event: Event::Release, response: None }] {
-                assert!(matches!(store.finish(&held, outcome).await, Err(StoreError::NotApplied(_))));
+                assert!(matches!(store.end(&held, outcome).await, Err(StoreError::NotApplied(_))));
             }
             if held.token == dequeued.token {
                 assert!(matches!(store.reschedule(id, held.token, SCHEDULE).await, Err(StoreError::NotApplied(_))));
             }
             // Replay counts, purges and sweeps skip the locked row.
             store.add_replays(&[(id, 1)]).await.unwrap();
-            assert_eq!(store.purge(id).await.unwrap(), PurgeResult::Live);
+            assert_eq!(store.purge(id).await.unwrap(), ActionResult::Live);
             store.sweep(store.snapshot(&held).await.record.times.deadline, 10).await.unwrap();
             // If any call had waited, the idle timeout would have ended this transaction.
             db.execute("COMMIT").await;

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use oncekey_core::{GuaranteeLevel, RecordId};
 use oncekey_postgres::PostgresStore;
-use oncekey_store::{Store, StoreError};
+use oncekey_store::{StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{existing_record, granted, samples};
@@ -57,7 +57,7 @@ async fn guarantee_follows_server_settings() {
 struct Harness {
     server: Arc<PostgresServer>,
     database: String,
-    store: PostgresStore,
+    store: StoreHandle,
 }
 
 impl Harness {
@@ -65,7 +65,7 @@ impl Harness {
         let server = start_server(Release::V15, "");
         let database = migrated(&server).await;
         let options = options(&server.url(&database)).with_clock(clock()).with_timeout(Duration::from_secs(2));
-        let store = PostgresStore::open(options).await.expect("opens");
+        let store = StoreHandle::from(PostgresStore::open(options).await.expect("opens"));
         Self { server, database, store }
     }
 
@@ -141,7 +141,7 @@ async fn unreplicated_outcome_is_not_acknowledged() {
     let [claim, other] = ["k", "other"].map(samples::claim_for);
     granted(&store.claim(claim.clone()).await);
     harness.require_standby().await;
-    let record = || store.finish(&claim, samples::completed("x"));
+    let record = || store.end(&claim, samples::completed("x"));
     let (result, ()) = tokio::join!(record(), harness.on_blocked_commit("pg_cancel_backend(pid)"));
     assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
     let retry = async {
@@ -169,19 +169,19 @@ impl Cluster {
     }
 
     /// Opens a store with both hosts, listing the standby first.
-    async fn open(&self) -> PostgresStore {
+    async fn open(&self) -> StoreHandle {
         let hosts = format!("{},{}", self.standby.address(), self.primary.address());
         let url = format!("postgres://postgres@{hosts}/{}", self.database);
         open(&url, clock()).await
     }
 
-    async fn wait_for_level(&self, store: &PostgresStore, level: GuaranteeLevel) {
+    async fn wait_for_level(&self, store: &StoreHandle, level: GuaranteeLevel) {
         let has_level = async || (store.guarantee().await.expect("guarantee").level == level).then_some(());
         wait_until("the guarantee level", has_level).await;
     }
 }
 
-async fn grant_thirty(store: &PostgresStore) -> Vec<RecordId> {
+async fn grant_thirty(store: &StoreHandle) -> Vec<RecordId> {
     let mut ids = Vec::new();
     for n in 0..30 {
         let claim = store.grant(&format!("key-{n}")).await;
@@ -206,7 +206,7 @@ async fn synchronous_failover_keeps_claims() {
         let ids = grant_thirty(&store).await;
         run_blocking(&cluster.primary, PostgresServer::kill).await;
         run_blocking(&cluster.standby, PostgresServer::promote).await;
-        assert_eq!(store.get_metadata(&ids).await.expect("metadata read").len(), 30);
+        assert_eq!(store.get_many(&ids).await.expect("metadata read").len(), 30);
         // The first try may fail on a connection to the old primary, so retry until there is an
         // answer.
         existing_record(store.claim_until_definite(&claim_for("key-0")).await);
@@ -242,6 +242,6 @@ async fn control_asynchronous_failover_loses_claims() {
         run_blocking(&cluster.primary, PostgresServer::kill).await;
         run_blocking(&cluster.standby, PostgresServer::restart).await;
         run_blocking(&cluster.standby, PostgresServer::promote).await;
-        assert_eq!(store.get_metadata(&ids).await.expect("metadata read").len(), 0);
+        assert_eq!(store.get_many(&ids).await.expect("metadata read").len(), 0);
     }
 }

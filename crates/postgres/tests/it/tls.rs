@@ -4,6 +4,7 @@ use std::fs;
 
 use oncekey_postgres::{PostgresStore, migrate};
 use oncekey_store::StoreError;
+use oncekey_store::StoreHandle;
 use oncekey_testkit::shared::{POSTGRES_15, POSTGRES_18};
 use oncekey_testkit::{PostgresServer, Release, scratch_dir};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
@@ -78,7 +79,7 @@ async fn check_modes(release: Release) {
     }
     let full = options(&url("localhost", &format!("sslmode=verify-full&sslrootcert={trusted}")));
     migrate(&full).await.expect("migrated");
-    let store = PostgresStore::open(full).await.expect("opens");
+    let store = StoreHandle::from(PostgresStore::open(full).await.expect("opens"));
     store.grant("k").await;
 }
 

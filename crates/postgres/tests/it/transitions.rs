@@ -1,8 +1,7 @@
 //! Checks the outcome statements against the core state machine.
 
 use oncekey_core::{Cause, Event, State, TransitionError, transition};
-use oncekey_postgres::PostgresStore;
-use oncekey_store::{Claim, Outcome, Store, WriteResult};
+use oncekey_store::{Claim, Outcome, StoreHandle, WriteResult};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{granted, samples};
@@ -10,7 +9,7 @@ use oncekey_testkit::store::{granted, samples};
 use crate::fixture::{StoreExt, clock, migrated, open, open_with_server_clock};
 
 /// Sets the state with raw SQL, independently of the code under test.
-async fn force_state(store: &PostgresStore, database: &str, key: &str, state: State) -> Claim {
+async fn force_state(store: &StoreHandle, database: &str, key: &str, state: State) -> Claim {
     let claim = store.grant(key).await;
     if state != State::Processing {
         let sql = format!(
@@ -36,7 +35,7 @@ async fn statements_match_core_transitions() {
                 let before = store.snapshot(&claim).await.record;
                 let token = if token_matches { claim.token } else { samples::token() };
                 let outcome = Outcome { event, response: None };
-                let recorded = store.record_outcome(claim.identity.id(), token, outcome).await.expect("recorded");
+                let recorded = store.finish(claim.identity.id(), token, outcome).await.expect("recorded");
                 let after = store.snapshot(&claim).await.record;
                 match transition(Some(state), event, token_matches) {
                     Ok(expected) => {

@@ -30,8 +30,9 @@ use oncekey::engine::{Attempt, Call, Engine, ExecutionMode, Settings};
 use oncekey_core::policy::Policy;
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Key, Namespace, Recipe, Scope, Timestamp};
-use oncekey_store::{ManualClock, MemoryStore, StoreAdmin};
+use oncekey_store::{ManualClock, MemoryStore};
 use oncekey_testkit::TEST_TIMEOUT;
+use oncekey_testkit::store::Actions as _;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 use tower::ServiceExt;
 

@@ -3,9 +3,9 @@
 //! `scripts/claim.lua` inserts a new record or returns the existing one, which decides almost every
 //! claim in one call. Replacing a record takes a second call.
 
-use oncekey_core::{OwnerId, Timestamp};
+use oncekey_core::Timestamp;
 use oncekey_store::change::{self, ClaimChange};
-use oncekey_store::{Claim, ClaimResult, QueuedRequest, StoreError};
+use oncekey_store::{Claim, ClaimResult, StoreError};
 
 use crate::connection::RedisClient;
 use crate::connection::value::Value;
@@ -22,7 +22,7 @@ pub(crate) async fn claim(client: &RedisClient, batcher: &Batcher, claim: &Claim
     let record = match change::on_claim(None, claim, Timestamp::from_micros(0)) {
         ClaimChange::Put(record) if is_inserted_by_script(claim) => record,
         // Boxing the less common steps keeps this future small.
-        _ => return Box::pin(read_and_claim(client, claim, None)).await,
+        _ => return Box::pin(read_and_claim(client, claim)).await,
     };
     // The script returns a number if it inserted the record, and otherwise the existing record.
     // Another round is needed only if the existing record is deleted before it can be replaced.
@@ -40,7 +40,7 @@ pub(crate) async fn claim(client: &RedisClient, batcher: &Batcher, claim: &Claim
             }
             Err(error) => return Err(error.into()),
         };
-        if let Some(result) = Box::pin(apply(client, reading, claim, None)).await? {
+        if let Some(result) = Box::pin(apply(client, reading, claim)).await? {
             return Ok(result);
         }
     }
@@ -53,51 +53,37 @@ pub(crate) async fn claim(client: &RedisClient, batcher: &Batcher, claim: &Claim
 /// creation time, which must therefore be the time of arrival (protocol rule D2). Only that script
 /// ensures this. An enqueue is never undone, so it can use the time of an earlier read.
 fn is_inserted_by_script(claim: &Claim) -> bool {
-    claim.owner != OwnerId::UNASSIGNED
+    claim.request.is_none()
 }
 
-/// Implements [`oncekey_store::OperationQueue::enqueue`], and claims whose record must exist.
-pub(crate) async fn read_and_claim(
-    client: &RedisClient,
-    claim: &Claim,
-    request: Option<&QueuedRequest>,
-) -> Result<ClaimResult, StoreError> {
+/// Handles enqueues, and claims whose record must exist.
+async fn read_and_claim(client: &RedisClient, claim: &Claim) -> Result<ClaimResult, StoreError> {
     let reading = records::read(client, claim.identity.id()).await?;
-    apply(client, reading, claim, request).await?.ok_or_else(StoreError::record_missing)
+    apply(client, reading, claim).await?.ok_or_else(StoreError::record_missing)
 }
 
 /// Applies a claim to a record that has been read with its response. Returns `None` if the record is
 /// missing and may not be inserted here.
-async fn apply(
-    client: &RedisClient,
-    reading: Reading,
-    claim: &Claim,
-    request: Option<&QueuedRequest>,
-) -> Result<Option<ClaimResult>, Error> {
+async fn apply(client: &RedisClient, reading: Reading, claim: &Claim) -> Result<Option<ClaimResult>, Error> {
     let header = reading.found.as_ref().and_then(|found| found.value.header().ok());
     let is_written = header.is_some_and(|header| header.token == claim.token);
-    let result = update(client, reading, |reading| plan(client, reading, claim, request)).await;
+    let result = update(client, reading, |reading| plan(client, reading, claim)).await;
     // An error must not suggest that nothing was written if the record already has this claim.
     result.map_err(|error| if is_written { error.into_ambiguous() } else { error })
 }
 
 /// Decides how a claim changes the record. The plan's result is as described for [`apply`].
-fn plan<'a>(
-    client: &RedisClient,
-    reading: &Reading,
-    claim: &Claim,
-    request: Option<&'a QueuedRequest>,
-) -> Result<Plan<'a, Option<ClaimResult>>, Error> {
+fn plan<'a>(client: &RedisClient, reading: &Reading, claim: &'a Claim) -> Result<Plan<'a, Option<ClaimResult>>, Error> {
     let now = reading.now;
     let granted = |attempt| Some(ClaimResult::Granted { attempt, now });
     let found = reading.found.as_ref();
     let existing = found.map(StoredRecord::snapshot).transpose()?;
     let change = change::on_claim(existing.as_ref().map(|found| (&found.record, found.owner_alive)), claim, now);
     Ok(match (change, existing) {
-        (ClaimChange::Put(_), None) if request.is_none() && is_inserted_by_script(claim) => Plan::Return(None),
+        (ClaimChange::Put(_), None) if is_inserted_by_script(claim) => Plan::Return(None),
         (ClaimChange::Put(record), _) => {
             let is_retry = claim.replaces.is_some_and(|expected| !expected.expired);
-            let payload = match (request, found) {
+            let payload = match (&claim.request, found) {
                 (Some(request), _) => Payload::Request(QueueTicket { token: claim.token, since: now }, request),
                 // Another attempt still needs the queued request, but a new operation does not.
                 (None, Some(found)) if is_retry => keep_request(found),

@@ -1,4 +1,4 @@
-//! Records outcomes and withdraws claims.
+//! Records outcomes.
 //!
 //! `scripts/settle.lua` completes, fails or deletes a record that is running its first attempt. In any
 //! other case it returns the record, and the outcome goes through `oncekey_store::change`.
@@ -17,8 +17,8 @@ use crate::records::update::{Plan, Purpose, Write, keep_request, update};
 use crate::records::{self, Reading};
 use crate::schema::record::{self, Payload};
 
-/// See [`oncekey_store::Store::record_outcome`].
-pub(crate) async fn record_outcome(
+/// See [`oncekey_store::Store::finish`].
+pub(crate) async fn finish(
     client: &RedisClient,
     batcher: &Batcher,
     id: RecordId,
@@ -28,7 +28,7 @@ pub(crate) async fn record_outcome(
     // `scripts/settle.lua` takes two arguments: the ID, token and new state, and then the response.
     let settle_as = |state| {
         let response = outcome.response.as_deref();
-        let state = record::encode_state(state, response.map(|response| response.status.as_u16()));
+        let state = record::encode_state(state, outcome.status());
         [
             [&id.as_bytes()[..], token.as_bytes(), &state].concat(),
             response.map(record::encode_response).unwrap_or_default(),
@@ -37,9 +37,9 @@ pub(crate) async fn record_outcome(
     let arguments = match outcome.event {
         Event::Complete => Some(settle_as(State::Completed)),
         Event::Fail => Some(settle_as(State::Failed)),
-        Event::Release => Some(delete_arguments(id, token)),
-        event if event.is_outcome() => None,
-        _ => return Err(Error::InvalidArgument("the event is not a valid outcome")),
+        // Without a new state, the script deletes the record.
+        Event::Release => Some([[&id.as_bytes()[..], token.as_bytes()].concat(), Vec::new()]),
+        _ => None,
     };
     // The script returns the record's retention if it applied the outcome, and otherwise the record.
     let reading = match arguments {
@@ -75,22 +75,4 @@ fn plan<'a>(reading: &Reading, token: Token, outcome: &'a Outcome) -> Result<Pla
         OutcomeChange::AlreadyWritten(expires) => Plan::Return(written(expires)),
         OutcomeChange::Fenced => Plan::Return(WriteResult::Fenced(Some(Box::new(snapshot)))),
     })
-}
-
-/// See [`RedisStore::withdraw`](crate::RedisStore::withdraw).
-pub(crate) async fn withdraw(client: &RedisClient, batcher: &Batcher, id: RecordId, token: Token) -> Result<(), Error> {
-    // The script returns the record only if it did not delete it.
-    let (now, snapshot @ Value::Array(_)) = batcher.run(id, delete_arguments(id, token)).await? else { return Ok(()) };
-    let plan = |reading: &Reading| {
-        Ok(match &reading.found {
-            Some(found) if found.value.header()?.token == token => Plan::Write(Write::delete(Purpose::Progress), ()),
-            _ => Plan::Return(()),
-        })
-    };
-    Box::pin(update(client, Reading::parse(id, now, snapshot)?, plan)).await
-}
-
-/// Returns the arguments that make `scripts/settle.lua` delete a record: no new state and no response.
-fn delete_arguments(id: RecordId, token: Token) -> [Vec<u8>; 2] {
-    [[&id.as_bytes()[..], token.as_bytes()].concat(), Vec::new()]
 }

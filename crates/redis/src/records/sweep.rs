@@ -7,15 +7,13 @@ use futures_util::future::{join_all, try_join_all};
 use oncekey_core::{RecordId, State, Timestamp};
 use oncekey_store::{SweepStats, change};
 
-use crate::admin::audit_log;
-use crate::connection::{Call, RedisClient};
+use crate::audit_log;
+use crate::connection::RedisClient;
 use crate::error::Error;
+use crate::index_scan::find_due;
 use crate::records::update::{Plan, Purpose, Write, keep_request, update};
 use crate::records::{self, Reading};
 use crate::scripts::{SWEEP, UNINDEX};
-
-/// The due time, bucket and index member.
-pub(crate) type DueMember = (Timestamp, u8, Vec<u8>);
 
 /// See [`oncekey_store::Store::sweep`].
 pub(crate) async fn sweep(client: &RedisClient, now: Timestamp, limit: u32) -> Result<SweepStats, Error> {
@@ -96,40 +94,4 @@ async fn sweep_each(
         Ok(u64::from(is_changed))
     };
     join_all(readings.into_iter().map(sweep_one)).await.into_iter().sum()
-}
-
-/// Returns how many items to take from each bucket to get about `limit` in total.
-fn bucket_share(client: &RedisClient, limit: usize) -> usize {
-    // Records are spread evenly, so eight times the average leaves ample margin. Small samples vary
-    // more, hence the minimum of 16.
-    (limit.saturating_mul(8) / client.keys().buckets().len()).max(16).min(limit)
-}
-
-/// Returns up to `limit` due members of an index, oldest first, and whether there may be more.
-pub(crate) async fn find_due(
-    client: &RedisClient,
-    index: &str,
-    now: Timestamp,
-    limit: usize,
-) -> Result<(Vec<DueMember>, bool), Error> {
-    let share = bucket_share(client, limit);
-    let call = |bucket| {
-        let mut command = redis::cmd("ZRANGEBYSCORE");
-        command.arg(client.keys().index(bucket, index)).arg("-inf").arg(now.as_micros());
-        command.arg("WITHSCORES").arg("LIMIT").arg(0).arg(share);
-        Call::plain(bucket, command)
-    };
-    let mut due = Vec::new();
-    let mut has_more = false;
-    for (bucket, reply) in client.keys().buckets().zip(client.run_per_bucket(call).await?) {
-        let members = reply.pairs()?;
-        has_more |= members.len() == share;
-        for (member, score) in members {
-            due.push((score.score()?, bucket, member));
-        }
-    }
-    due.sort();
-    has_more |= due.len() >= limit;
-    due.truncate(limit);
-    Ok((due, has_more))
 }

@@ -6,15 +6,15 @@
 //!
 //! A "full" server is one that has reached `maxmemory`.
 
-use oncekey_core::{Record, RecordId, Timestamp};
-use oncekey_store::AuditEntry;
+use oncekey_core::{Record, Timestamp};
+use oncekey_store::{AuditEntry, Expected, FullRecord, Update};
 
-use crate::admin::audit_log;
+use crate::audit_log;
 use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::records::{self, Reading, StoredRecord};
-use crate::schema::record::{self, Payload};
+use crate::schema::record::{self, Payload, QueueTicket};
 use crate::scripts::UPDATE;
 
 /// How many times to try writing a record that is being modified concurrently.
@@ -36,8 +36,7 @@ pub(crate) enum Purpose {
     Takeover,
     /// The owner or a worker ends an attempt.
     Progress,
-    /// The record is written again so that it is encrypted with a new key or reaches the replicas. A
-    /// failover must not undo this, because the operator may delete the old key next.
+    /// A granted claim is written again so that it reaches the replicas.
     Rewrite,
     /// The record comes from another store.
     Import,
@@ -51,7 +50,7 @@ pub(crate) struct Write<'a> {
     pub(crate) payload: Payload<'a>,
     /// The time until which workers must not reserve the queued request.
     pub(crate) due: Option<Timestamp>,
-    pub(crate) audit: Option<Box<AuditEntry>>,
+    pub(crate) audit: Option<&'a AuditEntry>,
     /// A time to use instead of the store's clock.
     pub(crate) now: Option<Timestamp>,
 }
@@ -99,15 +98,39 @@ pub(crate) async fn update<'a, T>(
     Err(Error::Contended.into_ambiguous())
 }
 
-/// Reads a record without its response and [updates](update) it. Returns `missing` if it does not exist.
-pub(crate) async fn update_existing<'a, T: Copy>(
-    client: &RedisClient,
-    id: RecordId,
-    missing: T,
-    plan: impl Fn(&StoredRecord) -> Result<Plan<'a, T>, Error>,
-) -> Result<T, Error> {
-    let reading = records::read_metadata(client, &[id], None).await?.pop().ok_or(Error::UnexpectedReply)?;
-    update(client, reading, |reading| reading.found.as_ref().map_or(Ok(Plan::Return(missing)), &plan)).await
+/// See [`oncekey_store::Store::update`].
+pub(crate) async fn apply(client: &RedisClient, Update { id, expected, put, audit }: &Update) -> Result<bool, Error> {
+    let reading = match expected {
+        // The record is usually absent, so skip the read. The script returns it if it does exist.
+        Expected::Absent => Reading { id: *id, now: Timestamp::from_micros(0), found: None },
+        Expected::Version(..) | Expected::Corrupt => records::read_one_metadata(client, *id).await?,
+    };
+    update(client, reading, |reading| {
+        let actual = match &reading.found {
+            Some(found) if found.is_live() => return Ok(Plan::Return(false)),
+            Some(found) => found
+                .value
+                .decode()
+                .map_or(Expected::Corrupt, |(record, _)| Expected::Version(record.token, record.state)),
+            None => Expected::Absent,
+        };
+        if actual != *expected {
+            return Ok(Plan::Return(false));
+        }
+        let write = put.as_ref().map_or(Write::delete(Purpose::Takeover), |FullRecord { record, response, queued }| {
+            let purpose = if actual == Expected::Absent { Purpose::Import } else { Purpose::Takeover };
+            let payload = match (response, queued) {
+                (Some(response), _) => Payload::Response(response),
+                (None, Some(entry)) => {
+                    Payload::Request(QueueTicket { token: entry.token, since: entry.since }, &entry.request)
+                }
+                (None, None) => Payload::None,
+            };
+            Write { due: queued.as_ref().and_then(|entry| entry.due), ..Write::put(purpose, record.clone(), payload) }
+        });
+        Ok(Plan::Write(Write { audit: audit.as_ref(), ..write }, true))
+    })
+    .await
 }
 
 /// Returns the payload that keeps a record's queued request but not its response.
@@ -153,6 +176,8 @@ fn update_call(client: &RedisClient, reading: &Reading, write: Write<'_>) -> Cal
         Purpose::Rewrite | Purpose::Import => false,
     };
     let time_arg = |time: Option<Timestamp>| time.map(|time| time.as_micros().to_string()).unwrap_or_default();
+    // Repeating a write that only adds an audit entry would add it twice.
+    let at_most_once = purpose == Purpose::Claim || (found.is_none() && record.is_none());
     let claimed_at = match purpose {
         Purpose::Claim => "now".to_owned(),
         Purpose::Import => time_arg(record.map(|record| record.times.started)),
@@ -173,8 +198,8 @@ fn update_call(client: &RedisClient, reading: &Reading, write: Write<'_>) -> Cal
         .arg(dequeued)
         .arg(enqueued)
         .arg(time_arg(due))
-        .arg(audit.as_ref().map(|entry| audit_log::encode(bucket, entry)).unwrap_or_default())
+        .arg(audit.map(|entry| audit_log::encode(bucket, entry)).unwrap_or_default())
         .arg(time_arg(audit.map(|entry| entry.at)));
     let wait_for_replicas = matches!(purpose, Purpose::Claim | Purpose::Rewrite | Purpose::Import);
-    Call { wait_for_replicas, at_most_once: purpose == Purpose::Claim, ..call }
+    Call { wait_for_replicas, at_most_once, ..call }
 }

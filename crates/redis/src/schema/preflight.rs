@@ -16,7 +16,7 @@ pub struct PreflightReport {
     /// The latest time reported by any server.
     pub now: Timestamp,
     /// Required commands that the user is not permitted to run.
-    pub missing: Vec<&'static str>,
+    pub missing: Vec<String>,
     /// The guarantee that the servers' settings allow.
     pub guarantee: Guarantee,
 }
@@ -31,7 +31,7 @@ pub async fn preflight(options: RedisOptions) -> Result<PreflightReport, StoreEr
         let reply = match client.run(client.script(&PREFLIGHT, bucket)).await {
             Ok(reply) => reply,
             Err(Error::Rejected { code, .. }) if code == "NOPERM" => {
-                report.missing = vec!["EVALSHA and EVAL on its keys"];
+                report.missing = vec!["EVALSHA and EVAL on its keys".to_owned()];
                 return Ok(report);
             }
             Err(error) => return Err(error.into()),
@@ -39,43 +39,11 @@ pub async fn preflight(options: RedisOptions) -> Result<PreflightReport, StoreEr
         let [now, rejected] = reply.into_array()?;
         report.now = report.now.max(now.time()?);
         for rejected in rejected.into_vec()? {
-            let known = CHECKED_COMMANDS.iter().find(|name| rejected.is(name.as_bytes()));
-            if let Some(name) = known
-                && !report.missing.contains(name)
-            {
-                report.missing.push(name);
+            let command = rejected.text()?.to_owned();
+            if !report.missing.contains(&command) {
+                report.missing.push(command);
             }
         }
     }
     Ok(report)
 }
-
-/// The commands that `scripts/preflight.lua` runs.
-const CHECKED_COMMANDS: [&str; 26] = [
-    "EXISTS",
-    "HSET",
-    "HINCRBY",
-    "HGET",
-    "HGETALL",
-    "HKEYS",
-    "HSCAN",
-    "PEXPIRE",
-    "HDEL",
-    "ZADD",
-    "ZRANGE",
-    "ZRANGEBYSCORE",
-    "ZSCORE",
-    "ZCARD",
-    "ZCOUNT",
-    "ZRANDMEMBER",
-    "ZREM",
-    "MSETNX",
-    "SET",
-    "SETRANGE",
-    "GET",
-    "MGET",
-    "GETRANGE",
-    "STRLEN",
-    "SCAN",
-    "DEL",
-];

@@ -26,11 +26,8 @@ use std::time::Duration;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use oncekey_core::record::{Lifetimes, Origin, Times};
-use oncekey_core::{
-    Cause, Fingerprint, Identity, Key, Namespace, OwnerId, Record, RecordId, RecordedResponse, Scope, State, Timestamp,
-    Token,
-};
-use oncekey_store::{AuditSubject, QueuedRequest, stored};
+use oncekey_core::{Cause, Identity, OwnerId, Record, RecordId, RecordedResponse, State, Timestamp, Token};
+use oncekey_store::{QueuedRequest, stored};
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
@@ -53,7 +50,7 @@ const ORDINARY: u8 = b'-';
 const MAX_DURATION: Duration = Duration::from_hours(250 * 365 * 24);
 
 /// The variable-length fields, in the `postcard` format.
-#[derive(Default, Deserialize, Serialize)]
+#[derive(Deserialize, Serialize)]
 struct Details<'a> {
     namespace: &'a str,
     scope_source: &'a str,
@@ -241,7 +238,8 @@ impl RecordValue {
         &self.bytes[..(length as usize).max(HEADER_LEN).min(self.bytes.len())]
     }
 
-    fn payload(&self) -> Bytes {
+    /// Returns the response or the queued request, if the value was read with it.
+    pub(crate) fn payload(&self) -> Bytes {
         self.bytes.slice(self.metadata().len()..)
     }
 
@@ -268,22 +266,20 @@ impl RecordValue {
         Ok(Header { state, token, owner, started, deadline, expires, has_request, ended, status, replays })
     }
 
-    fn details(&self) -> Result<Details<'_>, Error> {
-        let details = self.metadata().get(HEADER_LEN..).unwrap_or_default();
-        postcard::from_bytes(details).map_err(|_| self.corrupt("invalid details"))
-    }
-
     /// Decodes the record, and the ticket of its queued request if it has one.
     pub(crate) fn decode(&self) -> Result<(Record, Option<QueueTicket>), Error> {
-        let (header, details) = (self.header()?, self.details()?);
-        let recipe = details.recipe.parse().map_err(|_| self.corrupt("unknown fingerprint recipe"))?;
+        let header = self.header()?;
+        let details = self.metadata().get(HEADER_LEN..).unwrap_or_default();
+        let details: Details<'_> = postcard::from_bytes(details).map_err(|_| self.corrupt("invalid details"))?;
+        let identity = [details.namespace, details.scope_source, details.scope, details.key];
         let [run, ttl, unknown_ttl] = details.lifetimes.map(Duration::from_micros);
         let record = Record {
-            identity: self.identity(&details)?,
+            identity: stored::decode_identity(self.id, identity).map_err(|reason| self.corrupt(reason))?,
             state: header.state,
             token: header.token,
             owner: header.owner,
-            fingerprint: Fingerprint::from_parts(details.digest, recipe),
+            fingerprint: stored::decode_fingerprint(details.digest, details.recipe)
+                .map_err(|reason| self.corrupt(reason))?,
             origin: Origin { route: details.route.into(), method: details.method.into(), path: details.path.into() },
             lifetimes: Lifetimes { run, ttl, unknown_ttl },
             times: Times {
@@ -304,21 +300,6 @@ impl RecordValue {
         Ok((record, details.ticket.map(ticket)))
     }
 
-    /// Decodes the identity and checks that it hashes to the record's ID.
-    fn identity(&self, details: &Details<'_>) -> Result<Identity, Error> {
-        let unreadable = "invalid namespace, scope or key";
-        let identity = Identity::new(
-            details.namespace.parse::<Namespace>().map_err(|_| self.corrupt(unreadable))?,
-            Scope::new(details.scope_source, details.scope).map_err(|_| self.corrupt(unreadable))?,
-            Key::from_decoded(details.key).map_err(|_| self.corrupt(unreadable))?,
-        );
-        if identity.id() == self.id {
-            Ok(identity)
-        } else {
-            Err(self.corrupt("namespace, scope and key do not match the record ID"))
-        }
-    }
-
     /// Decodes the response. The value must have been read with it.
     pub(crate) fn response(&self) -> Result<Option<Arc<RecordedResponse>>, Error> {
         let Some(status) = self.header()?.status else { return Ok(None) };
@@ -330,19 +311,5 @@ impl RecordValue {
         let body = has_body.then_some(payload);
         let response = stored::decode_response(Some(status), Some(&head), body);
         Ok(response.map_err(|reason| self.corrupt(reason))?.map(Arc::new))
-    }
-
-    /// Decodes the queued request. The value must have been read in full.
-    pub(crate) fn request(&self) -> Result<Option<(QueueTicket, QueuedRequest)>, Error> {
-        let (_record, ticket) = self.decode()?;
-        Ok(ticket.map(|ticket| (ticket, QueuedRequest(self.payload()))))
-    }
-
-    /// Describes a record that may be corrupt, without validating its fields.
-    pub(crate) fn audit_subject(&self) -> AuditSubject {
-        let Details { namespace, scope_source, scope, key, route, .. } = self.details().unwrap_or_default();
-        let [namespace, scope_source, scope, key, route] =
-            [namespace, scope_source, scope, key, route].map(str::to_owned);
-        AuditSubject { id: self.id, namespace, scope_source, scope, key, route }
     }
 }

@@ -53,7 +53,7 @@ local first_to_expire = redis.call('ZRANGE', prefix .. 'expiring', '0', '0', 'WI
 local earliest_unknown_expiry = first_to_expire[2] or false
 local backlog = redis.call('ZCARD', waiting) + redis.call('ZCARD', later)
 
--- `admin/gauges.rs` reads the elements in this order.
+-- `stats.rs` reads the elements in this order.
 return {
   now,
   counts.running,

@@ -69,7 +69,7 @@ elseif enqueued ~= '' then
   redis.call('ZADD', prefix .. 'later', due, enqueued)
 end
 
--- `trail` is the audit log (see `admin/audit_log.rs`).
+-- `trail` is the audit log (see `audit_log.rs`).
 if audit_entry ~= '' then
   redis.call('ZADD', prefix .. 'trail', audit_time, format_integer(server_time) .. audit_entry)
 end

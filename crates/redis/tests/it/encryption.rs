@@ -9,17 +9,18 @@ use bytes::Bytes;
 use http::HeaderValue;
 use oncekey_core::{Event, Fingerprint, Recipe, RecordedResponse};
 use oncekey_redis::RedisStore;
-use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, Store, StoreAdmin};
+use oncekey_store::{ActionResult, AdminAction, Outcome, Resolution, StoreHandle};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
 use oncekey_testkit::store::{granted, insert_completed, samples, written};
 
 use crate::fixture::{OLD_KEY, encrypted, options};
 
 /// Returns a store with a unique prefix and a pattern that matches its keys.
-async fn open() -> (Arc<dyn StoreAdmin>, String) {
+async fn open() -> (StoreHandle, String) {
     let prefix = key_prefix();
-    let store = RedisStore::open(options(&REDIS_7.url()).with_prefix(&prefix)).await.expect("open store");
-    (Arc::new(store), format!("{{{prefix}:*"))
+    let store =
+        StoreHandle::from(RedisStore::open(options(&REDIS_7.url()).with_prefix(&prefix)).await.expect("open store"));
+    (store, format!("{{{prefix}:*"))
 }
 
 fn canary_response() -> Arc<RecordedResponse> {
@@ -29,7 +30,7 @@ fn canary_response() -> Arc<RecordedResponse> {
 }
 
 /// Stores a response through each write path, then counts the canaries in all keys and values.
-async fn count_canaries(store: &dyn StoreAdmin, pattern: &str) -> usize {
+async fn count_canaries(store: &StoreHandle, pattern: &str) -> usize {
     const FINGERPRINT: [u8; 32] = *b"CANARY-in-the-fingerprint's-32-b";
     for (key, outcome) in [
         ("completed", Outcome { event: Event::Complete, response: Some(canary_response()) }),
@@ -40,7 +41,7 @@ async fn count_canaries(store: &dyn StoreAdmin, pattern: &str) -> usize {
         let recipe: Recipe = "v3 headers=x-canary-tenant".parse().expect("recipe should be valid");
         claim.fingerprint = Fingerprint::from_parts(FINGERPRINT, recipe);
         granted(&store.claim(claim.clone()).await);
-        written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+        written(&store.finish(claim.identity.id(), claim.token, outcome).await);
     }
     let resolution = Resolution::Completed { response: canary_response(), token: samples::token() };
     let ids = [samples::identity("acc-1", "unknown").id()];
@@ -63,7 +64,7 @@ async fn encrypted_store_contains_no_plaintext() {
 async fn control_unencrypted_store_contains_plaintext() {
     let (store, pattern) = open().await;
     // Three records, each with a canary in its body, header, fingerprint digest and recipe.
-    assert!(count_canaries(&*store, &pattern).await >= 3 * 4);
+    assert!(count_canaries(&store, &pattern).await >= 3 * 4);
 }
 
 /// Runs a Lua script with `one` and `other` bound to the keys of those records. A record's value contains

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use oncekey_core::State;
 use oncekey_redis::{RedisOptions, RedisStore, keys};
-use oncekey_store::{ClaimResult, Store, StoreAdmin, StoreError};
+use oncekey_store::{ClaimResult, StoreError, StoreHandle};
 use oncekey_testkit::shared::key_prefix;
 use oncekey_testkit::store::samples;
 use oncekey_testkit::{RedisCluster, RedisRelease, RedisSentinels, wait_until};
@@ -45,7 +45,7 @@ impl Executions {
 }
 
 /// Claims a key and executes it if the claim is granted.
-async fn execute(store: &RedisStore, key: &str, on_error: OnClaimError, executions: &Executions) {
+async fn execute(store: &StoreHandle, key: &str, on_error: OnClaimError, executions: &Executions) {
     let claim = samples::claim_for(key);
     // An error does not show whether the claim was written, so resend it until Redis replies.
     loop {
@@ -58,7 +58,7 @@ async fn execute(store: &RedisStore, key: &str, on_error: OnClaimError, executio
     }
     executions.add(key);
     for _ in 0..100 {
-        if store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await.is_ok() {
+        if store.finish(claim.identity.id(), claim.token, samples::completed("x")).await.is_ok() {
             return;
         }
     }
@@ -74,14 +74,14 @@ struct Workload {
 }
 
 impl Workload {
-    fn start(store: &Arc<RedisStore>, on_error: OnClaimError) -> Self {
+    fn start(store: &StoreHandle, on_error: OnClaimError) -> Self {
         let done = watch::Sender::new(0);
         let stop = watch::Sender::new(false);
         let executions = Arc::new(Executions::default());
         let mut clients = JoinSet::new();
         for client in 0..CLIENTS {
             let (store, done, stop, executions) =
-                (Arc::clone(store), done.clone(), stop.subscribe(), Arc::clone(&executions));
+                (store.clone(), done.clone(), stop.subscribe(), Arc::clone(&executions));
             clients.spawn(async move {
                 let mut key_index = 0;
                 while !*stop.borrow() {
@@ -107,11 +107,11 @@ impl Workload {
     }
 }
 
-async fn open(options: RedisOptions) -> Arc<RedisStore> {
+async fn open(options: RedisOptions) -> StoreHandle {
     wait_until("the store to open", async || match RedisStore::open(options.clone()).await {
         // With a short timeout, opening can take several attempts.
         Err(StoreError::NotApplied(_)) => None,
-        opened => Some(Arc::new(opened.expect("open store"))),
+        opened => Some(opened.expect("open store").into()),
     })
     .await
 }
@@ -196,6 +196,6 @@ async fn sentinel_failover_preserves_replicated_claims() {
     workload.wait_for_operations(400).await;
     let (keys, max_executions) = workload.stop().await;
     assert!(keys > 100 && max_executions == 1, "{keys} keys, at most {max_executions} executions");
-    let stats = store.stats().await.expect("stats").records;
+    let stats = store.count().await.expect("stats").records;
     assert!(stats[State::Completed.name()] > 100, "{stats:?}");
 }

@@ -9,10 +9,10 @@ use std::time::Duration;
 use oncekey_core::{State, Timestamp};
 use oncekey_redis::{RedisStore, preflight};
 use oncekey_store::{
-    Claim, ClaimResult, Clock as _, Filter, ManualClock, PurgeResult, Store, StoreAdmin, StoreError, SweepStats,
+    ActionResult, Claim, ClaimResult, Clock as _, Filter, ManualClock, StoreError, StoreHandle, SweepStats,
 };
 use oncekey_testkit::shared::key_prefix;
-use oncekey_testkit::store::{existing_record, granted, samples, written};
+use oncekey_testkit::store::{Actions as _, existing_record, granted, samples, written};
 use oncekey_testkit::{CloseMode, Direction, FaultProxy, RedisRelease, RedisServer, TEST_TIMEOUT, wait_until};
 use tokio::task::spawn_blocking;
 
@@ -27,7 +27,7 @@ fn call_count(server: &RedisServer, command: &str) -> u32 {
 }
 
 /// Sends a claim again after each lost reply, as the engine does.
-async fn claim_until_acknowledged(store: &RedisStore, claim: &Claim) -> Result<ClaimResult, StoreError> {
+async fn claim_until_acknowledged(store: &StoreHandle, claim: &Claim) -> Result<ClaimResult, StoreError> {
     wait_until("a reply to the claim", || async move {
         Some(store.claim(claim.clone()).await)
             .filter(|result| !matches!(result, Err(StoreError::MayHaveBeenApplied(_))))
@@ -68,7 +68,7 @@ async fn claim_recovers_from_lost_reply() {
     // Control: a claim with a different token is not granted.
     let competing = samples::claim(&claim.identity, owner);
     assert_eq!(existing_record(claim_until_acknowledged(&store, &competing).await).record.token, claim.token);
-    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    written(&store.finish(claim.identity.id(), claim.token, samples::completed("x")).await);
 }
 
 /// The key is purged and reused between a purge's read and its write.
@@ -81,12 +81,12 @@ async fn delayed_purge_keeps_newer_record() {
     let execute = async |key| {
         let claim = samples::claim_for(key);
         granted(&direct.claim(claim.clone()).await);
-        written(&direct.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+        written(&direct.finish(claim.identity.id(), claim.token, samples::completed("x")).await);
         claim.identity.id()
     };
     // Load the scripts and open both pooled connections, so that the reply held below is that of the read.
     for key in ["one", "two", "three"] {
-        assert_eq!(delayed.purge(execute(key).await).await.expect("purge"), PurgeResult::Done);
+        assert_eq!(delayed.purge(execute(key).await).await.expect("purge"), ActionResult::Done);
     }
     let id = execute("k").await;
 
@@ -94,13 +94,13 @@ async fn delayed_purge_keeps_newer_record() {
     proxy.hold_responses();
     let reuse_key = async {
         proxy.wait_for_holds(Direction::Down, holds + 1).await;
-        assert_eq!(direct.purge(id).await.expect("purge"), PurgeResult::Done);
+        assert_eq!(direct.purge(id).await.expect("purge"), ActionResult::Done);
         execute("k").await;
         proxy.release();
     };
     let (result, ()) = tokio::join!(delayed.purge(id), reuse_key);
 
-    assert_eq!(result.expect("purge"), PurgeResult::Live);
+    assert_eq!(result.expect("purge"), ActionResult::Live);
     assert!(direct.get(id).await.expect("read").is_some());
 }
 
@@ -223,7 +223,7 @@ async fn check_full_server(release: RedisRelease) {
     assert_eq!(existing_record(duplicate).record.token, running.token);
     store.heartbeat(running.owner, Duration::from_mins(1)).await.expect("heartbeat");
     assert!(store.get(running.identity.id()).await.expect("read").expect("record exists").owner_alive);
-    written(&store.record_outcome(running.identity.id(), running.token, samples::completed("x")).await);
+    written(&store.finish(running.identity.id(), running.token, samples::completed("x")).await);
     store.log_sweep(SweepStats::default(), &samples::operator("call")).await.expect("a manual sweep is logged");
     let report = preflight(options(&server.url())).await.expect("preflight");
     assert!(report.missing.is_empty(), "no permission is missing: {report:?}");
@@ -262,14 +262,14 @@ async fn sweep_removes_index_entries_of_evicted_records() {
         granted(&store.claim(claim.clone()).await);
         claims.push(claim);
     }
-    written(&store.record_outcome(claims[1].identity.id(), claims[1].token, samples::completed("x")).await);
+    written(&store.finish(claims[1].identity.id(), claims[1].token, samples::completed("x")).await);
     for claim in &claims {
         drop_record(&server, &prefix, claim.identity.id());
     }
     assert!(store.list(&Filter::default(), None, 10).await.expect("list page").records.is_empty());
     clock.advance(samples::LIFETIMES.ttl * 2);
     store.sweep(clock.now(), 100).await.expect("sweep");
-    assert!(store.stats().await.expect("stats").records.values().all(|count| *count == 0));
+    assert!(store.count().await.expect("stats").records.values().all(|count| *count == 0));
 }
 
 /// A stale index entry must not make every later sweep report more work.
@@ -281,7 +281,7 @@ async fn sweep_removes_stale_index_entry_of_reclaimed_key() {
     let store = open(options(&server.url()).with_prefix(&prefix).with_clock(clock.clone())).await;
     let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
-    written(&store.record_outcome(claim.identity.id(), claim.token, samples::unknown()).await);
+    written(&store.finish(claim.identity.id(), claim.token, samples::unknown()).await);
     drop_record(&server, &prefix, claim.identity.id());
     clock.advance(samples::LIFETIMES.unknown_ttl);
     let second = samples::claim(&claim.identity, samples::owner());
@@ -304,7 +304,7 @@ async fn timestamps_beyond_lua_precision_are_exact() {
     let mut claim = samples::claim_for("k");
     claim.lifetimes.ttl = Duration::from_micros(3);
     granted(&store.claim(claim.clone()).await);
-    let expires = written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    let expires = written(&store.finish(claim.identity.id(), claim.token, samples::completed("x")).await);
     assert_eq!(expires.as_micros(), 9_007_199_254_740_996, "the expiry should not be rounded");
     let record = store.get(claim.identity.id()).await.expect("read").expect("record exists").record;
     assert_eq!(record.times.created.as_micros(), 9_007_199_254_740_993);
@@ -317,13 +317,13 @@ async fn one_claim_is_granted_despite_connection_resets() {
     let server = server("").await;
     let proxy = FaultProxy::start(server.address()).await;
     let options = options(&format!("redis://{}", proxy.address()));
-    let stores = [Arc::new(open(options.clone()).await), Arc::new(open(options).await)];
+    let stores = [open(options.clone()).await, open(options).await];
     let owner = samples::owner();
     for round in 0..10 {
         let identity = samples::identity("acc-1", &format!("key-{round}"));
         let mut tasks = tokio::task::JoinSet::new();
         for number in 0..64 {
-            let (store, claim) = (Arc::clone(&stores[number % 2]), samples::claim(&identity, owner));
+            let (store, claim) = (stores[number % 2].clone(), samples::claim(&identity, owner));
             tasks.spawn(async move {
                 matches!(claim_until_acknowledged(&store, &claim).await, Ok(ClaimResult::Granted { .. }))
             });

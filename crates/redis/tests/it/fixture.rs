@@ -5,7 +5,7 @@ use std::sync::Arc;
 use oncekey_core::RecordId;
 use oncekey_redis::{RedisOptions, RedisStore};
 use oncekey_store::StoreHandle;
-use oncekey_store::encryption::{EncryptedStore, Keys, PlaintextPolicy};
+use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_testkit::shared::{REDIS_7, REDIS_CLUSTER_URL, SENTINEL_URL, VALKEY_9, VALKEY_CLUSTER_URL, key_prefix};
 use oncekey_testkit::store::{Fixture, block_on};
 use oncekey_testkit::{Redis, RedisRelease, RedisServer, TEST_TIMEOUT};
@@ -16,8 +16,8 @@ pub(crate) fn options(url: &str) -> RedisOptions {
     RedisOptions::from_url(url).expect("valid URL").with_prefix(&key_prefix()).with_timeout(TEST_TIMEOUT)
 }
 
-pub(crate) async fn open(options: RedisOptions) -> RedisStore {
-    RedisStore::open(options).await.expect("open store")
+pub(crate) async fn open(options: RedisOptions) -> StoreHandle {
+    StoreHandle::from(RedisStore::open(options).await.expect("open store"))
 }
 
 /// Starts a private Redis 7 server.
@@ -60,9 +60,9 @@ pub(crate) fn from_url(url: &str) -> Fixture {
 pub(crate) const OLD_KEY: &str = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
 pub(crate) const NEW_KEY: &str = "ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA=";
 
-pub(crate) fn encrypted(store: impl Into<StoreHandle>, keys: &[&str]) -> EncryptedStore {
+pub(crate) fn encrypted(store: impl Into<StoreHandle>, keys: &[&str]) -> StoreHandle {
     let keys = Keys::parse(keys.iter().copied()).expect("keys");
-    EncryptedStore::new(store, Arc::new(keys), PlaintextPolicy::Allow)
+    store.into().with_encryption(Arc::new(keys), PlaintextPolicy::Allow)
 }
 
 /// Simulates two nodes partway through a key rotation.

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use futures_util::TryStreamExt as _;
 use futures_util::future::join_all;
 use oncekey_core::{RecordId, State};
-use oncekey_redis::{RedisStore, keys};
-use oncekey_store::transfer::StoreTransfer as _;
-use oncekey_store::{Filter, Store as _, StoreAdmin as _, StoreError};
+use oncekey_redis::keys;
+use oncekey_store::{Filter, StoreError, StoreHandle};
 use oncekey_testkit::shared::{REDIS_7, REDIS_CLUSTER_URL, VALKEY_CLUSTER_URL, key_prefix};
 use oncekey_testkit::store::{granted, insert_completed, samples};
 use oncekey_testkit::{RedisCluster, RedisRelease};
@@ -15,7 +15,7 @@ use tokio::task::spawn_blocking;
 
 use crate::fixture::{open, options, server};
 
-async fn insert_many(store: &RedisStore, name: &str, count: usize) -> BTreeSet<RecordId> {
+async fn insert_many(store: &StoreHandle, name: &str, count: usize) -> BTreeSet<RecordId> {
     let keys: Vec<_> = (0..count).map(|number| format!("{name}-{number}")).collect();
     join_all(keys.iter().map(|key| insert_completed(store, key, "x"))).await.into_iter().collect()
 }
@@ -43,13 +43,8 @@ async fn pages_cover_all_records_while_the_keyspace_grows() {
         assert_eq!(listed[0], running.identity.id(), "indexed records come first");
         assert_eq!(listed.into_iter().collect::<BTreeSet<_>>(), expected, "{url}");
 
-        let (mut exported, mut cursor) = (BTreeSet::new(), None);
-        loop {
-            let page = store.export(cursor).await.expect("export");
-            exported.extend(page.records.iter().map(|exported| exported.record.identity.id()));
-            let Some(next) = page.next else { break };
-            cursor = Some(next);
-        }
+        let exported = store.export().map_ok(|full| full.record.identity.id());
+        let exported: BTreeSet<_> = exported.try_collect().await.expect("export");
         assert_eq!(exported, expected, "{url}");
     }
 }

@@ -8,13 +8,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{Identity, OwnerId, RecordId, State};
-use oncekey_redis::{RedisStore, keys};
+use oncekey_redis::keys;
 use oncekey_store::{
-    Claim, Clock as _, ExpectedRecord, ManualClock, OperationQueue, QueuedRequest, ReservedOperation, RetrySchedule,
-    Store as _, StoreAdmin, StoreError,
+    Claim, Clock as _, ExpectedRecord, ManualClock, QueuedRequest, ReservedOperation, RetrySchedule, StoreError,
+    StoreHandle,
 };
 use oncekey_testkit::shared::key_prefix;
-use oncekey_testkit::store::{LEASE, START, granted, samples, written};
+use oncekey_testkit::store::{Actions as _, LEASE, START, granted, samples, written};
 use oncekey_testkit::{Direction, FaultProxy, RedisCluster, RedisRelease, TEST_TIMEOUT};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -26,18 +26,18 @@ fn request() -> QueuedRequest {
     QueuedRequest(vec![b'x'; 100_000].into())
 }
 
-async fn enqueue(store: &RedisStore, key: &str) -> Identity {
+async fn enqueue(store: &StoreHandle, key: &str) -> Identity {
     let claim = samples::claim(&samples::identity("acc-1", key), OwnerId::UNASSIGNED);
     assert_eq!(granted(&store.enqueue(claim.clone(), request()).await), 0);
     claim.identity
 }
 
-async fn reserve(store: &RedisStore) -> Vec<ReservedOperation> {
-    store.reserve_due(100, LEASE).await.expect("reserve")
+async fn reserve(store: &StoreHandle) -> Vec<ReservedOperation> {
+    store.reserve(100, LEASE, None).await.expect("reserve")
 }
 
 /// Claims a reserved operation, as a worker does before executing it.
-async fn start(store: &RedisStore, due: &ReservedOperation) -> Claim {
+async fn start(store: &StoreHandle, due: &ReservedOperation) -> Claim {
     let owner = samples::owner();
     store.heartbeat(owner, LEASE).await.expect("heartbeat");
     let record = &due.snapshot.record;
@@ -64,7 +64,7 @@ async fn key_has_no_ttl_until_settled() {
     assert!(store.reschedule(id, claim.token, schedule).await.expect("reschedule"));
     assert!(!expires(), "rescheduled");
     let claim = start(&store, &reserve(&store).await[0]).await;
-    written(&store.record_outcome(id, claim.token, samples::completed("x")).await);
+    written(&store.finish(id, claim.token, samples::completed("x")).await);
     assert!(expires(), "completed");
     let size: usize = key_command(&server, &prefix, id, "STRLEN").parse().expect("numeric size");
     assert!(size < request().0.len(), "the request should be deleted: {size} bytes");
@@ -72,7 +72,7 @@ async fn key_has_no_ttl_until_settled() {
     // A failed record already has a TTL, which enqueuing a retry must remove.
     let failed = samples::claim_for("failed");
     granted(&store.claim(failed.clone()).await);
-    written(&store.record_outcome(failed.identity.id(), failed.token, samples::failed()).await);
+    written(&store.finish(failed.identity.id(), failed.token, samples::failed()).await);
     let expected = ExpectedRecord { token: failed.token, state: State::Failed, expired: false };
     granted(&store.enqueue(samples::retry(&failed.identity, OwnerId::UNASSIGNED, expected), request()).await);
     assert_eq!(key_command(&server, &prefix, failed.identity.id(), "PTTL"), "-1", "enqueued again");
@@ -91,7 +91,7 @@ async fn scopes_alternate_within_bucket() {
                 granted(&store.enqueue(samples::claim(&identity, OwnerId::UNASSIGNED), request()).await);
             }
         }
-        let next = store.reserve_due(4, LEASE).await.expect("reserve");
+        let next = store.reserve(4, LEASE, None).await.expect("reserve");
         let is_few = |due: &&ReservedOperation| due.snapshot.record.identity.scope().value() == few;
         assert_eq!((next.len(), next.iter().filter(is_few).count()), (4, 2), "busy scope: {many}");
     }
@@ -127,8 +127,8 @@ async fn full_server_rejects_enqueue_but_drains_queue() {
         let schedule = RetrySchedule { delay: Duration::ZERO, attempts: 1 };
         assert!(store.reschedule(id, first.token, schedule).await.expect("reschedule"));
         let second = start(&store, &reserve(&store).await[0]).await;
-        written(&store.record_outcome(id, second.token, samples::completed("x")).await);
-        assert_eq!(store.gauges().await.expect("gauges").backlog, 0);
+        written(&store.finish(id, second.token, samples::completed("x")).await);
+        assert_eq!(store.stats().await.expect("gauges").backlog, 0);
     }
 }
 
@@ -149,14 +149,14 @@ async fn dropped_and_expired_records_leave_queue() {
     let prefix = key_prefix();
     let clock = Arc::new(ManualClock::at(START));
     let store = open(options(&server.url()).with_prefix(&prefix).with_clock(clock.clone())).await;
-    let backlog = async || store.gauges().await.expect("gauges").backlog;
+    let backlog = async || store.stats().await.expect("gauges").backlog;
     drop_record(&server, &prefix, enqueue(&store, "dropped").await.id());
     // The queue entry outlives the evicted record until a reservation finds it and removes it.
     assert_eq!((backlog().await, reserve(&store).await.len(), backlog().await), (1, 0, 0));
 
     enqueue(&store, "unknown").await;
     let claim = start(&store, &reserve(&store).await[0]).await;
-    written(&store.record_outcome(claim.identity.id(), claim.token, samples::unknown()).await);
+    written(&store.finish(claim.identity.id(), claim.token, samples::unknown()).await);
     assert_eq!(backlog().await, 1);
     clock.advance(samples::LIFETIMES.unknown_ttl);
     assert_eq!(store.sweep(clock.now(), 100).await.expect("sweep").deleted, 1);
@@ -171,7 +171,7 @@ async fn request_of_expired_operation_is_not_reserved() {
     let store = open(options(&server.url()).with_clock(clock.clone())).await;
     enqueue(&store, "k").await;
     let old = start(&store, &reserve(&store).await[0]).await;
-    written(&store.record_outcome(old.identity.id(), old.token, samples::unknown()).await);
+    written(&store.finish(old.identity.id(), old.token, samples::unknown()).await);
     clock.advance(samples::LIFETIMES.unknown_ttl);
     let expected = ExpectedRecord { token: old.token, state: State::Unknown, expired: true };
     assert_eq!(granted(&store.claim(samples::retry(&old.identity, samples::owner(), expected)).await), 1);
@@ -200,7 +200,7 @@ async fn hung_master_does_not_block_other_queues() {
     let reserve_all = async {
         // A slow server is skipped until the next call.
         while due.len() < reachable {
-            due.extend(store.reserve_due(100, LEASE).await.expect("reserve"));
+            due.extend(store.reserve(100, LEASE, None).await.expect("reserve"));
         }
     };
     timeout(TEST_TIMEOUT, reserve_all).await.expect("the hung master should not block the others");

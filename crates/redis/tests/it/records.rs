@@ -1,55 +1,20 @@
-//! Redis-specific behavior: time arithmetic, claim withdrawal, notifications and layout checks.
+//! Redis-specific behavior: time arithmetic, notifications and layout checks.
 //!
-//! The layout version identifies how keys are named and records are stored. The current one is 4.
+//! The layout version identifies how keys are named and records are stored. The current one is 5.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::State;
 use oncekey_core::record::Lifetimes;
 use oncekey_redis::{MigrationReport, RedisStore, migrate};
-use oncekey_store::{
-    AdminAction, AuditFilter, Claim, Clock as _, ExpectedRecord, Filter, ManualClock, PurgeResult, Store as _,
-    StoreAdmin, StoreError, SystemClock, WriteResult,
-};
+use oncekey_store::{ActionResult, Claim, Clock as _, ManualClock, StoreError, SystemClock, WriteResult};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
-use oncekey_testkit::store::{LEASE, START, existing_record, granted, samples, written};
+use oncekey_testkit::store::{Actions as _, LEASE, START, existing_record, granted, samples, written};
 use oncekey_testkit::{RedisServer, TEST_TIMEOUT, wait_until};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use crate::fixture::{key_script, open, options};
-
-#[tokio::test]
-async fn withdraw_fully_removes_only_own_claim() {
-    let store = open(options(&REDIS_7.url())).await;
-    let owner = samples::owner();
-    let identity = samples::identity("acc-1", "k");
-    let id = identity.id();
-    store.heartbeat(owner, LEASE).await.expect("heartbeat");
-    let first = samples::claim(&identity, owner);
-    granted(&store.claim(first.clone()).await);
-    store.withdraw(id, first.token).await.expect("withdraw");
-    store.withdraw(id, first.token).await.expect("withdraw is idempotent");
-    assert!(store.get(id).await.expect("read").is_none());
-    assert!(store.list(&Filter::default(), None, 10).await.expect("list page").records.is_empty());
-    assert!(store.stats().await.expect("stats").records.values().all(|count| *count == 0));
-    assert_eq!(
-        store.apply(&[id], &samples::command(AdminAction::Purge)).await.expect("store call"),
-        [oncekey_store::ActionResult::NotFound]
-    );
-    assert!(store.audit_log(&AuditFilter::default(), None, 10).await.expect("list page").entries.is_empty());
-    assert_eq!(store.sweep(SystemClock.now(), 10).await.expect("sweep").marked_unknown, 0);
-
-    granted(&store.claim(first.clone()).await);
-    written(&store.record_outcome(id, first.token, samples::failed()).await);
-    // A late withdrawal of the first claim must not remove the retry that replaced it.
-    let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
-    let second = samples::retry(&identity, owner, expected);
-    granted(&store.claim(second.clone()).await);
-    store.withdraw(id, first.token).await.expect("store call");
-    assert_eq!(store.get(id).await.expect("read").expect("record exists").record.token, second.token);
-}
 
 #[tokio::test]
 async fn times_come_from_server_clock() {
@@ -69,7 +34,7 @@ async fn times_come_from_server_clock() {
     assert!(found.owner_alive);
     assert!([found.now, found.record.times.started].into_iter().all(|time| time >= before.after(AHEAD)));
     // The clocks differ by more than the TTL, so mixing them would expire the record.
-    written(&store.record_outcome(identity.id(), claim.token, samples::completed("x")).await);
+    written(&store.finish(identity.id(), claim.token, samples::completed("x")).await);
     assert_eq!(store.sweep(found.now, 10).await.expect("sweep").deleted, 0);
     assert!(store.get(identity.id()).await.expect("read").is_some());
 }
@@ -89,7 +54,7 @@ async fn deadlines_and_expiries_are_exact() {
         let lifetimes = Lifetimes { run: micros(span), ttl: micros(span + 1), unknown_ttl: micros(1) };
         let claim = Claim { lifetimes, ..samples::claim(&identity, owner) };
         granted(&store.claim(claim.clone()).await);
-        written(&store.record_outcome(identity.id(), claim.token, samples::completed("x")).await);
+        written(&store.finish(identity.id(), claim.token, samples::completed("x")).await);
         let record = store.get(identity.id()).await.expect("read").expect("record exists").record;
         assert_eq!(record.lifetimes, lifetimes);
         assert_eq!(record.times.deadline, clock.now().after(micros(span)), "{offset} and {span}");
@@ -118,7 +83,7 @@ async fn listener_subscribes_only_while_waiters_exist() {
         granted(&store.claim(claim.clone()).await);
         let completion = store.watch_completion(&[id]).expect("store supports notifications");
         wait_for_subscribers(1).await;
-        written(&store.record_outcome(id, claim.token, samples::completed("x")).await);
+        written(&store.finish(id, claim.token, samples::completed("x")).await);
         timeout(TEST_TIMEOUT, completion).await.expect("notification arrives");
     }
 }
@@ -180,13 +145,13 @@ async fn one_batch_can_name_a_record_twice() {
     let (won, lost) = tokio::join!(store.claim(first.clone()), store.claim(second));
     assert_eq!((granted(&won), existing_record(lost).record.token), (1, first.token));
     let (completed, failed) = tokio::join!(
-        store.record_outcome(id, first.token, samples::completed("x")),
-        store.record_outcome(id, first.token, samples::failed()),
+        store.finish(id, first.token, samples::completed("x")),
+        store.finish(id, first.token, samples::failed()),
     );
     written(&completed);
     assert!(matches!(failed, Ok(WriteResult::Fenced(Some(_)))), "{failed:?}");
     assert_eq!(store.get(id).await.expect("read").expect("record exists").response, Some(samples::response("x")));
-    assert_eq!(store.stats().await.expect("stats").records.values().sum::<u64>(), 1);
+    assert_eq!(store.count().await.expect("stats").records.values().sum::<u64>(), 1);
 }
 
 /// A corrupt record is never treated as absent, does not affect others, and can be purged.
@@ -205,7 +170,7 @@ async fn corrupt_record_blocks_only_its_own_key() {
         granted(&other);
         assert!(matches!(store.get(id).await, Err(StoreError::Corrupt(_))));
         assert_eq!(store.sweep(SystemClock.now(), 10).await.expect("sweep").marked_unknown, 1);
-        assert_eq!(store.purge(id).await.expect("purge"), PurgeResult::Done);
+        assert_eq!(store.purge(id).await.expect("purge"), ActionResult::Done);
         granted(&store.claim(claim).await);
     }
 }

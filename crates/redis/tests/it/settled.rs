@@ -5,18 +5,17 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use oncekey_core::record::Lifetimes;
-use oncekey_redis::RedisStore;
-use oncekey_store::{Claim, Clock as _, ManualClock, Outcome, Store as _, StoreAdmin as _, SystemClock};
+use oncekey_store::{Claim, Clock as _, ManualClock, Outcome, StoreHandle, SystemClock};
 use oncekey_testkit::shared::{REDIS_7, key_prefix};
-use oncekey_testkit::store::{START, granted, insert_completed, samples, written};
+use oncekey_testkit::store::{Actions as _, START, granted, insert_completed, samples, written};
 use oncekey_testkit::wait_until;
 
 use crate::fixture::{key_command, open, options, server};
 
-async fn insert(store: &RedisStore, key: &str, ttl: Duration, outcome: Outcome) -> Claim {
+async fn insert(store: &StoreHandle, key: &str, ttl: Duration, outcome: Outcome) -> Claim {
     let claim = Claim { lifetimes: Lifetimes { ttl, ..samples::LIFETIMES }, ..samples::claim_for(key) };
     granted(&store.claim(claim.clone()).await);
-    written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+    written(&store.finish(claim.identity.id(), claim.token, outcome).await);
     claim
 }
 
@@ -30,7 +29,7 @@ async fn key_expires_just_after_its_record() {
     // An unknown record has no key TTL, and a late outcome is written by a different script.
     let late = insert(&store, "late", samples::LIFETIMES.ttl, samples::unknown()).await;
     assert_eq!(key_expiry(late.identity.id()), -1);
-    written(&store.record_outcome(late.identity.id(), late.token, samples::failed()).await);
+    written(&store.finish(late.identity.id(), late.token, samples::failed()).await);
     for id in [completed, late.identity.id()] {
         let record = store.get(id).await.expect("read").expect("record exists").record;
         let margin = key_expiry(id) - record.times.expires.expect("expiry").as_micros() / 1000;
@@ -58,7 +57,7 @@ async fn counts_follow_purges_and_expiry() {
     let store = open(options(&REDIS_7.url()).with_clock(clock.clone())).await;
     // Returns the numbers of completed and failed records, and whether they use any space.
     let counts = async || {
-        let stats = store.stats().await.expect("stats");
+        let stats = store.count().await.expect("stats");
         (stats.records["completed"], stats.records["failed"], stats.bytes > 0)
     };
     let ttl = Duration::from_hours(1);

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use oncekey_redis::{RedisStore, preflight};
-use oncekey_store::{Store as _, StoreError};
+use oncekey_store::StoreError;
 use oncekey_testkit::store::{Fixture, insert_completed};
 use oncekey_testkit::{RedisRelease, RedisServer, TEST_TIMEOUT};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
@@ -63,10 +63,10 @@ async fn documented_permissions_are_sufficient() {
 #[tokio::test]
 async fn preflight_reports_missing_permissions() {
     let report = preflight(options(&url("reader:p%40ss", "localhost", "ours.pem"))).await.expect("run preflight check");
-    for command in ["GET", "GETRANGE", "SET", "HSET", "HSCAN", "ZRANGEBYSCORE", "SCAN"] {
-        assert!(report.missing.contains(&command), "{command}: {report:?}");
+    for command in ["GET", "GETRANGE", "SET", "HSET", "ZRANGEBYSCORE", "SCAN"] {
+        assert!(report.missing.contains(&command.to_owned()), "{command}: {report:?}");
     }
-    assert!(!report.missing.contains(&"HGET"), "{report:?}");
+    assert!(!report.missing.contains(&"HGET".to_owned()), "{report:?}");
 }
 
 #[tokio::test]

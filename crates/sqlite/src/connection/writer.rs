@@ -15,16 +15,16 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync
 use std::thread::{self, JoinHandle};
 
 use batch::BatchRunner;
+use oncekey_core::{RecordId, Timestamp};
 use oncekey_store::{Clock, StoreError};
 use operation::{Job, PendingJob};
+use rusqlite::Connection;
 use tokio::sync::oneshot;
 
 use crate::SqliteOptions;
 use crate::connection::DatabaseFile;
 use crate::connection::erase::TRUNCATE_INTERVAL;
 use crate::error::Error;
-
-pub(crate) use operation::{Operation, Transaction};
 
 /// These two limits cap how long the first operation of a batch waits for the last.
 const MAX_BATCH_OPERATIONS: usize = 512;
@@ -55,10 +55,18 @@ impl Writer {
 
     /// Runs and commits an operation. It is submitted on the first poll, and dropping the future
     /// after that does not cancel it.
-    pub(crate) async fn run<O: Operation>(&self, operation: O) -> Result<O::Output, StoreError> {
+    ///
+    /// `id` is the affected record, if there is exactly one, and `size` the number of body bytes to write.
+    /// The operation gets the current time, and may run again after its batch is rolled back.
+    pub(crate) async fn run<T: Send + 'static>(
+        &self,
+        id: Option<RecordId>,
+        size: usize,
+        operation: impl Fn(&Connection, Timestamp) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, StoreError> {
         let (reply, receiver) = oneshot::channel();
         let queue = self.queue.as_ref().ok_or_else(|| Error::Closed.not_applied())?;
-        queue.try_send(Box::new(PendingJob::new(operation, reply))).map_err(|error| match error {
+        queue.try_send(Box::new(PendingJob::new(id, size, operation, reply))).map_err(|error| match error {
             TrySendError::Full(_) => Error::QueueFull.not_applied(),
             TrySendError::Disconnected(_) => Error::Closed.not_applied(),
         })?;

@@ -80,44 +80,12 @@ CREATE TABLE audit (
     seq INTEGER PRIMARY KEY,
     -- When the change was made.
     created_at INTEGER NOT NULL,
-    -- The kind of change.
-    action TEXT NOT NULL CHECK (action IN ('resolve', 'purge', 'sweep')),
-
-    -- The operation ID of the affected record. NULL for a sweep, as are the other record columns.
-    id BLOB CHECK (length(id) = 16),
     -- The record's namespace. For a sweep, the namespace of the operator who started it.
-    namespace TEXT,
-    -- Where the record's scope came from, such as a header.
-    scope_source TEXT,
-    -- The record's scope.
-    scope TEXT,
-    -- The record's idempotency key.
-    key TEXT,
-    -- The record's route.
-    route TEXT,
-    -- The effective state before the change.
-    before TEXT,
-    -- The state after the change. NULL if the record was purged.
-    after TEXT,
-    -- The status of the response to replay, if the change stored one.
-    response_status INTEGER,
-
-    -- The number of records that a sweep deleted.
-    deleted INTEGER,
-    -- The number of claims that a sweep marked unknown.
-    marked_unknown INTEGER,
-
-    -- The role of the API token, or the operating system user who ran the command.
-    operator_name TEXT NOT NULL,
-    -- How the change was made: `api` or `cli`.
-    interface TEXT NOT NULL,
-    -- The caller's network address, if known.
-    source_address TEXT,
-    -- The reason that the operator gave, if any.
-    reason TEXT,
-    -- An ID shared by all entries from one API call or command.
-    call_id TEXT NOT NULL,
-    CHECK ((action = 'sweep') = (id IS NULL))
+    namespace TEXT NOT NULL,
+    -- The operation ID of the affected record, or NULL for a sweep.
+    id BLOB CHECK (length(id) = 16),
+    -- The operator and the change, as JSON (see `AuditEntry::encode`).
+    entry TEXT NOT NULL
 ) STRICT;
 
 -- The history of one record.
@@ -133,20 +101,17 @@ CREATE TABLE queue (
     token BLOB NOT NULL CHECK (length(token) = 16),
     enqueued_at INTEGER NOT NULL,
     namespace TEXT NOT NULL,
-    scope_source TEXT NOT NULL,
+    -- The scope's source and value, separated by a space.
     scope TEXT NOT NULL,
-    -- The position in arrival order. NULL once the operation has been reserved or rescheduled.
-    turn INTEGER,
-    -- When a worker may take a reserved or rescheduled operation again.
-    not_before INTEGER,
-    CHECK ((turn IS NULL) <> (not_before IS NULL))
+    -- The size of the request.
+    bytes INTEGER NOT NULL,
+    -- When a worker may take a reserved or rescheduled operation again. NULL for a new operation.
+    due_at INTEGER
 ) STRICT;
 
--- These find the next operation, operations outside a busy scope, delayed operations that are due,
--- and the oldest operation.
-CREATE INDEX queue_turn ON queue (namespace, turn) WHERE turn IS NOT NULL;
-CREATE INDEX queue_scope ON queue (namespace, scope, scope_source, turn) WHERE turn IS NOT NULL;
-CREATE INDEX queue_delayed ON queue (namespace, not_before) WHERE not_before IS NOT NULL;
+-- These find the next operation, new operations outside a busy scope, and the oldest operation.
+CREATE INDEX queue_order ON queue (namespace, due_at, enqueued_at);
+CREATE INDEX queue_scope ON queue (namespace, scope, enqueued_at) WHERE due_at IS NULL;
 CREATE INDEX queue_age ON queue (namespace, enqueued_at);
 
 -- A separate table, because SQLite rewrites whole rows and every reservation updates `queue`.
@@ -158,46 +123,19 @@ CREATE TABLE queued_requests (
 -- The size of each scope's queued requests. The row with an empty scope is the namespace's total.
 CREATE TABLE queued_bytes (
     namespace TEXT NOT NULL,
-    scope_source TEXT NOT NULL,
     scope TEXT NOT NULL,
     bytes INTEGER NOT NULL,
-    PRIMARY KEY (namespace, scope_source, scope)
+    PRIMARY KEY (namespace, scope)
 ) STRICT, WITHOUT ROWID;
 
--- Each trigger updates two rows: the scope's and the namespace's.
-CREATE TRIGGER queued_bytes_insert AFTER INSERT ON queued_requests BEGIN
-    INSERT INTO queued_bytes
-        SELECT namespace, scope_source, scope, length(new.request)
-        FROM queue WHERE seq = new.seq
-        ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
-    INSERT INTO queued_bytes
-        SELECT namespace, '', '', length(new.request)
-        FROM queue WHERE seq = new.seq
+CREATE TRIGGER queued_bytes_insert AFTER INSERT ON queue BEGIN
+    INSERT INTO queued_bytes VALUES (new.namespace, new.scope, new.bytes), (new.namespace, '', new.bytes)
         ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
 END;
 
-CREATE TRIGGER queued_bytes_update AFTER UPDATE ON queued_requests BEGIN
-    INSERT INTO queued_bytes
-        SELECT namespace, scope_source, scope, length(new.request) - length(old.request)
-        FROM queue WHERE seq = new.seq
-        ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
-    INSERT INTO queued_bytes
-        SELECT namespace, '', '', length(new.request) - length(old.request)
-        FROM queue WHERE seq = new.seq
-        ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
-END;
-
-CREATE TRIGGER queued_bytes_delete BEFORE DELETE ON queue BEGIN
-    INSERT INTO queued_bytes
-        VALUES (old.namespace, old.scope_source, old.scope,
-            -ifnull((SELECT length(request) FROM queued_requests WHERE seq = old.seq), 0))
-        ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
-    INSERT INTO queued_bytes
-        VALUES (old.namespace, '', '',
-            -ifnull((SELECT length(request) FROM queued_requests WHERE seq = old.seq), 0))
-        ON CONFLICT DO UPDATE SET bytes = bytes + excluded.bytes;
-    DELETE FROM queued_bytes
-        WHERE namespace = old.namespace AND scope_source = old.scope_source AND scope = old.scope AND bytes = 0;
+CREATE TRIGGER queued_bytes_delete AFTER DELETE ON queue BEGIN
+    UPDATE queued_bytes SET bytes = bytes - old.bytes WHERE namespace = old.namespace AND scope IN (old.scope, '');
+    DELETE FROM queued_bytes WHERE namespace = old.namespace AND scope = old.scope AND bytes = 0;
 END;
 
 -- One row, whose value is NULL unless the store has taken part in `oncekey copy`.

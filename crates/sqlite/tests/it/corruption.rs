@@ -4,8 +4,8 @@
 //! version. Editing the key, scope or namespace corrupts a record because they no longer hash to its
 //! ID.
 
-use oncekey_store::{ActionResult, AdminAction, AuditFilter, Claim, Filter, Resolution, Store, StoreAdmin, StoreError};
-use oncekey_testkit::store::{granted, samples, written};
+use oncekey_store::{ActionResult, AdminAction, AuditFilter, Claim, Filter, Resolution, StoreError};
+use oncekey_testkit::store::{Actions as _, granted, samples, written};
 
 use crate::fixture::{TestDatabase, clock, new_store};
 
@@ -14,7 +14,7 @@ async fn corrupted_database(sql: &str) -> (TestDatabase, Claim) {
     let (database, store) = new_store();
     let claim = samples::claim_for("k");
     granted(&store.claim(claim.clone()).await);
-    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed("x")).await);
+    written(&store.finish(claim.identity.id(), claim.token, samples::completed("x")).await);
     drop(store);
     let changed = database.raw().execute(sql, []).expect("corrupt record");
     assert_eq!(changed, 1, "{sql}");
@@ -41,8 +41,8 @@ async fn corrupt_record_fails_everything_but_purge() {
         let corrupt = [
             store.claim(retry).await.map(drop),
             store.get(id).await.map(drop),
-            store.get_metadata(&[id]).await.map(drop),
-            store.record_outcome(id, claim.token, samples::completed("x")).await.map(drop),
+            store.get_many(&[id]).await.map(drop),
+            store.finish(id, claim.token, samples::completed("x")).await.map(drop),
             store.resolve(id, Resolution::Failed).await.map(drop),
             store.list(&Filter::default(), None, 10).await.map(drop),
         ];
@@ -111,7 +111,7 @@ async fn failed_audit_write_rolls_back_change() {
     for key in ["k-1", "k-2"] {
         let claim = samples::claim_for(key);
         granted(&store.claim(claim.clone()).await);
-        written(&store.record_outcome(claim.identity.id(), claim.token, samples::unknown()).await);
+        written(&store.finish(claim.identity.id(), claim.token, samples::unknown()).await);
         ids.push(claim.identity.id());
     }
     // Without its table, every write to the audit log fails.

@@ -1,10 +1,8 @@
 //! Persistence across restarts, and limits on file growth.
 
-use std::sync::Arc;
-
 use futures_util::FutureExt;
 use oncekey_core::State;
-use oncekey_store::{Filter, MAX_AUDIT_ENTRIES, Store, StoreAdmin, SweepStats};
+use oncekey_store::{Filter, MAX_AUDIT_ENTRIES, StoreHandle, SweepStats};
 use oncekey_testkit::store::{LEASE, START, existing_record, granted, samples, written};
 
 use crate::fixture::{TestDatabase, clock, new_store};
@@ -20,7 +18,7 @@ async fn records_survive_reopen() {
     let running = samples::claim(&samples::identity("acc-1", "running"), owner);
     granted(&store.claim(done.clone()).await);
     granted(&store.claim(running.clone()).await);
-    written(&store.record_outcome(done.identity.id(), done.token, samples::completed("x")).await);
+    written(&store.finish(done.identity.id(), done.token, samples::completed("x")).await);
     store.add_replays(&[(done.identity.id(), 4)]).await.expect("count");
     drop(store);
 
@@ -60,13 +58,13 @@ async fn drop_removes_wal() {
 async fn checkpoints_limit_wal_size() {
     let database = TestDatabase::migrated();
     let options = database.options().with_checkpoint_pages(100);
-    let store = Arc::new(oncekey_sqlite::SqliteStore::open(options, clock()).expect("open database"));
+    let store = StoreHandle::from(oncekey_sqlite::SqliteStore::open(options, clock()).expect("open database"));
     for n in 0..60 {
         let claim = samples::claim_for(&format!("key-{n}"));
         granted(&store.claim(claim.clone()).await);
         let body = samples::with_body(vec![n; 200_000].into());
         let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };
-        written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+        written(&store.finish(claim.identity.id(), claim.token, outcome).await);
     }
     let size = std::fs::metadata(database.wal_path()).expect("the log exists").len();
     assert!(size < 4_000_000, "12 MB were written, and the log has {size} bytes");

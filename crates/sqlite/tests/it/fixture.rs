@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use oncekey_sqlite::{SqliteOptions, SqliteStore, migrate};
-use oncekey_store::{Clock, ManualClock};
+use oncekey_store::{Clock, ManualClock, StoreHandle};
 use oncekey_testkit::store::{Fixture, START};
 use rusqlite::Connection;
 use tempfile::TempDir;
@@ -37,8 +37,8 @@ impl TestDatabase {
         SqliteOptions::new(self.path())
     }
 
-    pub(crate) fn open(&self, clock: Arc<dyn Clock>) -> SqliteStore {
-        SqliteStore::open(self.options(), clock).expect("open database")
+    pub(crate) fn open(&self, clock: Arc<dyn Clock>) -> StoreHandle {
+        StoreHandle::from(SqliteStore::open(self.options(), clock).expect("open database"))
     }
 
     /// Returns the first column of each row.
@@ -55,10 +55,17 @@ impl TestDatabase {
 }
 
 /// Opens a store on a new database.
-pub(crate) fn new_store() -> (TestDatabase, SqliteStore) {
+pub(crate) fn new_store() -> (TestDatabase, StoreHandle) {
     let database = TestDatabase::migrated();
     let store = database.open(clock());
     (database, store)
+}
+
+/// Like [`new_store`], and also returns a function that counts the store's commits.
+pub(crate) fn counted_store() -> (TestDatabase, StoreHandle, impl Fn() -> u64) {
+    let database = TestDatabase::migrated();
+    let store = Arc::new(SqliteStore::open(database.options(), clock()).expect("open database"));
+    (database, store.clone().into(), move || store.commits())
 }
 
 pub(crate) fn clock() -> Arc<ManualClock> {
@@ -67,11 +74,13 @@ pub(crate) fn clock() -> Arc<ManualClock> {
 
 /// Opens two stores on one database, to simulate two processes.
 pub(crate) fn fixture() -> Fixture {
-    Fixture::shared(TestDatabase::migrated(), |database, clock| Arc::new(database.open(clock)))
+    Fixture::shared(TestDatabase::migrated(), |database, clock| database.open(clock))
 }
 
 pub(crate) fn two_namespaces() -> Fixture {
     Fixture::with_two_namespaces(TestDatabase::migrated(), |database, clock, namespace| {
-        SqliteStore::open(database.options().with_namespace(namespace), clock).expect("open database")
+        StoreHandle::from(
+            SqliteStore::open(database.options().with_namespace(namespace), clock).expect("open database"),
+        )
     })
 }

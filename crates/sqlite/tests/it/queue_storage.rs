@@ -3,16 +3,13 @@
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 use oncekey_core::{OwnerId, State};
-use oncekey_sqlite::SqliteStore;
-use oncekey_store::{
-    AdminAction, AuditChange, AuditFilter, Claim, ExpectedRecord, OperationQueue, QueuedRequest, Store, StoreAdmin,
-};
-use oncekey_testkit::store::{LEASE, granted, samples, written};
+use oncekey_store::{AdminAction, AuditChange, AuditFilter, Claim, ExpectedRecord, QueuedRequest, StoreHandle};
+use oncekey_testkit::store::{Actions as _, LEASE, granted, samples, written};
 use oncekey_testkit::wait_until;
 
-use crate::fixture::{TestDatabase, clock, new_store};
+use crate::fixture::{TestDatabase, clock, counted_store, new_store};
 
-async fn enqueue(store: &SqliteStore, key: &str) -> Claim {
+async fn enqueue(store: &StoreHandle, key: &str) -> Claim {
     let claim = samples::claim(&samples::identity("acc-1", key), OwnerId::UNASSIGNED);
     granted(&store.enqueue(claim.clone(), QueuedRequest("a request".into())).await);
     claim
@@ -26,9 +23,9 @@ fn row_counts(database: &TestDatabase) -> (i64, i64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_enqueues_share_commits() {
-    let (database, store) = new_store();
+    let (database, store, commits) = counted_store();
     enqueue(&store, "alone").await;
-    assert_eq!(store.commits(), 1);
+    assert_eq!(commits(), 1);
     // Block the writer, so that the calls accumulate and can share commits.
     let other = database.raw();
     other.execute_batch("BEGIN IMMEDIATE").expect("take write lock");
@@ -36,22 +33,22 @@ async fn concurrent_enqueues_share_commits() {
     assert!((&mut enqueues).now_or_never().is_none(), "the calls should wait for the lock");
     other.execute_batch("COMMIT").expect("release write lock");
     assert_eq!(enqueues.await.len(), 500);
-    assert!(store.commits() <= 50, "{} commits for 500 operations", store.commits());
+    assert!(commits() <= 50, "{} commits for 500 operations", commits());
     assert_eq!(row_counts(&database), (501, 501));
 }
 
 #[tokio::test]
 async fn polling_empty_queue_does_not_commit() {
-    let (_database, store) = new_store();
-    assert!(store.reserve_due(10, LEASE).await.expect("reserve").is_empty());
-    assert_eq!(store.commits(), 0);
+    let (_database, store, commits) = counted_store();
+    assert!(store.reserve(10, LEASE, None).await.expect("reserve").is_empty());
+    assert_eq!(commits(), 0);
 }
 
 #[tokio::test]
 async fn queue_survives_reopen() {
     let database = TestDatabase::migrated();
     let claim = enqueue(&database.open(clock()), "k").await;
-    let due = database.open(clock()).reserve_due(10, LEASE).await.expect("reserve").pop().expect("queued operation");
+    let due = database.open(clock()).reserve(10, LEASE, None).await.expect("reserve").pop().expect("queued operation");
     assert_eq!((due.queue_token, due.request), (claim.token, QueuedRequest("a request".into())));
 }
 
@@ -73,7 +70,7 @@ async fn request_is_deleted_with_record() {
     // An unknown record keeps its request until it expires.
     for key in ["swept", "replaced"] {
         let claim = enqueue(&store, key).await;
-        written(&store.record_outcome(claim.identity.id(), claim.token, samples::unknown()).await);
+        written(&store.finish(claim.identity.id(), claim.token, samples::unknown()).await);
         assert_eq!(row_counts(&database), (1, 1), "unknown");
         clock.advance(claim.lifetimes.unknown_ttl);
         if key == "swept" {
@@ -107,10 +104,10 @@ async fn deleted_requests_are_erased_from_all_files() {
     for (n, claim) in claims.iter().enumerate() {
         let id = claim.identity.id();
         match n % 3 {
-            0 => _ = written(&store.record_outcome(id, claim.token, samples::completed("done")).await),
+            0 => _ = written(&store.finish(id, claim.token, samples::completed("done")).await),
             1 => _ = store.purge(id).await.expect("purge"),
             _ => {
-                written(&store.record_outcome(id, claim.token, samples::unknown()).await);
+                written(&store.finish(id, claim.token, samples::unknown()).await);
                 store.discard(id, claim.token).await.expect("discard");
             }
         }
@@ -126,7 +123,7 @@ async fn corrupt_record_does_not_block_queue() {
     }
     // There is no fingerprint version `v9`, so the first record in the queue cannot be decoded.
     database.raw().execute("UPDATE records SET recipe = 'v9' WHERE key = 'damaged'", []).expect("corrupt record");
-    let due = store.reserve_due(1, LEASE).await.expect("reserve").pop().expect("the intact operation");
+    let due = store.reserve(1, LEASE, None).await.expect("reserve").pop().expect("the intact operation");
     assert_eq!(due.snapshot.record.identity.key().as_str(), "sound");
     assert_eq!(row_counts(&database), (2, 2));
 }

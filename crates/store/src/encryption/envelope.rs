@@ -27,18 +27,6 @@ pub(crate) struct AssociatedData<'a> {
     pub(crate) context: &'a [&'a [u8]],
 }
 
-/// Encryption failed because no random bytes were available.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("cannot encrypt: the system random number generator failed")]
-pub(crate) struct EncryptError;
-
-impl From<EncryptError> for StoreError {
-    /// Encryption happens before the inner store is called.
-    fn from(error: EncryptError) -> Self {
-        Self::NotApplied(Box::new(error))
-    }
-}
-
 /// An error decrypting a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum DecryptError {
@@ -71,9 +59,10 @@ impl AssociatedData<'_> {
 
 impl Keys {
     /// Encrypts with the primary key and a new random salt.
-    pub(crate) fn encrypt(&self, aad: &AssociatedData<'_>, plaintext: &[u8]) -> Result<Vec<u8>, EncryptError> {
+    pub(crate) fn encrypt(&self, aad: &AssociatedData<'_>, plaintext: &[u8]) -> Result<Vec<u8>, StoreError> {
         let mut salt = [0; SALT_LEN];
-        rand::fill(&mut salt).map_err(|_| EncryptError)?;
+        rand::fill(&mut salt)
+            .map_err(|_| StoreError::NotApplied("cannot encrypt: the system random number generator failed".into()))?;
         Ok(encrypt_with(self.primary(), &salt, aad, plaintext))
     }
 

@@ -1,29 +1,28 @@
 //! The records and indexes of the memory store.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use foldhash::HashMap;
-use oncekey_core::{OwnerId, Record, RecordId, RecordedResponse, Scope, State, Timestamp};
+use oncekey_core::{OwnerId, Record, RecordId, RecordedResponse, State, Timestamp};
 
-use super::audit_log::AuditLog;
-use super::queue::Queue;
-use crate::change::{self, CommandChange};
-use crate::{ActionResult, AdminCommand, Gauges, RecordSnapshot, ReservedOperation, Stats, SweepStats};
+use crate::audit::{AuditEntry, MAX_AUDIT_ENTRIES};
+use crate::queue::QueueEntry;
+use crate::record::RecordSnapshot;
 
-/// A record with its response.
+/// A record with its response and queued request.
 pub(super) struct Entry {
     /// Boxed to keep entries small, because the table moves all of them when it grows.
     pub(super) record: Box<Record>,
     pub(super) response: Option<EncodedResponse>,
+    pub(super) queued: Option<Box<QueueEntry>>,
     /// The sequence number of the current claim, which orders listings.
-    seq: u64,
+    pub(super) seq: i64,
 }
 
 /// A response in the format that the other stores use. It is several times smaller than a
 /// `RecordedResponse`, whose header values would also keep a connection's read buffer alive.
-#[derive(Clone)]
 pub(super) struct EncodedResponse {
     head: Box<[u8]>,
     body: Option<Bytes>,
@@ -38,14 +37,21 @@ impl EncodedResponse {
         self.head.len() + self.body.as_ref().map_or(0, Bytes::len)
     }
 
-    pub(super) fn decode(&self) -> RecordedResponse {
+    fn decode(&self) -> RecordedResponse {
         RecordedResponse::decode(&self.head, self.body.clone()).expect("this process encoded the response")
     }
 }
 
 impl Entry {
+    /// Prevents the queued operation from being reserved before `until`.
+    pub(super) fn delay_until(&mut self, until: Timestamp) {
+        if let Some(queued) = &mut self.queued {
+            queued.due = Some(until);
+        }
+    }
+
     /// Returns the approximate size in bytes.
-    pub(super) fn size(&self) -> u64 {
+    fn size(&self) -> u64 {
         let identity = &self.record.identity;
         let identity_len = identity.namespace().as_str().len()
             + identity.scope().source().len()
@@ -59,210 +65,129 @@ impl Entry {
 /// All records, indexed so that the cost of a sweep or a page does not grow with the table.
 #[derive(Default)]
 pub(super) struct Table {
-    records: HashMap<RecordId, Entry>,
-    indexes: Indexes,
+    /// Use the methods of the table for changes that affect the indexes.
+    pub(super) records: HashMap<RecordId, Entry>,
+    pub(super) indexes: Indexes,
+    /// The records by the sequence number of their current claim.
+    pub(super) by_claim: BTreeMap<i64, RecordId>,
     /// The lease expiry of each owner.
     pub(super) owners: HashMap<OwnerId, Timestamp>,
-    /// The sequence number of the latest claim.
-    last_seq: u64,
-    /// The records by the sequence number of their current claim.
-    by_claim: BTreeMap<u64, RecordId>,
-    pub(super) audit_log: AuditLog,
-    pub(super) queue: Queue,
+    /// The entries by sequence number.
+    pub(super) audit_log: BTreeMap<i64, AuditEntry>,
 }
 
 /// The indexes and totals that change with a record's contents.
 #[derive(Default)]
-struct Indexes {
-    by_expiry: BTreeSet<(Timestamp, RecordId)>,
-    processing: BTreeSet<RecordId>,
+pub(super) struct Indexes {
+    pub(super) by_expiry: BTreeSet<(Timestamp, RecordId)>,
+    /// The `processing` records that are not queued. Their claims may have expired.
+    pub(super) running: BTreeSet<RecordId>,
+    /// The queued operations that have never been reserved, by age and sequence number.
+    pub(super) ready: BTreeSet<(Timestamp, i64, RecordId)>,
+    /// All other queued operations, by due time.
+    pub(super) delayed: BTreeSet<(Timestamp, RecordId)>,
     /// The number of records in each stored state, in the order of [`State::ALL`].
-    counts: [u64; State::ALL.len()],
-    bytes: u64,
+    pub(super) counts: [u64; State::ALL.len()],
+    pub(super) bytes: u64,
 }
 
 impl Indexes {
-    fn add(&mut self, id: RecordId, entry: &Entry) {
-        self.counts[entry.record.state as usize] += 1;
-        self.bytes += entry.size();
-        if entry.record.state == State::Processing {
-            self.processing.insert(id);
+    /// Adds an entry to the indexes that it belongs in, or removes it from them.
+    fn set(&mut self, entry: &Entry, is_present: bool) {
+        fn set_member<T: Ord>(index: &mut BTreeSet<T>, member: T, is_present: bool) {
+            _ = if is_present { index.insert(member) } else { index.remove(&member) };
         }
-        if let Some(expires) = entry.record.times.expires {
-            self.by_expiry.insert((expires, id));
+        let Entry { record, queued, seq, .. } = entry;
+        let id = record.identity.id();
+        for (total, amount) in [(&mut self.counts[record.state as usize], 1), (&mut self.bytes, entry.size())] {
+            *total = if is_present { *total + amount } else { *total - amount };
         }
-    }
-
-    fn remove(&mut self, id: RecordId, entry: &Entry) {
-        self.counts[entry.record.state as usize] -= 1;
-        self.bytes -= entry.size();
-        self.processing.remove(&id);
-        if let Some(expires) = entry.record.times.expires {
-            self.by_expiry.remove(&(expires, id));
+        if record.state == State::Processing && !record.is_queued() {
+            set_member(&mut self.running, id, is_present);
+        }
+        if let Some(expires) = record.times.expires {
+            set_member(&mut self.by_expiry, (expires, id), is_present);
+        }
+        match queued.as_deref() {
+            Some(QueueEntry { due: Some(due), .. }) => set_member(&mut self.delayed, (*due, id), is_present),
+            Some(QueueEntry { since, .. }) => set_member(&mut self.ready, (*since, *seq, id), is_present),
+            None => {}
         }
     }
 }
 
 impl Table {
-    pub(super) fn get(&self, id: RecordId) -> Option<&Entry> {
-        self.records.get(&id)
+    /// Inserts a record that is not in the table.
+    pub(super) fn insert(&mut self, entry: Entry) {
+        let id = entry.record.identity.id();
+        self.by_claim.insert(entry.seq, id);
+        self.indexes.set(&entry, true);
+        self.records.insert(id, entry);
+    }
+
+    /// Changes a record if it exists.
+    pub(super) fn modify(&mut self, id: RecordId, change: impl FnOnce(&mut Entry)) {
+        if let Some(entry) = self.records.get_mut(&id) {
+            self.indexes.set(entry, false);
+            change(entry);
+            self.indexes.set(entry, true);
+        }
+    }
+
+    pub(super) fn remove(&mut self, id: RecordId) -> Option<Entry> {
+        let entry = self.records.remove(&id)?;
+        self.by_claim.remove(&entry.seq);
+        self.indexes.set(&entry, false);
+        Some(entry)
     }
 
     pub(super) fn is_alive(&self, owner: OwnerId, now: Timestamp) -> bool {
         self.owners.get(&owner).is_some_and(|until| now < *until)
     }
 
-    /// Inserts or replaces a record and makes it the newest claim.
-    pub(super) fn put_claim(&mut self, id: RecordId, record: Box<Record>) {
-        self.last_seq += 1;
-        let entry = Entry { record, response: None, seq: self.last_seq };
-        self.remove(id);
-        self.by_claim.insert(entry.seq, id);
-        self.indexes.add(id, &entry);
-        self.records.insert(id, entry);
+    /// Returns a record without its response.
+    pub(super) fn metadata(&self, id: RecordId, now: Timestamp) -> Option<RecordSnapshot> {
+        let record = Record::clone(&self.records.get(&id)?.record);
+        Some(RecordSnapshot { owner_alive: self.is_alive(record.owner, now), record, response: None, now })
     }
 
-    /// Updates an existing record.
-    pub(super) fn put(&mut self, id: RecordId, record: Record, response: Option<EncodedResponse>) {
-        if let Some(entry) = self.records.get_mut(&id) {
-            self.indexes.remove(id, entry);
-            *entry.record = record;
-            entry.response = response;
-            self.indexes.add(id, entry);
-        }
+    /// Returns a record with its response.
+    pub(super) fn snapshot(&self, id: RecordId, now: Timestamp) -> Option<RecordSnapshot> {
+        let response = self.records.get(&id)?.response.as_ref().map(|response| Arc::new(response.decode()));
+        Some(RecordSnapshot { response, ..self.metadata(id, now)? })
     }
 
-    pub(super) fn remove(&mut self, id: RecordId) {
-        if let Some(entry) = self.records.remove(&id) {
-            self.by_claim.remove(&entry.seq);
-            self.indexes.remove(id, &entry);
-        }
+    /// Iterates over all queued requests and their records.
+    pub(super) fn queued(&self) -> impl Iterator<Item = (&Record, &QueueEntry)> {
+        let ids = self.indexes.ready.iter().map(|(.., id)| id).chain(self.indexes.delayed.iter().map(|(_, id)| id));
+        ids.map(|id| &self.records[id]).filter_map(|entry| Some((&*entry.record, entry.queued.as_deref()?)))
     }
 
-    /// Implements [`crate::OperationQueue::reserve_due`] or, given a scope, `reserve_except`.
-    pub(super) fn reserve_due(
-        &mut self,
-        except: Option<&Scope>,
-        limit: u32,
-        reserve_for: Duration,
-        now: Timestamp,
-    ) -> Vec<ReservedOperation> {
-        let mut reserved = Vec::new();
-        while reserved.len() < limit as usize
-            && let Some(id) = except.map_or_else(|| self.queue.next(now), |scope| self.queue.next_except(scope))
-        {
-            let entry = self.records.get(&id);
-            let unfinished = entry.filter(|entry| matches!(entry.record.state, State::Processing | State::Unknown));
-            let (Some(entry), Some((queue_token, request))) = (unfinished, self.queue.get(id)) else {
-                self.queue.remove(id);
-                continue;
-            };
-            let owner_alive = self.is_alive(entry.record.owner, now);
-            let snapshot = RecordSnapshot { record: Record::clone(&entry.record), response: None, owner_alive, now };
-            reserved.push(ReservedOperation { snapshot, request: request.clone(), queue_token });
-            // With a zero duration, the operation would be due at once and the loop would select it
-            // again.
-            self.queue.delay_until(id, now.after(reserve_for.max(Duration::from_micros(1))));
-        }
-        reserved
-    }
-
-    pub(super) fn add_replays(&mut self, id: RecordId, count: u32) {
-        if let Some(entry) = self.records.get_mut(&id) {
-            entry.record.replays = entry.record.replays.saturating_add(u64::from(count));
+    /// To limit memory use, the size limit of the log applies here instead of during sweeps.
+    pub(super) fn log(&mut self, entry: AuditEntry) {
+        self.audit_log.insert(self.audit_log.last_key_value().map_or(0, |(seq, _)| seq + 1), entry);
+        if self.audit_log.len() as u64 > MAX_AUDIT_ENTRIES {
+            self.audit_log.pop_first();
         }
     }
+}
 
-    pub(super) fn apply(&mut self, id: RecordId, command: &AdminCommand, now: Timestamp) -> ActionResult {
-        let Some(entry) = self.get(id) else { return ActionResult::NotFound };
-        let audit_entry = match change::on_command(&entry.record, self.is_alive(entry.record.owner, now), command, now)
-        {
-            CommandChange::Put(record, audit_entry) => {
-                self.queue.remove(id);
-                self.put(id, *record, command.action.response().map(|response| EncodedResponse::new(response)));
-                audit_entry
-            }
-            CommandChange::Delete(audit_entry) => {
-                self.queue.remove(id);
-                self.remove(id);
-                audit_entry
-            }
-            CommandChange::Unchanged(result) => return result,
-        };
-        if let Some(audit_entry) = audit_entry {
-            self.audit_log.add(audit_entry);
-        }
-        ActionResult::Done
-    }
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{AuditChange, Operator};
 
-    /// Iterates over the records claimed before `seq`, newest first.
-    pub(super) fn newest_before(&self, seq: u64) -> impl Iterator<Item = (u64, &Entry)> {
-        self.by_claim.range(..seq).rev().filter_map(|(seq, id)| Some((*seq, self.records.get(id)?)))
-    }
-
-    /// Computes the monitoring values, in time proportional to the number of `processing` records.
-    pub(super) fn gauges(&self, now: Timestamp) -> Gauges {
-        let mut records: BTreeMap<_, _> =
-            State::ALL.map(|state| (state.name(), self.indexes.counts[state as usize])).into();
-        let mut expired_claims = 0;
-        let mut oldest = None;
-        let running = self.indexes.processing.iter().filter_map(|id| Some(&self.records.get(id)?.record));
-        for record in running.filter(|record| !record.is_queued()) {
-            if change::is_live(record, self.is_alive(record.owner, now), now) {
-                oldest = oldest.max(Some(now.since(record.times.started)));
-            } else {
-                expired_claims += 1;
-            }
+    #[test]
+    fn full_log_evicts_oldest_entry() {
+        let operator =
+            Operator { name: "local".into(), via: "api".into(), address: None, reason: None, call_id: "c".into() };
+        let sweep = |deleted| AuditChange::Sweep { deleted, marked_unknown: 0 };
+        let mut table = Table::default();
+        for deleted in 0..=MAX_AUDIT_ENTRIES {
+            table.log(AuditEntry { at: Timestamp::from_micros(0), operator: operator.clone(), change: sweep(deleted) });
         }
-        // Expired claims are stored as `processing` until a sweep, but are reported as unknown.
-        *records.entry(State::Processing.name()).or_default() -= expired_claims;
-        *records.entry(State::Unknown.name()).or_default() += expired_claims;
-        let first_expired =
-            self.indexes.by_expiry.first().map(|(expires, _)| *expires).filter(|expires| *expires <= now);
-        Gauges {
-            stats: Stats { records, bytes: self.indexes.bytes },
-            oldest_processing: oldest,
-            oldest_expired: first_expired.map(|expires| now.since(expires)),
-            backlog: self.queue.len() as u64,
-            oldest_queued: self.queue.waiting_since().map(|since| now.since(since)),
-        }
-    }
-
-    /// Marks expired claims unknown before deleting expired records, so that a very old claim is
-    /// removed in one sweep.
-    pub(super) fn sweep(&mut self, now: Timestamp, limit: u32) -> SweepStats {
-        let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-        let expired_claims: Vec<(RecordId, Record)> = self
-            .indexes
-            .processing
-            .iter()
-            .filter_map(|id| {
-                let record = &self.records.get(id)?.record;
-                Some((*id, change::on_claim_expiry(record, self.is_alive(record.owner, now), now)?))
-            })
-            .take(limit)
-            .collect();
-        let marked = expired_claims.len();
-        for (id, record) in expired_claims {
-            self.put(id, record, None);
-        }
-        let expired: Vec<RecordId> = self
-            .indexes
-            .by_expiry
-            .iter()
-            .take_while(|(expires, _)| *expires <= now)
-            .take(limit)
-            .map(|(_, id)| *id)
-            .collect();
-        for id in &expired {
-            self.queue.remove(*id);
-            self.remove(*id);
-        }
-        self.audit_log.prune(now);
-        // Dropping expired leases affects no claim, because `is_alive` is also false for a missing
-        // one.
-        self.owners.retain(|_, until| now < *until);
-        let has_more = marked == limit || expired.len() == limit;
-        SweepStats { deleted: expired.len() as u64, marked_unknown: marked as u64, has_more }
+        assert_eq!(table.audit_log.len() as u64, MAX_AUDIT_ENTRIES);
+        let oldest = table.audit_log.pop_first().map(|(seq, entry)| (seq, entry.change));
+        assert_eq!(oldest, Some((1, sweep(1))), "eviction must not renumber entries");
     }
 }

@@ -10,18 +10,19 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_store::transfer::{CopyMarker, CopyStatus};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
-    Guarantee, OperationQueue, Operator, Outcome, Page, QueuedRequest, RecordSnapshot, ReservedOperation, Resolution,
-    ResolveResult, RetrySchedule, Stats, Store, StoreAdmin, StoreError, StoreHandle, SweepStats, WriteResult,
+    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome, Page,
+    QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreHandle, StoreInfo,
+    SweepStats, Update, WriteResult,
 };
 use parking_lot::Mutex;
 
 use crate::store::Gate;
 
-/// A store method. `apply` counts as `Resolve` or `Purge`, depending on its action.
+/// A kind of store call. Some methods have several kinds, depending on their arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[expect(missing_docs, reason = "variants are named after `Store` methods")]
+#[expect(missing_docs, reason = "variants are named after what the call does")]
 pub enum Op {
     Claim,
     RecordOutcome,
@@ -36,11 +37,12 @@ pub enum Op {
     QueuedBytes,
     Reschedule,
     Discard,
-    LoadRequest,
+    QueueEntry,
     AddReplays,
     List,
     Resolve,
     Purge,
+    Import,
     LogSweep,
     AuditLog,
     Stats,
@@ -78,15 +80,17 @@ struct MethodState {
 
 /// A store wrapper that injects faults.
 pub struct FaultyStore {
-    inner: StoreHandle,
+    inner: Arc<dyn Store>,
     methods: Mutex<HashMap<Op, MethodState>>,
     last_claim: Mutex<Option<Claim>>,
 }
 
 impl FaultyStore {
-    /// Wraps `inner`, initially without faults.
+    /// Wraps `inner`, initially without faults. Encryption and locks belong on the wrapper's handle.
     pub fn new(inner: impl Into<StoreHandle>) -> Self {
-        Self { inner: inner.into(), methods: Mutex::default(), last_claim: Mutex::default() }
+        let inner = inner.into();
+        assert!(!inner.is_encrypted() && inner.locks().is_none(), "only the backend is wrapped");
+        Self { inner: Arc::clone(inner.backend()), methods: Mutex::default(), last_claim: Mutex::default() }
     }
 
     /// Queues a fault for one call of `op`. Queued faults apply in order.
@@ -169,21 +173,28 @@ impl FaultyStore {
 
 #[async_trait]
 impl Store for FaultyStore {
+    fn info(&self) -> &StoreInfo {
+        self.inner.info()
+    }
+
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+        if claim.request.is_some() {
+            return self.intercept(Op::Enqueue, self.inner.claim(claim)).await;
+        }
         *self.last_claim.lock() = Some(claim.clone());
         self.intercept(Op::Claim, self.inner.claim(claim)).await
     }
 
-    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        self.intercept(Op::RecordOutcome, self.inner.record_outcome(id, token, outcome)).await
+    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        self.intercept(Op::RecordOutcome, self.inner.finish(id, token, outcome)).await
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
         self.intercept(Op::Get, self.inner.get(id)).await
     }
 
-    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        self.intercept(Op::GetMetadata, self.inner.get_metadata(ids)).await
+    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        self.intercept(Op::GetMetadata, self.inner.get_many(ids)).await
     }
 
     fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
@@ -191,11 +202,8 @@ impl Store for FaultyStore {
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        self.intercept(Op::Heartbeat, self.inner.heartbeat(owner, lease)).await
-    }
-
-    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        self.intercept(Op::ReleaseLease, self.inner.release_lease(owner)).await
+        let op = if lease.is_zero() { Op::ReleaseLease } else { Op::Heartbeat };
+        self.intercept(op, self.inner.heartbeat(owner, lease)).await
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
@@ -206,39 +214,45 @@ impl Store for FaultyStore {
         self.intercept(Op::AddReplays, self.inner.add_replays(replays)).await
     }
 
-    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
-        self.intercept(Op::Resolve, self.inner.resolve(id, resolution)).await
-    }
-
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
         self.intercept(Op::Guarantee, self.inner.guarantee()).await
     }
 
-    fn namespace(&self) -> &Namespace {
-        self.inner.namespace()
+    async fn reserve(
+        &self,
+        limit: u32,
+        reserve_for: Duration,
+        except: Option<&Scope>,
+    ) -> Result<Vec<ReservedOperation>, StoreError> {
+        let op = if except.is_some() { Op::ReserveExcept } else { Op::ReserveDue };
+        self.intercept(op, self.inner.reserve(limit, reserve_for, except)).await
     }
 
-    fn describe(&self) -> String {
-        self.inner.describe()
+    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
+        self.intercept(Op::QueuedBytes, self.inner.queued_bytes(scope)).await
     }
 
-    fn into_handle(self: Arc<Self>) -> StoreHandle {
-        self.inner.wrap(self.clone())
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.intercept(Op::Reschedule, self.inner.reschedule(id, token, schedule)).await
     }
-}
 
-#[async_trait]
-impl StoreAdmin for FaultyStore {
+    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+        self.intercept(Op::QueueEntry, self.inner.queue_entry(id)).await
+    }
+
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        self.intercept(Op::List, self.inner.admin()?.list(filter, cursor, limit)).await
+        self.intercept(Op::List, self.inner.list(filter, cursor, limit)).await
     }
 
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        let op = match command.action {
-            AdminAction::Resolve(_) => Op::Resolve,
-            AdminAction::Purge => Op::Purge,
+    async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
+        let op = match updates.first() {
+            Some(Update { expected: Expected::Absent, put: Some(_), .. }) => Op::Import,
+            Some(Update { expected: Expected::Absent, .. }) | None => Op::LogSweep,
+            Some(Update { put: None, .. }) => Op::Purge,
+            Some(Update { audit: None, .. }) => Op::Discard,
+            Some(_) => Op::Resolve,
         };
-        self.intercept(op, self.inner.admin()?.apply(ids, command)).await
+        self.intercept(op, self.inner.update(updates)).await
     }
 
     async fn audit_log(
@@ -247,54 +261,23 @@ impl StoreAdmin for FaultyStore {
         cursor: Option<Cursor>,
         limit: u32,
     ) -> Result<AuditPage, StoreError> {
-        self.intercept(Op::AuditLog, self.inner.admin()?.audit_log(filter, cursor, limit)).await
+        self.intercept(Op::AuditLog, self.inner.audit_log(filter, cursor, limit)).await
     }
 
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.intercept(Op::LogSweep, self.inner.admin()?.log_sweep(stats, operator)).await
+    async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError> {
+        let op = if counting == Counting::Exact { Op::Stats } else { Op::Gauges };
+        self.intercept(op, self.inner.stats(counting)).await
     }
 
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        self.intercept(Op::Stats, self.inner.admin()?.stats()).await
+    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
+        self.inner.namespaces().await
     }
 
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        self.intercept(Op::Gauges, self.inner.admin()?.gauges()).await
-    }
-}
-
-#[async_trait]
-impl OperationQueue for FaultyStore {
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        self.intercept(Op::Enqueue, self.inner.queue()?.enqueue(claim, request)).await
+    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
+        self.inner.copy_status().await
     }
 
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.intercept(Op::ReserveDue, self.inner.queue()?.reserve_due(limit, reserve_for)).await
-    }
-
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
-        self.intercept(Op::Reschedule, self.inner.queue()?.reschedule(id, token, schedule)).await
-    }
-
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
-        self.intercept(Op::Discard, self.inner.queue()?.discard(id, queue_token)).await
-    }
-
-    async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
-        self.intercept(Op::LoadRequest, self.inner.queue()?.load_request(id)).await
-    }
-
-    async fn reserve_except(
-        &self,
-        scope: &Scope,
-        limit: u32,
-        reserve_for: Duration,
-    ) -> Result<Vec<ReservedOperation>, StoreError> {
-        self.intercept(Op::ReserveExcept, self.inner.queue()?.reserve_except(scope, limit, reserve_for)).await
-    }
-
-    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
-        self.intercept(Op::QueuedBytes, self.inner.queue()?.queued_bytes(scope)).await
+    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
+        self.inner.set_copy_marker(marker).await
     }
 }

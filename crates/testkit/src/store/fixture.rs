@@ -5,9 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::{Identity, Namespace, OwnerId, RecordId, Timestamp};
-use oncekey_store::{
-    Claim, Clock, ManualClock, OperationQueue, Outcome, RecordSnapshot, Store, StoreAdmin, StoreHandle,
-};
+use oncekey_store::{Claim, Clock, ManualClock, Outcome, RecordSnapshot, StoreHandle};
 
 use crate::store::{granted, samples, written};
 
@@ -66,26 +64,6 @@ impl Fixture {
         Self { store: wrap(self.store).into(), other: wrap(self.other).into(), ..self }
     }
 
-    /// Returns the [`StoreAdmin`] capability of `store`. Panics if it is missing.
-    pub fn admin(&self) -> &dyn StoreAdmin {
-        &**self.store.admin().expect("store capability")
-    }
-
-    /// Returns the [`StoreAdmin`] capability of `other`. Panics if it is missing.
-    pub fn other_admin(&self) -> &dyn StoreAdmin {
-        &**self.other.admin().expect("store capability")
-    }
-
-    /// Returns the [`OperationQueue`] capability of `store`. Panics if it is missing.
-    pub fn queue(&self) -> &dyn OperationQueue {
-        &**self.store.queue().expect("store capability")
-    }
-
-    /// Returns the [`OperationQueue`] capability of `other`. Panics if it is missing.
-    pub fn other_queue(&self) -> &dyn OperationQueue {
-        &**self.other.queue().expect("store capability")
-    }
-
     /// Returns the clock's time.
     pub fn now(&self) -> Timestamp {
         self.clock.now()
@@ -123,7 +101,7 @@ impl Fixture {
 
     /// Records an outcome, asserts that it is written, and returns the record's expiry time.
     pub async fn finish(&self, claim: &Claim, outcome: Outcome) -> Timestamp {
-        written(&self.store.record_outcome(claim.identity.id(), claim.token, outcome).await)
+        written(&self.store.finish(claim.identity.id(), claim.token, outcome).await)
     }
 
     /// Reads a record.
@@ -138,10 +116,10 @@ impl Fixture {
 }
 
 /// Claims `key` in the scope `acc-1` and completes it with `body`.
-pub async fn insert_completed(store: &dyn Store, key: &str, body: &'static str) -> RecordId {
+pub async fn insert_completed(store: &StoreHandle, key: &str, body: &'static str) -> RecordId {
     let claim = samples::claim_for(key);
     granted(&store.claim(claim.clone()).await);
-    written(&store.record_outcome(claim.identity.id(), claim.token, samples::completed(body)).await);
+    written(&store.finish(claim.identity.id(), claim.token, samples::completed(body)).await);
     claim.identity.id()
 }
 

@@ -2,25 +2,9 @@
 
 /// Expands to one `#[tokio::test]` per case, with one module per group. `$fixture` is the path of a
 /// function without arguments that returns a [`Fixture`](crate::store::Fixture).
-///
-/// `suite!(fixture)` runs everything. `suite!(fixture, [store, admin])` runs only the listed parts:
-///
-/// | Part | Requires |
-/// |---|---|
-/// | `store` | `Store` |
-/// | `admin` | `StoreAdmin` |
-/// | `queue` | `OperationQueue` and `StoreAdmin` |
-/// | `single_database` | `StoreAdmin`, with claims and outcomes in one database, so that order and counts are exact |
 #[macro_export]
 macro_rules! suite {
     ($fixture:path) => {
-        $crate::suite!($fixture, [store, admin, queue, single_database]);
-    };
-    ($fixture:path, [$($part:ident),+]) => {
-        $($crate::suite!(@part $part, $fixture);)+
-    };
-    // Each `@part` rule lists the cases of one part.
-    (@part store, $fixture:path) => {
         $crate::suite! {
             @$fixture;
             claims:
@@ -67,7 +51,7 @@ macro_rules! suite {
                 released_lease_expires_claims
                 claim_expires_at_deadline
                 expired_record_is_still_returned
-                get_metadata_omits_responses;
+                get_many_omits_responses;
             sweep:
                 only_expired_records_are_deleted
                 sweep_uses_given_time
@@ -77,13 +61,9 @@ macro_rules! suite {
                 long_expired_claim_is_deleted
                 sweep_respects_limit
                 concurrent_sweeps_preserve_new_claims;
-        }
-    };
-    (@part admin, $fixture:path) => {
-        $crate::suite! {
-            @$fixture;
             listing:
                 empty_store_lists_nothing
+                newest_claim_comes_first
                 filters_apply
                 state_filter_uses_effective_state
                 pages_are_stable
@@ -97,6 +77,8 @@ macro_rules! suite {
                 absent_record_is_not_resolved
                 purge_deletes_record
                 live_claim_is_not_purged
+                update_requires_expected_version
+                update_spares_live_claim
                 command_reports_result_per_record
                 command_rechecks_filter
                 oversized_command_is_rejected
@@ -104,7 +86,8 @@ macro_rules! suite {
                 token_of_purged_record_is_fenced
                 reclaim_of_purged_record_is_first_attempt;
             audit_log:
-                no_op_and_unaudited_commands_are_not_logged
+                every_change_is_logged
+                no_op_commands_are_not_logged
                 repeated_command_is_logged_once
                 audit_log_is_paginated
                 audit_filters_apply
@@ -118,11 +101,6 @@ macro_rules! suite {
                 gauges_report_oldest_claim
                 gauges_report_sweep_lag
                 weak_guarantee_lists_its_causes;
-        }
-    };
-    (@part queue, $fixture:path) => {
-        $crate::suite! {
-            @$fixture;
             queue:
                 queued_operation_never_expires
                 queued_request_round_trips
@@ -142,20 +120,7 @@ macro_rules! suite {
                 gauges_report_backlog;
         }
     };
-    (@part single_database, $fixture:path) => {
-        mod single_database {
-            #[allow(unused_imports, reason = "the fixture's path may be relative to the caller's module")]
-            use super::*;
-            $crate::suite! {
-                @$fixture;
-                listing:
-                    newest_claim_comes_first;
-                audit_log:
-                    every_change_is_logged;
-            }
-        }
-    };
-    // The internal rule that all others use. For `group: case_a case_b;`, it generates a module
+    // The internal rule. For `group: case_a case_b;`, it generates a module
     // `group` with one test for each function of that name in `cases::group`.
     (@$fixture:path; $($group:ident: $($case:ident)+;)+) => {
         $(mod $group {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use oncekey_core::{Event, Identity, OwnerId};
-use oncekey_store::{Outcome, Store};
+use oncekey_store::{Outcome, StoreHandle};
 use tokio::task::JoinSet;
 
 use crate::store::samples::{claim, identity, with_body};
@@ -31,7 +31,7 @@ enum Workload {
 ///
 /// `usage` returns a cumulative resource counter, which is reported per call as `unit`. Each run
 /// uses new keys, so a database can be reused. Panics if the store fails.
-pub async fn throughput(store: &Arc<dyn Store>, unit: &str, usage: impl Fn() -> u64) {
+pub async fn throughput(store: &StoreHandle, unit: &str, usage: impl Fn() -> u64) {
     let run_id = std::time::SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_micros());
     let next_number = Arc::new(AtomicUsize::new(0));
     for number in 0..PRELOADED {
@@ -43,12 +43,12 @@ pub async fn throughput(store: &Arc<dyn Store>, unit: &str, usage: impl Fn() -> 
             let usage_before = usage();
             let mut running = JoinSet::new();
             for _ in 0..tasks {
-                let (store, next_number) = (Arc::clone(store), Arc::clone(&next_number));
+                let (store, next_number) = (store.clone(), Arc::clone(&next_number));
                 running.spawn(async move {
                     let mut latencies = Vec::new();
                     while started.elapsed() < MEASUREMENT_TIME {
                         let call_started = Instant::now();
-                        run_once(&*store, workload, next_number.fetch_add(1, Ordering::Relaxed), run_id).await;
+                        run_once(&store, workload, next_number.fetch_add(1, Ordering::Relaxed), run_id).await;
                         latencies.push(call_started.elapsed());
                     }
                     latencies
@@ -78,7 +78,7 @@ fn owner() -> OwnerId {
     OwnerId::from_bytes([1; 16])
 }
 
-async fn run_once(store: &dyn Store, workload: Workload, number: usize, run_id: u128) {
+async fn run_once(store: &StoreHandle, workload: Workload, number: usize, run_id: u128) {
     let new_claim = || claim(&identity(&format!("acc-{}", number % 1000), &format!("{run_id}-{number}")), owner());
     match workload {
         Workload::Read => assert!(store.get(preloaded(number).id()).await.expect("read").is_some()),
@@ -91,7 +91,7 @@ async fn run_once(store: &dyn Store, workload: Workload, number: usize, run_id: 
             store.claim(claim).await.expect("granted");
             let response = with_body(Bytes::from_static(&[b'x'; 600]));
             let outcome = Outcome { event: Event::Complete, response: Some(response) };
-            store.record_outcome(id, token, outcome).await.expect("record outcome");
+            store.finish(id, token, outcome).await.expect("record outcome");
         }
     }
 }

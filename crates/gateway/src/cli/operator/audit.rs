@@ -1,6 +1,6 @@
 //! The `oncekey records audit` command, which prints the audit log.
 
-use oncekey_store::{AuditFilter, StoreAdmin};
+use oncekey_store::{AuditFilter, StoreHandle};
 
 use crate::admin::audit::{AuditListView, AuditView};
 use crate::admin::session::PAGE_SIZE;
@@ -9,7 +9,7 @@ use crate::error::Error;
 
 /// Prints up to `limit` matching audit entries, newest first.
 pub(crate) async fn audit(
-    store: &dyn StoreAdmin,
+    store: &StoreHandle,
     filter: &AuditFilter,
     limit: u32,
     console: &mut Console<'_>,

@@ -1,6 +1,6 @@
 //! Commands that change records: `oncekey records resolve` and `oncekey records purge`.
 
-use oncekey_store::{ActionResult, Operator, StoreAdmin};
+use oncekey_store::{ActionResult, Operator, StoreHandle};
 
 use crate::admin::changes::{Change, RecordAction, explain};
 use crate::admin::session::Session;
@@ -12,7 +12,7 @@ use crate::error::Error;
 ///
 /// A filter skips records that the action does not apply to. Selecting one of them by ID is an error.
 pub(crate) async fn change(
-    store: &dyn StoreAdmin,
+    store: &StoreHandle,
     Selection { id, filter, .. }: Selection,
     action: RecordAction,
     options: &ChangeArguments,

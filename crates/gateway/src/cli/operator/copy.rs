@@ -9,11 +9,13 @@
 //! `Complete`. Only `Complete` lets gateways use a store again. Both markers hold the same random copy
 //! ID, by which a later run recognizes the copy to resume.
 
+use std::pin::pin;
 use std::time::Duration;
 
+use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
 use oncekey_core::{Record, State, Timestamp};
-use oncekey_store::transfer::{CopyMarker, CopyStage, ExportPage, ExportedRecord, StoreTransfer};
-use oncekey_store::{AuditFilter, StoreError, SweepStats, change};
+use oncekey_store::transfer::{CopyMarker, CopyStage};
+use oncekey_store::{FullRecord, PAGE_BYTES, PAGE_RECORDS, StoreError, StoreHandle, SweepStats, change};
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -23,7 +25,6 @@ use crate::config::{Settings, StoreUrl};
 use crate::error::Error;
 use crate::store_factory;
 
-const AUDIT_PAGE_SIZE: u32 = 500;
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The totals of a copy, including what an interrupted run had already copied.
@@ -45,23 +46,23 @@ pub(crate) async fn copy(from: &Settings, to: &Settings, console: &mut Console<'
     let source = store_factory::open_for_copy(from).await?;
     store_factory::migrate(to).await?;
     let destination = store_factory::open_for_copy(to).await?;
-    let stores = Stores { source: &*source, destination: &*destination };
+    let stores = Stores { source: &source, destination: &destination };
 
     let CopyStart { copy_id, already_copied } = stores.begin().await?;
     let mut totals = CopyView::default();
     if already_copied {
         console.note("An earlier run has already copied all data.");
     } else {
-        for namespace in source.namespaces().await? {
+        for namespace in source.backend().namespaces().await? {
             let [from, to] = [from, to].map(|config| Settings { namespace: namespace.clone(), ..config.clone() });
             // Redis keeps a list of its namespaces, and a migration adds only the configured one. Each
             // namespace therefore needs its own migration.
             store_factory::migrate(&to).await?;
             let source = store_factory::open_for_copy(&from).await?;
             let destination = store_factory::open_for_copy(&to).await?;
-            let stores = Stores { source: &*source, destination: &*destination };
+            let stores = Stores { source: &source, destination: &destination };
             stores.copy_records(&mut totals, console).await?;
-            totals.audit_entries += stores.copy_audit_log().await?;
+            totals.audit_entries += destination.import_audit_log(&source).await?;
         }
     }
     print_totals(&totals, console)?;
@@ -88,14 +89,14 @@ pub(crate) async fn copy(from: &Settings, to: &Settings, console: &mut Console<'
 /// Returns a retired or incomplete store to service.
 pub(crate) async fn reactivate(config: &Settings, console: &mut Console<'_>) -> Result<(), Error> {
     let store = store_factory::open_for_copy(config).await?;
-    store.set_copy_marker(None).await?;
+    store.backend().set_copy_marker(None).await?;
     console.note(&format!("{} is in service. Do not start gateways on the other store of the copy.", config.store));
     Ok(())
 }
 
 struct Stores<'a> {
-    source: &'a dyn StoreTransfer,
-    destination: &'a dyn StoreTransfer,
+    source: &'a StoreHandle,
+    destination: &'a StoreHandle,
 }
 
 /// The copy that this run starts or resumes.
@@ -108,7 +109,7 @@ struct CopyStart {
 impl Stores<'_> {
     /// Takes both stores out of service, or resumes the copy that did so.
     async fn begin(&self) -> Result<CopyStart, Error> {
-        let (source, destination) = (self.source.copy_marker().await?, self.destination.copy_marker().await?);
+        let (source, destination) = (read_marker(self.source).await?, read_marker(self.destination).await?);
         if let (Some(source), Some(destination)) = (&source, &destination)
             && source.copy_id == destination.copy_id
         {
@@ -143,8 +144,8 @@ impl Stores<'_> {
         if let Err(error) = self.mark_both(copy_id).await {
             // No data has moved yet. Restore the previous markers, or the failed command would leave
             // the stores out of service.
-            self.source.set_copy_marker(source.as_ref()).await?;
-            self.destination.set_copy_marker(destination.as_ref()).await?;
+            self.source.backend().set_copy_marker(source.as_ref()).await?;
+            self.destination.backend().set_copy_marker(destination.as_ref()).await?;
             return Err(error);
         }
         Ok(CopyStart { copy_id, already_copied: false })
@@ -154,7 +155,7 @@ impl Stores<'_> {
         self.mark(CopyStage::Retiring, copy_id).await?;
         // If the source's marker appears in the destination, they are the same store. Comparing
         // URLs would not be enough, because different URLs can lead to one store.
-        if self.destination.copy_marker().await?.is_some_and(|marker| marker.copy_id == copy_id) {
+        if read_marker(self.destination).await?.is_some_and(|marker| marker.copy_id == copy_id) {
             return Err(Error::usage("--from and --to are the same store."));
         }
         self.mark(CopyStage::Incomplete, copy_id).await?;
@@ -167,7 +168,7 @@ impl Stores<'_> {
     /// copy.
     async fn check_unused(&self) -> Result<(), Error> {
         for store in [self.source, self.destination] {
-            if store.has_leases().await? {
+            if store.backend().copy_status().await?.has_leases {
                 return Err(Error::failed(format_args!(
                     "A gateway holds a lease on {}. Stop the gateways of all namespaces and try again. The lease \
                      of a killed gateway ends after `lease` (30s by default).",
@@ -182,7 +183,7 @@ impl Stores<'_> {
     /// copy's marker, because its records may then have changed during the copy.
     async fn finish(&self, copy_id: u64) -> Result<(), Error> {
         for store in [self.source, self.destination] {
-            if store.copy_marker().await?.is_none_or(|marker| marker.copy_id != copy_id) {
+            if read_marker(store).await?.is_none_or(|marker| marker.copy_id != copy_id) {
                 return Err(Error::failed(format_args!(
                     "{} was reactivated, emptied or used by another copy meanwhile. Start over with an empty \
                      destination.",
@@ -199,7 +200,7 @@ impl Stores<'_> {
             CopyStage::Retiring | CopyStage::Retired => (self.source, self.destination),
             CopyStage::Incomplete | CopyStage::Complete => (self.destination, self.source),
         };
-        store.set_copy_marker(Some(&CopyMarker { stage, copy_id, peer: peer.describe() })).await
+        store.backend().set_copy_marker(Some(&CopyMarker { stage, copy_id, peer: peer.describe() })).await
     }
 
     /// Copies one namespace's records, holding at most two pages in memory.
@@ -215,24 +216,24 @@ impl Stores<'_> {
         }
 
         let namespace = self.source.namespace().as_str();
-        let estimate: u64 = self.source.gauges().await?.stats.records.values().sum();
+        let estimate: u64 = self.source.stats().await?.stats.records.values().sum();
         let mut copied = 0;
         let mut report_at = Instant::now();
-        let mut page = Some(self.source.export(None).await?);
-        while let Some(ExportPage { mut records, next }) = page {
-            for ExportedRecord { record, .. } in &mut records {
+        let mut exported = pin!(self.source.export().fuse());
+        let mut records = read_page(&mut exported).await?;
+        while !records.is_empty() {
+            for FullRecord { record, .. } in &mut records {
                 mark_unknown_if_running(record, now);
             }
             copied += records.len();
             totals.queued += records.iter().filter(|record| record.queued.is_some()).count();
-            let read_next = async { if next.is_some() { self.source.export(next).await.map(Some) } else { Ok(None) } };
-            let (conflicts, next_page) = tokio::try_join!(self.destination.import(records), read_next)?;
-            page = next_page;
+            let (conflicts, next_page) = tokio::try_join!(self.destination.import(records), read_page(&mut exported))?;
+            records = next_page;
             for id in &conflicts {
                 console.note(&format!("{namespace}: conflict: the destination has another version of record {id}"));
             }
             totals.conflicts += conflicts.len();
-            if page.is_none() || (copied > 0 && Instant::now() >= report_at) {
+            if records.is_empty() || Instant::now() >= report_at {
                 console.note(&format!("{namespace}: {copied} of about {estimate} records"));
                 report_at = Instant::now() + PROGRESS_INTERVAL;
             }
@@ -240,25 +241,25 @@ impl Stores<'_> {
         totals.records += copied;
         Ok(())
     }
+}
 
-    /// Copies one namespace's audit log. It is listed newest first but must be appended oldest
-    /// first, so a first pass collects the cursors of its pages.
-    async fn copy_audit_log(&self) -> Result<usize, StoreError> {
-        let filter = AuditFilter::default();
-        let read = |cursor| self.source.audit_log(&filter, cursor, AUDIT_PAGE_SIZE);
-        let mut cursors = vec![None];
-        while let Some(next) = read(cursors.last().cloned().flatten()).await?.next {
-            cursors.push(Some(next));
-        }
-        let mut copied = 0;
-        for cursor in cursors.into_iter().rev() {
-            let mut entries = read(cursor).await?.entries;
-            entries.reverse();
-            copied += entries.len();
-            self.destination.import_audit_log(entries).await?;
-        }
-        Ok(copied)
+async fn read_marker(store: &StoreHandle) -> Result<Option<CopyMarker>, StoreError> {
+    Ok(store.backend().copy_status().await?.marker)
+}
+
+/// Reads the records for one import. Returns none at the end.
+async fn read_page(
+    exported: &mut (impl Stream<Item = Result<FullRecord, StoreError>> + Unpin),
+) -> Result<Vec<FullRecord>, StoreError> {
+    let (mut page, mut bytes) = (Vec::new(), 0);
+    while page.len() < PAGE_RECORDS.into()
+        && bytes < PAGE_BYTES
+        && let Some(record) = exported.try_next().await?
+    {
+        bytes += record.size();
+        page.push(record);
     }
+    Ok(page)
 }
 
 /// Marks a record as unknown if it is still claimed, so that a retry does not execute it again.

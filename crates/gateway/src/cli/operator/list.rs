@@ -1,6 +1,6 @@
 //! The `oncekey records list` command, which lists the records that match a filter.
 
-use oncekey_store::{Filter, StoreAdmin};
+use oncekey_store::{Filter, StoreHandle};
 
 use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::RecordView;
@@ -13,7 +13,7 @@ const JSON_CLOSING: &str = "],\"next\":null}\n";
 
 /// Prints the matching unexpired records in the store's order, as a table or as a single JSON document.
 /// They are read and printed page by page to limit memory use.
-pub(crate) async fn list(store: &dyn StoreAdmin, filter: &Filter, console: &mut Console<'_>) -> Result<(), Error> {
+pub(crate) async fn list(store: &StoreHandle, filter: &Filter, console: &mut Console<'_>) -> Result<(), Error> {
     let mut cursor = None;
     loop {
         let is_first_page = cursor.is_none();

@@ -1,7 +1,7 @@
 //! Store maintenance commands: `oncekey sweep` and `oncekey stats`.
 
 use oncekey_core::GuaranteeLevel;
-use oncekey_store::{Operator, StoreAdmin};
+use oncekey_store::{Operator, StoreHandle};
 
 use crate::admin::session::Session;
 use crate::admin::view::StatsView;
@@ -14,7 +14,7 @@ use crate::guarantees::guarantee_levels;
 ///
 /// Unlike a running gateway, this command cannot detect clock jumps and always trusts the store's
 /// clock. The sweep is added to the audit log even if it fails partway.
-pub(crate) async fn sweep(store: &dyn StoreAdmin, operator: &Operator, console: &mut Console<'_>) -> Result<(), Error> {
+pub(crate) async fn sweep(store: &StoreHandle, operator: &Operator, console: &mut Console<'_>) -> Result<(), Error> {
     let totals = Session::for_command(store).sweep(operator).await?.expect("a command trusts the clock");
     if console.json {
         console.print_json(&totals)?;
@@ -27,12 +27,12 @@ pub(crate) async fn sweep(store: &dyn StoreAdmin, operator: &Operator, console: 
 
 /// Prints record counts, sizes and guarantee levels. If `routes` is empty, it reports the store's level.
 pub(crate) async fn stats(
-    store: &dyn StoreAdmin,
+    store: &StoreHandle,
     routes: &[RouteConfig],
     assumed: Option<GuaranteeLevel>,
     console: &mut Console<'_>,
 ) -> Result<(), Error> {
-    let stats = store.stats().await?;
+    let stats = store.count().await?;
     let guarantee = store.guarantee().await?.assume(assumed);
     let levels = guarantee_levels(routes, &guarantee);
     let view = StatsView::new(stats, &levels, store.describe());

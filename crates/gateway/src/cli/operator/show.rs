@@ -1,7 +1,7 @@
 //! The `oncekey records show` command, which prints the details of a record.
 
 use oncekey_core::RecordId;
-use oncekey_store::{Filter, StoreAdmin};
+use oncekey_store::{Filter, StoreHandle};
 
 use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::{BodyView, EventView, RecordView, ResponseView};
@@ -11,7 +11,7 @@ use crate::error::Error;
 
 /// Prints one record. Fails if there is no match or more than one.
 pub(crate) async fn show(
-    store: &dyn StoreAdmin,
+    store: &StoreHandle,
     RecordSelector { id, scope, key }: RecordSelector,
     with_response: bool,
     console: &mut Console<'_>,

@@ -30,7 +30,7 @@ fn faulty_fixture() -> (Fixture, Arc<FaultyStore>) {
 
 async fn insert_record(fixture: &Fixture, scope: &str, key: &str, outcome: Outcome) -> RecordId {
     let claim = fixture.claimed(scope, key).await;
-    fixture.store.record_outcome(claim.identity.id(), claim.token, outcome).await.unwrap();
+    fixture.store.finish(claim.identity.id(), claim.token, outcome).await.unwrap();
     claim.identity.id()
 }
 
@@ -95,7 +95,7 @@ async fn try_records(fixture: &Fixture, args: &str, input: Option<&'static str>)
     let Arguments { command, json, .. } = Arguments::parse_args(args).unwrap();
     let console = TestConsole { json, input };
     let Command::Records(command) = command else { unreachable!() };
-    let store = std::future::ready(Ok(Arc::clone(fixture.store.admin().unwrap())));
+    let store = std::future::ready(Ok(fixture.store.clone()));
     let user = "al'ice \u{202e}(uid 1000)".to_owned();
     console.run(async |console| commands::records(command, store, user, console).await).await
 }

@@ -51,7 +51,7 @@ async fn resolving_as_completed_fences_late_outcome() {
     let id = fixture.unknown("k-1").await;
     fixture.resolve(id, r#"{"as":"completed","response":{"status":200}}"#).await;
     let late = Outcome { event: Event::Complete, response: None };
-    let result = fixture.store.record_outcome(id, claim("acc-1", "k-1").token, late).await.unwrap();
+    let result = fixture.store.finish(id, claim("acc-1", "k-1").token, late).await.unwrap();
     assert!(matches!(result, WriteResult::Fenced(Some(_))));
 }
 

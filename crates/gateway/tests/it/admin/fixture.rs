@@ -59,7 +59,7 @@ pub(crate) async fn fixture_with(access: Access) -> Fixture {
     ]);
     let (_, guarantees) = watch::channel(Guarantees::new(GuaranteeLevel::AtMostOnce, routes));
     let options = AdminOptions {
-        store: store.clone(),
+        store: store.clone().into(),
         store_timeout: Duration::from_secs(5),
         metrics: PrometheusBuilder::new().build_recorder().handle(),
         readiness: ready,
@@ -116,6 +116,7 @@ pub(crate) fn claim(scope: &str, key: &str) -> Claim {
             unknown_ttl: Duration::from_hours(720),
         },
         replaces: None,
+        request: None,
         cause: None,
         must_exist: false,
         transactional: false,
@@ -138,7 +139,7 @@ impl Fixture {
     pub(crate) async fn finished(&self, key: &str, event: Event, response: Option<RecordedResponse>) -> RecordId {
         let id = self.processing("acc-1", key).await;
         let outcome = Outcome { event, response: response.map(Arc::new) };
-        self.store.record_outcome(id, claim("acc-1", key).token, outcome).await.unwrap();
+        self.store.finish(id, claim("acc-1", key).token, outcome).await.unwrap();
         id
     }
 

@@ -7,17 +7,21 @@
 //! `by_tier(a, b)` is `b` under `cargo xtask test --full`, and `a` otherwise.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::TryStreamExt as _;
 use oncekey_core::{Cause, Identity, OwnerId, RecordId, State};
 use oncekey_gateway::config::{Environment, Purpose, Sources};
 use oncekey_gateway::store_factory;
-use oncekey_store::transfer::{CopyMarker, CopyStage, ExportedRecord, PAGE_BYTES, StoreTransfer};
+use oncekey_store::transfer::{CopyMarker, CopyStage};
 use oncekey_store::{
-    AdminAction, AuditFilter, Claim, Outcome, QueuedRequest, Resolution, RetrySchedule, StoreError, SweepStats,
+    AdminAction, AuditFilter, Claim, FullRecord, Outcome, QueuedRequest, Resolution, RetrySchedule, StoreError,
+    StoreHandle, SweepStats,
 };
 use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::store::Actions as _;
 use oncekey_testkit::store::samples;
 use oncekey_testkit::{CountingUpstream, Process, TEST_TIMEOUT, TempDir, by_tier, scratch_dir, wait_until};
 use serde_json::json;
@@ -40,7 +44,7 @@ async fn empty_stores(directory: &TempDir) -> [String; 3] {
     [postgres_url().await, redis(RedisVariant::Cluster).await, sqlite_url(directory, "new.db")]
 }
 
-async fn open(url: &str, namespace: &str) -> Arc<dyn StoreTransfer> {
+async fn open(url: &str, namespace: &str) -> StoreHandle {
     let environment =
         Environment::from([("ONCEKEY_STORE", url), ("ONCEKEY_NAMESPACE", namespace), ("ONCEKEY_STORE_TIMEOUT", "1m")]);
     let sources = Sources { environment, purpose: Purpose::Operate, ..Sources::default() };
@@ -53,39 +57,23 @@ fn copy(from: &str, to: &str) -> std::process::Output {
     run(&["copy", "--from", from, "--to", to, "--json"])
 }
 
-fn identity(store: &dyn StoreTransfer, key: &str) -> Identity {
+fn identity(store: &StoreHandle, key: &str) -> Identity {
     samples::identity("acc-1", key).with_namespace(store.namespace().clone())
 }
 
-async fn insert(store: &dyn StoreTransfer, identity: Identity, outcome: Outcome) -> RecordId {
+async fn insert(store: &StoreHandle, identity: Identity, outcome: Outcome) -> RecordId {
     let claim = samples::claim(&identity, samples::owner());
     store.claim(claim.clone()).await.expect("claim");
-    store.record_outcome(identity.id(), claim.token, outcome).await.expect("record outcome");
+    store.finish(identity.id(), claim.token, outcome).await.expect("record outcome");
     identity.id()
 }
 
-async fn for_each_page(store: &dyn StoreTransfer, mut visit: impl FnMut(Vec<ExportedRecord>)) {
-    let mut cursor = None;
-    loop {
-        let page = store.export(cursor).await.expect("export");
-        visit(page.records);
-        cursor = page.next;
-        if cursor.is_none() {
-            return;
-        }
-    }
-}
-
-async fn export(store: &dyn StoreTransfer) -> BTreeMap<RecordId, ExportedRecord> {
-    let mut records = BTreeMap::new();
-    for_each_page(store, |page| records.extend(page.into_iter().map(|row| (row.record.identity.id(), row)))).await;
-    records
+async fn export(store: &StoreHandle) -> BTreeMap<RecordId, FullRecord> {
+    store.export().map_ok(|full| (full.record.identity.id(), full)).try_collect().await.expect("export")
 }
 
 /// Stores nine records, two of them queued, and three audit entries.
-async fn insert_samples(store: &Arc<dyn StoreTransfer>) {
-    let handle = Arc::clone(store).into_handle();
-    let (store, queue) = (&**store, handle.queue().expect("queue"));
+async fn insert_samples(store: &StoreHandle) {
     let completed = insert(store, identity(store, "completed"), samples::completed("\0\u{ff}")).await;
     store.add_replays(&[(completed, 7)]).await.expect("count replays");
     insert(store, identity(store, "empty"), samples::completed("")).await;
@@ -104,11 +92,11 @@ async fn insert_samples(store: &Arc<dyn StoreTransfer>) {
     store.log_sweep(stats, &samples::operator("call-2")).await.expect("log sweep");
 
     let claim = |key| samples::claim(&identity(store, key), OwnerId::UNASSIGNED);
-    queue.enqueue(claim("ready"), QueuedRequest("ready".into())).await.expect("enqueue");
+    store.enqueue(claim("ready"), QueuedRequest("ready".into())).await.expect("enqueue");
     let later = Claim { cause: Some(Cause::Status(502)), ..claim("later") };
-    queue.enqueue(later.clone(), QueuedRequest("later".into())).await.expect("enqueue");
+    store.enqueue(later.clone(), QueuedRequest("later".into())).await.expect("enqueue");
     let schedule = RetrySchedule { delay: HOUR, attempts: 2 };
-    assert!(queue.reschedule(later.identity.id(), later.token, schedule).await.expect("reschedule"));
+    assert!(store.reschedule(later.identity.id(), later.token, schedule).await.expect("reschedule"));
 }
 
 #[tokio::test]
@@ -119,7 +107,7 @@ async fn every_field_of_every_namespace_survives_every_store() {
     for original in &originals {
         insert_samples(original).await;
     }
-    let audit_log = async |store: &dyn StoreTransfer| {
+    let audit_log = async |store: &StoreHandle| {
         store.audit_log(&AuditFilter::default(), None, 10).await.expect("read audit log").entries
     };
 
@@ -134,36 +122,34 @@ async fn every_field_of_every_namespace_survives_every_store() {
         );
         for original in &originals {
             let copy = open(to, original.namespace().as_str()).await;
-            let (records, entries) = (export(&**original).await, audit_log(&**original).await);
-            assert_eq!(export(&*copy).await, records, "{to}");
-            assert_eq!(audit_log(&*copy).await, entries, "{to}");
+            let (records, entries) = (export(original).await, audit_log(original).await);
+            assert_eq!(export(&copy).await, records, "{to}");
+            assert_eq!(audit_log(&copy).await, entries, "{to}");
             // A resumed copy imports everything again.
             assert_eq!(copy.import(records.into_values().collect()).await.expect("import"), []);
-            copy.import_audit_log(entries.clone()).await.expect("import audit log");
-            assert_eq!(audit_log(&*copy).await, entries, "{to}");
+            copy.import_audit_log(original).await.expect("import audit log");
+            assert_eq!(audit_log(&copy).await, entries, "{to}");
             copies.push(copy);
         }
     }
 
     // The imported records must also be in each store's indexes.
-    let counts = originals[0].stats().await.expect("stats").records;
+    let counts = originals[0].count().await.expect("stats").records;
     for copy in &copies {
-        assert_eq!(copy.stats().await.expect("stats").records, counts, "{}", copy.describe());
+        assert_eq!(copy.count().await.expect("stats").records, counts, "{}", copy.describe());
     }
-    for copy in copies {
-        let store = copy.into_handle();
-        let queue = store.queue().expect("queue");
-        assert!(queue.queued_bytes(None).await.expect("measure queue") > 0, "{store:?}");
-        let due = queue.reserve_due(10, HOUR).await.expect("reserve");
+    for store in copies {
+        assert!(store.queued_bytes(None).await.expect("measure queue") > 0, "{store:?}");
+        let due = store.reserve(10, HOUR, None).await.expect("reserve");
         assert_eq!(due.iter().map(|due| &due.request.0).collect::<Vec<_>>(), ["ready"], "{store:?}");
         store.sweep(due[0].snapshot.now.after(samples::LIFETIMES.unknown_ttl), 100).await.expect("sweep");
         // Only the two queued records survive the sweep.
-        assert_eq!(store.admin().expect("admin").stats().await.expect("stats").records.values().sum::<u64>(), 2);
+        assert_eq!(store.count().await.expect("stats").records.values().sum::<u64>(), 2);
     }
 }
 
 #[tokio::test]
-async fn stores_report_leases_and_conflicts_and_limit_pages() {
+async fn stores_report_leases_and_conflicts() {
     let directory = scratch_dir().expect("create directory");
     for url in empty_stores(&directory).await {
         let (store, staging) = (open(&url, "default").await, open(&url, "staging").await);
@@ -172,29 +158,23 @@ async fn stores_report_leases_and_conflicts_and_limit_pages() {
         let owner = samples::owner();
         for stage in [CopyStage::Retiring, CopyStage::Incomplete, CopyStage::Retired] {
             let marker = CopyMarker { stage, copy_id: u64::MAX, peer: "sqlite:it's here.db".to_owned() };
-            store.set_copy_marker(Some(&marker)).await.expect("set marker");
-            assert_eq!(staging.copy_marker().await.expect("read marker"), Some(marker));
+            store.backend().set_copy_marker(Some(&marker)).await.expect("set marker");
+            assert_eq!(staging.backend().copy_status().await.expect("read marker").marker, Some(marker));
             assert!(matches!(staging.heartbeat(owner, HOUR).await, Err(StoreError::Misconfigured(_))), "{url}");
-            assert!(!store.has_leases().await.expect("read leases"), "{url}");
+            assert!(!store.backend().copy_status().await.expect("read leases").has_leases, "{url}");
         }
-        store.set_copy_marker(None).await.expect("remove marker");
+        store.backend().set_copy_marker(None).await.expect("remove marker");
         staging.heartbeat(owner, HOUR).await.expect("heartbeat");
-        assert!(store.has_leases().await.expect("read leases"), "{url}");
+        assert!(store.backend().copy_status().await.expect("read leases").has_leases, "{url}");
 
-        // Each of these two records fills a page.
-        let response = Some(samples::with_body(vec![7; PAGE_BYTES as usize].into()));
-        for key in ["one", "two"] {
-            insert(&*store, identity(&*store, key), Outcome { response: response.clone(), ..samples::completed("") })
-                .await;
-        }
-        let mut page = store.export(None).await.expect("export").records;
-        assert_eq!(page.len(), 1, "{url}");
+        insert(&store, identity(&store, "one"), samples::completed("one")).await;
+        let mut page: Vec<_> = export(&store).await.into_values().collect();
         // Importing a different record with the same ID reports a conflict and changes nothing.
         let original = page[0].record.clone();
         page[0].record.token = samples::token();
         page[0].response = Some(samples::response("other"));
         assert_eq!(store.import(page).await.expect("import"), [original.identity.id()], "{url}");
-        assert_eq!(store.get_metadata(&[original.identity.id()]).await.expect("read")[0].record, original);
+        assert_eq!(store.get_many(&[original.identity.id()]).await.expect("read")[0].record, original);
     }
 }
 
@@ -234,13 +214,13 @@ async fn conflict_keeps_both_stores_out_of_service_until_resolved() {
     let directory = scratch_dir().expect("create directory");
     let [old, new, third] = ["old.db", "new.db", "third.db"].map(|name| sqlite_url(&directory, name));
     let (source, destination) = (open(&old, "default").await, open(&new, "default").await);
-    let id = insert(&*source, identity(&*source, "k"), samples::completed("old")).await;
-    insert(&*destination, identity(&*source, "k"), samples::completed("new")).await;
+    let id = insert(&source, identity(&source, "k"), samples::completed("old")).await;
+    insert(&destination, identity(&source, "k"), samples::completed("new")).await;
     let abandoned = samples::claim_for("abandoned");
     source.claim(abandoned.clone()).await.expect("claim");
     assert_failure(&copy(&old, &sqlite_url(&directory, "./old.db")), EXIT_USAGE, &["same store"]);
     assert_failure(&copy(&old, "memory:"), EXIT_USAGE, &["memory:"]);
-    assert_eq!(source.copy_marker().await.expect("read marker"), None);
+    assert_eq!(source.backend().copy_status().await.expect("read marker").marker, None);
 
     let output = copy(&old, &new);
     assert_eq!((output.status.code(), stderr(&output).contains(&id.to_string())), (Some(1), true), "{output:?}");
@@ -250,7 +230,7 @@ async fn conflict_keeps_both_stores_out_of_service_until_resolved() {
     assert_failure(&copy(&third, &new), EXIT_USAGE, &["another copy"]);
 
     run_guide(GUIDE, "Resolve conflicts", &[("OLD", &old), ("NEW", &new), ("ID", &id.to_string())]);
-    let records = export(&*destination).await;
+    let records = export(&destination).await;
     assert_eq!(records[&id].response, Some(samples::response("old")));
     assert_eq!(records[&abandoned.identity.id()].record.cause, Some(Cause::OwnerLost));
     assert_failure(&copy(&old, &third), EXIT_USAGE, &["retired"]);
@@ -276,7 +256,7 @@ async fn attempt_that_can_still_commit_is_copied_as_unknown() {
         source.claim(claim.clone()).await.expect("claim");
     }
     let id = committed.identity.id();
-    source.record_outcome(id, committed.token, samples::completed("done")).await.expect("record outcome");
+    source.finish(id, committed.token, samples::completed("done")).await.expect("record outcome");
     // The application's open transaction locks its record, so the copy's sweep skips it.
     let (application, connection) = tokio_postgres::connect(&old, NoTls).await.expect("connect");
     let mut driver = JoinSet::new();
@@ -284,9 +264,9 @@ async fn attempt_that_can_still_commit_is_copied_as_unknown() {
     let lock = "BEGIN; SELECT FROM oncekey.idempotency_keys WHERE idempotency_key = 'open' FOR UPDATE";
     application.batch_execute(lock).await.expect("lock record");
     stdout_json(&copy(&old, &new));
-    let records = export(&*open(&new, "default").await).await;
+    let records = export(&open(&new, "default").await).await;
     assert_eq!(records[&open_attempt.identity.id()].record.state, State::Unknown);
-    assert_eq!(records[&id], export(&*source).await[&id]);
+    assert_eq!(records[&id], export(&source).await[&id]);
 }
 
 /// Set `ONCEKEYTEST_COPY_RECORDS` for another size.
@@ -300,12 +280,12 @@ async fn large_copy_uses_bounded_memory_and_survives_a_kill() {
     let (old, new) = (sqlite_url(&directory, "old.db"), POSTGRES_15.url(&database_name));
     let (source, destination) = (open(&old, "default").await, open(&new, "default").await);
 
-    let first = insert(&*source, identity(&*source, "0"), samples::completed("0")).await;
-    let template = export(&*source).await.remove(&first).expect("first record");
+    let first = insert(&source, identity(&source, "0"), samples::completed("0")).await;
+    let template = export(&source).await.remove(&first).expect("first record");
     let numbered = |number: u32| {
         let mut exported = template.clone();
-        exported.record.identity = identity(&*source, &number.to_string());
-        ExportedRecord { response: Some(samples::with_body(number.to_string().into())), ..exported }
+        exported.record.identity = identity(&source, &number.to_string());
+        FullRecord { response: Some(samples::with_body(number.to_string().into())), ..exported }
     };
     for start in (1..size).step_by(10_000) {
         source.import((start..size.min(start + 10_000)).map(numbered).collect()).await.expect("fill source");
@@ -345,7 +325,10 @@ async fn large_copy_uses_bounded_memory_and_survives_a_kill() {
     assert!((1..MAX_MEMORY).contains(&peak_memory));
 
     let mut expected = (0..size).map(numbered);
-    for_each_page(&*destination, |page| assert_eq!(page, expected.by_ref().take(page.len()).collect::<Vec<_>>())).await;
+    let mut copied = pin!(destination.export());
+    while let Some(record) = copied.try_next().await.expect("export") {
+        assert_eq!(Some(record), expected.next());
+    }
     assert_eq!(expected.next(), None);
     destination.heartbeat(samples::owner(), HOUR).await.expect("the destination is in service");
     POSTGRES_15.drop_database(&database_name).expect("free the disk space");

@@ -6,10 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, OwnerId, RecordId, Timestamp, Token};
+use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_store::transfer::{CopyMarker, CopyStatus};
 use oncekey_store::{
-    Claim, ClaimResult, Guarantee, Outcome, RecordSnapshot, Resolution, ResolveResult, Store, StoreError, StoreHandle,
-    SweepStats, WriteResult,
+    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page, QueueEntry,
+    RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -39,6 +40,10 @@ impl BrokenStore {
 
 #[async_trait]
 impl Store for BrokenStore {
+    fn info(&self) -> &StoreInfo {
+        self.inner.info()
+    }
+
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
         match self.inner.claim(claim).await? {
             ClaimResult::Exists(snapshot) if self.bug == StoreBug::GrantsAllClaims => {
@@ -49,15 +54,15 @@ impl Store for BrokenStore {
         }
     }
 
-    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         let Some(snapshot) = self.inner.get(id).await? else { return Ok(WriteResult::Fenced(None)) };
         match self.bug {
             StoreBug::DropsOutcomes => {
                 let expires = snapshot.now.after(Duration::from_hours(1));
                 Ok(WriteResult::Written { expires, now: snapshot.now })
             }
-            StoreBug::IgnoresTokens => self.inner.record_outcome(id, snapshot.record.token, outcome).await,
-            StoreBug::GrantsAllClaims | StoreBug::IgnoresLeases => self.inner.record_outcome(id, token, outcome).await,
+            StoreBug::IgnoresTokens => self.inner.finish(id, snapshot.record.token, outcome).await,
+            StoreBug::GrantsAllClaims | StoreBug::IgnoresLeases => self.inner.finish(id, token, outcome).await,
         }
     }
 
@@ -65,16 +70,12 @@ impl Store for BrokenStore {
         Ok(self.inner.get(id).await?.map(|snapshot| self.with_lease_bug(snapshot)))
     }
 
-    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        Ok(self.inner.get_metadata(ids).await?.into_iter().map(|snapshot| self.with_lease_bug(snapshot)).collect())
+    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        Ok(self.inner.get_many(ids).await?.into_iter().map(|snapshot| self.with_lease_bug(snapshot)).collect())
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
         self.inner.heartbeat(owner, lease).await
-    }
-
-    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        self.inner.release_lease(owner).await
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
@@ -85,23 +86,61 @@ impl Store for BrokenStore {
         self.inner.add_replays(replays).await
     }
 
-    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
-        self.inner.resolve(id, resolution).await
-    }
-
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
         self.inner.guarantee().await
     }
 
-    fn namespace(&self) -> &Namespace {
-        self.inner.namespace()
+    async fn reserve(
+        &self,
+        limit: u32,
+        reserve_for: Duration,
+        except: Option<&Scope>,
+    ) -> Result<Vec<ReservedOperation>, StoreError> {
+        self.inner.reserve(limit, reserve_for, except).await
     }
 
-    fn describe(&self) -> String {
-        self.inner.describe()
+    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
+        self.inner.queued_bytes(scope).await
     }
 
-    fn into_handle(self: Arc<Self>) -> StoreHandle {
-        StoreHandle::minimal(self)
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.inner.reschedule(id, token, schedule).await
+    }
+
+    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+        self.inner.queue_entry(id).await
+    }
+
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        self.inner.list(filter, cursor, limit).await
+    }
+
+    async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
+        self.inner.update(updates).await
+    }
+
+    async fn audit_log(
+        &self,
+        filter: &AuditFilter,
+        cursor: Option<Cursor>,
+        limit: u32,
+    ) -> Result<AuditPage, StoreError> {
+        self.inner.audit_log(filter, cursor, limit).await
+    }
+
+    async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError> {
+        self.inner.stats(counting).await
+    }
+
+    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
+        self.inner.namespaces().await
+    }
+
+    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
+        self.inner.copy_status().await
+    }
+
+    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
+        self.inner.set_copy_marker(marker).await
     }
 }

@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, State};
-use oncekey_store::{Clock, Resolution, ResolveResult, Store};
-use oncekey_testkit::store::{Fault, Gate, Op, samples};
+use oncekey_store::{ActionResult, Clock, Resolution, Store};
+use oncekey_testkit::store::{Actions as _, Fault, Gate, Op, samples};
 
 use crate::engine::fixture::{Fixture, PAST_LEASE, join, run_until_idle, send, setup, spawn};
 use crate::engine::upstream::{Behavior, Upstream};
@@ -142,7 +142,7 @@ async fn revalidated_claim_cannot_be_taken_over() {
     sent.reached().await;
     let id = samples::identity("acc-1", "k").id();
     let resolved = fixture.store.resolve(id, Resolution::Failed).await;
-    assert_eq!(resolved.expect("the store responds"), ResolveResult::NotUnknown(State::Processing));
+    assert_eq!(resolved.expect("the store responds"), ActionResult::NotUnknown(State::Processing));
     let retry_policy = Policy { on_unknown: OnUnknown::Retry, ..Policy::default() };
     assert_eq!(send(&other, upstream.call_with_policy("k", retry_policy)).await, "in progress");
     sent.open();

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use oncekey_core::EffectiveState;
 use oncekey_core::policy::{OnUnknown, Policy};
-use oncekey_store::{AdminAction, Claim, Store, StoreAdmin};
-use oncekey_testkit::store::{Fault, Op, advance_time, granted, samples};
+use oncekey_store::{Claim, Store};
+use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, granted};
 
 use crate::engine::fixture::{Fixture, send, settings, setup};
 use crate::engine::upstream::Behavior;
@@ -63,7 +63,7 @@ async fn copies_of_claim_do_not_occupy_released_or_purged_key() {
         fixture.clock.advance(Duration::from_secs(1));
         advance_time(settings().lease).await;
         assert_eq!(fixture.state("k").await, state, "the original record is left alone");
-        fixture.store.apply(&[claim.identity.id()], &samples::command(AdminAction::Purge)).await.unwrap();
+        fixture.store.purge(claim.identity.id()).await.unwrap();
         // A claim can be resent several times, so the engine must keep checking after it has ended one.
         for _ in 0..2 {
             assert_eq!(deliver_late(&fixture, &claim).await, EffectiveState::Absent);
@@ -79,7 +79,7 @@ async fn executed_claim_restored_by_failover_is_not_released() {
     let claim = fixture.store.last_claim().unwrap();
     // Simulate a failover that loses the outcome. The store's clock has not moved, so purging the
     // record and repeating the claim recreates it exactly as it was during the execution.
-    fixture.store.apply(&[claim.identity.id()], &samples::command(AdminAction::Purge)).await.unwrap();
+    fixture.store.purge(claim.identity.id()).await.unwrap();
     assert_eq!(deliver_late(&fixture, &claim).await, EffectiveState::Processing);
 }
 

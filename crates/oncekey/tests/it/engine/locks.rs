@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use oncekey::engine::{Call, Engine, ExecutionMode};
 use oncekey_core::RecordId;
 use oncekey_core::policy::{OnUnknown, Policy, Timing};
+use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{OperationLocks, QueuedRequest, StoreHandle};
 use oncekey_testkit::store::{Fault, Op, advance_time};
 use parking_lot::Mutex;
@@ -176,7 +177,9 @@ async fn stale_lock_does_not_accept_an_operation() {
 #[tokio::test(start_paused = true)]
 async fn lock_of_an_encrypted_store_has_no_fingerprint() {
     let (fixture, upstream, locks) = (Fixture::new(), Upstream::new(), MemoryLocks::default());
-    let [owner, peer] = nodes(&fixture, StoreHandle::from(fixture.store.clone()).mark_encrypted(), &locks).await;
+    let keys = Keys::parse(["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]).unwrap();
+    let store = StoreHandle::from(fixture.store.clone()).with_encryption(Arc::new(keys), PlaintextPolicy::Allow);
+    let [owner, peer] = nodes(&fixture, store, &locks).await;
     let (_first, gate) = start_gated(&owner, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
     let lengths: Vec<_> = locks.held.lock().values().map(|lock| lock.value.len()).collect();
     assert_eq!(lengths, [16]);

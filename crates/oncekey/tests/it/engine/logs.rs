@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use oncekey::engine::Settings;
-use oncekey_store::{Resolution, Store};
-use oncekey_testkit::store::{Fault, Log, Op, samples};
+use oncekey_store::Resolution;
+use oncekey_testkit::store::{Actions as _, Fault, Log, Op, samples};
 
 use crate::engine::fixture::{PAST_DEADLINE, setup_with, start_gated};
 use crate::engine::upstream::Behavior;

@@ -14,8 +14,8 @@ use bytes::Bytes;
 use oncekey::engine::{Call, Engine, ExecutionMode, Settings};
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, Fingerprint, OwnerId, Recipe, State};
-use oncekey_store::{ExpectedRecord, OperationQueue, QueuedRequest, ReservedOperation, Store, StoreAdmin};
-use oncekey_testkit::store::{Fault, Op, advance_time, granted, samples};
+use oncekey_store::{ExpectedRecord, QueuedRequest, ReservedOperation, Store};
+use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, granted, samples};
 
 use crate::engine::fixture::{
     Fixture, join, long_wait_policy, run_until_idle, send, settings, setup, setup_with, spawn,
@@ -77,7 +77,7 @@ async fn queued_operation_executes_once_and_replays() {
     fixture.advance_until("k", EffectiveState::Completed).await;
     assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "replay run 1");
     assert_eq!(upstream.attempts(), [1]);
-    assert!(fixture.store.reserve_due(10, Duration::ZERO).await.unwrap().is_empty(), "the request is deleted");
+    assert!(fixture.store.reserve(10, Duration::ZERO, None).await.unwrap().is_empty(), "the request is deleted");
 }
 
 #[tokio::test(start_paused = true)]
@@ -190,7 +190,7 @@ async fn operation_of_dead_worker_follows_policy() {
         engine.run(enqueue_call(&upstream, "k")).await;
         // Simulate a worker that dies: reserve and claim the operation as an owner that sends no
         // heartbeats.
-        let reserved = fixture.store.reserve_due(1, Duration::from_secs(30)).await.unwrap().remove(0);
+        let reserved = fixture.store.reserve(1, Duration::from_secs(30), None).await.unwrap().remove(0);
         let replaces =
             ExpectedRecord { token: reserved.snapshot.record.token, state: State::Processing, expired: false };
         let dead = samples::retry(&samples::identity("acc-1", "k"), samples::owner(), replaces);
@@ -204,7 +204,7 @@ async fn operation_of_dead_worker_follows_policy() {
         assert_eq!((upstream.runs(), fixture.state("k").await), (runs, final_state), "{on_unknown:?}");
         // Under `hold`, a worker discards the request when it next reserves it, within one lease.
         fixture.advance(settings().lease).await;
-        assert_eq!(fixture.store.gauges().await.expect("gauges").backlog, 0, "{on_unknown:?}");
+        assert_eq!(fixture.store.handle().stats().await.expect("gauges").backlog, 0, "{on_unknown:?}");
     }
 }
 
@@ -216,7 +216,7 @@ async fn unknown_outcome_discards_queued_request() {
     spawn_workers(&engine, &upstream, Policy::default());
     fixture.advance_until("k", EffectiveState::Unknown).await;
     run_until_idle().await;
-    assert_eq!(fixture.store.gauges().await.expect("gauges").backlog, 0);
+    assert_eq!(fixture.store.handle().stats().await.expect("gauges").backlog, 0);
     assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "unknown");
 }
 
@@ -384,7 +384,7 @@ async fn purged_operation_never_runs() {
         if is_key_reused {
             assert_eq!(send(&fixture.node().await, enqueue_call(&upstream, "k")).await, "accepted");
             // Hide the new operation from the workers, so that any execution must be the purged one.
-            fixture.store.reserve_due(1, Duration::from_hours(1)).await.unwrap();
+            fixture.store.reserve(1, Duration::from_hours(1), None).await.unwrap();
         }
         gate.open();
         fixture.advance(Duration::from_mins(1)).await;

@@ -10,8 +10,8 @@
 use std::time::Duration;
 
 use oncekey::engine::Settings;
-use oncekey_store::{PurgeResult, StoreAdmin};
-use oncekey_testkit::store::{Op, advance_time, samples};
+use oncekey_store::ActionResult;
+use oncekey_testkit::store::{Actions as _, Op, advance_time, samples};
 
 use crate::engine::fixture::{join, run_until_idle, send, setup, setup_with, spawn};
 
@@ -46,7 +46,7 @@ async fn purge_reaches_other_nodes_within_replay_cache_ttl() {
     local.run(upstream.call("k")).await;
     assert_eq!(send(&remote, upstream.call("k")).await, "replay run 1");
     let id = samples::identity("acc-1", "k").id();
-    assert_eq!(fixture.store.purge(id).await.expect("the store responds"), PurgeResult::Done);
+    assert_eq!(fixture.store.purge(id).await.expect("the store responds"), ActionResult::Done);
     local.invalidate(id);
     assert_eq!(send(&remote, upstream.call("k")).await, "replay run 1");
     assert_eq!(send(&local, upstream.call("k")).await, "executed run 2");

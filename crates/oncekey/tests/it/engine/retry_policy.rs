@@ -17,8 +17,8 @@ use std::time::Duration;
 use oncekey::engine::Call;
 use oncekey_core::policy::{OnUnknown, Policy, ResponseClass, Timing};
 use oncekey_core::{EffectiveState, State};
-use oncekey_store::{Clock, PurgeResult, Resolution, Store, StoreAdmin};
-use oncekey_testkit::store::{Fault, Gate, Op, advance_time};
+use oncekey_store::{ActionResult, Clock, Resolution, Store};
+use oncekey_testkit::store::{Actions as _, Fault, Gate, Op, advance_time};
 
 use crate::engine::fixture::{
     Fixture, PAST_LEASE, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
@@ -184,7 +184,7 @@ async fn fenced_owner_reports_failed_or_unknown_takeover() {
 async fn fenced_owner_never_gets_response_of_different_request() {
     let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
     let id = fixture.snapshot("k").await.expect("record should exist").record.identity.id();
-    assert_eq!(fixture.store.purge(id).await.expect("the store responds"), PurgeResult::Done);
+    assert_eq!(fixture.store.purge(id).await.expect("the store responds"), ActionResult::Done);
     assert_eq!(send(&rival, upstream.mismatched_call("k")).await, "executed run 2");
     gate.open();
     assert_eq!(join(first).await, "executed run 1");

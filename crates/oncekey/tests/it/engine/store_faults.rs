@@ -55,7 +55,7 @@ async fn undecryptable_record_is_never_reexecuted() {
             let waiting = encrypts_fingerprint.then(|| spawn(&engine, upstream.call("k")));
             run_until_idle().await;
             let response = has_response.then(|| Arc::clone(&encrypted));
-            written(&fixture.store.record_outcome(claim.identity.id(), claim.token, Outcome { event, response }).await);
+            written(&fixture.store.finish(claim.identity.id(), claim.token, Outcome { event, response }).await);
             for _ in 0..2 {
                 assert_eq!(send(&engine, upstream.call("k")).await, "unreadable", "{event:?}");
             }

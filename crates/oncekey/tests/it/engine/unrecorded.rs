@@ -14,7 +14,7 @@ use std::time::Duration;
 use oncekey::engine::Settings;
 use oncekey_core::{EffectiveState, State};
 use oncekey_store::{Clock, Resolution, Store};
-use oncekey_testkit::store::{Fault, Op, advance_time, samples};
+use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, samples};
 use tokio::time::Instant;
 
 use crate::engine::broken_store::{BrokenStore, StoreBug};

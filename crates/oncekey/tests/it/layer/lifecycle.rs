@@ -1,13 +1,12 @@
 //! Configuration, startup and shutdown of `Oncekey`.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use http::Method;
 use oncekey::{AsyncMode, BuildError, Idempotency, Oncekey, Route, RouteError, Routes, ScopeExtractor};
 use oncekey_core::State;
 use oncekey_core::policy::Policy;
-use oncekey_store::{CapabilityError, MemoryStore, StoreHandle};
+use oncekey_store::{MemoryStore, StoreHandle};
 use oncekey_testkit::wait_until;
 use tower::{Layer, ServiceExt};
 
@@ -139,12 +138,12 @@ async fn invalid_operations_path_fails_startup() {
 }
 
 #[tokio::test]
-async fn missing_capability_fails_startup_and_reconfiguration() {
-    let builder = || Oncekey::builder(StoreHandle::minimal(Arc::new(MemoryStore::default())), account_scope());
+async fn unsupported_route_fails_startup_and_reconfiguration() {
+    let builder = || Oncekey::builder(MemoryStore::default(), account_scope());
     let running = builder().build().await.unwrap();
-    let route = orders().async_mode(AsyncMode::Allowed);
-    let expected = RouteError::Unsupported("/orders".to_owned(), CapabilityError::Queue);
-    let error = builder().route(route.clone()).enqueue_only().build().await.unwrap_err();
+    let route = orders().policy(|policy| policy.transactional = true);
+    let expected = RouteError::SqlCompletionUnsupported("/orders".to_owned());
+    let error = builder().route(route.clone()).build().await.unwrap_err();
     assert!(matches!(&error, BuildError::Route(error) if *error == expected), "{error}");
     assert_eq!(running.layer().with_routes(Routes::new(vec![route]).unwrap()).unwrap_err(), expected);
 }

@@ -7,7 +7,8 @@ use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use oncekey::{BodyError, Idempotency, RequestBody};
 use oncekey_core::State;
-use oncekey_store::{PurgeResult, Store, StoreAdmin};
+use oncekey_store::{ActionResult, Store};
+use oncekey_testkit::store::Actions as _;
 use oncekey_testkit::store::advance_time;
 use parking_lot::Mutex;
 use tower::limit::ConcurrencyLimit;
@@ -139,7 +140,7 @@ async fn claim_lost_during_readiness_wait_prevents_execution() {
     run_pending_tasks().await;
     // Let the node's lease expire, because a record with a valid claim cannot be purged.
     clock.advance(MINUTE);
-    assert_eq!(store.purge(id("k")).await.unwrap(), PurgeResult::Done);
+    assert_eq!(store.purge(id("k")).await.unwrap(), ActionResult::Done);
     inner.set_readiness(Readiness::Ready);
     assert_eq!(problem(&response.await.unwrap().unwrap()), Some("upstream-unreachable"));
     assert_eq!(inner.upstream.runs(), 0);

@@ -3,7 +3,8 @@
 use http::Request;
 use oncekey::{InvalidScope, ScopeExtractor};
 use oncekey_core::ScopeSource;
-use oncekey_store::{Filter, MemoryStore, StoreAdmin};
+use oncekey_store::{Filter, MemoryStore};
+use oncekey_testkit::store::Actions as _;
 use oncekey_testkit::store::FaultyStore;
 
 use crate::layer::bodies::{TestBody, full};
@@ -145,7 +146,7 @@ async fn cookie_is_parsed_leniently() {
 async fn cookie_is_stored_as_digest() {
     let harness = with_sources(&["cookie:sid"]).start(Upstream::counting()).await;
     harness.send(request_with(&[("Cookie", "sid=secret")])).await;
-    let record = harness.store.list(&Filter::default(), None, 10).await.unwrap().records.remove(0).record;
+    let record = harness.store.handle().list(&Filter::default(), None, 10).await.unwrap().records.remove(0).record;
     // The SHA-256 hash of `secret`.
     let digest = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b";
     assert_eq!((record.identity.scope().source(), record.identity.scope().value()), ("cookie:sid", digest));
@@ -197,7 +198,7 @@ async fn custom_extractor_reads_extension() {
     assert!(!replayed(&harness.send(Session::new("a").request()).await));
     assert!(!replayed(&harness.send(Session::new("b").request()).await));
     assert!(replayed(&harness.send(Session::new("a").request()).await));
-    let record = harness.store.list(&Filter::default(), None, 10).await.unwrap().records.remove(0).record;
+    let record = harness.store.handle().list(&Filter::default(), None, 10).await.unwrap().records.remove(0).record;
     assert_eq!(record.identity.scope().source(), "session");
     let response = harness.send(request_with(&[])).await;
     assert_eq!(problem(&response), Some("scope-missing"));

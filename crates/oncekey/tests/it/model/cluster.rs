@@ -15,12 +15,12 @@ use oncekey::engine::{Call, CallOutcome, Engine, ExecutionMode, Settings};
 use oncekey_core::policy::{OnUnknown, Policy, Timing};
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Namespace, Recipe, RecordId};
-use oncekey_store::encryption::{EncryptedStore, Keys, PlaintextPolicy};
+use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, Clock as _, Filter, ManualClock, QueuedRequest, RecordSnapshot,
     ReservedOperation, Resolution, StoreHandle,
 };
-use oncekey_testkit::store::{START, advance_time, samples};
+use oncekey_testkit::store::{Actions as _, START, advance_time, samples};
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 
@@ -95,7 +95,7 @@ impl Backend {
     fn clear(&self) {
         self.clock.advance(2 * LEASE);
         for key in Key::all() {
-            let admin = self.stores[nodes_of(key.namespace).start].admin().expect("admin interface");
+            let admin = &self.stores[nodes_of(key.namespace).start];
             self.call(admin.purge(key.identity().id())).expect("purge");
         }
     }
@@ -161,7 +161,7 @@ impl<'a> Cluster<'a> {
         let keys = Keys::parse(keys.iter().map(String::as_str)).expect("valid keys");
         let started_encrypted = namespace_of(node) == 0;
         let plaintext = if started_encrypted { PlaintextPolicy::Reject } else { PlaintextPolicy::Allow };
-        EncryptedStore::new(store, Arc::new(keys), plaintext).into()
+        StoreHandle::from(store).with_encryption(Arc::new(keys), plaintext)
     }
 
     /// Returns a node's store without faults, as an operator would use it.
@@ -352,7 +352,7 @@ impl<'a> Cluster<'a> {
     fn purge_matching(&self, node: usize, scope: Option<&str>) {
         let filter = Filter { scope: scope.map(str::to_owned), ..Filter::default() };
         let store = self.store(node);
-        let page = self.backend.call(store.admin().expect("admin interface").list(&filter, None, PAGE_SIZE));
+        let page = self.backend.call(store.list(&filter, None, PAGE_SIZE));
         let ids: Vec<_> = page.expect("list").records.iter().map(|listed| listed.record.identity.id()).collect();
         for key in Key::all() {
             let matches = key.namespace == namespace_of(node) && scope.is_none_or(|scope| scope == key.scope);
@@ -367,7 +367,7 @@ impl<'a> Cluster<'a> {
 
     fn apply(&self, node: usize, ids: &[RecordId], command: &AdminCommand) {
         let store = self.store(node);
-        let results = self.backend.call(store.admin().expect("admin interface").apply(ids, command)).expect("apply");
+        let results = self.backend.call(store.apply(ids, command)).expect("apply");
         for (key, result) in ids.iter().copied().map(key_of).zip(results) {
             assert!(
                 key.namespace == namespace_of(node) || result == ActionResult::NotFound,
@@ -378,7 +378,12 @@ impl<'a> Cluster<'a> {
                 network.changed.insert(key);
                 network.check(key, |model, now| {
                     model.on_operator_change()?;
-                    command.action.response().map_or(Ok(()), |response| model.on_completed(response, now))
+                    match &command.action {
+                        AdminAction::Resolve(Resolution::Completed { response, .. }) => {
+                            model.on_completed(response, now)
+                        }
+                        AdminAction::Resolve(Resolution::Failed) | AdminAction::Purge => Ok(()),
+                    }
                 });
             }
         }
@@ -409,7 +414,7 @@ impl<'a> Cluster<'a> {
             let must_run = self.network.lock().models[&key].must_run();
             let mut request = None;
             if must_run {
-                let loaded = self.backend.call(store.queue().expect("queue").load_request(key.identity().id()));
+                let loaded = self.backend.call(store.load_request(key.identity().id()));
                 request = loaded.ok().flatten().map(|(_token, request)| request);
             }
             self.network.lock().check(key, |model, now| model.check_stored(found.as_ref(), request.as_ref(), now));

@@ -13,10 +13,11 @@ use http::StatusCode;
 use oncekey::engine::{Attempt, ExecutionResult, NotExecuted};
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Cause, Event, Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_store::transfer::{CopyMarker, CopyStatus};
 use oncekey_store::{
-    Claim, ClaimResult, Clock as _, Guarantee, ManualClock, OperationQueue, Outcome, QueuedRequest, RecordSnapshot,
-    ReservedOperation, Resolution, ResolveResult, RetrySchedule, Store, StoreError, StoreHandle, SweepStats,
-    WriteResult,
+    AuditFilter, AuditPage, Claim, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee, ManualClock,
+    Outcome, Page, QueueEntry, QueuedRequest, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError,
+    StoreHandle, StoreInfo, SweepStats, Update, WriteResult,
 };
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
@@ -134,7 +135,7 @@ pub(crate) async fn execute(network: SharedNetwork, request: Request, attempt: A
 
 /// A node's connection to the store. It reports acknowledged writes to the model.
 pub(crate) struct Connection {
-    namespace: Namespace,
+    info: StoreInfo,
     network: SharedNetwork,
     /// Replaced when the encryption keys change.
     pub(crate) store: Mutex<StoreHandle>,
@@ -146,7 +147,7 @@ pub(crate) struct Connection {
 impl Connection {
     pub(crate) fn new(store: StoreHandle, network: SharedNetwork) -> Self {
         Self {
-            namespace: store.namespace().clone(),
+            info: store.backend().info().clone(),
             network,
             store: Mutex::new(store),
             may_reserve: Mutex::new(false),
@@ -198,11 +199,34 @@ impl Connection {
         }
         reply.await.expect("the network outlives the nodes")
     }
+
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        let (key, retries_unknown) = (key_of(claim.identity.id()), claim.cause.is_some());
+        self.send(self.next_fault(), |store, network| async move {
+            let is_confirmation = claim.must_exist;
+            let result = store.claim(claim).await?;
+            // A confirmation only asks whether an earlier enqueue arrived, and stores nothing. Any
+            // other granted call queues a request. That includes a delayed write that arrives after a
+            // purge, which the store cannot tell from a client's retry.
+            if !is_confirmation && matches!(result, ClaimResult::Granted { .. }) {
+                network.lock().model_for_update(key).on_enqueued(request, retries_unknown);
+            }
+            Ok(result)
+        })
+        .await
+    }
 }
 
 #[async_trait]
 impl Store for Connection {
+    fn info(&self) -> &StoreInfo {
+        &self.info
+    }
+
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
+        if let Some(request) = claim.request.clone() {
+            return self.enqueue(claim, request).await;
+        }
         let (key, token, owner) = (key_of(claim.identity.id()), claim.token, claim.owner);
         let sent_at = self.now();
         self.send(self.next_fault(), |store, network| async move {
@@ -218,9 +242,9 @@ impl Store for Connection {
         .await
     }
 
-    async fn record_outcome(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         self.send(self.next_fault(), |store, network| async move {
-            let result = store.record_outcome(id, token, outcome.clone()).await?;
+            let result = store.finish(id, token, outcome.clone()).await?;
             if let WriteResult::Written { .. } = result {
                 let mut network = network.lock();
                 network.model_for_update(key_of(id)).on_claim_ended(token);
@@ -237,9 +261,9 @@ impl Store for Connection {
         self.send(self.next_fault(), |store, _| async move { store.get(id).await }).await
     }
 
-    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         let ids = ids.to_vec();
-        self.send(None, |store, _| async move { store.get_metadata(&ids).await }).await
+        self.send(None, |store, _| async move { store.get_many(&ids).await }).await
     }
 
     /// Skips heartbeats while the store's clock stands still, because they are slow on Redis.
@@ -261,55 +285,21 @@ impl Store for Connection {
         Ok(())
     }
 
-    async fn release_lease(&self, _: OwnerId) -> Result<(), StoreError> {
-        unreachable!("nodes crash instead of shutting down")
-    }
-
-    async fn resolve(&self, _: RecordId, _: Resolution) -> Result<ResolveResult, StoreError> {
-        unreachable!("only operators resolve records")
-    }
-
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
         unreachable!("no level is required")
     }
 
-    fn namespace(&self) -> &Namespace {
-        &self.namespace
-    }
-
-    fn describe(&self) -> String {
-        self.store.lock().describe()
-    }
-
-    fn into_handle(self: Arc<Self>) -> StoreHandle {
-        StoreHandle::minimal(self.clone()).with_queue(self)
-    }
-}
-
-#[async_trait]
-impl OperationQueue for Connection {
-    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
-        let (key, retries_unknown) = (key_of(claim.identity.id()), claim.cause.is_some());
-        self.send(self.next_fault(), |store, network| async move {
-            let is_confirmation = claim.must_exist;
-            let result = store.queue()?.enqueue(claim, request.clone()).await?;
-            // A confirmation only asks whether an earlier enqueue arrived, and stores nothing. Any
-            // other granted call queues a request. That includes a delayed write that arrives after a
-            // purge, which the store cannot tell from a client's retry.
-            if !is_confirmation && matches!(result, ClaimResult::Granted { .. }) {
-                network.lock().model_for_update(key).on_enqueued(request, retries_unknown);
-            }
-            Ok(result)
-        })
-        .await
-    }
-
-    async fn reserve_due(&self, limit: u32, reserve_for: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        if !std::mem::take(&mut *self.may_reserve.lock()) {
+    async fn reserve(
+        &self,
+        limit: u32,
+        reserve_for: Duration,
+        except: Option<&Scope>,
+    ) -> Result<Vec<ReservedOperation>, StoreError> {
+        if except.is_some() || !std::mem::take(&mut *self.may_reserve.lock()) {
             return Ok(Vec::new());
         }
         self.send(self.next_fault(), |store, network| async move {
-            let reserved = store.queue()?.reserve_due(limit, reserve_for).await?;
+            let reserved = store.reserve(limit, reserve_for, None).await?;
             if reserved.iter().any(|operation| operation.snapshot.record.identity.namespace() != store.namespace()) {
                 network.lock().violations.push("a worker reserved an operation of another namespace".to_owned());
             }
@@ -318,13 +308,13 @@ impl OperationQueue for Connection {
         .await
     }
 
-    async fn reserve_except(&self, _: &Scope, _: u32, _: Duration) -> Result<Vec<ReservedOperation>, StoreError> {
-        Ok(Vec::new())
+    async fn queued_bytes(&self, _: Option<&Scope>) -> Result<u64, StoreError> {
+        Ok(0)
     }
 
     async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         self.send(self.next_fault(), |store, network| async move {
-            let is_queued = store.queue()?.reschedule(id, token, schedule).await?;
+            let is_queued = store.reschedule(id, token, schedule).await?;
             if is_queued {
                 network.lock().model_for_update(key_of(id)).on_requeued(token);
             }
@@ -333,19 +323,40 @@ impl OperationQueue for Connection {
         .await
     }
 
-    async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+        self.send(None, |store, _| async move { store.backend().queue_entry(id).await }).await
+    }
+
+    /// A node updates a record only to discard its request.
+    async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
         self.send(self.next_fault(), |store, network| async move {
-            network.lock().changed.insert(key_of(id));
-            store.queue()?.discard(id, queue_token).await
+            network.lock().changed.extend(updates.iter().map(|update| key_of(update.id)));
+            store.backend().update(updates).await
         })
         .await
     }
 
-    async fn queued_bytes(&self, _: Option<&Scope>) -> Result<u64, StoreError> {
-        Ok(0)
+    async fn stats(&self, _: Counting) -> Result<Gauges, StoreError> {
+        Err(StoreError::NotApplied("the model has no gauges".into()))
     }
 
-    async fn load_request(&self, _: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
-        unreachable!("nodes never load a request")
+    async fn list(&self, _: &Filter, _: Option<Cursor>, _: u32) -> Result<Page, StoreError> {
+        unreachable!("only operators make this call")
+    }
+
+    async fn audit_log(&self, _: &AuditFilter, _: Option<Cursor>, _: u32) -> Result<AuditPage, StoreError> {
+        unreachable!("only operators make this call")
+    }
+
+    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
+        unreachable!("only operators make this call")
+    }
+
+    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
+        unreachable!("only operators make this call")
+    }
+
+    async fn set_copy_marker(&self, _: Option<&CopyMarker>) -> Result<(), StoreError> {
+        unreachable!("only operators make this call")
     }
 }

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use oncekey_core::{State, sql};
 use oncekey_postgres::migrate;
-use oncekey_store::{Filter, PurgeResult, Store, StoreAdmin};
+use oncekey_store::{ActionResult, Filter};
+use oncekey_testkit::store::Actions as _;
 use oncekey_testkit::store::samples;
 use tokio_postgres::error::SqlState;
 
@@ -115,11 +116,11 @@ async fn store_reads_counts_purges_and_sweeps_the_records() {
         assert_eq!((found.record.state, found.record.identity.scope().source()), (State::Completed, "sql"));
         assert_eq!(found.response, Some(samples::response("order")));
         assert_eq!(found.record.lifetimes.ttl, Duration::from_hours(48));
-        assert_eq!(store.gauges().await.unwrap().stats.records["completed"], 1);
+        assert_eq!(store.stats().await.unwrap().stats.records["completed"], 1);
 
         // A gateway's claim for the same scope and key is another operation.
         assert_eq!(store.grant("k").await.identity.scope().value(), "acc-1");
-        assert_eq!(store.purge(id).await.unwrap(), PurgeResult::Done);
+        assert_eq!(store.purge(id).await.unwrap(), ActionResult::Done);
         db.commit_order("k").await;
         db.execute("DELETE FROM oncekey.idempotency_keys WHERE scope_source <> 'sql'").await;
         db.expire("k").await;

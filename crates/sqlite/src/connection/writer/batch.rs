@@ -11,7 +11,7 @@ use std::time::Duration;
 use oncekey_store::{Clock, StoreError};
 use rusqlite::Connection;
 
-use super::operation::{Job, JobStatus, Transaction};
+use super::operation::{Job, Transaction};
 use crate::SqliteOptions;
 use crate::connection::{self, AccessMode, DatabaseFile, erase};
 use crate::error::Error;
@@ -150,9 +150,8 @@ impl BatchRunner {
         let Some(connection) = &self.connection else { return BatchResult::RolledBack };
         let mut transaction = Transaction::new(connection, &*self.clock);
         for job in jobs {
-            match catch_unwind(AssertUnwindSafe(|| job.run(&mut transaction))) {
-                Ok(JobStatus::Replied | JobStatus::AwaitingCommit) => {}
-                Ok(JobStatus::RolledBack) | Err(_) => return BatchResult::RolledBack,
+            if !catch_unwind(AssertUnwindSafe(|| job.run(&mut transaction))).unwrap_or(false) {
+                return BatchResult::RolledBack;
             }
         }
         if !transaction.changed() {

@@ -4,137 +4,44 @@
 
 use std::collections::HashSet;
 
-use oncekey_core::{RecordId, RecordedResponse, Timestamp};
+use oncekey_core::{RecordId, Timestamp};
 use oncekey_store::{Clock, StoreError};
 use rusqlite::Connection;
 use tokio::sync::oneshot;
 
 use crate::error::Error;
-use crate::schema::row::{self, StoredRecord};
-
-/// A unit of work for the writer. It may run again after its batch is rolled back.
-pub(crate) trait Operation: Send + 'static {
-    type Output: Send + 'static;
-
-    /// Returns the affected record, if there is exactly one.
-    fn record_id(&self) -> Option<RecordId> {
-        None
-    }
-
-    /// Returns the number of body bytes that the operation writes.
-    fn size(&self) -> usize {
-        0
-    }
-
-    /// Runs the operation in the batch's transaction. An error must leave no changes behind.
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<Self::Output, Error>;
-}
 
 /// The transaction shared by the operations of a batch.
-pub(crate) struct Transaction<'a> {
+pub(super) struct Transaction<'a> {
     connection: &'a Connection,
     clock: &'a dyn Clock,
-    /// The records that the batch has written.
-    written: HashSet<RecordId>,
-    /// Whether the batch has written rows that `written` does not track.
-    has_untracked_changes: bool,
-    /// Whether the batch must not commit, even if SQLite still has the transaction open.
-    aborted: bool,
+    /// The records that the batch has written. `None` stands for changes to any other rows.
+    written: HashSet<Option<RecordId>>,
 }
 
 impl<'a> Transaction<'a> {
-    pub(crate) fn new(connection: &'a Connection, clock: &'a dyn Clock) -> Self {
-        Self { connection, clock, written: HashSet::new(), has_untracked_changes: false, aborted: false }
-    }
-
-    pub(crate) fn now(&self) -> Timestamp {
-        self.clock.now()
-    }
-
-    /// For reads only. Writes must use [`write`](Self::write) so that they are tracked.
-    pub(crate) fn connection(&self) -> &'a Connection {
-        self.connection
-    }
-
-    /// Reads a record without its response.
-    pub(crate) fn find(&self, id: RecordId) -> Result<Option<StoredRecord>, Error> {
-        row::find(self.connection, id)
-    }
-
-    /// Reads a record's response if its body is at most 16 KiB.
-    pub(crate) fn small_response(&self, stored: &StoredRecord) -> Result<Option<RecordedResponse>, Error> {
-        if stored.record.response_status.is_none() {
-            return Ok(None);
-        }
-        let select = "SELECT head, body FROM responses WHERE seq = ?1 AND ifnull(length(body), 0) <= 16384";
-        let mut statement = self.connection.prepare_cached(select)?;
-        let mut rows = statement.query([stored.seq])?;
-        match rows.next()? {
-            Some(row) => row::decode_response(row, 0, &stored.record),
-            None => Ok(None),
-        }
-    }
-
-    /// Runs `write` atomically. See [`Operation::record_id`] for `record_id`.
-    ///
-    /// An error rolls back the whole batch, whose operations then run separately. A savepoint per
-    /// operation would avoid that, but copying each written page costs a fifth of the writer's
-    /// time.
-    pub(crate) fn write<T>(
-        &mut self,
-        record_id: Option<RecordId>,
-        write: impl FnOnce(&Connection) -> Result<T, Error>,
-    ) -> Result<T, Error> {
-        let value = write(self.connection).inspect_err(|_| self.abort())?;
-        self.track_change(record_id);
-        Ok(value)
-    }
-
-    /// Prevents the batch from committing. The runner then rolls it back, or closes the connection if
-    /// that fails, before it reports the error.
-    fn abort(&mut self) {
-        self.aborted = true;
-    }
-
-    /// Returns `true` after a failed write, or if SQLite has rolled back the transaction by itself.
-    fn is_aborted(&self) -> bool {
-        self.aborted || self.connection.is_autocommit()
-    }
-
-    fn track_change(&mut self, record_id: Option<RecordId>) {
-        match record_id {
-            Some(id) => _ = self.written.insert(id),
-            None => self.has_untracked_changes = true,
-        }
+    pub(super) fn new(connection: &'a Connection, clock: &'a dyn Clock) -> Self {
+        Self { connection, clock, written: HashSet::new() }
     }
 
     /// Returns `true` if the batch has written anything.
     pub(super) fn changed(&self) -> bool {
-        self.has_untracked_changes || !self.written.is_empty()
+        !self.written.is_empty()
     }
 
     /// Returns `true` if this batch cannot have changed the record, so reads see only committed data.
     fn is_unmodified(&self, id: RecordId) -> bool {
-        !self.has_untracked_changes && !self.written.contains(&id)
+        !self.written.contains(&None) && !self.written.contains(&Some(id))
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum JobStatus {
-    /// The caller has its reply, because the job failed without writing or read only committed data.
-    Replied,
-    /// The reply must wait for the COMMIT.
-    AwaitingCommit,
-    /// The transaction is aborted and must not commit.
-    RolledBack,
-}
-
-/// A type-erased [`Operation`].
+/// A type-erased [`PendingJob`].
 pub(super) trait Job: Send {
-    /// See [`Operation::size`].
+    /// Returns the number of body bytes that the operation writes.
     fn size(&self) -> usize;
-    /// Runs the operation, and either replies or saves the result.
-    fn run(&mut self, transaction: &mut Transaction<'_>) -> JobStatus;
+    /// Runs the operation, and either replies or saves the result. Returns `false` if the transaction
+    /// must not commit.
+    fn run(&mut self, transaction: &mut Transaction<'_>) -> bool;
     /// Sends the saved result, if any, after the COMMIT.
     fn complete(self: Box<Self>);
     /// Sends an error, unless the caller already has a reply.
@@ -142,18 +49,26 @@ pub(super) trait Job: Send {
 }
 
 /// An operation and its reply channel.
-pub(super) struct PendingJob<O: Operation> {
-    operation: O,
-    result: Option<Result<O::Output, Error>>,
-    reply: Option<oneshot::Sender<Result<O::Output, StoreError>>>,
+pub(super) struct PendingJob<T, F> {
+    operation: F,
+    /// The affected record, if there is exactly one.
+    id: Option<RecordId>,
+    size: usize,
+    result: Option<Result<T, Error>>,
+    reply: Option<oneshot::Sender<Result<T, StoreError>>>,
 }
 
-impl<O: Operation> PendingJob<O> {
-    pub(super) fn new(operation: O, reply: oneshot::Sender<Result<O::Output, StoreError>>) -> Self {
-        Self { operation, result: None, reply: Some(reply) }
+impl<T, F> PendingJob<T, F> {
+    pub(super) fn new(
+        id: Option<RecordId>,
+        size: usize,
+        operation: F,
+        reply: oneshot::Sender<Result<T, StoreError>>,
+    ) -> Self {
+        Self { operation, id, size, result: None, reply: Some(reply) }
     }
 
-    fn send_reply(&mut self, result: Result<O::Output, StoreError>) {
+    fn send_reply(&mut self, result: Result<T, StoreError>) {
         if let Some(reply) = self.reply.take() {
             // The caller may have been cancelled.
             let _ = reply.send(result);
@@ -161,33 +76,37 @@ impl<O: Operation> PendingJob<O> {
     }
 }
 
-impl<O: Operation> Job for PendingJob<O> {
+impl<T: Send, F: Fn(&Connection, Timestamp) -> Result<T, Error> + Send> Job for PendingJob<T, F> {
     fn size(&self) -> usize {
-        self.operation.size()
+        self.size
     }
 
-    fn run(&mut self, transaction: &mut Transaction<'_>) -> JobStatus {
+    fn run(&mut self, transaction: &mut Transaction<'_>) -> bool {
         if self.reply.is_none() {
             // The batch is being retried, but this caller already has a reply. Running the
             // operation again could write something that the caller never learns about.
-            return JobStatus::Replied;
+            return true;
         }
-        let result = self.operation.run(transaction);
-        if transaction.is_aborted() {
+        let connection = transaction.connection;
+        let changes = connection.total_changes();
+        let result = (self.operation)(connection, transaction.clock.now());
+        let has_written = connection.total_changes() != changes;
+        if has_written {
+            transaction.written.insert(self.id);
+        }
+        // An operation that fails partway rolls back the whole batch, whose operations then run
+        // separately. A savepoint per operation would avoid that, but copying each written page costs a
+        // fifth of the writer's time. SQLite may also have rolled back the transaction by itself.
+        let is_partial = result.as_ref().is_err_and(|error| has_written || error.is_failed_statement());
+        let may_commit = !is_partial && !connection.is_autocommit();
+        // A result that does not depend on the batch need not wait for the commit.
+        if may_commit && (result.is_err() || self.id.is_some_and(|id| transaction.is_unmodified(id))) {
+            self.result = None;
+            self.send_reply(result.map_err(Error::not_applied));
+        } else {
             self.result = Some(result);
-            return JobStatus::RolledBack;
         }
-        match result {
-            Err(error) => self.send_reply(Err(error.not_applied())),
-            Ok(output) if self.operation.record_id().is_some_and(|id| transaction.is_unmodified(id)) => {
-                self.send_reply(Ok(output));
-            }
-            Ok(output) => {
-                self.result = Some(Ok(output));
-                return JobStatus::AwaitingCommit;
-            }
-        }
-        JobStatus::Replied
+        may_commit
     }
 
     fn complete(mut self: Box<Self>) {

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
+use oncekey_core::{RecordId, Timestamp};
 use oncekey_store::{Claim, ClaimResult, ManualClock, StoreError, WriteResult};
 use oncekey_testkit::store::{START, existing_record, granted, samples, written};
 use rusqlite::Connection;
@@ -14,11 +15,10 @@ use tempfile::TempDir;
 use tokio::sync::oneshot::{self, Receiver};
 
 use super::batch::BatchRunner;
-use super::operation::{Job, Operation, PendingJob, Transaction};
+use super::operation::{Job, PendingJob};
 use crate::connection::DatabaseFile;
 use crate::error::Error;
-use crate::records::claims::InsertClaim;
-use crate::records::outcomes::RecordOutcome;
+use crate::records::{claims, outcomes};
 use crate::{SqliteOptions, migrate};
 
 type Reply<T> = Receiver<Result<T, StoreError>>;
@@ -28,9 +28,8 @@ fn received<T>(mut reply: Reply<T>) -> Result<T, StoreError> {
     reply.try_recv().expect("the writer has replied")
 }
 
-/// Runs an operation in its own batch.
-fn run_alone<O: Operation>(runner: &mut BatchRunner, operation: O) -> Result<O::Output, StoreError> {
-    let (job, reply) = job(operation);
+/// Runs a job in its own batch.
+fn run_alone<T>(runner: &mut BatchRunner, (job, reply): (Box<dyn Job>, Reply<T>)) -> Result<T, StoreError> {
     runner.run(vec![job]);
     received(reply)
 }
@@ -55,35 +54,32 @@ fn runner(max_pages: Option<u32>) -> (TempDir, BatchRunner) {
     (directory, runner)
 }
 
-fn job<O: Operation>(operation: O) -> (Box<dyn Job>, Reply<O::Output>) {
+fn job<T: Send + 'static>(
+    id: Option<RecordId>,
+    operation: impl Fn(&Connection, Timestamp) -> Result<T, Error> + Send + 'static,
+) -> (Box<dyn Job>, Reply<T>) {
     let (sender, reply) = oneshot::channel();
-    (Box::new(PendingJob::new(operation, sender)), reply)
+    (Box::new(PendingJob::new(id, 0, operation, sender)), reply)
 }
 
-fn claim(key: &str) -> InsertClaim {
-    InsertClaim::new(samples::claim_for(key), None)
+fn claim_job(claim: Claim) -> (Box<dyn Job>, Reply<ClaimResult>) {
+    job(Some(claim.identity.id()), move |connection, now| claims::claim(connection, &claim, now))
 }
 
-struct FnOperation<F>(F);
-
-impl<F: Fn(&mut Transaction<'_>) -> Result<(), Error> + Send + 'static> Operation for FnOperation<F> {
-    type Output = ();
-
-    fn run(&self, transaction: &mut Transaction<'_>) -> Result<(), Error> {
-        (self.0)(transaction)
-    }
+fn claim(key: &str) -> (Box<dyn Job>, Reply<ClaimResult>) {
+    claim_job(samples::claim_for(key))
 }
 
 /// Returns a job that reports whether `reply` has arrived by the time it runs, before the COMMIT.
 fn reply_probe(reply: Reply<ClaimResult>) -> (Box<dyn Job>, Receiver<bool>) {
     let (sender, replied) = oneshot::channel();
     let state = parking_lot::Mutex::new(Some((reply, sender)));
-    let (job, _) = job(FnOperation(move |_: &mut Transaction<'_>| {
+    let (job, _) = job(None, move |_, _| {
         if let Some((mut reply, sender)) = state.lock().take() {
             let _ = sender.send(reply.try_recv().is_ok());
         }
         Ok(())
-    }));
+    });
     (job, replied)
 }
 
@@ -91,8 +87,8 @@ fn reply_probe(reply: Reply<ClaimResult>) -> (Box<dyn Job>, Receiver<bool>) {
 fn committed_record_is_returned_before_commit() {
     let (_directory, mut runner) = runner(None);
     granted(&run_alone(&mut runner, claim("old")));
-    let (new, _) = job(claim("new"));
-    let (old, reply) = job(claim("old"));
+    let (new, _) = claim("new");
+    let (old, reply) = claim("old");
     let (probe, mut replied) = reply_probe(reply);
     runner.run(vec![new, old, probe]);
     assert_eq!(replied.try_recv(), Ok(true));
@@ -101,8 +97,8 @@ fn committed_record_is_returned_before_commit() {
 #[test]
 fn record_from_same_batch_is_returned_after_commit() {
     let (_directory, mut runner) = runner(None);
-    let (first, _) = job(claim("k"));
-    let (second, reply) = job(claim("k"));
+    let (first, _) = claim("k");
+    let (second, reply) = claim("k");
     let (probe, mut replied) = reply_probe(reply);
     runner.run(vec![first, second, probe]);
     assert_eq!(replied.try_recv(), Ok(false));
@@ -111,7 +107,7 @@ fn record_from_same_batch_is_returned_after_commit() {
 
 #[test]
 fn panic_fails_only_its_operation() {
-    assert_failure_is_isolated(runner(None), |_| panic!("injected panic"));
+    assert_failure_is_isolated(runner(None), |_, _| panic!("injected panic"));
 }
 
 #[test]
@@ -131,23 +127,21 @@ fn failed_rollback_does_not_commit_partial_write() {
     assert_failure_is_isolated((directory, runner), write_and_fail);
 }
 
-fn write_and_fail(transaction: &mut Transaction<'_>) -> Result<(), Error> {
-    transaction.write(None, |connection| {
-        connection.execute("INSERT INTO nodes VALUES (zeroblob(16), 1)", [])?;
-        // This fails because a node ID must have 16 bytes.
-        connection.execute("INSERT INTO nodes VALUES (zeroblob(15), 1)", [])?;
-        Ok(())
-    })
+fn write_and_fail(connection: &Connection, _: Timestamp) -> Result<(), Error> {
+    connection.execute("INSERT INTO nodes VALUES (zeroblob(16), 1)", [])?;
+    // This fails because a node ID must have 16 bytes.
+    connection.execute("INSERT INTO nodes VALUES (zeroblob(15), 1)", [])?;
+    Ok(())
 }
 
 /// Runs `failing` between two claims. They must commit, and its writes to `nodes` must not.
 fn assert_failure_is_isolated(
     (directory, mut runner): (TempDir, BatchRunner),
-    failing: impl Fn(&mut Transaction<'_>) -> Result<(), Error> + Send + 'static,
+    failing: impl Fn(&Connection, Timestamp) -> Result<(), Error> + Send + 'static,
 ) {
-    let (before, before_reply) = job(claim("before"));
-    let (failing, failing_reply) = job(FnOperation(failing));
-    let (after, after_reply) = job(claim("after"));
+    let (before, before_reply) = claim("before");
+    let (failing, failing_reply) = job(None, failing);
+    let (after, after_reply) = claim("after");
     runner.run(vec![before, failing, after]);
     granted(&received(before_reply));
     granted(&received(after_reply));
@@ -157,10 +151,11 @@ fn assert_failure_is_isolated(
     assert_eq!(count_rows(&directory, "nodes"), 0, "the failed write should be rolled back");
 }
 
-fn outcome(claim: &Claim, body: usize) -> RecordOutcome {
+fn outcome(claim: &Claim, body: usize) -> (Box<dyn Job>, Reply<WriteResult>) {
     let response = Some(samples::with_body(vec![1; body].into()));
     let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response };
-    RecordOutcome { id: claim.identity.id(), token: claim.token, outcome }
+    let (id, token) = (claim.identity.id(), claim.token);
+    job(Some(id), move |connection, now| outcomes::finish(connection, id, token, &outcome, now))
 }
 
 #[test]
@@ -169,12 +164,12 @@ fn full_database_rejects_only_writes_that_do_not_fit() {
     let (_directory, mut runner) = runner(Some(40));
     let [first, second] = ["first", "second"].map(samples::claim_for);
     for claim in [&first, &second] {
-        granted(&run_alone(&mut runner, InsertClaim::new(claim.clone(), None)));
+        granted(&run_alone(&mut runner, claim_job(claim.clone())));
     }
 
-    let (large, large_reply) = job(outcome(&first, 1_000_000));
-    let (small, small_reply) = job(outcome(&second, 10));
-    let (third, third_reply) = job(claim("third"));
+    let (large, large_reply) = outcome(&first, 1_000_000);
+    let (small, small_reply) = outcome(&second, 10);
+    let (third, third_reply) = claim("third");
     runner.run(vec![third, large, small]);
     let rejected: Result<WriteResult, _> = received(large_reply);
     assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::HeaderValue;
 use oncekey_core::{Event, Fingerprint, OwnerId, Recipe, RecordedResponse};
-use oncekey_store::{ActionResult, AdminAction, Outcome, QueuedRequest, Resolution, ResolveResult, StoreHandle};
-use oncekey_testkit::store::{granted, samples, written};
+use oncekey_store::{ActionResult, AdminAction, Outcome, QueuedRequest, Resolution, StoreHandle};
+use oncekey_testkit::store::{Actions as _, granted, samples, written};
 
 use crate::encryption::fixture::{OLD_KEY, TestDatabase, clock, encrypted};
 
@@ -34,24 +34,21 @@ async fn store_canaries(store: &StoreHandle) {
         let recipe: Recipe = "v3 headers=x-canary-tenant".parse().expect("recipe should be valid");
         claim.fingerprint = Fingerprint::from_parts(FINGERPRINT, recipe);
         granted(&store.claim(claim.clone()).await);
-        written(&store.record_outcome(claim.identity.id(), claim.token, outcome).await);
+        written(&store.finish(claim.identity.id(), claim.token, outcome).await);
     }
     let resolution = Resolution::Completed { response: canary_response(), token: samples::token() };
     let resolved = store.resolve(samples::identity("acc-1", "resolved").id(), resolution.clone()).await;
-    assert_eq!(resolved.expect("resolved"), ResolveResult::Done);
+    assert_eq!(resolved.expect("resolved"), ActionResult::Done);
     let ids = [samples::identity("acc-1", "unknown").id()];
     let command = samples::command(AdminAction::Resolve(resolution));
-    assert_eq!(
-        store.admin().expect("admin capability").apply(&ids, &command).await.expect("resolved"),
-        [ActionResult::Done]
-    );
+    assert_eq!(store.apply(&ids, &command).await.expect("resolved"), [ActionResult::Done]);
     for key in ["completed", "failed", "unknown", "resolved"] {
         let found = store.get(samples::identity("acc-1", key).id()).await.expect("read").expect("record exists");
         assert_eq!((found.response, found.record.fingerprint.digest()), (Some(canary_response()), &FINGERPRINT));
     }
     let queued = samples::claim(&samples::identity("acc-1", "queued"), OwnerId::UNASSIGNED);
     let request = QueuedRequest(Bytes::from_static(REQUEST));
-    granted(&store.queue().expect("queue capability").enqueue(queued, request).await);
+    granted(&store.enqueue(queued, request).await);
 }
 
 fn count_canaries(database: &TestDatabase) -> usize {

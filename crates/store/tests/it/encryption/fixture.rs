@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use oncekey_sqlite::{SqliteOptions, SqliteStore, migrate};
-use oncekey_store::encryption::{EncryptedStore, Keys, PlaintextPolicy};
+use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{Clock, ManualClock, MemoryStore, StoreHandle};
 use oncekey_testkit::store::{Fixture, START};
 use rusqlite::Connection;
@@ -16,8 +16,8 @@ pub(crate) fn keys(texts: &[&str]) -> Arc<Keys> {
     Arc::new(Keys::parse(texts.iter().copied()).expect("keys"))
 }
 
-pub(crate) fn encrypted(inner: impl Into<StoreHandle>, texts: &[&str]) -> EncryptedStore {
-    EncryptedStore::new(inner, keys(texts), PlaintextPolicy::Allow)
+pub(crate) fn encrypted(inner: impl Into<StoreHandle>, texts: &[&str]) -> StoreHandle {
+    inner.into().with_encryption(keys(texts), PlaintextPolicy::Allow)
 }
 
 /// Encrypts the fixture's two handles with different primary keys, like two nodes during a key rotation.
@@ -49,8 +49,8 @@ impl TestDatabase {
         SqliteOptions::new(self.0.path().join("records.db"))
     }
 
-    pub(crate) fn open(&self, clock: Arc<dyn Clock>) -> Arc<SqliteStore> {
-        Arc::new(SqliteStore::open(self.options(), clock).expect("the database opens"))
+    pub(crate) fn open(&self, clock: Arc<dyn Clock>) -> StoreHandle {
+        StoreHandle::from(SqliteStore::open(self.options(), clock).expect("the database opens"))
     }
 
     /// Opens a connection that bypasses the store.

@@ -1,9 +1,9 @@
 //! Key rotation. In a list of encryption keys, the first encrypts and all decrypt.
 
 use oncekey_core::OwnerId;
-use oncekey_store::encryption::{EncryptedStore, PlaintextPolicy};
-use oncekey_store::{OperationQueue, QueuedRequest, Store};
-use oncekey_testkit::store::{LEASE, granted, insert_completed, samples};
+use oncekey_store::encryption::PlaintextPolicy;
+use oncekey_store::{QueuedRequest, StoreHandle};
+use oncekey_testkit::store::{Actions as _, LEASE, granted, insert_completed, samples};
 
 use crate::encryption::fixture::{NEW_KEY, OLD_KEY, TestDatabase, clock, encrypted, keys};
 
@@ -36,11 +36,11 @@ async fn queued_requests_survive_enabling_encryption_and_rotation() {
         let database = TestDatabase::new();
         let plaintext = database.open(clock());
         let old = encrypted(plaintext.clone(), &[OLD_KEY]);
-        let writer: &dyn OperationQueue = if was_encrypted { &old } else { &*plaintext };
+        let writer: &StoreHandle = if was_encrypted { &old } else { &plaintext };
         let claim = samples::claim(&samples::identity("acc-1", "k"), OwnerId::UNASSIGNED);
         granted(&writer.enqueue(claim, request.clone()).await);
-        let store = EncryptedStore::new(plaintext, keys(configured), policy);
-        let reserved = store.reserve_due(1, LEASE).await.expect("reserve").pop();
+        let store = StoreHandle::from(plaintext).with_encryption(keys(configured), policy);
+        let reserved = store.reserve(1, LEASE, None).await.expect("reserve").pop();
         assert_eq!(reserved.map(|reserved| reserved.request), runs.then(|| request.clone()));
     }
 }

@@ -7,8 +7,8 @@
 //! for an encrypted body or `stored` for a plaintext one.
 
 use oncekey_core::{Event, State};
-use oncekey_store::encryption::{EncryptedStore, PlaintextPolicy};
-use oncekey_store::{ExpectedRecord, Filter, Outcome, RecordSnapshot, Store, StoreAdmin, StoreError};
+use oncekey_store::encryption::PlaintextPolicy;
+use oncekey_store::{ExpectedRecord, Filter, Outcome, RecordSnapshot, StoreError, StoreHandle};
 use oncekey_testkit::store::{existing_record, granted, insert_completed, samples, written};
 
 use crate::encryption::fixture::{NEW_KEY, OLD_KEY, TestDatabase, clock, encrypted, keys};
@@ -24,7 +24,7 @@ fn body_or_unreadable(found: Result<RecordSnapshot, StoreError>) -> String {
 }
 
 /// Returns the bodies of records `one` and `two`. Panics unless reading and claiming find the same record.
-async fn read_both(store: &dyn Store) -> [String; 2] {
+async fn read_both(store: &StoreHandle) -> [String; 2] {
     let read_one = async |key| {
         let claim = samples::claim_for(key);
         let read = body_or_unreadable(store.get(claim.identity.id()).await.transpose().expect("record exists"));
@@ -43,7 +43,7 @@ async fn after_tampering(damage: &str, policy: PlaintextPolicy) -> [String; 2] {
     insert_completed(&store, "two", "2nd").await;
     drop(store);
     database.connect().execute_batch(damage).expect("table modified");
-    read_both(&EncryptedStore::new(database.open(clock()), keys(&[OLD_KEY]), policy)).await
+    read_both(&StoreHandle::from(database.open(clock())).with_encryption(keys(&[OLD_KEY]), policy)).await
 }
 
 /// Makes record `one` look as if it predates encryption, with the response body `1`.
@@ -114,14 +114,14 @@ async fn response_of_earlier_attempt_is_unreadable() {
     let id = first.identity.id();
     granted(&store.claim(first.clone()).await);
     let outcome = |body| Outcome { event: Event::Fail, response: Some(samples::response(body)) };
-    written(&store.record_outcome(id, first.token, outcome("early")).await);
+    written(&store.finish(id, first.token, outcome("early")).await);
     let body: Vec<u8> =
         database.connect().query_row("SELECT body FROM responses", [], |row| row.get(0)).expect("body should exist");
 
     let replaces = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let second = samples::retry(&first.identity, samples::owner(), replaces);
     granted(&store.claim(second.clone()).await);
-    written(&store.record_outcome(id, second.token, outcome("late")).await);
+    written(&store.finish(id, second.token, outcome("late")).await);
     assert!(!store.get(id).await.expect("read").expect("record exists").is_encrypted());
     database.connect().execute("UPDATE responses SET body = ?1", [body]).expect("restored");
     assert!(store.get(id).await.expect("read").expect("record exists").is_encrypted());
@@ -137,8 +137,8 @@ async fn missing_key_makes_record_unreadable_not_absent() {
     assert_eq!(read_both(&encrypted(database.open(clock()), &[NEW_KEY])).await, ["unreadable", "2nd"]);
     assert_eq!(read_both(&encrypted(database.open(clock()), &[NEW_KEY, OLD_KEY])).await, INTACT);
     // Without the encrypting wrapper.
-    assert_eq!(read_both(&*database.open(clock())).await, BOTH_UNREADABLE);
-    assert_eq!(store.get_metadata(&[two]).await.expect("query succeeds").len(), 1);
+    assert_eq!(read_both(&database.open(clock())).await, BOTH_UNREADABLE);
+    assert_eq!(store.get_many(&[two]).await.expect("query succeeds").len(), 1);
     let listed = store.list(&Filter::default(), None, 10).await.expect("listed");
     assert_eq!(listed.records.len(), 2, "unreadable records are still listed");
 }

@@ -11,13 +11,13 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::State;
+use oncekey_core::{RecordId, State};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, ExpectedRecord, Filter, MAX_ADMIN_BATCH, PurgeResult, Resolution,
-    ResolveResult, StoreError,
+    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, Expected, ExpectedRecord, Filter,
+    MAX_ADMIN_BATCH, Resolution, StoreError, Update,
 };
 
-use crate::store::{Fixture, LEASE, existing_record, fenced, granted, samples};
+use crate::store::{Actions as _, Fixture, LEASE, existing_record, fenced, granted, samples};
 
 fn resolve_as_completed() -> Resolution {
     Resolution::Completed { response: samples::response("operator"), token: samples::token() }
@@ -30,7 +30,7 @@ pub async fn resolve_completed_stores_response(fixture: Fixture) {
     fixture.clock.advance(LEASE);
     let token = samples::token();
     let resolution = Resolution::Completed { response: samples::response("operator"), token };
-    assert_eq!(fixture.other.resolve(id, resolution.clone()).await.expect("resolve"), ResolveResult::Done);
+    assert_eq!(fixture.other.resolve(id, resolution.clone()).await.expect("resolve"), ActionResult::Done);
     let found = existing_record(fixture.store.claim(samples::claim(&claim.identity, fixture.owner().await)).await);
     assert_eq!((found.record.state, found.record.token), (State::Completed, token));
     assert_eq!(found.record.response_status, Some(201));
@@ -39,7 +39,7 @@ pub async fn resolve_completed_stores_response(fixture: Fixture) {
     assert_eq!(found.response, Some(samples::response("operator")));
     assert_eq!(
         fixture.store.resolve(id, resolution).await.expect("resolve"),
-        ResolveResult::Done,
+        ActionResult::Done,
         "resolve should be idempotent"
     );
 }
@@ -48,7 +48,7 @@ pub async fn resolve_completed_stores_response(fixture: Fixture) {
 pub async fn resolve_failed_allows_retry(fixture: Fixture) {
     let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
-    assert_eq!(fixture.store.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::Done);
+    assert_eq!(fixture.store.resolve(id, Resolution::Failed).await.expect("resolve"), ActionResult::Done);
     let record = fixture.snapshot(&claim.identity).await.record;
     assert_eq!((record.state, record.token), (State::Failed, claim.token));
     assert_eq!(record.times.expires, Some(fixture.now().after(claim.lifetimes.ttl)));
@@ -63,7 +63,7 @@ pub async fn expired_claim_can_be_resolved(fixture: Fixture) {
     {
         let claim = fixture.claimed("acc-1", key).await;
         fixture.clock.advance(LEASE);
-        assert_eq!(fixture.store.resolve(claim.identity.id(), resolution).await.expect("resolve"), ResolveResult::Done);
+        assert_eq!(fixture.store.resolve(claim.identity.id(), resolution).await.expect("resolve"), ActionResult::Done);
         assert_eq!(fixture.snapshot(&claim.identity).await.record.state, state);
     }
 }
@@ -85,7 +85,7 @@ pub async fn only_unknown_records_are_resolved(fixture: Fixture) {
         for resolution in [resolve_as_completed(), Resolution::Failed] {
             assert_eq!(
                 fixture.other.resolve(id, resolution).await.expect("store call"),
-                ResolveResult::NotUnknown(state)
+                ActionResult::NotUnknown(state)
             );
         }
         let after = fixture.snapshot(&claim.identity).await;
@@ -98,12 +98,12 @@ pub async fn absent_record_is_not_resolved(fixture: Fixture) {
     let absent = samples::identity("acc-1", "absent").id();
     assert_eq!(
         fixture.store.resolve(absent, resolve_as_completed()).await.expect("store call"),
-        ResolveResult::NotFound
+        ActionResult::NotFound
     );
     let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
     fixture.clock.advance(claim.lifetimes.unknown_ttl);
-    assert_eq!(fixture.store.resolve(id, Resolution::Failed).await.expect("store call"), ResolveResult::NotFound);
+    assert_eq!(fixture.store.resolve(id, Resolution::Failed).await.expect("store call"), ActionResult::NotFound);
     assert_eq!(fixture.snapshot(&claim.identity).await.record.state, State::Unknown);
 }
 
@@ -113,9 +113,9 @@ pub async fn purge_deletes_record(fixture: Fixture) {
     for (n, outcome) in outcomes.into_iter().enumerate() {
         let claim = fixture.finished("acc-1", &format!("key-{n}"), outcome).await;
         let id = claim.identity.id();
-        assert_eq!(fixture.other_admin().purge(id).await.expect("purge"), PurgeResult::Done);
+        assert_eq!(fixture.other.purge(id).await.expect("purge"), ActionResult::Done);
         assert!(fixture.get(&claim.identity).await.is_none());
-        assert_eq!(fixture.admin().purge(id).await.expect("purge"), PurgeResult::NotFound);
+        assert_eq!(fixture.store.purge(id).await.expect("purge"), ActionResult::NotFound);
         assert_eq!(granted(&fixture.store.claim(samples::claim(&claim.identity, claim.owner)).await), 1);
         assert!(fixture.snapshot(&claim.identity).await.response.is_none());
     }
@@ -124,10 +124,10 @@ pub async fn purge_deletes_record(fixture: Fixture) {
 /// A running record can be purged only after its claim expires.
 pub async fn live_claim_is_not_purged(fixture: Fixture) {
     let claim = fixture.claimed("acc-1", "k").await;
-    assert_eq!(fixture.other_admin().purge(claim.identity.id()).await.expect("store call"), PurgeResult::Live);
+    assert_eq!(fixture.other.purge(claim.identity.id()).await.expect("store call"), ActionResult::Live);
     assert_eq!(fixture.snapshot(&claim.identity).await.record.state, State::Processing);
     fixture.clock.advance(LEASE);
-    assert_eq!(fixture.other_admin().purge(claim.identity.id()).await.expect("purge"), PurgeResult::Done);
+    assert_eq!(fixture.other.purge(claim.identity.id()).await.expect("purge"), ActionResult::Done);
 }
 
 /// A bulk command returns independent results in the order of its IDs.
@@ -138,7 +138,7 @@ pub async fn command_reports_result_per_record(fixture: Fixture) {
     let absent = samples::identity("acc-1", "absent").id();
     let ids = [absent, running.identity.id(), unknown.identity.id(), done.identity.id()];
     let resolved = fixture
-        .other_admin()
+        .other
         .apply(&ids, &samples::command(AdminAction::Resolve(resolve_as_completed())))
         .await
         .expect("apply command");
@@ -151,11 +151,11 @@ pub async fn command_reports_result_per_record(fixture: Fixture) {
     assert_eq!((found.record.state, found.response), (State::Completed, Some(samples::response("operator"))));
     assert_eq!(fixture.snapshot(&done.identity).await.response, Some(samples::response("own")));
 
-    let purged = fixture.other_admin().apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
+    let purged = fixture.other.apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
     assert_eq!(purged, [ActionResult::NotFound, ActionResult::Live, ActionResult::Done, ActionResult::Done]);
     assert_eq!(fixture.snapshot(&running.identity).await.record.state, State::Processing);
     assert!(fixture.get(&unknown.identity).await.is_none() && fixture.get(&done.identity).await.is_none());
-    assert_eq!(fixture.admin().apply(&[], &samples::command(AdminAction::Purge)).await.expect("apply command"), []);
+    assert_eq!(fixture.store.apply(&[], &samples::command(AdminAction::Purge)).await.expect("apply command"), []);
 }
 
 /// Records that have changed since they were selected are skipped.
@@ -182,7 +182,7 @@ pub async fn command_rechecks_filter(fixture: Fixture) {
         granted(&fixture.store.claim(retry.clone()).await);
         fixture.finish(&retry, outcome).await;
     }
-    let results = fixture.admin().apply(&ids, &purge).await.expect("apply command");
+    let results = fixture.store.apply(&ids, &purge).await.expect("apply command");
     assert_eq!(
         results,
         [ActionResult::Unmatched, ActionResult::Done, ActionResult::Unmatched, ActionResult::Unmatched]
@@ -201,9 +201,9 @@ pub async fn oversized_command_is_rejected(fixture: Fixture) {
         claim.identity.id()
     }))
     .await;
-    let rejected = fixture.admin().apply(&ids, &samples::command(AdminAction::Purge)).await;
+    let rejected = fixture.store.apply(&ids, &samples::command(AdminAction::Purge)).await;
     assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
-    let done = fixture.admin().apply(&ids[1..], &samples::command(AdminAction::Purge)).await.expect("apply command");
+    let done = fixture.store.apply(&ids[1..], &samples::command(AdminAction::Purge)).await.expect("apply command");
     assert_eq!(done, vec![ActionResult::Done; MAX_ADMIN_BATCH]);
     assert!(
         fixture.get(&samples::identity("acc-1", "k-0")).await.is_some(),
@@ -226,7 +226,7 @@ pub async fn concurrent_purges_and_outcomes_are_consistent(fixture: Fixture) {
         }
     };
     let purge = |ids: Vec<_>| {
-        let store = fixture.other_admin();
+        let store = &fixture.other;
         async move {
             let mut done = 0;
             for _ in 0..5 {
@@ -237,7 +237,7 @@ pub async fn concurrent_purges_and_outcomes_are_consistent(fixture: Fixture) {
         }
     };
     let ((), first, second) = futures_util::future::join3(complete, purge(ids.clone()), purge(reversed)).await;
-    let remaining = fixture.admin().apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
+    let remaining = fixture.store.apply(&ids, &samples::command(AdminAction::Purge)).await.expect("apply command");
     let remaining = remaining.iter().filter(|result| **result == ActionResult::Done).count();
     assert_eq!(first + second + remaining, 40);
 }
@@ -246,10 +246,9 @@ pub async fn concurrent_purges_and_outcomes_are_consistent(fixture: Fixture) {
 pub async fn token_of_purged_record_is_fenced(fixture: Fixture) {
     let first = fixture.claimed("acc-1", "k").await;
     fixture.store.release_lease(first.owner).await.expect("release lease");
-    assert_eq!(fixture.admin().purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
+    assert_eq!(fixture.store.purge(first.identity.id()).await.expect("purge"), ActionResult::Done);
     let second = fixture.claimed("acc-1", "k").await;
-    let found =
-        fenced(fixture.store.record_outcome(first.identity.id(), first.token, samples::completed("stale")).await);
+    let found = fenced(fixture.store.finish(first.identity.id(), first.token, samples::completed("stale")).await);
     assert_eq!(found.map(|found| found.record.token), Some(second.token));
     assert_eq!(fixture.snapshot(&first.identity).await.record.state, State::Processing);
 }
@@ -257,8 +256,39 @@ pub async fn token_of_purged_record_is_fenced(fixture: Fixture) {
 /// If the expected record no longer exists, the claim is attempt 1.
 pub async fn reclaim_of_purged_record_is_first_attempt(fixture: Fixture) {
     let first = fixture.finished("acc-1", "k", samples::failed()).await;
-    assert_eq!(fixture.admin().purge(first.identity.id()).await.expect("purge"), PurgeResult::Done);
+    assert_eq!(fixture.store.purge(first.identity.id()).await.expect("purge"), ActionResult::Done);
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let second = samples::retry(&first.identity, fixture.owner().await, expected);
     assert_eq!(granted(&fixture.store.claim(second).await), 1);
+}
+
+/// Asks the backend to delete a record. Returns whether it did, after checking that the audit log agrees.
+async fn delete(fixture: &Fixture, id: RecordId, expected: Expected) -> bool {
+    let change = AuditChange::Sweep { deleted: 1, marked_unknown: 0 };
+    let audit = Some(AuditEntry { at: fixture.now(), operator: samples::operator("delete"), change });
+    let applied =
+        fixture.other.backend().update(vec![Update { id, expected, put: None, audit }]).await.expect("update");
+    let log = fixture.store.audit_log(&AuditFilter::default(), None, 10).await.expect("read audit log");
+    assert_eq!(log.entries.len(), usize::from(applied[0]));
+    assert_eq!(fixture.store.get(id).await.expect("read").is_none(), applied[0]);
+    applied[0]
+}
+
+/// A record that has changed since it was read is neither updated nor logged.
+pub async fn update_requires_expected_version(fixture: Fixture) {
+    let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
+    let id = claim.identity.id();
+    assert!(!delete(&fixture, id, Expected::Absent).await);
+    assert!(!delete(&fixture, id, Expected::Version(samples::token(), State::Unknown)).await);
+    assert!(!delete(&fixture, id, Expected::Version(claim.token, State::Processing)).await);
+    assert!(delete(&fixture, id, Expected::Version(claim.token, State::Unknown)).await);
+}
+
+/// A heartbeat can renew an expired claim between reading and updating it, without changing its version.
+pub async fn update_spares_live_claim(fixture: Fixture) {
+    let claim = fixture.claimed("acc-1", "k").await;
+    let (id, expected) = (claim.identity.id(), Expected::Version(claim.token, State::Processing));
+    assert!(!delete(&fixture, id, expected).await);
+    fixture.clock.advance(LEASE);
+    assert!(delete(&fixture, id, expected).await);
 }

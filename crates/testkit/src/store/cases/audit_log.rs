@@ -35,11 +35,11 @@ async fn create_unknown(fixture: &Fixture, scope: &str, key: &str) -> RecordId {
 }
 
 async fn apply(fixture: &Fixture, id: RecordId, action: AdminAction) -> ActionResult {
-    fixture.admin().apply(&[id], &samples::command(action)).await.expect("apply command")[0]
+    fixture.store.apply(&[id], &samples::command(action)).await.expect("apply command")[0]
 }
 
 async fn entries(fixture: &Fixture) -> Vec<AuditEntry> {
-    let page = fixture.other_admin().audit_log(&AuditFilter::default(), None, 100).await.expect("read audit log");
+    let page = fixture.other.audit_log(&AuditFilter::default(), None, 100).await.expect("read audit log");
     assert_eq!(page.next, None);
     page.entries
 }
@@ -74,9 +74,8 @@ pub async fn every_change_is_logged(fixture: Fixture) {
     assert_eq!(entries(&fixture).await, expected);
 }
 
-/// Commands that change nothing are not logged. Neither are commands without an operator, which
-/// oncekey issues itself after it has asked the upstream about an unknown outcome.
-pub async fn no_op_and_unaudited_commands_are_not_logged(fixture: Fixture) {
+/// Commands that change nothing are not logged.
+pub async fn no_op_commands_are_not_logged(fixture: Fixture) {
     let running = fixture.claimed("acc-1", "running").await.identity.id();
     let unknown = create_unknown(&fixture, "acc-1", "unknown").await;
     let absent = samples::identity("acc-1", "absent").id();
@@ -86,11 +85,7 @@ pub async fn no_op_and_unaudited_commands_are_not_logged(fixture: Fixture) {
     assert_eq!(apply(&fixture, absent, resolve_as_completed()).await, ActionResult::NotFound);
     let other = Filter { scope: Some("acc-2".to_owned()), ..Filter::default() };
     let command = AdminCommand { filter: Some(other), ..samples::command(AdminAction::Purge) };
-    assert_eq!(fixture.admin().apply(&[unknown], &command).await.expect("apply command"), [ActionResult::Unmatched]);
-    for action in [resolve_as_completed(), AdminAction::Purge] {
-        let results = fixture.admin().apply(&[unknown], &AdminCommand::unaudited(action)).await.expect("apply command");
-        assert_eq!(results, [ActionResult::Done]);
-    }
+    assert_eq!(fixture.store.apply(&[unknown], &command).await.expect("apply command"), [ActionResult::Unmatched]);
     assert_eq!(entries(&fixture).await, []);
 }
 
@@ -102,7 +97,7 @@ pub async fn repeated_command_is_logged_once(fixture: Fixture) {
         ..samples::command(resolve_as_completed())
     };
     for _ in 0..2 {
-        assert_eq!(fixture.admin().apply(&[id], &command).await.expect("apply command"), [ActionResult::Done]);
+        assert_eq!(fixture.store.apply(&[id], &command).await.expect("apply command"), [ActionResult::Done]);
     }
     assert_eq!(entries(&fixture).await.len(), 1);
 }
@@ -114,15 +109,15 @@ pub async fn audit_log_is_paginated(fixture: Fixture) {
         ids.push(create_unknown(&fixture, "acc-1", &format!("k-{n}")).await);
     }
     for batch in [&ids[..3], &ids[3..]] {
-        fixture.admin().apply(batch, &samples::command(AdminAction::Purge)).await.expect("apply command");
+        fixture.store.apply(batch, &samples::command(AdminAction::Purge)).await.expect("apply command");
     }
     let mut seen = Vec::new();
     let mut cursor = None;
     loop {
-        let page = fixture.admin().audit_log(&AuditFilter::default(), cursor.take(), 3).await.expect("read audit log");
+        let page = fixture.store.audit_log(&AuditFilter::default(), cursor.take(), 3).await.expect("read audit log");
         assert!(page.entries.len() <= 3);
         seen.extend(page.entries.into_iter().map(|entry| entry.change));
-        fixture.admin().log_sweep(SweepStats::default(), &samples::operator("later")).await.expect("log sweep");
+        fixture.store.log_sweep(SweepStats::default(), &samples::operator("later")).await.expect("log sweep");
         let Some(next) = page.next else { break };
         cursor = Some(next);
         assert!(seen.len() < 8, "pagination should end");
@@ -138,7 +133,7 @@ pub async fn audit_log_is_paginated(fixture: Fixture) {
     assert_eq!(keys, ["k-0", "k-1", "k-2", "k-3", "k-4", "k-5", "k-6"]);
     for text in ["", "x", "-1", "1 OR 1=1"] {
         let cursor = Some(Cursor(text.to_owned()));
-        assert!(fixture.admin().audit_log(&AuditFilter::default(), cursor, 3).await.is_err(), "{text}");
+        assert!(fixture.store.audit_log(&AuditFilter::default(), cursor, 3).await.is_err(), "{text}");
     }
 }
 
@@ -148,7 +143,7 @@ pub async fn audit_filters_apply(fixture: Fixture) {
         let id = create_unknown(&fixture, scope, key).await;
         apply(&fixture, id, AdminAction::Purge).await;
     }
-    fixture.admin().log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log sweep");
+    fixture.store.log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log sweep");
     let text = |text: &str| Some(text.to_owned());
     let any = AuditFilter::default;
     let cases = [
@@ -160,7 +155,7 @@ pub async fn audit_filters_apply(fixture: Fixture) {
         (AuditFilter { scope: text("acc-1' OR '1'='1"), ..any() }, 0),
     ];
     for (filter, expected) in cases {
-        let page = fixture.admin().audit_log(&filter, None, 100).await.expect("read audit log");
+        let page = fixture.store.audit_log(&filter, None, 100).await.expect("read audit log");
         assert_eq!(page.entries.len(), expected, "{filter:?}");
     }
 }
@@ -168,7 +163,7 @@ pub async fn audit_filters_apply(fixture: Fixture) {
 /// A manual sweep is logged with its counts.
 pub async fn manual_sweep_is_logged(fixture: Fixture) {
     let stats = SweepStats { deleted: 7, marked_unknown: 2, has_more: false };
-    fixture.admin().log_sweep(stats, &samples::operator("sweep")).await.expect("log sweep");
+    fixture.store.log_sweep(stats, &samples::operator("sweep")).await.expect("log sweep");
     let change = AuditChange::Sweep { deleted: 7, marked_unknown: 2 };
     let expected = AuditEntry { at: fixture.now(), operator: samples::operator("sweep"), change };
     assert_eq!(entries(&fixture).await, [expected]);
@@ -177,10 +172,10 @@ pub async fn manual_sweep_is_logged(fixture: Fixture) {
 /// Sweeps delete only the entries that exceed the retention period.
 pub async fn old_entries_are_swept(fixture: Fixture) {
     for _ in 0..3 {
-        fixture.admin().log_sweep(SweepStats::default(), &samples::operator("old")).await.expect("log sweep");
+        fixture.store.log_sweep(SweepStats::default(), &samples::operator("old")).await.expect("log sweep");
     }
     fixture.clock.advance(AUDIT_RETENTION.saturating_sub(Duration::from_secs(1)));
-    fixture.admin().log_sweep(SweepStats::default(), &samples::operator("young")).await.expect("log sweep");
+    fixture.store.log_sweep(SweepStats::default(), &samples::operator("young")).await.expect("log sweep");
     while fixture.store.sweep(fixture.now(), 2).await.expect("sweep").has_more {}
     assert_eq!(entries(&fixture).await.len(), 4);
     fixture.clock.advance(Duration::from_secs(1));

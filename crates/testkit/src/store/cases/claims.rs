@@ -73,11 +73,7 @@ pub async fn claim_is_idempotent(fixture: Fixture) {
 /// A delayed retry of a finished claim returns the record.
 pub async fn finished_claim_is_not_granted_again(fixture: Fixture) {
     let claim = fixture.claimed("acc-1", "k").await;
-    fixture
-        .store
-        .record_outcome(claim.identity.id(), claim.token, samples::completed("done"))
-        .await
-        .expect("record outcome");
+    fixture.store.finish(claim.identity.id(), claim.token, samples::completed("done")).await.expect("record outcome");
     let found = existing_record(fixture.store.claim(claim).await);
     assert_eq!(found.record.state, State::Completed);
     assert!(found.response.is_some());
@@ -182,6 +178,6 @@ pub async fn unclaimed_record_is_absent(fixture: Fixture) {
     fixture.claimed("acc-1", "k").await;
     assert!(fixture.get(&samples::identity("acc-1", "other")).await.is_none());
     let absent = samples::identity("acc-2", "k").id();
-    assert!(fixture.store.get_metadata(&[absent]).await.expect("get metadata").is_empty());
-    assert!(fenced(fixture.store.record_outcome(absent, samples::token(), samples::failed()).await).is_none());
+    assert!(fixture.store.get_many(&[absent]).await.expect("get metadata").is_empty());
+    assert!(fenced(fixture.store.finish(absent, samples::token(), samples::failed()).await).is_none());
 }

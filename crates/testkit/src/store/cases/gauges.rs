@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use oncekey_core::{GuaranteeLevel, State};
 
-use crate::store::{Fixture, samples};
+use crate::store::{Actions as _, Fixture, samples};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -31,7 +31,7 @@ pub async fn replays_accumulate(fixture: Fixture) {
 
 /// Every state has a count, even if it is zero. Expired claims count as unknown.
 pub async fn stats_count_by_state(fixture: Fixture) {
-    let empty = fixture.admin().stats().await.expect("stats");
+    let empty = fixture.store.count().await.expect("stats");
     assert_eq!(empty.records.len(), State::ALL.len());
     assert!(empty.records.values().all(|count| *count == 0));
     for (key, outcome) in [("a", samples::completed("x")), ("b", samples::completed("x")), ("c", samples::failed())] {
@@ -40,11 +40,11 @@ pub async fn stats_count_by_state(fixture: Fixture) {
     for key in ["d", "e", "f"] {
         fixture.claimed("acc-1", key).await;
     }
-    let stats = fixture.other_admin().stats().await.expect("stats");
+    let stats = fixture.other.count().await.expect("stats");
     let expected = [("processing", 3), ("completed", 2), ("failed", 1), ("unknown", 0)];
     assert_eq!(stats.records, expected.into());
     fixture.clock.advance(samples::LIFETIMES.run);
-    let stats = fixture.other_admin().stats().await.expect("stats");
+    let stats = fixture.other.count().await.expect("stats");
     let expected = [("processing", 0), ("completed", 2), ("failed", 1), ("unknown", 3)];
     assert_eq!(stats.records, expected.into());
 }
@@ -52,17 +52,17 @@ pub async fn stats_count_by_state(fixture: Fixture) {
 /// The reported size grows with the stored data.
 pub async fn stats_report_size(fixture: Fixture) {
     let claim = fixture.claimed("acc-1", "k").await;
-    let before = fixture.admin().stats().await.expect("stats").bytes;
+    let before = fixture.store.count().await.expect("stats").bytes;
     let body = samples::with_body(vec![0xa5; 1024 * 1024].into());
     let outcome = oncekey_store::Outcome { event: oncekey_core::Event::Complete, response: Some(body) };
     fixture.finish(&claim, outcome).await;
-    let after = fixture.admin().stats().await.expect("stats").bytes;
+    let after = fixture.store.count().await.expect("stats").bytes;
     assert!(after >= before + 1024 * 1024, "{before} then {after}");
 }
 
 /// Gauges are exact for a small store. Expired claims count as unknown.
 pub async fn gauges_agree_with_stats(fixture: Fixture) {
-    let gauges = fixture.admin().gauges().await.expect("gauges");
+    let gauges = fixture.store.stats().await.expect("gauges");
     assert_eq!(gauges.stats.records, [("processing", 0), ("completed", 0), ("failed", 0), ("unknown", 0)].into());
     for (key, outcome) in [("a", samples::completed("x")), ("b", samples::failed()), ("c", samples::unknown())] {
         fixture.finished("acc-1", key, outcome).await;
@@ -72,18 +72,18 @@ pub async fn gauges_agree_with_stats(fixture: Fixture) {
     }
     let abandoned = fixture.claimed("acc-1", "f").await;
     fixture.other.release_lease(abandoned.owner).await.expect("release lease");
-    let gauges = fixture.other_admin().gauges().await.expect("gauges");
+    let gauges = fixture.other.stats().await.expect("gauges");
     assert_eq!(gauges.stats.records, [("processing", 2), ("completed", 1), ("failed", 1), ("unknown", 2)].into());
-    assert_eq!(gauges.stats.records, fixture.admin().stats().await.expect("stats").records);
+    assert_eq!(gauges.stats.records, fixture.store.count().await.expect("stats").records);
     fixture.clock.advance(samples::LIFETIMES.run);
     fixture.store.sweep(fixture.now(), 100).await.expect("sweep");
-    let gauges = fixture.other_admin().gauges().await.expect("gauges");
+    let gauges = fixture.other.stats().await.expect("gauges");
     assert_eq!(gauges.stats.records, [("processing", 0), ("completed", 1), ("failed", 1), ("unknown", 4)].into());
 }
 
 /// Only live claims count toward the age.
 pub async fn gauges_report_oldest_claim(fixture: Fixture) {
-    let oldest = async || fixture.admin().gauges().await.expect("gauges").oldest_processing;
+    let oldest = async || fixture.store.stats().await.expect("gauges").oldest_processing;
     assert_eq!(oldest().await, None);
     let first = fixture.claimed("acc-1", "a").await;
     fixture.clock.advance(SECOND);
@@ -98,7 +98,7 @@ pub async fn gauges_report_oldest_claim(fixture: Fixture) {
 
 /// The lag is the time since the oldest unswept record expired.
 pub async fn gauges_report_sweep_lag(fixture: Fixture) {
-    let lag = async || fixture.admin().gauges().await.expect("gauges").oldest_expired;
+    let lag = async || fixture.store.stats().await.expect("gauges").oldest_expired;
     let (outcome, ttl) = fixture.swept_outcome();
     for key in ["a", "b"] {
         fixture.finished("acc-1", key, outcome.clone()).await;

@@ -15,7 +15,7 @@ use futures_util::future::join_all;
 use oncekey_core::{EffectiveState, effective_state};
 use oncekey_store::RecordSnapshot;
 
-use crate::store::{Fixture, LEASE, existing_record, granted, samples};
+use crate::store::{Actions as _, Fixture, LEASE, existing_record, granted, samples};
 
 fn state_of(found: &RecordSnapshot) -> EffectiveState {
     effective_state(&found.record, found.now, found.owner_alive, true)
@@ -27,11 +27,10 @@ async fn is_alive(fixture: &Fixture, claim: &oncekey_store::Claim) -> bool {
     let mut seen = Vec::new();
     for store in [&fixture.store, &fixture.other] {
         seen.push(store.get(id).await.expect("read").expect("record exists").owner_alive);
-        seen.push(store.get_metadata(&[id]).await.expect("get metadata")[0].owner_alive);
-        if let Ok(admin) = store.admin() {
-            let page = admin.list(&oncekey_store::Filter::default(), None, 10).await.expect("list");
-            seen.push(page.records[0].owner_alive);
-        }
+        seen.push(store.get_many(&[id]).await.expect("get metadata")[0].owner_alive);
+        let page = store.list(&oncekey_store::Filter::default(), None, 10).await.expect("list");
+        seen.push(page.records[0].owner_alive);
+
         let existing = existing_record(store.claim(samples::claim(&claim.identity, claim.owner)).await);
         seen.push(existing.owner_alive);
     }
@@ -93,7 +92,7 @@ pub async fn expired_record_is_still_returned(fixture: Fixture) {
 }
 
 /// A batch read skips missing records and omits responses.
-pub async fn get_metadata_omits_responses(fixture: Fixture) {
+pub async fn get_many_omits_responses(fixture: Fixture) {
     let owners = [fixture.owner().await, fixture.owner().await, fixture.owner().await];
     let mut ids = join_all((0..300).map(async |n| {
         let claim = samples::claim(&samples::identity("acc-1", &format!("key-{n}")), owners[n % owners.len()]);
@@ -106,12 +105,12 @@ pub async fn get_metadata_omits_responses(fixture: Fixture) {
     .await;
     let mut requested = vec![samples::identity("acc-1", "absent").id()];
     requested.extend(&ids);
-    let found = fixture.other.get_metadata(&requested).await.expect("get metadata");
+    let found = fixture.other.get_many(&requested).await.expect("get metadata");
     let mut seen: Vec<_> = found.iter().map(|found| found.record.identity.id()).collect();
     seen.sort();
     ids.sort();
     assert_eq!(seen, ids);
     assert!(found.iter().all(|found| found.response.is_none() && found.owner_alive));
     assert_eq!(found.iter().filter(|found| found.record.response_status == Some(201)).count(), 150);
-    assert!(fixture.store.get_metadata(&[]).await.expect("get metadata").is_empty());
+    assert!(fixture.store.get_many(&[]).await.expect("get metadata").is_empty());
 }

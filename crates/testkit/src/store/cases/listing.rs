@@ -9,14 +9,14 @@ use std::time::Duration;
 use oncekey_core::State;
 use oncekey_store::{Claim, ExpectedRecord, Filter, Resolution};
 
-use crate::store::{Fixture, LEASE, granted, samples};
+use crate::store::{Actions as _, Fixture, LEASE, granted, samples};
 
 /// Returns the keys of all matching records, fetched in pages of `limit`.
 async fn keys(fixture: &Fixture, filter: &Filter, limit: u32) -> Vec<String> {
     let mut keys = Vec::new();
     let mut cursor = None;
     loop {
-        let page = fixture.other_admin().list(filter, cursor, limit).await.expect("list page");
+        let page = fixture.other.list(filter, cursor, limit).await.expect("list page");
         assert!(page.records.len() <= usize::try_from(limit).expect("small"), "a page stays within its limit");
         assert!(page.next.is_none() || !page.records.is_empty(), "only the last page may be empty");
         keys.extend(page.records.iter().map(|listed| listed.record.identity.key().as_str().to_owned()));
@@ -36,7 +36,7 @@ async fn claim_with(fixture: &Fixture, key: &str, modify: impl FnOnce(&mut Claim
 
 /// An empty store has an empty page.
 pub async fn empty_store_lists_nothing(fixture: Fixture) {
-    let page = fixture.admin().list(&Filter::default(), None, 10).await.expect("list page");
+    let page = fixture.store.list(&Filter::default(), None, 10).await.expect("list page");
     assert!(page.records.is_empty() && page.next.is_none());
 }
 
@@ -56,7 +56,7 @@ pub async fn newest_claim_comes_first(fixture: Fixture) {
     let replaces = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     granted(&fixture.store.claim(samples::retry(&first.identity, first.owner, replaces)).await);
     assert_eq!(keys(&fixture, &Filter::default(), 10).await, ["first", "third", "second"]);
-    let page = fixture.admin().list(&Filter::default(), None, 10).await.expect("list page");
+    let page = fixture.store.list(&Filter::default(), None, 10).await.expect("list page");
     assert_eq!(page.records[0].record, fixture.snapshot(&first.identity).await.record);
     assert!(page.records[0].owner_alive && page.records[0].now == fixture.now());
 }
@@ -123,7 +123,7 @@ pub async fn pages_are_stable(fixture: Fixture) {
     for n in 0..20 {
         claims.push(fixture.claimed("acc-1", &format!("key-{n:02}")).await);
     }
-    let first = fixture.admin().list(&Filter::default(), None, 7).await.expect("list page");
+    let first = fixture.store.list(&Filter::default(), None, 7).await.expect("list page");
     fixture.claimed("acc-1", "new").await;
     // The first page holds keys 19 to 13. Purge 13, where the cursor points, and 5, from a later
     // page. A live claim cannot be purged, so each is ended first.
@@ -131,13 +131,13 @@ pub async fn pages_are_stable(fixture: Fixture) {
         let claim: &Claim = &claims[n];
         fixture.store.release_lease(claim.owner).await.expect("release lease");
         fixture.store.resolve(claim.identity.id(), Resolution::Failed).await.expect("resolve");
-        fixture.admin().purge(claim.identity.id()).await.expect("purge");
+        fixture.store.purge(claim.identity.id()).await.expect("purge");
     }
     let mut seen: Vec<String> =
         first.records.iter().map(|listed| listed.record.identity.key().as_str().to_owned()).collect();
     let mut cursor = first.next;
     while let Some(next) = cursor {
-        let page = fixture.other_admin().list(&Filter::default(), Some(next), 7).await.expect("list page");
+        let page = fixture.other.list(&Filter::default(), Some(next), 7).await.expect("list page");
         seen.extend(page.records.iter().map(|listed| listed.record.identity.key().as_str().to_owned()));
         cursor = page.next;
     }
@@ -150,8 +150,8 @@ pub async fn last_page_has_no_cursor(fixture: Fixture) {
     for n in 0..6 {
         fixture.claimed("acc-1", &format!("key-{n}")).await;
     }
-    let first = fixture.admin().list(&Filter::default(), None, 3).await.expect("list page");
-    let second = fixture.admin().list(&Filter::default(), first.next, 3).await.expect("list page");
+    let first = fixture.store.list(&Filter::default(), None, 3).await.expect("list page");
+    let second = fixture.store.list(&Filter::default(), first.next, 3).await.expect("list page");
     assert_eq!((second.records.len(), second.next), (3, None));
 }
 
@@ -162,7 +162,7 @@ pub async fn invalid_cursor_is_rejected(fixture: Fixture) {
     // accepts the sign, so a careless decoder would too.
     for text in ["", "x", "-1", "9223372036854775808000", "1 OR 1=1", &format!("1-{}", "+1".repeat(16))] {
         let cursor = oncekey_store::Cursor(text.to_owned());
-        let result = fixture.admin().list(&Filter::default(), Some(cursor), 3).await;
+        let result = fixture.store.list(&Filter::default(), Some(cursor), 3).await;
         assert!(matches!(result, Err(oncekey_store::StoreError::NotApplied(_))), "{text}: {result:?}");
     }
 }

@@ -1,17 +1,17 @@
 //! Isolation between two namespaces that share a database.
 //!
-//! `fixture.store`, `fixture.admin()` and `fixture.queue()` are bound to the namespace `default`. The
+//! `fixture.store`, `&fixture.store` and `&fixture.store` are bound to the namespace `default`. The
 //! `other_` methods of `fixture` use a second namespace (see `Fixture::with_two_namespaces`).
 
 use std::time::Duration;
 
 use oncekey_core::{Identity, OwnerId};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditFilter, Filter, Gauges, OperationQueue, QueuedRequest, Resolution,
-    ResolveResult, StoreError, SweepStats,
+    ActionResult, AdminAction, AdminCommand, AuditFilter, Filter, Gauges, QueuedRequest, Resolution, StoreError,
+    StoreHandle, SweepStats,
 };
 
-use crate::store::{Fixture, granted, samples};
+use crate::store::{Actions as _, Fixture, granted, samples};
 
 /// Records, the audit log and all counts of one namespace are invisible in the other.
 pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
@@ -22,17 +22,17 @@ pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
     let running = fixture.claimed("acc-1", "running").await;
     let ids = [&expired, &unknown, &running].map(|claim| claim.identity.id());
     let purged = fixture.finished("acc-1", "purged", samples::failed()).await;
-    fixture.admin().apply(&[purged.identity.id()], &samples::command(AdminAction::Purge)).await.expect("purge");
-    fixture.admin().log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
-    assert_eq!(fixture.store.get_metadata(&ids).await.expect("read").len(), 3);
+    fixture.store.apply(&[purged.identity.id()], &samples::command(AdminAction::Purge)).await.expect("purge");
+    fixture.store.log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
+    assert_eq!(fixture.store.get_many(&ids).await.expect("read").len(), 3);
 
     // The other namespace cannot read, resolve or purge the records.
-    let other = fixture.other_admin();
+    let other = &fixture.other;
     other.heartbeat(samples::owner(), crate::store::LEASE).await.expect("heartbeat");
-    assert_eq!(other.get_metadata(&ids).await.expect("read").len(), 0);
+    assert_eq!(other.get_many(&ids).await.expect("read").len(), 0);
     for id in ids {
         assert!(other.get(id).await.expect("read").is_none());
-        assert_eq!(other.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::NotFound);
+        assert_eq!(other.resolve(id, Resolution::Failed).await.expect("resolve"), ActionResult::NotFound);
     }
     for filter in [None, Some(Filter::default())] {
         let purge = AdminCommand { filter, ..samples::command(AdminAction::Purge) };
@@ -41,9 +41,9 @@ pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
     // Its listings and counts are empty.
     assert_eq!(other.list(&Filter::default(), None, 10).await.expect("list").records.len(), 0);
     assert_eq!(other.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries, []);
-    let gauges = other.gauges().await.expect("gauges");
+    let gauges = other.stats().await.expect("gauges");
     assert_eq!(gauges, Gauges { stats: gauges.stats.clone(), ..Gauges::default() });
-    for stats in [gauges.stats, other.stats().await.expect("stats")] {
+    for stats in [gauges.stats, other.count().await.expect("stats")] {
         assert_eq!(stats.records.values().sum::<u64>(), 0);
     }
     // It refuses a claim that belongs to the first namespace.
@@ -54,7 +54,7 @@ pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
     let same_key = running.identity.with_namespace(other.namespace().clone());
     granted(&other.claim(samples::claim(&same_key, samples::owner())).await);
     other.log_sweep(SweepStats::default(), &samples::operator("sweep")).await.expect("log a sweep");
-    for (store, records, entries) in [(fixture.admin(), 3, 2), (other, 1, 1)] {
+    for (store, records, entries) in [(&fixture.store, 3, 2), (other, 1, 1)] {
         assert_eq!(store.list(&Filter::default(), None, 10).await.expect("list").records.len(), records);
         assert_eq!(store.audit_log(&AuditFilter::default(), None, 10).await.expect("list").entries.len(), entries);
     }
@@ -62,7 +62,7 @@ pub async fn other_namespace_cannot_be_read_or_changed(fixture: Fixture) {
 
 const RESERVATION: Duration = Duration::from_secs(30);
 
-async fn enqueue(queue: &dyn OperationQueue, scope: &str, count: usize) {
+async fn enqueue(queue: &StoreHandle, scope: &str, count: usize) {
     let identities =
         (0..count).map(|n| samples::identity(scope, &format!("k-{n}")).with_namespace(queue.namespace().clone()));
     for identity in identities {
@@ -70,27 +70,24 @@ async fn enqueue(queue: &dyn OperationQueue, scope: &str, count: usize) {
     }
 }
 
-async fn reserve(queue: &dyn OperationQueue, limit: u32) -> Vec<Identity> {
-    let reserved = queue.reserve_due(limit, RESERVATION).await.expect("reserve");
+async fn reserve(queue: &StoreHandle, limit: u32) -> Vec<Identity> {
+    let reserved = queue.reserve(limit, RESERVATION, None).await.expect("reserve");
     reserved.into_iter().map(|operation| operation.snapshot.record.identity).collect()
 }
 
-/// Workers reserve only their own operations. A store without a queue passes.
+/// Workers reserve only their own operations.
 pub async fn each_namespace_has_its_own_queue(fixture: Fixture) {
-    if fixture.store.queue().is_err() {
-        return;
-    }
-    enqueue(fixture.queue(), "busy", 8).await;
-    assert_eq!(reserve(fixture.queue(), 1).await.len(), 1);
+    enqueue(&fixture.store, "busy", 8).await;
+    assert_eq!(reserve(&fixture.store, 1).await.len(), 1);
     // Let the reservation expire. The other namespace must see neither that operation nor the seven
     // that were never reserved.
     fixture.clock.advance(RESERVATION * 2);
-    assert_eq!(reserve(fixture.other_queue(), 100).await, []);
-    let gauges = fixture.other_admin().gauges().await.expect("gauges");
+    assert_eq!(reserve(&fixture.other, 100).await, []);
+    let gauges = fixture.other.stats().await.expect("gauges");
     assert_eq!(gauges, Gauges { stats: gauges.stats.clone(), ..Gauges::default() });
 
-    enqueue(fixture.other_queue(), "busy", 10).await;
-    assert_eq!(reserve(fixture.other_queue(), 100).await.len(), 10);
+    enqueue(&fixture.other, "busy", 10).await;
+    assert_eq!(reserve(&fixture.other, 100).await.len(), 10);
     // The other namespace's progress has not hidden this one's operations.
-    assert_eq!(reserve(fixture.queue(), 100).await.len(), 8);
+    assert_eq!(reserve(&fixture.store, 100).await.len(), 8);
 }

@@ -7,9 +7,9 @@
 //! record, respectively.
 
 use oncekey_core::{Cause, Event, State, TransitionError, transition};
-use oncekey_store::{Claim, ExpectedRecord, Outcome, Resolution, ResolveResult, StoreError};
+use oncekey_store::{ActionResult, Claim, ExpectedRecord, Outcome, Resolution, StoreError};
 
-use crate::store::{Fixture, fenced, granted, samples, written};
+use crate::store::{Actions as _, Fixture, fenced, granted, samples, written};
 
 const OUTCOMES: [Event; 3] = [Event::Complete, Event::Fail, Event::MarkUnknown(Cause::Timeout)];
 
@@ -40,7 +40,7 @@ pub async fn outcomes_follow_transition_table(fixture: Fixture) {
             // Move the clock, so that a write that should change nothing would show in the
             // timestamps.
             fixture.clock.advance(std::time::Duration::from_secs(1));
-            let result = fixture.other.record_outcome(claim.identity.id(), claim.token, outcome(event)).await;
+            let result = fixture.other.finish(claim.identity.id(), claim.token, outcome(event)).await;
             let after = fixture.snapshot(&claim.identity).await.record;
             match transition(Some(state), event, true) {
                 Ok(next) => {
@@ -69,7 +69,7 @@ pub async fn wrong_token_is_fenced(fixture: Fixture) {
         for event in OUTCOMES {
             let claim = record_in(&fixture, &format!("{state}-{event:?}"), state).await;
             let before = fixture.snapshot(&claim.identity).await;
-            let result = fixture.store.record_outcome(claim.identity.id(), samples::token(), outcome(event)).await;
+            let result = fixture.store.finish(claim.identity.id(), samples::token(), outcome(event)).await;
             assert_eq!(fenced(result).map(|found| found.record), Some(before.record.clone()), "{state} {event:?}");
             let after = fixture.snapshot(&claim.identity).await;
             assert_eq!((after.record, after.response), (before.record, before.response), "{state} {event:?}");
@@ -82,8 +82,7 @@ pub async fn non_outcome_events_are_rejected(fixture: Fixture) {
     let claim = fixture.claimed("acc-1", "k").await;
     let before = fixture.snapshot(&claim.identity).await.record;
     for event in [Event::Claim, Event::ExpireClaim, Event::ResolveCompleted, Event::ResolveFailed] {
-        let result =
-            fixture.store.record_outcome(claim.identity.id(), claim.token, Outcome { event, response: None }).await;
+        let result = fixture.store.finish(claim.identity.id(), claim.token, Outcome { event, response: None }).await;
         assert!(matches!(result, Err(StoreError::NotApplied(_))), "{event:?}: {result:?}");
     }
     assert_eq!(fixture.snapshot(&claim.identity).await.record, before);
@@ -94,7 +93,7 @@ pub async fn repeated_outcome_is_written_once(fixture: Fixture) {
     let claim = fixture.claimed("acc-1", "k").await;
     let expires = fixture.finish(&claim, samples::completed("first")).await;
     fixture.clock.advance(std::time::Duration::from_mins(1));
-    let repeated = fixture.other.record_outcome(claim.identity.id(), claim.token, samples::completed("second")).await;
+    let repeated = fixture.other.finish(claim.identity.id(), claim.token, samples::completed("second")).await;
     assert_eq!(written(&repeated), expires);
     assert_eq!(fixture.snapshot(&claim.identity).await.response, Some(samples::response("first")));
 }
@@ -121,7 +120,7 @@ pub async fn late_outcome_is_written_after_sweep(fixture: Fixture) {
 pub async fn late_outcome_is_written_after_resolve_failed(fixture: Fixture) {
     let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
-    assert_eq!(fixture.other.resolve(id, Resolution::Failed).await.expect("resolve"), ResolveResult::Done);
+    assert_eq!(fixture.other.resolve(id, Resolution::Failed).await.expect("resolve"), ActionResult::Done);
     fixture.finish(&claim, samples::completed("late")).await;
     assert_eq!(fixture.snapshot(&claim.identity).await.record.state, State::Completed);
 }
@@ -131,9 +130,9 @@ pub async fn resolve_completed_fences_late_outcome(fixture: Fixture) {
     let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
     let resolution = Resolution::Completed { response: samples::response("operator"), token: samples::token() };
-    assert_eq!(fixture.other.resolve(id, resolution).await.expect("resolve"), ResolveResult::Done);
+    assert_eq!(fixture.other.resolve(id, resolution).await.expect("resolve"), ActionResult::Done);
     for late in [samples::completed("late"), samples::failed(), samples::unknown()] {
-        assert!(fenced(fixture.store.record_outcome(id, claim.token, late).await).is_some());
+        assert!(fenced(fixture.store.finish(id, claim.token, late).await).is_some());
     }
     assert_eq!(fixture.snapshot(&claim.identity).await.response, Some(samples::response("operator")));
 }
@@ -142,7 +141,7 @@ pub async fn resolve_completed_fences_late_outcome(fixture: Fixture) {
 pub async fn release_frees_key(fixture: Fixture) {
     let first = fixture.claimed("acc-1", "k").await;
     let identity = &first.identity;
-    let release = |token| fixture.store.record_outcome(identity.id(), token, outcome(Event::Release));
+    let release = |token| fixture.store.finish(identity.id(), token, outcome(Event::Release));
     crate::store::existing_record(fixture.other.claim(samples::claim(identity, first.owner)).await);
     written(&release(first.token).await);
     assert!(fixture.get(identity).await.is_none());

@@ -14,11 +14,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use oncekey_core::{EffectiveState, Identity, OwnerId, State, effective_state};
 use oncekey_store::{
-    ActionResult, AdminAction, Claim, ExpectedRecord, Filter, OperationQueue, QueuedRequest, ReservedOperation,
-    Resolution, RetrySchedule, StoreError,
+    ActionResult, AdminAction, Claim, ExpectedRecord, Filter, QueuedRequest, ReservedOperation, Resolution,
+    RetrySchedule, StoreError, StoreHandle,
 };
 
-use crate::store::{Fixture, LEASE, existing_record, fenced, granted, samples};
+use crate::store::{Actions as _, Fixture, LEASE, existing_record, fenced, granted, samples};
 
 const RESERVATION: Duration = Duration::from_secs(10);
 
@@ -33,7 +33,7 @@ fn queued_claim(identity: &Identity) -> Claim {
 async fn enqueue(fixture: &Fixture, scope: &str, key: &str) -> Claim {
     let claim = queued_claim(&samples::identity(scope, key));
     assert_eq!(
-        granted(&fixture.queue().enqueue(claim.clone(), request("first")).await),
+        granted(&fixture.store.enqueue(claim.clone(), request("first")).await),
         0,
         "enqueueing should not count as an attempt"
     );
@@ -41,7 +41,7 @@ async fn enqueue(fixture: &Fixture, scope: &str, key: &str) -> Claim {
 }
 
 async fn reserve(fixture: &Fixture) -> Vec<ReservedOperation> {
-    fixture.queue().reserve_due(100, RESERVATION).await.expect("reserve")
+    fixture.store.reserve(100, RESERVATION, None).await.expect("reserve")
 }
 
 async fn reserve_keys(fixture: &Fixture) -> Vec<String> {
@@ -67,8 +67,8 @@ pub async fn queued_operation_never_expires(fixture: Fixture) {
     let another = samples::claim(&claim.identity, fixture.owner().await);
     assert!(existing_record(fixture.store.claim(another).await).record.is_queued());
     let filter = Filter { state: Some(State::Processing), ..Filter::default() };
-    assert_eq!(fixture.admin().list(&filter, None, 10).await.expect("list page").records.len(), 1);
-    let stats = fixture.admin().stats().await.expect("stats").records;
+    assert_eq!(fixture.store.list(&filter, None, 10).await.expect("list page").records.len(), 1);
+    let stats = fixture.store.count().await.expect("stats").records;
     assert_eq!((stats["processing"], stats["unknown"]), (1, 0));
 }
 
@@ -78,9 +78,8 @@ pub async fn queued_request_round_trips(fixture: Fixture) {
     // A large request with every byte value exposes a store that truncates it or treats it as text.
     let bytes: Vec<u8> = (0..=255_u8).cycle().take(700_001).collect();
     let request = QueuedRequest(bytes.into());
-    assert_eq!(granted(&fixture.queue().enqueue(claim.clone(), request.clone()).await), 0);
-    let due =
-        fixture.other_queue().reserve_due(10, RESERVATION).await.expect("reserve").pop().expect("queued operation");
+    assert_eq!(granted(&fixture.store.enqueue(claim.clone(), request.clone()).await), 0);
+    let due = fixture.other.reserve(10, RESERVATION, None).await.expect("reserve").pop().expect("queued operation");
     assert_eq!((due.request, due.queue_token), (request, claim.token));
     assert_eq!((due.snapshot.record.identity, due.snapshot.record.fingerprint), (claim.identity, claim.fingerprint));
 }
@@ -88,9 +87,9 @@ pub async fn queued_request_round_trips(fixture: Fixture) {
 /// A retry with the same token is granted. A different token gets the existing record.
 pub async fn enqueue_is_idempotent(fixture: Fixture) {
     let claim = enqueue(&fixture, "acc-1", "k").await;
-    assert_eq!(granted(&fixture.other_queue().enqueue(claim.clone(), request("first")).await), 0);
+    assert_eq!(granted(&fixture.other.enqueue(claim.clone(), request("first")).await), 0);
     let another = queued_claim(&claim.identity);
-    assert_eq!(existing_record(fixture.queue().enqueue(another, request("second")).await).record.token, claim.token);
+    assert_eq!(existing_record(fixture.store.enqueue(another, request("second")).await).record.token, claim.token);
     let due = reserve(&fixture).await;
     assert_eq!(due.len(), 1);
     assert_eq!(due[0].request, request("first"));
@@ -100,7 +99,7 @@ pub async fn enqueue_is_idempotent(fixture: Fixture) {
 pub async fn reservation_hides_operation(fixture: Fixture) {
     enqueue(&fixture, "acc-1", "k").await;
     assert_eq!(reserve(&fixture).await.len(), 1);
-    assert_eq!(fixture.other_queue().reserve_due(100, RESERVATION).await.expect("reserve").len(), 0);
+    assert_eq!(fixture.other.reserve(100, RESERVATION, None).await.expect("reserve").len(), 0);
     fixture.clock.advance(RESERVATION);
     assert_eq!(reserve(&fixture).await.len(), 1, "the reservation should expire");
 }
@@ -137,7 +136,7 @@ pub async fn known_outcome_discards_request(fixture: Fixture) {
         fixture.finish(&started, outcome).await;
         fixture.clock.advance(RESERVATION);
         assert_eq!(reserve_keys(&fixture).await, if is_retained { vec![key] } else { vec![] }, "{key}");
-        fixture.queue().discard(claim.identity.id(), claim.token).await.expect("discard");
+        fixture.store.discard(claim.identity.id(), claim.token).await.expect("discard");
         fixture.clock.advance(RESERVATION);
         assert_eq!(reserve(&fixture).await.len(), 0, "{key}");
     }
@@ -150,10 +149,10 @@ pub async fn rescheduled_operation_is_retried(fixture: Fixture) {
     assert_eq!(granted(&fixture.store.claim(started.clone()).await), 1);
     let id = started.identity.id();
     let schedule = RetrySchedule { delay: Duration::from_mins(1), attempts: 1 };
-    assert!(!fixture.queue().reschedule(id, samples::token(), schedule).await.expect("reschedule"), "another token");
+    assert!(!fixture.store.reschedule(id, samples::token(), schedule).await.expect("reschedule"), "another token");
     // The second call stands for a retry after a lost reply, and must also succeed.
     for _ in 0..2 {
-        assert!(fixture.queue().reschedule(id, started.token, schedule).await.expect("reschedule"));
+        assert!(fixture.store.reschedule(id, started.token, schedule).await.expect("reschedule"));
     }
     let found = fixture.snapshot(&started.identity).await;
     assert!(found.record.is_queued());
@@ -164,13 +163,13 @@ pub async fn rescheduled_operation_is_retried(fixture: Fixture) {
     let due = reserve(&fixture).await.pop().expect("due after the delay");
     let next = start_claim(&fixture, &due).await;
     assert_eq!(granted(&fixture.store.claim(next.clone()).await), 2);
-    fenced(fixture.store.record_outcome(id, started.token, samples::completed("late")).await);
+    fenced(fixture.store.finish(id, started.token, samples::completed("late")).await);
     assert!(
-        !fixture.queue().reschedule(id, started.token, schedule).await.expect("fenced"),
+        !fixture.store.reschedule(id, started.token, schedule).await.expect("fenced"),
         "token of an earlier attempt"
     );
     fixture.finish(&next, samples::completed("done")).await;
-    assert!(!fixture.queue().reschedule(id, next.token, schedule).await.expect("fenced"), "already completed");
+    assert!(!fixture.store.reschedule(id, next.token, schedule).await.expect("fenced"), "already completed");
 }
 
 /// A failed operation keeps its record and takes the new request.
@@ -179,7 +178,7 @@ pub async fn failed_operation_can_be_enqueued_again(fixture: Fixture) {
     fixture.clock.advance(Duration::from_secs(1));
     let expected = ExpectedRecord { token: first.token, state: State::Failed, expired: false };
     let claim = Claim { replaces: Some(expected), ..queued_claim(&first.identity) };
-    assert_eq!(granted(&fixture.queue().enqueue(claim, request("second")).await), 1);
+    assert_eq!(granted(&fixture.store.enqueue(claim, request("second")).await), 1);
     let due = reserve(&fixture).await.pop().expect("queued operation");
     assert_eq!(due.request, request("second"));
     assert!(due.snapshot.record.times.created < due.snapshot.record.times.started);
@@ -191,28 +190,28 @@ pub async fn failed_operation_can_be_enqueued_again(fixture: Fixture) {
 pub async fn discard_requires_unknown_record_and_matching_token(fixture: Fixture) {
     let first = enqueue(&fixture, "acc-1", "k").await;
     let id = first.identity.id();
-    fixture.queue().discard(id, first.token).await.expect("discard");
+    fixture.store.discard(id, first.token).await.expect("discard");
     let started = start_claim(&fixture, &reserve(&fixture).await.pop().expect("queued operation")).await;
     granted(&fixture.store.claim(started.clone()).await);
     fixture.finish(&started, samples::unknown()).await;
 
-    fixture.queue().discard(id, samples::token()).await.expect("discard");
-    assert!(fixture.queue().load_request(id).await.expect("load request").is_some());
-    fixture.queue().discard(id, first.token).await.expect("discard");
+    fixture.store.discard(id, samples::token()).await.expect("discard");
+    assert!(fixture.store.load_request(id).await.expect("load request").is_some());
+    fixture.store.discard(id, first.token).await.expect("discard");
     let unknown = ExpectedRecord { token: started.token, state: State::Unknown, expired: false };
     let retry = samples::retry(&first.identity, started.owner, unknown);
     granted(&fixture.store.claim(retry.clone()).await);
     let schedule = RetrySchedule { delay: Duration::ZERO, attempts: 1 };
-    assert!(!fixture.queue().reschedule(id, retry.token, schedule).await.expect("reschedule"));
+    assert!(!fixture.store.reschedule(id, retry.token, schedule).await.expect("reschedule"));
 }
 
 /// A request can be read until it is deleted.
 pub async fn request_can_be_loaded(fixture: Fixture) {
     let Claim { identity, token, .. } = enqueue(&fixture, "acc-1", "k").await;
     let id = identity.id();
-    assert_eq!(fixture.other_queue().load_request(id).await.expect("load"), Some((token, request("first"))));
-    fixture.admin().purge(id).await.expect("purge");
-    assert_eq!(fixture.queue().load_request(id).await.expect("load"), None);
+    assert_eq!(fixture.other.load_request(id).await.expect("load"), Some((token, request("first"))));
+    fixture.store.purge(id).await.expect("purge");
+    assert_eq!(fixture.store.load_request(id).await.expect("load"), None);
 }
 
 /// A purged operation is never reserved, and a worker that had reserved it cannot start it.
@@ -221,13 +220,13 @@ pub async fn queued_operation_can_be_purged(fixture: Fixture) {
     let id = claim.identity.id();
     let start = start_claim(&fixture, &reserve(&fixture).await[0]).await;
     let resolved = fixture
-        .admin()
+        .store
         .apply(&[id], &samples::command(AdminAction::Resolve(Resolution::Failed)))
         .await
         .expect("store call");
     assert_eq!(resolved, [ActionResult::NotUnknown(State::Processing)]);
     assert_eq!(
-        fixture.admin().apply(&[id], &samples::command(AdminAction::Purge)).await.expect("purge"),
+        fixture.store.apply(&[id], &samples::command(AdminAction::Purge)).await.expect("purge"),
         [ActionResult::Done]
     );
     let started = fixture.other.claim(start).await;
@@ -249,7 +248,7 @@ pub async fn busy_scope_does_not_starve_others(fixture: Fixture) {
     // Skipping "many" leaves the five operations of "few": one for the first call, four for the
     // second.
     for (limit, expected) in [(1, 1), (100, 4)] {
-        let others = fixture.queue().reserve_except(many.scope(), limit, RESERVATION).await.expect("reserve");
+        let others = fixture.store.reserve(limit, RESERVATION, Some(many.scope())).await.expect("reserve");
         let scopes: Vec<_> = others.iter().map(|due| due.snapshot.record.identity.scope().value()).collect();
         assert_eq!(scopes, vec!["few"; expected]);
         assert_eq!(others[0].request, request("first"));
@@ -274,11 +273,11 @@ pub async fn every_operation_starts_once(fixture: Fixture) {
     for n in 0..200 {
         enqueue(&fixture, &format!("acc-{}", n % 7), &format!("k-{n}")).await;
     }
-    let drain = async |store: &dyn OperationQueue| {
+    let drain = async |store: &StoreHandle| {
         let owner = fixture.owner().await;
         let mut started = 0;
         loop {
-            let due = store.reserve_due(16, RESERVATION).await.expect("reserve");
+            let due = store.reserve(16, RESERVATION, None).await.expect("reserve");
             if due.is_empty() {
                 return started;
             }
@@ -290,18 +289,18 @@ pub async fn every_operation_starts_once(fixture: Fixture) {
             }
         }
     };
-    let (one, two) = tokio::join!(drain(fixture.queue()), drain(fixture.other_queue()));
+    let (one, two) = tokio::join!(drain(&fixture.store), drain(&fixture.other));
     assert_eq!(one + two, 200);
 }
 
 /// Gauges report the backlog and the time since its oldest operation was accepted, across retries.
 pub async fn gauges_report_backlog(fixture: Fixture) {
-    let empty = fixture.admin().gauges().await.expect("gauges");
+    let empty = fixture.store.stats().await.expect("gauges");
     assert_eq!((empty.backlog, empty.oldest_queued), (0, None));
     enqueue(&fixture, "acc-1", "a").await;
     fixture.clock.advance(Duration::from_mins(5));
     enqueue(&fixture, "acc-1", "b").await;
-    let gauges = fixture.admin().gauges().await.expect("gauges");
+    let gauges = fixture.store.stats().await.expect("gauges");
     assert_eq!((gauges.backlog, gauges.oldest_queued), (2, Some(Duration::from_mins(5))));
     assert_eq!(gauges.oldest_processing, None, "queued operations are not running");
     assert_eq!((gauges.stats.records["processing"], gauges.stats.records["unknown"]), (2, 0));
@@ -309,16 +308,16 @@ pub async fn gauges_report_backlog(fixture: Fixture) {
         let started = start_claim(&fixture, &due).await;
         granted(&fixture.store.claim(started.clone()).await);
         let schedule = RetrySchedule { delay: RESERVATION, attempts: 1 };
-        assert!(fixture.queue().reschedule(started.identity.id(), started.token, schedule).await.expect("reschedule"));
+        assert!(fixture.store.reschedule(started.identity.id(), started.token, schedule).await.expect("reschedule"));
     }
-    assert_eq!(fixture.admin().gauges().await.expect("gauges").oldest_queued, Some(Duration::from_mins(5)));
+    assert_eq!(fixture.store.stats().await.expect("gauges").oldest_queued, Some(Duration::from_mins(5)));
 }
 
 /// Sizes include reserved operations and follow deletions.
 pub async fn queued_bytes_are_measured(fixture: Fixture) {
     let first = enqueue(&fixture, "acc-1", "a").await;
     let (id, scope) = (first.identity.id(), Some(first.identity.scope()));
-    let bytes = async |scope| fixture.other_queue().queued_bytes(scope).await.expect("measure");
+    let bytes = async |scope| fixture.other.queued_bytes(scope).await.expect("measure");
     // The request "first" has five bytes, and a wrapper such as encryption may add a fixed overhead.
     let size = bytes(None).await;
     assert!((5..100).contains(&size), "{size}");
@@ -326,7 +325,7 @@ pub async fn queued_bytes_are_measured(fixture: Fixture) {
     enqueue(&fixture, "acc-1", "b").await;
     enqueue(&fixture, "acc-2", "a").await;
     assert_eq!((bytes(None).await, bytes(scope).await), (3 * size, 2 * size));
-    fixture.admin().purge(id).await.expect("purge");
+    fixture.store.purge(id).await.expect("purge");
     assert_eq!((bytes(None).await, bytes(scope).await), (2 * size, size));
 }
 
@@ -335,9 +334,9 @@ pub async fn queued_bytes_are_measured(fixture: Fixture) {
 pub async fn enqueue_with_must_exist_writes_nothing(fixture: Fixture) {
     let claim = Claim { must_exist: true, ..enqueue(&fixture, "acc-1", "k").await };
     let id = claim.identity.id();
-    granted(&fixture.queue().enqueue(claim.clone(), request("")).await);
-    assert_eq!(fixture.queue().load_request(id).await.expect("load"), Some((claim.token, request("first"))));
-    fixture.admin().apply(&[id], &samples::command(AdminAction::Purge)).await.expect("purge");
-    assert!(fixture.queue().enqueue(claim, request("")).await.is_err_and(|error| error.is_record_missing()));
+    granted(&fixture.store.enqueue(claim.clone(), request("")).await);
+    assert_eq!(fixture.store.load_request(id).await.expect("load"), Some((claim.token, request("first"))));
+    fixture.store.apply(&[id], &samples::command(AdminAction::Purge)).await.expect("purge");
+    assert!(fixture.store.enqueue(claim, request("")).await.is_err_and(|error| error.is_record_missing()));
     assert!(fixture.store.get(id).await.expect("read").is_none());
 }

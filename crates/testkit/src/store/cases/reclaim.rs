@@ -33,7 +33,7 @@ pub async fn failed_record_is_retried(fixture: Fixture) {
     assert_eq!((after.record.times.ended, after.record.times.expires), (None, None));
     assert!(after.record.response_status.is_none() && after.response.is_none());
     assert_eq!(
-        fenced(fixture.store.record_outcome(id, first.token, samples::completed("late")).await)
+        fenced(fixture.store.finish(id, first.token, samples::completed("late")).await)
             .map(|found| found.record.attempts),
         Some(2)
     );

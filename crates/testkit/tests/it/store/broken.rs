@@ -8,11 +8,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Namespace, OwnerId, RecordId, RecordedResponse, Timestamp, Token};
+use oncekey_core::{Namespace, OwnerId, RecordId, RecordedResponse, Scope, Timestamp, Token};
+use oncekey_store::transfer::{CopyMarker, CopyStatus};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditFilter, AuditPage, Claim, ClaimResult, Cursor, Filter, Gauges,
-    Guarantee, Operator, Outcome, Page, RecordSnapshot, Resolution, ResolveResult, Stats, Store, StoreAdmin,
-    StoreError, StoreHandle, SweepStats, WriteResult, resolve_as_admin,
+    AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome, Page,
+    QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update,
+    WriteResult,
 };
 use oncekey_testkit::store::samples;
 
@@ -32,15 +33,16 @@ pub(crate) enum Defect {
     FoldsCase,
     IgnoresLeaseRelease,
     CountsExpiredAsRunning,
-    PurgesLive,
-    /// Applies admin commands to records that do not match the filter.
-    IgnoresFilters,
+    /// Updates a record although its claim is live.
+    UpdatesLive,
+    /// Updates a record that no longer has the expected token and state.
+    IgnoresVersions,
     SkipsAuditLog,
     AuditsRejections,
 }
 
 pub(crate) struct BrokenStore {
-    pub(crate) inner: StoreHandle,
+    pub(crate) inner: Arc<dyn Store>,
     pub(crate) defect: Defect,
 }
 
@@ -62,6 +64,10 @@ impl BrokenStore {
 
 #[async_trait]
 impl Store for BrokenStore {
+    fn info(&self) -> &StoreInfo {
+        self.inner.info()
+    }
+
     async fn claim(&self, mut claim: Claim) -> Result<ClaimResult, StoreError> {
         if self.has(Defect::FoldsCase) {
             let folded = claim.identity.key().as_str().to_ascii_lowercase();
@@ -84,32 +90,24 @@ impl Store for BrokenStore {
         }
     }
 
-    async fn record_outcome(
-        &self,
-        id: RecordId,
-        mut token: Token,
-        outcome: Outcome,
-    ) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, id: RecordId, mut token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         if self.has(Defect::IgnoresTokens) {
             token = self.inner.get(id).await?.map_or(token, |found| found.record.token);
         }
-        self.inner.record_outcome(id, token, outcome).await
+        self.inner.finish(id, token, outcome).await
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
         Ok(self.inner.get(id).await?.map(|found| self.corrupt(found)))
     }
 
-    async fn get_metadata(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        self.inner.get_metadata(ids).await
+    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+        self.inner.get_many(ids).await
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        self.inner.heartbeat(owner, lease).await
-    }
-
-    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
-        if self.has(Defect::IgnoresLeaseRelease) { Ok(()) } else { self.inner.release_lease(owner).await }
+        let ignores_release = lease.is_zero() && self.has(Defect::IgnoresLeaseRelease);
+        self.inner.heartbeat(if ignores_release { samples::owner() } else { owner }, lease).await
     }
 
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError> {
@@ -121,56 +119,53 @@ impl Store for BrokenStore {
         self.inner.add_replays(replays).await
     }
 
-    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ResolveResult, StoreError> {
-        resolve_as_admin(self, id, resolution).await
-    }
-
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
         self.inner.guarantee().await
     }
 
-    fn namespace(&self) -> &Namespace {
-        self.inner.namespace()
+    async fn reserve(
+        &self,
+        limit: u32,
+        reserve_for: Duration,
+        except: Option<&Scope>,
+    ) -> Result<Vec<ReservedOperation>, StoreError> {
+        self.inner.reserve(limit, reserve_for, except).await
     }
 
-    fn describe(&self) -> String {
-        self.inner.describe()
+    async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
+        self.inner.queued_bytes(scope).await
     }
 
-    fn into_handle(self: Arc<Self>) -> StoreHandle {
-        StoreHandle::minimal(self.clone()).with_admin(self)
+    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+        self.inner.reschedule(id, token, schedule).await
     }
-}
 
-#[async_trait]
-impl StoreAdmin for BrokenStore {
+    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+        self.inner.queue_entry(id).await
+    }
+
     async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
-        self.inner.admin()?.list(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
+        self.inner.list(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
     }
 
-    async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
-        let mut command = command.clone();
-        if self.has(Defect::PurgesLive) && matches!(command.action, AdminAction::Purge) {
-            for id in ids {
-                if let Some(found) = self.inner.get(*id).await? {
-                    self.inner.release_lease(found.record.owner).await?;
-                }
+    async fn update(&self, mut updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
+        for update in &mut updates {
+            if self.has(Defect::SkipsAuditLog) {
+                update.audit = None;
+            }
+            let Some(RecordSnapshot { record, .. }) = self.inner.get(update.id).await? else { continue };
+            if self.has(Defect::UpdatesLive) {
+                self.inner.heartbeat(record.owner, Duration::ZERO).await?;
+            }
+            if self.has(Defect::IgnoresVersions) {
+                update.expected = Expected::Version(record.token, record.state);
             }
         }
-        if self.has(Defect::IgnoresFilters) {
-            command.filter = None;
+        if self.has(Defect::AuditsRejections) {
+            let entries = updates.iter_mut().filter_map(|update| update.audit.take());
+            self.inner.update(entries.map(Update::log).collect()).await?;
         }
-        if self.has(Defect::SkipsAuditLog) {
-            command.operator = None;
-        }
-        let results = self.inner.admin()?.apply(ids, &command).await?;
-        if self.has(Defect::AuditsRejections)
-            && let Some(operator) = &command.operator
-            && !results.contains(&ActionResult::Done)
-        {
-            self.inner.admin()?.log_sweep(SweepStats::default(), operator).await?;
-        }
-        Ok(results)
+        self.inner.update(updates).await
     }
 
     async fn audit_log(
@@ -179,23 +174,27 @@ impl StoreAdmin for BrokenStore {
         cursor: Option<Cursor>,
         limit: u32,
     ) -> Result<AuditPage, StoreError> {
-        self.inner.admin()?.audit_log(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
+        self.inner.audit_log(filter, cursor.filter(|_| !self.has(Defect::IgnoresCursors)), limit).await
     }
 
-    async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
-        self.inner.admin()?.log_sweep(stats, operator).await
-    }
-
-    async fn stats(&self) -> Result<Stats, StoreError> {
-        self.inner.admin()?.stats().await
-    }
-
-    async fn gauges(&self) -> Result<Gauges, StoreError> {
-        let mut gauges = self.inner.admin()?.gauges().await?;
-        if self.has(Defect::CountsExpiredAsRunning) {
+    async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError> {
+        let mut gauges = self.inner.stats(counting).await?;
+        if self.has(Defect::CountsExpiredAsRunning) && counting == Counting::Bounded {
             let unknown = gauges.stats.records.insert("unknown", 0).unwrap_or_default();
             *gauges.stats.records.entry("processing").or_default() += unknown;
         }
         Ok(gauges)
+    }
+
+    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
+        self.inner.namespaces().await
+    }
+
+    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
+        self.inner.copy_status().await
+    }
+
+    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
+        self.inner.set_copy_marker(marker).await
     }
 }

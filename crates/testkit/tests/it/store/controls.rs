@@ -12,7 +12,7 @@ use oncekey_testkit::store::{Fixture, cases};
 use crate::store::broken::{BrokenStore, Defect};
 
 fn broken_fixture(defect: Defect) -> Fixture {
-    Fixture::new(MemoryStore::new).wrapped(|inner| BrokenStore { inner, defect })
+    Fixture::new(MemoryStore::new).wrapped(|store| BrokenStore { inner: store.backend().clone(), defect })
 }
 
 /// Whether the case panics when it is given the broken store.
@@ -42,11 +42,11 @@ controls! {
     control_corrupts_binary: CorruptsBinary is caught by responses::binary_bodies_round_trip;
     control_folds_case: FoldsCase is caught by claims::identities_do_not_collide;
     control_ignores_lease_release: IgnoresLeaseRelease is caught by leases::released_lease_expires_claims;
-    control_purges_live: PurgesLive is caught by admin::live_claim_is_not_purged;
+    control_updates_live: UpdatesLive is caught by admin::update_spares_live_claim;
     control_counts_expired_as_running: CountsExpiredAsRunning is caught by gauges::gauges_agree_with_stats;
     control_ignores_cursors: IgnoresCursors is caught by listing::last_page_has_no_cursor,
         audit_log::audit_log_is_paginated;
-    control_ignores_filters: IgnoresFilters is caught by admin::command_rechecks_filter;
+    control_ignores_versions: IgnoresVersions is caught by admin::update_requires_expected_version;
     control_skips_audit_log: SkipsAuditLog is caught by audit_log::every_change_is_logged;
-    control_audits_rejections: AuditsRejections is caught by audit_log::no_op_and_unaudited_commands_are_not_logged;
+    control_audits_rejections: AuditsRejections is caught by admin::update_requires_expected_version;
 }

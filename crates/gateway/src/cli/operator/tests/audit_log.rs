@@ -12,7 +12,7 @@ async fn audit_lists_each_change_with_operator() {
     let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
     records(&fixture, &format!("purge {id} --dry-run")).await;
     records(&fixture, &format!("resolve {id} --as failed")).await;
-    TEXT.run(async |console| sweep(fixture.admin(), &samples::operator("c"), console).await).await.success();
+    TEXT.run(async |console| sweep(&fixture.store, &samples::operator("c"), console).await).await.success();
     records(&fixture, "purge --all --yes").await;
 
     let value = records(&fixture, "audit --json").await.json();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use oncekey_core::{RecordId, State};
 use oncekey_store::Resolution;
-use oncekey_testkit::store::{Fault, Op, samples};
+use oncekey_testkit::store::{Actions as _, Fault, Op, samples};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 

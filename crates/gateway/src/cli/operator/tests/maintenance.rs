@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use oncekey_testkit::store::{Fault, Op, samples};
+use oncekey_testkit::store::{Actions as _, Fault, Op, samples};
 use serde_json::json;
 
 use super::{JSON, TEXT, faulty_fixture, fixture, insert_record, try_records};
@@ -18,12 +18,12 @@ async fn store_errors_map_to_exit_statuses() {
         (Fault::RequestLost, ExitStatus::Unavailable),
         (Fault::Corrupt, ExitStatus::Failed),
     ] {
-        for op in [Op::List, Op::Get, Op::Purge, Op::Resolve, Op::Stats, Op::AuditLog] {
+        for op in [Op::List, Op::Get, Op::GetMetadata, Op::Purge, Op::Resolve, Op::Stats, Op::AuditLog] {
             store.fail_always(op, fault.clone());
         }
         let mut outputs = vec![
-            TEXT.run(async |console| sweep(&*store, &samples::operator("c"), console).await).await,
-            TEXT.run(async |console| stats(&*store, &[], None, console).await).await,
+            TEXT.run(async |console| sweep(&fixture.store, &samples::operator("c"), console).await).await,
+            TEXT.run(async |console| stats(&fixture.store, &[], None, console).await).await,
         ];
         for args in ["list", "show ID", "resolve ID --as failed", "purge ID", "purge --all --yes", "audit"] {
             outputs.push(try_records(&fixture, &args.replace("ID", &id.to_string()), None).await);
@@ -43,10 +43,10 @@ async fn sweep_processes_all_batches() {
     fixture.store.claim(samples::claim(&samples::identity("acc-1", "late"), owner)).await.unwrap();
     fixture.store.release_lease(owner).await.unwrap();
     let output =
-        TEXT.run(async |console| sweep(fixture.admin(), &samples::operator("c"), console).await).await.success();
+        TEXT.run(async |console| sweep(&fixture.store, &samples::operator("c"), console).await).await.success();
     assert_eq!(output.stdout, "deleted         2500\nmarked unknown  1\n");
     let output =
-        JSON.run(async |console| sweep(fixture.admin(), &samples::operator("c"), console).await).await.success();
+        JSON.run(async |console| sweep(&fixture.store, &samples::operator("c"), console).await).await.success();
     assert_eq!(output.json(), json!({"deleted": 0, "marked_unknown": 0}));
 }
 
@@ -54,8 +54,8 @@ async fn sweep_processes_all_batches() {
 async fn stats_match_admin_api_format() {
     let fixture = fixture();
     insert_record(&fixture, "acc-1", "k-1", samples::completed("created")).await;
-    let bytes = fixture.admin().stats().await.unwrap().bytes;
-    let output = JSON.run(async |console| stats(fixture.admin(), &[], None, console).await).await.success();
+    let bytes = fixture.store.count().await.unwrap().bytes;
+    let output = JSON.run(async |console| stats(&fixture.store, &[], None, console).await).await.success();
     let expected = json!({
         "records": {"processing": 0, "completed": 1, "failed": 0, "unknown": 0},
         "bytes": bytes,
@@ -66,7 +66,7 @@ async fn stats_match_admin_api_format() {
     });
     assert_eq!(output.json(), expected);
 
-    let output = TEXT.run(async |console| stats(fixture.admin(), &[], None, console).await).await.success();
+    let output = TEXT.run(async |console| stats(&fixture.store, &[], None, console).await).await.success();
     assert!(output.stdout.lines().any(|line| line == "completed   1"), "{output:?}");
     assert!(output.stdout.contains("\nguarantee   best_effort\n"), "{output:?}");
 }

@@ -45,7 +45,7 @@ async fn json_list_joins_pages_into_one_document() {
 
 #[tokio::test]
 async fn empty_list_prints_note_to_stderr() {
-    let output = TEXT.run(async |console| list(fixture().admin(), &Filter::default(), console).await).await.success();
+    let output = TEXT.run(async |console| list(&fixture().store, &Filter::default(), console).await).await.success();
     assert_eq!(output.streams(), ("", "No record matches in the namespace `default`.\n"));
 }
 
@@ -128,6 +128,6 @@ async fn list_stops_quietly_on_closed_pipe() {
     let (_, mut closed_pipe) = std::io::pipe().unwrap();
     let mut stderr = Vec::new();
     let mut console = Console { stdout: &mut closed_pipe, stderr: &mut stderr, stdin: None, json: false };
-    list(fixture.admin(), &Filter::default(), &mut console).await.unwrap();
+    list(&fixture.store, &Filter::default(), &mut console).await.unwrap();
     assert!(stderr.is_empty());
 }

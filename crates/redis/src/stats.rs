@@ -5,8 +5,7 @@
 //! is no longer valid counts as `unknown` even before a sweep.
 
 use futures_util::future::try_join_all;
-use oncekey_core::State;
-use oncekey_store::{Gauges, Stats};
+use oncekey_store::{Counting, Gauges, Stats};
 
 use crate::connection::RedisClient;
 use crate::connection::value::Value;
@@ -14,24 +13,17 @@ use crate::error::Error;
 use crate::records;
 use crate::scripts::GAUGES;
 
-/// Gauges check about this many of the oldest running claims, which bounds their cost. Any others count
+/// Bounded counts check about this many of the oldest running claims, which bounds their cost. Any others count
 /// as `processing`.
 const CHECKED_CLAIMS: usize = 4096;
 
 /// The approximate memory that Redis needs for a record in addition to its value.
 const BYTES_PER_KEY: u64 = 170;
 
-/// See [`oncekey_store::StoreAdmin::gauges`].
-pub(crate) async fn gauges(client: &RedisClient) -> Result<Gauges, Error> {
-    read(client, CHECKED_CLAIMS / client.keys().buckets().len()).await
-}
-
-/// See [`oncekey_store::StoreAdmin::stats`].
-pub(crate) async fn stats(client: &RedisClient) -> Result<Stats, Error> {
-    Ok(read(client, usize::MAX).await?.stats)
-}
-
-async fn read(client: &RedisClient, claims_per_bucket: usize) -> Result<Gauges, Error> {
+/// See [`oncekey_store::Store::stats`].
+pub(crate) async fn read(client: &RedisClient, counting: Counting) -> Result<Gauges, Error> {
+    let claims = if counting == Counting::Exact { usize::MAX } else { CHECKED_CLAIMS };
+    let claims_per_bucket = claims / client.keys().buckets().len();
     let buckets = client.keys().buckets().map(|bucket| read_bucket(client, bucket, claims_per_bucket));
     let mut total = Gauges::default();
     for gauges in try_join_all(buckets).await? {
@@ -80,13 +72,7 @@ async fn read_bucket(client: &RedisClient, bucket: u8, claim_limit: usize) -> Re
         }
     }
 
-    let counts = [
-        (State::Processing, running - expired + queued.count()?),
-        (State::Completed, completed.count()?),
-        (State::Failed, failed.count()?),
-        (State::Unknown, unknown.count()? + expired),
-    ];
-    gauges.stats.records = counts.map(|(state, count)| (state.name(), count)).into();
-    gauges.stats.bytes = bytes.count()? + BYTES_PER_KEY * gauges.stats.records.values().sum::<u64>();
+    let counts = [running - expired + queued.count()?, completed.count()?, failed.count()?, unknown.count()? + expired];
+    gauges.stats = Stats::new(counts, bytes.count()? + BYTES_PER_KEY * counts.iter().sum::<u64>());
     Ok(gauges)
 }

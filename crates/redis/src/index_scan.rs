@@ -1,4 +1,4 @@
-//! Merges indexes across all buckets in descending order, for listings and the audit log.
+//! Merges indexes across all buckets, for listings, sweeps and the audit log.
 //!
 //! An index has one sorted set per bucket (see `schema/keys.rs`), scored by time.
 
@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use oncekey_core::Timestamp;
 use oncekey_store::Cursor;
 
-use crate::connection::RedisClient;
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::scripts::INDEX_PAGE;
 
@@ -119,4 +119,43 @@ impl<'a> IndexScan<'a> {
         }
         Ok(())
     }
+}
+
+/// The due time, bucket and index member.
+pub(crate) type DueMember = (Timestamp, u8, Vec<u8>);
+
+/// Returns how many items to take from each bucket to get about `limit` in total.
+fn bucket_share(client: &RedisClient, limit: usize) -> usize {
+    // Records are spread evenly, so eight times the average leaves ample margin. Small samples vary
+    // more, hence the minimum of 16.
+    (limit.saturating_mul(8) / client.keys().buckets().len()).max(16).min(limit)
+}
+
+/// Returns up to `limit` due members of an index, oldest first, and whether there may be more.
+pub(crate) async fn find_due(
+    client: &RedisClient,
+    index: &str,
+    now: Timestamp,
+    limit: usize,
+) -> Result<(Vec<DueMember>, bool), Error> {
+    let share = bucket_share(client, limit);
+    let call = |bucket| {
+        let mut command = redis::cmd("ZRANGEBYSCORE");
+        command.arg(client.keys().index(bucket, index)).arg("-inf").arg(now.as_micros());
+        command.arg("WITHSCORES").arg("LIMIT").arg(0).arg(share);
+        Call::plain(bucket, command)
+    };
+    let mut due = Vec::new();
+    let mut has_more = false;
+    for (bucket, reply) in client.keys().buckets().zip(client.run_per_bucket(call).await?) {
+        let members = reply.pairs()?;
+        has_more |= members.len() == share;
+        for (member, score) in members {
+            due.push((score.score()?, bucket, member));
+        }
+    }
+    due.sort();
+    has_more |= due.len() >= limit;
+    due.truncate(limit);
+    Ok((due, has_more))
 }

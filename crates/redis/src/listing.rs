@@ -5,11 +5,11 @@
 //! SCAN finds them. A record that settles in between can appear in both stages, but it is not missed.
 
 use oncekey_core::{RecordId, State};
-use oncekey_store::{Cursor, Filter, ListedRecord, Page};
+use oncekey_store::{Cursor, Filter, Page, RecordSnapshot};
 
-use crate::admin::index_scan::IndexScan;
 use crate::connection::RedisClient;
 use crate::error::Error;
+use crate::index_scan::IndexScan;
 use crate::records::scan::{MAX_STEP, Scan};
 use crate::records::{self, Reading};
 use crate::schema::record::is_settled;
@@ -24,7 +24,7 @@ const BATCH_SIZE: usize = 64;
 /// up to about this many.
 const MAX_PENDING: usize = 8;
 
-/// See [`oncekey_store::StoreAdmin::list`].
+/// See [`oncekey_store::Store::list`].
 pub(crate) async fn list(
     client: &RedisClient,
     filter: &Filter,
@@ -124,16 +124,13 @@ async fn add_settled(
     Ok(())
 }
 
-async fn read_settled(client: &RedisClient, filter: &Filter, ids: &[RecordId]) -> Result<Vec<ListedRecord>, Error> {
+async fn read_settled(client: &RedisClient, filter: &Filter, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, Error> {
     let readings = records::read_metadata(client, ids, None).await?;
     readings.iter().filter_map(|reading| select(reading, filter, is_settled).transpose()).collect()
 }
 
 /// Returns the record if it exists, belongs to the current stage and matches the filter.
-fn select(reading: &Reading, filter: &Filter, is_in_stage: fn(State) -> bool) -> Result<Option<ListedRecord>, Error> {
+fn select(reading: &Reading, filter: &Filter, is_in_stage: fn(State) -> bool) -> Result<Option<RecordSnapshot>, Error> {
     let Some(found) = &reading.found else { return Ok(None) };
-    let (record, _ticket) = found.value.decode()?;
-    let (owner_alive, now) = (found.owner_alive, found.now);
-    let is_selected = is_in_stage(record.state) && filter.matches(&record, owner_alive, now);
-    Ok(is_selected.then_some(ListedRecord { record, owner_alive, now }))
+    Ok(Some(found.metadata()?).filter(|found| is_in_stage(found.record.state) && filter.matches(found)))
 }

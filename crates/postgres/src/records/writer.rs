@@ -5,7 +5,7 @@
 //! flushes. However, a flood of claims or a locked row must not delay outcomes, so these *urgent* writes
 //! overflow to a second connection.
 //!
-//! This module handles queueing, batching and errors. The SQL is in `changes` and `enqueue`.
+//! This module handles queueing, batching and errors. `changes` writes a batch.
 //!
 //! A commit is *unconfirmed* if it may exist on the primary but not on the synchronous standbys. A
 //! retry would find it and report success, although a failover could still lose it. Later writes
@@ -17,14 +17,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use oncekey_core::RecordId;
 use oncekey_store::StoreError;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::timeout;
 
 use crate::connection::{Server, Session};
 use crate::error::PgError;
+use crate::records::changes::{self, Change, ChangeResult, DuplicateRate, Results};
 
 /// Limits on the operations and body bytes in a batch, which bound its latency.
 const MAX_BATCH_OPERATIONS: usize = 512;
@@ -48,59 +48,19 @@ const NO_OP_WRITE: &str = "\
     INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES ('replication test', '-infinity')
     ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until";
 
-/// An operation that can be written in batches.
-pub(crate) trait BatchWrite: Send + Sync + 'static {
-    /// The result returned to the caller.
-    type Output: Send + 'static;
-
-    /// State carried from one batch to the next.
-    type State: Default + Send + 'static;
-
-    /// Returns the record ID. A batch has at most one operation per record.
-    fn id(&self) -> RecordId;
-
-    /// Returns the body size in bytes.
-    fn size(&self) -> usize;
-
-    /// Whether this operation takes priority over others.
-    fn is_urgent(&self) -> bool {
-        false
-    }
-
-    /// Whether this operation may wait briefly for others to join its batch (see `pacing`).
-    fn can_wait(&self) -> bool {
-        false
-    }
-
-    /// Writes a batch that is sorted by urgency and then by ID. Each statement must autocommit and
-    /// be idempotent.
-    ///
-    /// Returns results in batch order, and operations may fail individually. Waits up to
-    /// `lock_timeout` for row locks.
-    fn write(
-        batch: &[&Self],
-        session: &Session,
-        lock_timeout: Duration,
-        state: &mut Self::State,
-    ) -> impl Future<Output = Result<Vec<ItemResult<Self>>, PgError>> + Send;
-}
-
-/// The result of one operation, or `None` if nothing was written for it.
-pub(crate) type ItemResult<W> = Option<Result<<W as BatchWrite>::Output, PgError>>;
-
 /// A submitted operation and the channel for its result.
-struct Job<W: BatchWrite> {
-    item: W,
-    reply: oneshot::Sender<Result<Option<W::Output>, StoreError>>,
+struct Job {
+    item: Change,
+    reply: oneshot::Sender<Result<Option<ChangeResult>, StoreError>>,
 }
 
 /// A handle to a writer. After it is dropped, the writer finishes the submitted operations.
-pub(crate) struct Writer<W: BatchWrite> {
-    normal: mpsc::Sender<Job<W>>,
-    urgent: mpsc::Sender<Job<W>>,
+pub(crate) struct Writer {
+    normal: mpsc::Sender<Job>,
+    urgent: mpsc::Sender<Job>,
 }
 
-impl<W: BatchWrite> Writer<W> {
+impl Writer {
     /// Starts a writer. Must be called within a Tokio runtime.
     pub(crate) fn start(server: &Arc<Server>) -> Self {
         let capacity = server.options().queue_capacity.max(1);
@@ -116,7 +76,7 @@ impl<W: BatchWrite> Writer<W> {
 
     /// Writes and commits `item`. It is submitted on the first poll, and dropping the future after
     /// that does not cancel it.
-    pub(crate) async fn run(&self, item: W) -> Result<Option<W::Output>, StoreError> {
+    pub(crate) async fn run(&self, item: Change) -> Result<Option<ChangeResult>, StoreError> {
         let queue = if item.is_urgent() { &self.urgent } else { &self.normal };
         let (reply, receiver) = oneshot::channel();
         queue.try_send(Job { item, reply }).map_err(|error| match error {
@@ -128,17 +88,17 @@ impl<W: BatchWrite> Writer<W> {
     }
 }
 
-struct Queues<W: BatchWrite> {
-    normal: mpsc::Receiver<Job<W>>,
-    urgent: mpsc::Receiver<Job<W>>,
+struct Queues {
+    normal: mpsc::Receiver<Job>,
+    urgent: mpsc::Receiver<Job>,
     /// Feeds the second connection.
-    overflow: mpsc::Sender<Job<W>>,
+    overflow: mpsc::Sender<Job>,
 }
 
-impl<W: BatchWrite> Queues<W> {
+impl Queues {
     /// Moves queued jobs to `pending`, urgent ones first, waiting if there are none. Returns
     /// `false` once the queues are closed and empty.
-    async fn fill(&mut self, pending: &mut VecDeque<Job<W>>) -> bool {
+    async fn fill(&mut self, pending: &mut VecDeque<Job>) -> bool {
         if pending.is_empty() {
             let first = tokio::select! {
                 biased;
@@ -167,21 +127,6 @@ impl<W: BatchWrite> Queues<W> {
         true
     }
 
-    /// Moves further jobs to `pending` until `deadline`, or until it has a job that cannot wait.
-    async fn gather_until(&mut self, deadline: Instant, pending: &mut VecDeque<Job<W>>) {
-        let mut can_wait = Instant::now() < deadline && pending.iter().all(|job| job.item.can_wait());
-        while can_wait && pending.len() < MAX_BATCH_OPERATIONS {
-            let job = tokio::select! {
-                biased;
-                Some(job) = self.urgent.recv() => job,
-                Some(job) = self.normal.recv() => job,
-                () = sleep_until(deadline) => return,
-            };
-            can_wait = job.item.can_wait();
-            pending.push_back(job);
-        }
-    }
-
     /// Waits until a batch is written. If that is slow, forwards urgent jobs to the second connection
     /// in the meantime.
     async fn wait_for_batch(&mut self, write: impl Future<Output = ()>) {
@@ -202,37 +147,30 @@ impl<W: BatchWrite> Queues<W> {
 }
 
 /// A task that writes batches on its own connection.
-struct WriterTask<W: BatchWrite> {
+struct WriterTask {
     session: Session,
     /// Counts commits that may not have reached a standby. Both tasks share it, because a write
     /// that failed on one may be retried on the other.
     unconfirmed: Arc<AtomicU64>,
     /// The value of `unconfirmed` when replication was last confirmed.
     confirmed: u64,
-    state: W::State,
+    duplicates: DuplicateRate,
 }
 
-impl<W: BatchWrite> WriterTask<W> {
+impl WriterTask {
     fn new(server: &Arc<Server>, unconfirmed: &Arc<AtomicU64>) -> Self {
-        Self {
-            session: Session::new(server),
-            unconfirmed: Arc::clone(unconfirmed),
-            confirmed: 0,
-            state: W::State::default(),
-        }
+        let unconfirmed = Arc::clone(unconfirmed);
+        Self { session: Session::new(server), unconfirmed, confirmed: 0, duplicates: DuplicateRate::default() }
     }
 
-    async fn run(mut self, mut queues: Queues<W>) {
+    async fn run(mut self, mut queues: Queues) {
         let mut pending = VecDeque::new();
-        let mut last_start = Instant::now();
         while queues.fill(&mut pending).await {
-            queues.gather_until(last_start + self.session.server().pacing().interval(), &mut pending).await;
-            last_start = Instant::now();
             queues.wait_for_batch(self.write_all(next_batch(&mut pending))).await;
         }
     }
 
-    async fn run_overflow(mut self, mut queue: mpsc::Receiver<Job<W>>) {
+    async fn run_overflow(mut self, mut queue: mpsc::Receiver<Job>) {
         let mut received = Vec::new();
         let mut pending = VecDeque::new();
         while !pending.is_empty() || queue.recv_many(&mut received, MAX_BATCH_OPERATIONS).await > 0 {
@@ -243,15 +181,16 @@ impl<W: BatchWrite> WriterTask<W> {
 
     /// Writes a batch and replies to every caller. A rejected batch is bisected so that only the
     /// offending operation fails. Only a batch of one waits for the full lock timeout.
-    async fn write_all(&mut self, batch: Vec<Job<W>>) {
+    async fn write_all(&mut self, batch: Vec<Job>) {
         let mut parts = vec![batch];
         while let Some(mut part) = parts.pop() {
             let configured = self.session.server().options().lock_timeout;
             let lock_timeout = if part.len() > 1 { configured.min(BATCH_LOCK_TIMEOUT) } else { configured };
             let items: Vec<_> = part.iter().map(|job| &job.item).collect();
             match self.write(&items, lock_timeout).await {
-                Ok(written) => {
-                    for (job, written) in part.into_iter().zip(written) {
+                Ok(mut results) => {
+                    for job in part {
+                        let written = results.remove(&job.item.id());
                         // The caller may have been cancelled.
                         let _ = job.reply.send(written.transpose().map_err(PgError::into_write_error));
                     }
@@ -269,7 +208,7 @@ impl<W: BatchWrite> WriterTask<W> {
         }
     }
 
-    async fn write(&mut self, batch: &[&W], lock_timeout: Duration) -> Result<Vec<ItemResult<W>>, PgError> {
+    async fn write(&mut self, batch: &[&Change], lock_timeout: Duration) -> Result<Results, PgError> {
         for _ in 1..MAX_ATTEMPTS {
             match self.write_once(batch, lock_timeout).await {
                 // Earlier statements of the batch may have committed. Repeating them is safe because
@@ -281,10 +220,10 @@ impl<W: BatchWrite> WriterTask<W> {
         self.write_once(batch, lock_timeout).await
     }
 
-    async fn write_once(&mut self, batch: &[&W], lock_timeout: Duration) -> Result<Vec<ItemResult<W>>, PgError> {
+    async fn write_once(&mut self, batch: &[&Change], lock_timeout: Duration) -> Result<Results, PgError> {
         self.session.connect().await?;
         self.confirm_replication().await?;
-        let written = W::write(batch, &self.session, lock_timeout, &mut self.state).await;
+        let written = changes::write(batch, &self.session, lock_timeout, &mut self.duplicates).await;
         let is_ambiguous = written.as_ref().is_err_and(|failure| failure.rejection_code().is_none());
         // Two cases leave a commit unconfirmed. If the server did not answer, the write may have
         // committed. If the wait for a standby was cancelled, PostgreSQL reports success with a
@@ -315,7 +254,7 @@ impl<W: BatchWrite> WriterTask<W> {
 
 /// Takes the next batch, sorted by urgency and then by ID so that nodes lock rows in the same
 /// order. A second job for the same record is deferred to a later batch.
-fn next_batch<W: BatchWrite>(pending: &mut VecDeque<Job<W>>) -> Vec<Job<W>> {
+fn next_batch(pending: &mut VecDeque<Job>) -> Vec<Job> {
     let mut batch = Vec::new();
     let mut ids = HashSet::new();
     let mut bytes = 0;

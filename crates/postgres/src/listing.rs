@@ -1,0 +1,127 @@
+//! Lists records and namespaces. These queries can be slow and use a separate connection.
+//!
+//! A record's *effective state* is its stored state adjusted for time: an expired claim normally
+//! counts as `unknown`, and an expired record as absent. `claim_no` increases with each claim and
+//! serves as the page cursor.
+
+use oncekey_core::{Namespace, State};
+use oncekey_store::{Cursor, Filter, Page};
+use tokio_postgres::Row;
+use tokio_postgres::types::Type;
+
+use crate::connection::Session;
+use crate::error::PgError;
+use crate::row::{self, RECORD_COLUMNS};
+use crate::sql::{IS_NOT_RUNNING, IS_RUNNING, MICROSECOND, NOW, Statement};
+use crate::types::{Param, micros};
+
+/// Prefilters record `k`. `Filter::matches` makes the final decision on each decoded record. The
+/// parameters follow the order of `params` in [`list`].
+static MATCHES_FILTER: Statement = Statement::new(|| {
+    format!(
+        "namespace = $3
+         AND ($4 IS NULL OR k.account_id = $4)
+         AND ($5 IS NULL OR k.idempotency_key = $5)
+         AND ($6 IS NULL OR k.route = $6)
+         AND ($7 IS NULL OR k.started_at <= {NOW} - $7 * {MICROSECOND})"
+    )
+});
+
+/// Selects the IDs of all running claims. The `ORDER BY` and the `LIMIT`, which is NULL and so limits
+/// nothing, make the planner use the index of running claims even without table statistics.
+static RUNNING_IDS: Statement = Statement::new(|| {
+    format!(
+        "SELECT id FROM oncekey.idempotency_keys AS k WHERE {IS_RUNNING} ORDER BY deadline LIMIT (SELECT NULL::bigint)"
+    )
+});
+
+/// Lists all records, or those in the state `$8`, newest claim first. Running claims are not in the
+/// index that has this order, so they are selected separately.
+///
+/// `CASE` and the subquery hide the filter and the limit from the planner. Without table statistics, it
+/// would expect few matches and sort the whole table.
+static LIST: Statement = Statement::new(|| {
+    format!(
+        "WITH page AS (
+             (SELECT * FROM oncekey.idempotency_keys AS k
+              WHERE {IS_NOT_RUNNING} AND k.claim_no < $2
+                  AND CASE WHEN ($8 IS NULL OR k.status = $8) AND {matches_filter} THEN true END
+              ORDER BY k.claim_no DESC LIMIT (SELECT $9))
+             UNION ALL
+             SELECT * FROM oncekey.idempotency_keys AS k
+             WHERE $8 IS NULL AND k.id = ANY (ARRAY({running_ids})) AND k.claim_no < $2 AND {matches_filter}
+         )
+         SELECT {RECORD_COLUMNS} FROM page AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
+         ORDER BY k.claim_no DESC LIMIT $9",
+        matches_filter = *MATCHES_FILTER,
+        running_ids = *RUNNING_IDS
+    )
+});
+
+/// Lists the few records whose effective state may be `$8`, which is `processing` or `unknown`. A running
+/// claim can have either state, and a queued operation is never unknown.
+static LIST_PROCESSING_OR_UNKNOWN: Statement = Statement::new(|| {
+    format!(
+        "WITH candidates AS MATERIALIZED (
+             ({running_ids})
+             UNION SELECT id FROM oncekey.idempotency_keys WHERE $8 = 'unknown' AND status = 'unknown'
+             UNION SELECT id FROM oncekey.idempotency_queue WHERE $8 = 'processing'
+         )
+         SELECT {RECORD_COLUMNS}
+         FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
+         WHERE k.id = ANY (ARRAY(SELECT id FROM candidates)) AND k.claim_no < $2 AND {matches_filter}
+         ORDER BY k.claim_no DESC LIMIT $9",
+        matches_filter = *MATCHES_FILTER,
+        running_ids = *RUNNING_IDS
+    )
+});
+
+/// Maximum rows per query, balancing memory use against round trips.
+const MAX_CHUNK_ROWS: u32 = 1000;
+
+/// Lists matching records whose claim numbers are below `before`.
+pub(crate) async fn list(session: &Session, filter: &Filter, mut before: i64, limit: u32) -> Result<Page, PgError> {
+    let sql = if matches!(filter.state, Some(State::Processing | State::Unknown)) {
+        &LIST_PROCESSING_OR_UNKNOWN
+    } else {
+        &LIST
+    };
+    // One extra row shows whether there is another page.
+    let chunk_rows = limit.saturating_add(1).min(MAX_CHUNK_ROWS);
+    let mut matching = Vec::new();
+    while matching.len() <= limit as usize {
+        let now = session.server().clock_override();
+        let params: [Param<'_>; 9] = [
+            (&now, Type::TIMESTAMPTZ),
+            (&before, Type::INT8),
+            (&session.server().namespace().as_str(), Type::TEXT),
+            (&filter.scope, Type::TEXT),
+            (&filter.key, Type::TEXT),
+            (&filter.route, Type::TEXT),
+            (&filter.older_than.map(micros), Type::INT8),
+            (&filter.state.map(State::name), Type::TEXT),
+            (&i64::from(chunk_rows), Type::INT8),
+        ];
+        let rows = session.read(sql, &params).await?;
+        for row in &rows {
+            before = row.try_get("claim_no")?;
+            let found = row::decode(row)?;
+            if filter.matches(&found) {
+                matching.push(Ok((before, found)));
+            }
+        }
+        if rows.len() < chunk_rows as usize {
+            break;
+        }
+    }
+    Cursor::paginate(matching, limit).map(|(records, next)| Page { records, next })
+}
+
+/// See [`oncekey_store::Store::namespaces`].
+pub(crate) async fn namespaces(session: &Session) -> Result<Vec<Namespace>, PgError> {
+    const SELECT: &str = "SELECT DISTINCT namespace FROM oncekey.idempotency_keys \
+        UNION SELECT namespace FROM oncekey.idempotency_audit ORDER BY 1";
+    let parse =
+        |row: &Row| row.try_get::<_, &str>(0)?.parse().map_err(|_| PgError::Other("a record has an invalid namespace"));
+    session.read(SELECT, &[]).await?.iter().map(parse).collect()
+}

@@ -1,0 +1,182 @@
+//! Serializes and encrypts responses, fingerprints and queued requests.
+//!
+//! Each value is encrypted into an envelope (see `envelope.rs`) and *bound* to associated data (AAD),
+//! such as its record's ID. Decryption fails unless it is given the same associated data, so a value
+//! cannot be moved to another record.
+
+use std::error::Error;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use oncekey_core::response::RecordedBody;
+use oncekey_core::{Fingerprint, RecordId, RecordedResponse, State, Token};
+
+use super::envelope::{AssociatedData, DecryptError};
+use super::keys::Keys;
+use crate::error::StoreError;
+use crate::handle::{Cipher, StoreHandle};
+use crate::record::{Claim, RecordSnapshot, ReservedOperation};
+
+/// The size of the length that precedes the head in the plaintext of a response.
+const LENGTH_PREFIX_LEN: usize = size_of::<u64>();
+
+/// How to treat responses and queued requests stored before encryption was enabled.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum PlaintextPolicy {
+    /// Read them. An attacker with write access to the store can then forge an unencrypted record.
+    #[default]
+    Allow,
+    /// Treat them as unreadable.
+    Reject,
+}
+
+impl StoreHandle {
+    /// Encrypts the store's data at rest with `keys`, in place of any earlier keys. See
+    /// [`encryption`](crate::encryption).
+    #[must_use]
+    pub fn with_encryption(self, keys: Arc<Keys>, plaintext: PlaintextPolicy) -> Self {
+        self.with_cipher(Arc::new(RecordCipher { keys, plaintext }))
+    }
+}
+
+struct RecordCipher {
+    keys: Arc<Keys>,
+    plaintext: PlaintextPolicy,
+}
+
+impl Cipher for RecordCipher {
+    /// The plaintext of a fingerprint is its digest and its recipe, which lists the settings used to
+    /// compute it.
+    fn encrypt_claim(&self, claim: &mut Claim) -> Result<(), StoreError> {
+        let id = claim.identity.id();
+        let plaintext = [&claim.fingerprint.digest()[..], claim.fingerprint.recipe().to_string().as_bytes()].concat();
+        claim.fingerprint = Fingerprint::encrypted(&self.keys.encrypt(&fingerprint_aad(id), &plaintext)?);
+        if let Some(request) = &mut claim.request {
+            request.0 = with_request_aad(id, claim.token, |aad| self.keys.encrypt(aad, &request.0))?.into();
+        }
+        Ok(())
+    }
+
+    /// The plaintext is the length of the head (the encoded status and headers), the head and the body.
+    /// The status remains readable but is authenticated.
+    fn encrypt_response(
+        &self,
+        id: RecordId,
+        token: Token,
+        state: State,
+        response: &RecordedResponse,
+    ) -> Result<RecordedResponse, StoreError> {
+        let head = response.encode_head();
+        let body = response.body.stored_bytes().map_or(&[][..], |body| &body[..]);
+        let plaintext = [&(head.len() as u64).to_be_bytes()[..], &head, body].concat();
+        let encrypted = with_response_aad(id, token, state, response, |aad| self.keys.encrypt(aad, &plaintext))?;
+        Ok(RecordedResponse::encrypted(response.status, encrypted.into()))
+    }
+
+    fn decrypt_record(&self, found: &mut RecordSnapshot) -> Result<(), Box<dyn Error>> {
+        let Err(error) = self.decrypt_fields(found) else { return Ok(()) };
+        // The response may be forged plaintext. Replace it with an empty one that is marked as
+        // encrypted, so that it is never replayed.
+        if let Some(response) = &mut found.response {
+            *response = Arc::new(RecordedResponse::encrypted(response.status, Bytes::new()));
+        }
+        Err(error.into())
+    }
+
+    fn decrypt_operation(&self, reserved: &mut ReservedOperation) -> Result<(), Box<dyn Error>> {
+        self.decrypt_record(&mut reserved.snapshot)?;
+        let (id, request) = (reserved.snapshot.record.identity.id(), &mut reserved.request.0);
+        match with_request_aad(id, reserved.queue_token, |aad| self.keys.decrypt(aad, request)) {
+            Ok(plaintext) => *request = plaintext.into(),
+            Err(error) if !is_plaintext_request(error, request) => return Err(error.into()),
+            Err(_) if self.plaintext == PlaintextPolicy::Allow => {}
+            Err(_) => return Err(DecryptError::Plaintext.into()),
+        }
+        Ok(())
+    }
+}
+
+impl RecordCipher {
+    fn decrypt_fields(&self, found: &mut RecordSnapshot) -> Result<(), DecryptError> {
+        let record = &mut found.record;
+        let id = record.identity.id();
+        let decrypted = record.fingerprint.ciphertext().map(|encrypted| decrypt_fingerprint(&self.keys, id, encrypted));
+        let was_encrypted = decrypted.is_some();
+        if let Some(decrypted) = decrypted {
+            record.fingerprint = decrypted?;
+        }
+        let Some(response) = &mut found.response else { return Ok(()) };
+        match with_response_aad(id, record.token, record.state, response, |aad| {
+            decrypt_response(&self.keys, aad, response)
+        }) {
+            // Accept a plaintext response only if the fingerprint is plaintext too, as in a record that
+            // predates encryption. Next to an encrypted fingerprint, it may be a forgery.
+            Err(DecryptError::Plaintext) if !was_encrypted && self.plaintext == PlaintextPolicy::Allow => {}
+            decrypted => *response = Arc::new(decrypted?),
+        }
+        Ok(())
+    }
+}
+
+fn decrypt_response(
+    keys: &Keys,
+    aad: &AssociatedData<'_>,
+    encrypted: &RecordedResponse,
+) -> Result<RecordedResponse, DecryptError> {
+    let RecordedBody::Encrypted(bytes) = &encrypted.body else { return Err(DecryptError::Plaintext) };
+    let plaintext = Bytes::from(keys.decrypt(aad, bytes)?);
+    let (length, rest) = plaintext.split_first_chunk::<LENGTH_PREFIX_LEN>().ok_or(DecryptError::Malformed)?;
+    let length = usize::try_from(u64::from_be_bytes(*length)).map_err(|_| DecryptError::Malformed)?;
+    let head = rest.get(..length).ok_or(DecryptError::Malformed)?;
+    let body = plaintext.slice(LENGTH_PREFIX_LEN + length..);
+    let response = match RecordedResponse::decode(head, Some(body.clone())) {
+        // An empty body may also mean that the body was not stored, which only the head can tell.
+        Err(_) if body.is_empty() => RecordedResponse::decode(head, None),
+        result => result,
+    };
+    match response {
+        Ok(response) if response.status == encrypted.status && !response.is_encrypted() => Ok(response),
+        _ => Err(DecryptError::Malformed),
+    }
+}
+
+fn decrypt_fingerprint(keys: &Keys, id: RecordId, encrypted: &[u8]) -> Result<Fingerprint, DecryptError> {
+    let plaintext = keys.decrypt(&fingerprint_aad(id), encrypted)?;
+    let (digest, recipe) = plaintext.split_first_chunk::<32>().ok_or(DecryptError::Malformed)?;
+    let recipe = std::str::from_utf8(recipe).ok().and_then(|text| text.parse().ok()).ok_or(DecryptError::Malformed)?;
+    let fingerprint = Fingerprint::from_parts(*digest, recipe);
+    if fingerprint.ciphertext().is_none() { Ok(fingerprint) } else { Err(DecryptError::Malformed) }
+}
+
+/// Returns whether a stored request failed to decrypt because it is not encrypted.
+///
+/// An unencrypted HTTP request can start with the same byte as an envelope. It continues with the major
+/// HTTP version (1 or 2) and the 32-bit length of its method, whose high bytes are zero. An envelope
+/// has a pseudorandom key ID in that position.
+fn is_plaintext_request(error: DecryptError, stored: &[u8]) -> bool {
+    matches!((error, stored), (DecryptError::Malformed, _) | (DecryptError::UnknownKey(_), [_, 1 | 2, 0, 0, 0, ..]))
+}
+
+/// A fingerprint is bound only to the record ID, because it carries over between attempts.
+const fn fingerprint_aad(id: RecordId) -> AssociatedData<'static> {
+    AssociatedData { purpose: "fingerprint", id, context: &[] }
+}
+
+/// A request is bound to the token of the claim that queued it, so that an earlier request cannot be
+/// substituted.
+fn with_request_aad<T>(id: RecordId, queue_token: Token, f: impl FnOnce(&AssociatedData<'_>) -> T) -> T {
+    f(&AssociatedData { purpose: "request", id, context: &[queue_token.as_bytes()] })
+}
+
+/// A response is bound to its status and to the record's token and state, so that the response of an
+/// earlier attempt cannot be substituted.
+fn with_response_aad<T>(
+    id: RecordId,
+    token: Token,
+    state: State,
+    response: &RecordedResponse,
+    f: impl FnOnce(&AssociatedData<'_>) -> T,
+) -> T {
+    let context: [&[u8]; 3] = [token.as_bytes(), state.name().as_bytes(), &response.status.as_u16().to_be_bytes()];
+    f(&AssociatedData { purpose: "response", id, context: &context })
+}

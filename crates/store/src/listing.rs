@@ -1,0 +1,116 @@
+//! Listings and statistics.
+//!
+//! A record's *effective state* is its stored state adjusted for time: an expired claim normally
+//! counts as `unknown`, and an expired record as absent.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use oncekey_core::State;
+
+use crate::change;
+use crate::error::StoreError;
+use crate::record::RecordSnapshot;
+
+/// A filter for records. The default matches all records in the store's namespace.
+///
+/// `older_than` uses the latest claim, so a bulk purge skips operations that were just retried.
+#[derive(Clone, Debug, Default)]
+pub struct Filter {
+    /// Only this scope value, of any source.
+    pub scope: Option<String>,
+    /// Only this key.
+    pub key: Option<String>,
+    /// Only records with this effective state.
+    pub state: Option<State>,
+    /// Only this route.
+    pub route: Option<String>,
+    /// Only records claimed at least this long ago.
+    pub older_than: Option<Duration>,
+}
+
+impl Filter {
+    /// Returns whether a record matches. Expired records match no state.
+    pub fn matches(&self, found: &RecordSnapshot) -> bool {
+        let RecordSnapshot { record, owner_alive, now, .. } = found;
+        let accepts = |wanted: &Option<String>, text: &str| wanted.as_deref().is_none_or(|wanted| wanted == text);
+        accepts(&self.scope, record.identity.scope().value())
+            && accepts(&self.key, record.identity.key().as_str())
+            && accepts(&self.route, &record.origin.route)
+            && self.older_than.is_none_or(|age| record.times.started.after(age) <= *now)
+            && self.state.is_none_or(|state| change::current_state(record, *owner_alive, *now) == Some(state))
+    }
+}
+
+/// An opaque, store-specific pagination cursor.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Cursor(pub String);
+
+impl Cursor {
+    /// For stores that number their items: returns the number below which the page at `cursor` starts.
+    pub fn upper_bound(cursor: Option<&Self>) -> Result<i64, StoreError> {
+        let number = cursor.map_or(Ok(i64::MAX), |Self(text)| text.parse().map(u64::cast_signed));
+        number.map_err(|_| StoreError::NotApplied("invalid cursor for this store".into()))
+    }
+
+    /// Takes up to `limit` items, which must be in descending order of their numbers. Also returns the
+    /// cursor of the next page, if there is a further item.
+    pub fn paginate<T, E>(
+        items: impl IntoIterator<Item = Result<(i64, T), E>>,
+        limit: u32,
+    ) -> Result<(Vec<T>, Option<Self>), E> {
+        let mut items = items.into_iter();
+        let (numbers, page): (Vec<i64>, Vec<T>) = items.by_ref().take(limit as usize).collect::<Result<_, _>>()?;
+        let last = items.next().and(numbers.last());
+        Ok((page, last.map(|number| Self(number.cast_unsigned().to_string()))))
+    }
+}
+
+/// A page of records.
+#[derive(Clone, Debug)]
+pub struct Page {
+    /// The records without their responses, in the order that [`list`](crate::Store::list) describes.
+    pub records: Vec<RecordSnapshot>,
+    /// The cursor for the next page, or `None` on the last page.
+    pub next: Option<Cursor>,
+}
+
+/// How much work a store may spend on counting its records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Counting {
+    /// The cost must not grow with the store, so large counts are estimates.
+    Bounded,
+    /// The store may scan its records to count them exactly.
+    Exact,
+}
+
+/// Record counts and storage size.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Stats {
+    /// Record counts by state, including states with no records.
+    pub records: BTreeMap<&'static str, u64>,
+    /// The storage size in bytes. It includes other namespaces if they share the same tables.
+    pub bytes: u64,
+}
+
+impl Stats {
+    /// Takes the counts in the order of [`State::ALL`].
+    pub fn new(counts: [u64; State::ALL.len()], bytes: u64) -> Self {
+        Self { records: State::ALL.map(State::name).into_iter().zip(counts).collect(), bytes }
+    }
+}
+
+/// A snapshot of a store's monitoring values.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Gauges {
+    /// Expired claims count as `unknown`, and expired records count until they are swept.
+    pub stats: Stats,
+    /// The age of the oldest valid claim found, excluding queued operations.
+    pub oldest_processing: Option<Duration>,
+    /// The time since the oldest unswept record expired.
+    pub oldest_expired: Option<Duration>,
+    /// The number of unfinished queued operations, including running ones.
+    pub backlog: u64,
+    /// The time since the oldest operation in the backlog was accepted. Retries do not reset it.
+    pub oldest_queued: Option<Duration>,
+}

@@ -1,0 +1,169 @@
+//! The arguments and results of the store calls that claim, finish and read records.
+//!
+//! A claim is *live* until its deadline passes or the lease of its *owner*, the node that made it,
+//! expires. An expired *claim* leaves its record in place. An expired *record* has outlived its TTL,
+//! so its key can be used again.
+
+use std::sync::Arc;
+
+use oncekey_core::record::{Lifetimes, Origin};
+use oncekey_core::{
+    Cause, Event, Fingerprint, Identity, Namespace, OwnerId, Record, RecordedResponse, State, Timestamp, Token,
+};
+
+use crate::queue::{QueueEntry, QueuedRequest};
+
+/// A request to claim a record. Retries of the call must use the same token.
+#[derive(Clone, Debug)]
+pub struct Claim {
+    /// Namespace, scope and key.
+    pub identity: Identity,
+    /// 128 random bits, new for each claim.
+    pub token: Token,
+    /// The claiming process.
+    pub owner: OwnerId,
+    /// The request's fingerprint.
+    pub fingerprint: Fingerprint,
+    /// Request details shown to operators.
+    pub origin: Origin,
+    /// The lifetimes to store in the record. The deadline is the store's time plus `run`.
+    pub lifetimes: Lifetimes,
+    /// The existing record that this claim may replace.
+    pub replaces: Option<ExpectedRecord>,
+    /// Why an earlier attempt of the replaced record may have taken effect. It becomes
+    /// [`Record::cause`], so that a worker still knows it after the operation is queued again.
+    pub cause: Option<Cause>,
+    /// If there is no record, fails with [`record_missing`](crate::StoreError::record_missing) instead of inserting one.
+    ///
+    /// Workers set this so that they never start an operation that was purged after they reserved it.
+    /// Repeating an unacknowledged enqueue with this flag reveals whether the first call was applied,
+    /// without writing anything.
+    pub must_exist: bool,
+    /// See [`Record::transactional`]. Only valid if the store
+    /// [supports it](crate::StoreHandle::supports_sql_completion).
+    pub transactional: bool,
+    /// The request to queue, which is stored atomically with the record. It is deleted when the record
+    /// is deleted or becomes `completed` or `failed`.
+    ///
+    /// The owner must then be [`OwnerId::UNASSIGNED`]. Such a claim never expires, does not count as an
+    /// attempt, and can be replaced by any caller that has read the record.
+    pub request: Option<QueuedRequest>,
+}
+
+/// The record that a claim expects to replace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ExpectedRecord {
+    /// The expected token.
+    pub token: Token,
+    /// The expected state.
+    pub state: State,
+    /// Whether the record had expired, in which case the claim starts a new operation. Otherwise
+    /// `created`, `attempts`, `replays` and the fingerprint with its recipe carry over.
+    pub expired: bool,
+}
+
+/// The result of a claim.
+#[derive(Clone, Debug)]
+pub enum ClaimResult {
+    /// The caller owns the record.
+    Granted {
+        /// The attempt number, starting at 1.
+        attempt: u32,
+        /// The store's time of the claim.
+        now: Timestamp,
+    },
+    /// An existing record prevents the claim.
+    Exists(Box<RecordSnapshot>),
+}
+
+/// A record and its owner's status at one point in time.
+#[derive(Clone, Debug)]
+pub struct RecordSnapshot {
+    /// The record as stored.
+    pub record: Record,
+    /// The response, if there is one and the call loads it. Shared between waiters.
+    pub response: Option<Arc<RecordedResponse>>,
+    /// Whether the owner's lease was valid at `now`.
+    pub owner_alive: bool,
+    /// The store's time of the read.
+    pub now: Timestamp,
+}
+
+impl RecordSnapshot {
+    /// Returns whether a store that is bound to `namespace` may return this record.
+    pub fn belongs_to(&self, namespace: &Namespace) -> bool {
+        self.record.identity.namespace() == namespace
+    }
+
+    /// Returns whether the record is still encrypted because its key is missing or its data is
+    /// corrupt (`record-unreadable`). It must not be treated as absent before it expires.
+    pub fn is_encrypted(&self) -> bool {
+        self.record.fingerprint.ciphertext().is_some()
+            || self.response.as_ref().is_some_and(|response| response.is_encrypted())
+    }
+}
+
+/// The outcome that an owner records to finish its claim.
+#[derive(Clone, Debug)]
+pub struct Outcome {
+    /// An event for which [`Event::is_outcome`] is true.
+    pub event: Event,
+    /// The response. Always present with `Complete`, and present with `Fail` for a retryable response.
+    pub response: Option<Arc<RecordedResponse>>,
+}
+
+impl Outcome {
+    /// Returns the status of the response, if there is one.
+    pub fn status(&self) -> Option<u16> {
+        self.response.as_ref().map(|response| response.status.as_u16())
+    }
+
+    /// Returns the size of the response's body in bytes.
+    pub fn size(&self) -> usize {
+        self.response.as_ref().map_or(0, |response| response.body.stored_len())
+    }
+}
+
+/// The result of writing an outcome.
+#[derive(Clone, Debug)]
+pub enum WriteResult {
+    /// This or an earlier call wrote the outcome.
+    Written {
+        /// When the record expires.
+        expires: Timestamp,
+        /// The store's time of the write.
+        now: Timestamp,
+    },
+    /// The write was rejected because the record is missing or has a different token or an incompatible state.
+    Fenced(Option<Box<RecordSnapshot>>),
+}
+
+/// An operation reserved by a worker, either to start it or to check on an unfinished execution.
+#[derive(Clone, Debug)]
+pub struct ReservedOperation {
+    /// The record, without its response. `owner_alive` shows whether a node is executing it.
+    pub snapshot: RecordSnapshot,
+    /// The request to execute.
+    pub request: QueuedRequest,
+    /// The token of the claim that enqueued the operation. It identifies the stored request.
+    pub queue_token: Token,
+}
+
+/// A record and all data that is stored with it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FullRecord {
+    /// The record.
+    pub record: Record,
+    /// The recorded response.
+    pub response: Option<Arc<RecordedResponse>>,
+    /// The queue entry of an unfinished queued operation.
+    pub queued: Option<QueueEntry>,
+}
+
+impl FullRecord {
+    /// Returns the size in bytes of the response's body and the queued request.
+    pub fn size(&self) -> usize {
+        let request = self.queued.as_ref().map_or(0, |entry| entry.request.0.len());
+        request + self.response.as_ref().map_or(0, |response| response.body.stored_len())
+    }
+}

@@ -1,0 +1,56 @@
+//! Shorthands for store calls that tests make often.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use oncekey_core::{OwnerId, RecordId, Token};
+use oncekey_store::{
+    ActionResult, AdminAction, Claim, ClaimResult, QueuedRequest, Resolution, Store, StoreError, StoreHandle,
+};
+
+use crate::store::samples;
+
+/// Calls on a handle or a shared store. Operator actions are made by [`samples::operator`].
+#[async_trait]
+pub trait Actions: Sync {
+    /// Returns a handle to the store.
+    fn handle(&self) -> StoreHandle;
+
+    /// Claims a key together with a queued request.
+    async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
+        self.handle().claim(Claim { request: Some(request), ..claim }).await
+    }
+
+    /// Returns a queued request as it is stored, and the token under which it was queued.
+    async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
+        Ok(self.handle().backend().queue_entry(id).await?.map(|entry| (entry.token, entry.request)))
+    }
+
+    /// Ends a lease.
+    async fn release_lease(&self, owner: OwnerId) -> Result<(), StoreError> {
+        self.handle().heartbeat(owner, Duration::ZERO).await.map(drop)
+    }
+
+    /// Resolves one record.
+    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ActionResult, StoreError> {
+        Ok(self.handle().apply(&[id], &samples::command(AdminAction::Resolve(resolution))).await?[0])
+    }
+
+    /// Purges one record.
+    async fn purge(&self, id: RecordId) -> Result<ActionResult, StoreError> {
+        Ok(self.handle().apply(&[id], &samples::command(AdminAction::Purge)).await?[0])
+    }
+}
+
+impl Actions for StoreHandle {
+    fn handle(&self) -> StoreHandle {
+        self.clone()
+    }
+}
+
+impl<S: Store> Actions for Arc<S> {
+    fn handle(&self) -> StoreHandle {
+        Arc::clone(self).into()
+    }
+}
