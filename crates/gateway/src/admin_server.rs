@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use metrics_exporter_prometheus::PrometheusHandle;
+use oncekey::Observers;
 use oncekey::engine::Engine;
-use oncekey::{Observers};
 use oncekey_core::{RecordId, Timestamp};
 use oncekey_store::Clock;
 use tokio::net::TcpListener;
@@ -71,7 +71,7 @@ impl AdminServer {
             guarantees: guarantees.subscribe(),
             node: Arc::new(RunningNode { engine: engine.clone(), observers: observers.clone() }),
             has_proxy,
-            store: engine.store().admin().cloned().map_err(Error::usage)?,
+            store: engine.store().clone(),
         };
         drop(self.router.send_replace(router(options)));
         Ok(())

@@ -41,12 +41,7 @@ impl ServiceFactory {
 
     /// Starts the queue workers, unless they are already running. Each operation runs on the
     /// service that is current when a worker reserves it.
-    pub(crate) fn spawn_workers(
-        &self,
-        engine: &Engine,
-        workers: usize,
-        current: &SharedHandler<Service>,
-    ) {
+    pub(crate) fn spawn_workers(&self, engine: &Engine, workers: usize, current: &SharedHandler<Service>) {
         let current = current.clone();
         self.workers_started.call_once(|| {
             let rebuild_call = move |operation: &_| {

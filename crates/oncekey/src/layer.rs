@@ -25,9 +25,9 @@ use crate::service::keyed::{KeyedExchange, resume};
 use crate::service::operations::{self, OperationQuery};
 use crate::service::shadow;
 use crate::service::{InnerService, LayerState, MatchedRoute, pass_through};
-use crate::telemetry::observers::Observers;
 use crate::telemetry::access_log::AccessLogEntry;
 use crate::telemetry::metrics::{OutcomeLabel, RouteMetrics, UnmatchedKeys};
+use crate::telemetry::observers::Observers;
 use crate::telemetry::spans::RequestSpan;
 
 /// Adds idempotency to a service. Clones share the engine, routes and memory budget.

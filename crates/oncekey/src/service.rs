@@ -25,8 +25,8 @@ use crate::response::redirects::RecentRedirects;
 use crate::response::remove_own_headers;
 use crate::route::Route;
 use crate::route::table::Routes;
-use crate::telemetry::observers::Observers;
 use crate::telemetry::metrics::{RouteMetrics, UnmatchedKeys};
+use crate::telemetry::observers::Observers;
 
 /// Shorthand for the bounds on a service that executes keyed requests.
 pub(crate) trait InnerService:

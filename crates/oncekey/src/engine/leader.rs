@@ -362,7 +362,11 @@ impl<'a> Leader<'a> {
             self.caller.has_waited |= lock == LockWait::Freed;
             // The lock may be stale, so the record is also read at intervals and when the wait ends. An
             // application can commit its response long before its attempt ends and frees the lock.
-            if lock == LockWait::Held && Instant::now() < read_at && !self.policy.transactional && self.caller.is_listening() {
+            if lock == LockWait::Held
+                && Instant::now() < read_at
+                && !self.policy.transactional
+                && self.caller.is_listening()
+            {
                 continue;
             }
             next_read = Instant::now() + lock::READ_INTERVAL;

@@ -117,14 +117,14 @@ pub(super) fn on_execute(span: &Span, id: RecordId, result: Result<&Classified, 
         // Reported later, if no commit arrives.
         (Event::MarkUnknown(Cause::NotCommitted), _) => {}
         (Event::MarkUnknown(cause), _) => {
-            tracing::error!(parent: span, operation = %id, %cause, reason, "the outcome is unknown")
+            tracing::error!(parent: span, operation = %id, %cause, reason, "the outcome is unknown");
         }
         (Event::Revert(cause), _) => {
             tracing::warn!(parent: span, operation = %id, %cause, reason, "nothing was executed; the outcome of an earlier attempt is still unknown");
         }
         (_, Err(Failure::NotSent(_))) => tracing::warn!(parent: span, operation = %id, reason, "nothing was executed"),
         (_, Err(Failure::Lost(..))) => {
-            tracing::warn!(parent: span, operation = %id, reason, "the attempt ended without a response")
+            tracing::warn!(parent: span, operation = %id, reason, "the attempt ended without a response");
         }
         (_, Ok(_)) => {}
     }
@@ -135,10 +135,10 @@ pub(super) fn on_fail_open(span: &Span, id: RecordId, failure: Option<&Failure>)
     let reason = on_failure(span, failure);
     match failure {
         Failure::NotSent(_) => {
-            tracing::warn!(parent: span, operation = %id, reason, "fail-open request was not executed")
+            tracing::warn!(parent: span, operation = %id, reason, "fail-open request was not executed");
         }
         Failure::Lost(..) => {
-            tracing::error!(parent: span, operation = %id, reason, "fail-open request has an unknown outcome")
+            tracing::error!(parent: span, operation = %id, reason, "fail-open request has an unknown outcome");
         }
     }
 }

@@ -76,7 +76,8 @@ impl<T: Clone + Hash + Ord> RecentCounts<T> {
 
     fn list(&self) -> Vec<Observed<T>> {
         let counts = self.0.lock().clone().into_iter();
-        let mut list: Vec<_> = counts.map(|(subject, (count, seen))| Observed { subject, count, idle: seen.elapsed() }).collect();
+        let mut list: Vec<_> =
+            counts.map(|(subject, (count, seen))| Observed { subject, count, idle: seen.elapsed() }).collect();
         list.sort_by(|a, b| b.count.cmp(&a.count).then_with(|| a.subject.cmp(&b.subject)));
         list
     }

@@ -184,9 +184,10 @@ impl Handler for TestHandler {
     fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
         assert!(!self.panics, "test panic");
         Box::pin(async move {
-            let _body = self.body;
             self.gate.pass().await;
-            self.upstream.run(attempt).await
+            let result = self.upstream.run(attempt).await;
+            drop(self.body);
+            result
         })
     }
 
