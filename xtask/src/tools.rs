@@ -80,6 +80,7 @@ pub(crate) fn install_all() -> Result {
     cargo_deny()?;
     install_servers()?;
     conda_install("nginx", "nginx=1.31.1")?;
+    conda_install("caddy", "caddy=2.11.2")?;
     conda_install("curl", "curl=8.23.0")?;
     install_python_apps()?;
     let node = install_node()?;

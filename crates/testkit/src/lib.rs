@@ -2,6 +2,7 @@
 //!
 //! - [`CountingUpstream`]: counts executions per scope and key. Request headers script its responses.
 //! - [`FaultProxy`]: a TCP proxy that closes connections, or drops or holds traffic.
+//! - [`Caddy`]: a real reverse proxy.
 //! - [`Process`]: a child process with captured output, signals and resource usage.
 //! - [`Client`], [`Http2Client`]: clients for valid requests.
 //! - [`RawClient`], [`FrameClient`]: clients that send arbitrary bytes or HTTP/2 frames.
@@ -17,6 +18,7 @@
 //! [`TEST_TIMEOUT`]. Assertions about oncekey's behavior belong in the tests, not in this crate.
 
 mod apps;
+mod caddy;
 mod client;
 pub mod frames;
 mod http2;
@@ -40,6 +42,7 @@ mod watchdog;
 use std::time::Duration;
 
 pub use apps::{AppUpstream, NodeHttp2Upstream, NodeUpstream, PythonHttp2Upstream, PythonUpstream, run_python};
+pub use caddy::Caddy;
 pub use client::{Client, TestRequest, TestResponse};
 pub use frames::FrameClient;
 pub use http2::{Http2Client, collect_response};
