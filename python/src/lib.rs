@@ -96,7 +96,7 @@ mod _core {
     #[pyfunction]
     fn unrecorded_statuses() -> Vec<u16> {
         let policy = RecordingPolicy::default();
-        policy.release_status.codes().chain(policy.retry_status.codes()).collect()
+        policy.release_status.codes().chain(policy.retry_status.codes()).filter(|code| *code < 500).collect()
     }
 
     #[pyfunction]

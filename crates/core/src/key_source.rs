@@ -11,20 +11,22 @@ use crate::problem::{Code, Problem};
 use crate::{Key, KeyError, KeyFormat, Scope};
 
 /// The location of a key, or of one part of a composite key. It is written as `header:NAME`,
-/// `query:NAME`, `form:NAME` or `json:POINTER`.
+/// `query:NAME`, `form:NAME`, `json:POINTER` or `body`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeySource {
     /// A request header.
     Header(HeaderName),
     /// A value in the query or body.
     Field(Field),
+    /// The SHA-256 of the whole body, for senders whose events have no ID.
+    Body,
 }
 
 /// An error from parsing a [`KeySource`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeySourceError {
     /// The text has no known prefix.
-    #[error("it must start with `header:`, `query:`, `form:` or `json:`")]
+    #[error("it must be `body` or start with `header:`, `query:`, `form:` or `json:`")]
     UnknownKind,
     /// The text after `header:` is not a header name.
     #[error("the header name is invalid")]
@@ -39,13 +41,13 @@ impl KeySource {
     pub const fn header(&self) -> Option<&HeaderName> {
         match self {
             Self::Header(name) => Some(name),
-            Self::Field(_) => None,
+            Self::Field(_) | Self::Body => None,
         }
     }
 
     /// Returns whether this source needs the request body.
     pub const fn is_in_body(&self) -> bool {
-        matches!(self, Self::Field(Field::Json(_) | Field::Form(_)))
+        matches!(self, Self::Field(Field::Json(_) | Field::Form(_)) | Self::Body)
     }
 
     /// Returns the value of this source, or `None` if the request does not contain it.
@@ -64,6 +66,10 @@ impl KeySource {
             Self::Field(field) => {
                 let Some(value) = field.read(request)? else { return Ok(None) };
                 Key::from_decoded(&value)?.into_format(format).map(Some)
+            }
+            Self::Body => {
+                let body = request.body.decoded().unwrap_or(request.body.raw());
+                (!body.is_empty()).then(|| Key::from_decoded(&Scope::digest(body))).transpose()
             }
         }
     }
@@ -116,6 +122,7 @@ impl FromStr for KeySource {
         match text.split_once(':') {
             Some(("header", name)) => name.parse().map(Self::Header).map_err(|_| KeySourceError::HeaderName),
             Some(("query" | "form" | "json", _)) => Ok(Self::Field(text.parse()?)),
+            None if text == "body" => Ok(Self::Body),
             _ => Err(KeySourceError::UnknownKind),
         }
     }
@@ -126,6 +133,7 @@ impl fmt::Display for KeySource {
         match self {
             Self::Header(name) => write!(f, "header:{}", TitleCase(name)),
             Self::Field(field) => write!(f, "{field}"),
+            Self::Body => f.write_str("body"),
         }
     }
 }

@@ -9,10 +9,8 @@ mod unknown;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::header::LOCATION;
 use http::{HeaderMap, HeaderName, StatusCode};
 
-use crate::normalize_path;
 use crate::record::Lifetimes;
 
 pub use unknown::{GuaranteeLimit, OnUnknown, RecoveryAction};
@@ -46,12 +44,13 @@ pub struct Timing {
     pub ttl: Duration,
     /// How long a record is retained after it becomes `unknown`.
     pub unknown_ttl: Duration,
-    /// How long a duplicate waits for the outcome. `None` means as long as `response_timeout`.
-    pub duplicate_wait: Option<Duration>,
+    /// How long a duplicate waits for the outcome.
+    pub duplicate_wait: Duration,
     /// The value of the `Retry-After` header.
     pub retry_after: Duration,
-    /// How long the first request waits before it gets an `in-progress` response.
-    pub response_timeout: Duration,
+    /// How long the first request waits before it gets an `in-progress` response. With `None`, it waits
+    /// for its execution.
+    pub response_timeout: Option<Duration>,
     /// Time limit for an execution, up to the last byte of the response (or its headers, if streamed).
     pub upstream_timeout: Duration,
     /// Time limit for connecting to the upstream.
@@ -61,9 +60,9 @@ pub struct Timing {
 }
 
 impl Timing {
-    /// Returns how long a duplicate waits for the outcome.
-    pub fn duplicate_wait(&self) -> Duration {
-        self.duplicate_wait.unwrap_or(self.response_timeout)
+    /// Returns how long a request may wait for anything but an execution, such as its own body.
+    pub fn wait_limit(&self) -> Duration {
+        self.response_timeout.unwrap_or(Duration::from_mins(1))
     }
 
     /// Returns the lifetimes to store with a claim.
@@ -101,9 +100,9 @@ impl Default for Timing {
         Self {
             ttl: Duration::from_hours(48),
             unknown_ttl: Duration::from_hours(30 * 24),
-            duplicate_wait: None,
+            duplicate_wait: Duration::from_mins(1),
             retry_after: Duration::from_secs(2),
-            response_timeout: Duration::from_mins(1),
+            response_timeout: None,
             upstream_timeout: Duration::from_mins(10),
             connect_timeout: Duration::from_secs(5),
             record_timeout: Duration::from_secs(5),
@@ -115,8 +114,9 @@ impl Default for RecordingPolicy {
     fn default() -> Self {
         Self {
             release_status: StatusSet::new(&[308, 401, 403]),
-            retry_status: StatusSet::new(&[408, 425, 429]),
-            unknown_status: StatusSet::new(&[502, 504]),
+            // The statuses from 520 are Cloudflare's. With 521 and 523, it could not connect.
+            retry_status: StatusSet::new(&[408, 425, 429, 521, 523]),
+            unknown_status: StatusSet::new(&[502, 504, 520, 522, 524]),
             max_response_size: 1024 * 1024,
             stream: false,
             store_set_cookie: false,
@@ -195,13 +195,13 @@ pub enum ResponseClass {
 }
 
 impl RecordingPolicy {
-    /// Classifies a response by its [effective status](Self::effective_status) (protocol rules E7,
-    /// E8 and E13).
+    /// Classifies a response by its status (protocol rules E7, E8 and E13).
     ///
     /// A 503 that is in no status list is `Failed` if it has `Retry-After`, and `Unknown` otherwise.
+    /// A 529, which some APIs send when overloaded, is also `Failed` if it has `Retry-After`.
     pub fn classify(&self, status: StatusCode, has_retry_after: bool) -> ResponseClass {
         self.listed_class(status).unwrap_or(match status.as_u16() {
-            503 if has_retry_after => ResponseClass::Failed,
+            503 | 529 if has_retry_after => ResponseClass::Failed,
             503 => ResponseClass::Unknown,
             _ => ResponseClass::Completed,
         })
@@ -220,22 +220,6 @@ impl RecordingPolicy {
         } else {
             None
         }
-    }
-
-    /// Returns the status by which to classify the response to a request for `path`.
-    ///
-    /// This is `status` itself, with one exception. Routers redirect `/orders` to `/orders/` before any
-    /// handler runs, so the key should stay free for the redirected request. A 307 whose target equals
-    /// `path` after normalization is therefore classified as a 308, which frees the key by default.
-    ///
-    /// Other 307s are unchanged, because a handler may send them after doing its work. The exception
-    /// also does not apply if a status list contains 307.
-    pub fn effective_status(&self, status: StatusCode, headers: &HeaderMap, path: &str) -> StatusCode {
-        let location = || headers.get(LOCATION).map(|location| String::from_utf8_lossy(location.as_bytes()));
-        let redirects_to_same_path = status == StatusCode::TEMPORARY_REDIRECT
-            && self.listed_class(status).is_none()
-            && location().is_some_and(|location| has_same_path(&location, path));
-        if redirects_to_same_path { StatusCode::PERMANENT_REDIRECT } else { status }
     }
 
     /// Parses `Oncekey-Outcome`, which takes precedence over [`Self::classify`].
@@ -259,26 +243,6 @@ impl RecordingPolicy {
             _ => Err(InvalidOutcomeHeader),
         }
     }
-}
-
-/// Returns whether the URI reference `location`, resolved against `path`, has the same normalized path.
-fn has_same_path(location: &str, path: &str) -> bool {
-    let reference = location.split(['?', '#']).next().unwrap_or_default();
-    if reference.is_empty() {
-        return true;
-    }
-    let is_scheme = |prefix: &str| ["", "http:", "https:"].iter().any(|scheme| prefix.eq_ignore_ascii_case(scheme));
-    let target = if let Some((scheme, host_and_path)) = reference.split_once("//")
-        && is_scheme(scheme)
-    {
-        host_and_path.trim_start_matches(|c| c != '/').to_owned()
-    } else if reference.starts_with('/') {
-        reference.to_owned()
-    } else {
-        let directory = path.trim_end_matches(|c| c != '/');
-        format!("{directory}{reference}")
-    };
-    normalize_path(&target) == normalize_path(path)
 }
 
 /// The header in which the upstream declares the outcome.

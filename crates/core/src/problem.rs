@@ -33,6 +33,10 @@ pub struct Problem {
     pub retry: Retry,
     /// Whether the condition is temporary, in which case the response has a `Retry-After` header.
     pub is_transient: bool,
+    /// The `WWW-Authenticate` value of a failed authentication, which makes the status 401.
+    pub challenge: Option<&'static str>,
+    /// In the `jsonrpc` profile, the JSON text of the request's `id`.
+    pub request_id: Option<String>,
 }
 
 impl Problem {
@@ -50,6 +54,8 @@ impl Problem {
             original_status: None,
             retry: code.retry(),
             is_transient: code.is_transient(),
+            challenge: None,
+            request_id: None,
         }
     }
 
@@ -60,6 +66,13 @@ impl Problem {
     #[must_use]
     pub fn retry_with_same_key(self) -> Self {
         Self { retry: Retry::SameKey, ..self }
+    }
+
+    /// Makes this a 401 with a Bearer challenge (RFC 6750), so that the client renews its credential.
+    #[must_use]
+    pub fn unauthorized(self) -> Self {
+        let challenge = if self.code == Code::ScopeMissing { "Bearer" } else { r#"Bearer error="invalid_token""# };
+        Self { challenge: Some(challenge), ..self.retry_with_same_key() }
     }
 
     /// Creates `request-invalid` for a body that was not fully received.
@@ -116,8 +129,7 @@ impl Problem {
         Self { original_status: Some(original_status), ..Self::new(Code::ResponseNotStored) }
     }
 
-    /// Creates `outcome-unknown` for a record that the next retry may resolve by executing again or
-    /// probing the upstream.
+    /// Creates `outcome-unknown` for a record that the next retry may resolve by executing again.
     pub fn recoverable_unknown() -> Self {
         let detail = "The operation may have taken effect, so do not repeat it under a new key; retrying shortly with \
              the same key may resolve the outcome.";
@@ -145,27 +157,43 @@ impl Problem {
         Self { operation_id: Some(operation_id), ..self }
     }
 
+    /// The HTTP status of the response.
+    ///
+    /// A JSON-RPC error that answers a request has the status 200, because clients treat any other as a
+    /// failure of the transport. Only a 401 must reach the transport.
+    pub fn status(&self, format: &ProblemFormat) -> StatusCode {
+        let is_answer = format.profile == Profile::JsonRpc && self.request_id.is_some() && self.challenge.is_none();
+        if is_answer { StatusCode::OK } else { self.error_status(format) }
+    }
+
+    fn error_status(&self, format: &ProblemFormat) -> StatusCode {
+        if self.challenge.is_some() { StatusCode::UNAUTHORIZED } else { format.status(self.code) }
+    }
+
     /// The media type of [`Problem::body`].
     pub fn media_type(&self, format: &ProblemFormat) -> &'static str {
-        let is_plain = format.uses_accepted_status(self.code) || format.profile == Profile::YooKassa;
+        let is_plain =
+            format.uses_accepted_status(self.code) || matches!(format.profile, Profile::YooKassa | Profile::JsonRpc);
         if is_plain { "application/json" } else { "application/problem+json" }
     }
 
     /// Serializes the problem as RFC 9457 JSON, or as a plain status object for a 202 `in-progress` response.
     ///
     /// The `stripe` profile adds its provider's error object. The `yookassa` profile uses its
-    /// provider's format instead, which includes `retry_after` if the problem is transient.
+    /// provider's format instead, which includes `retry_after` if the problem is transient. The
+    /// `jsonrpc` profile puts the document in the `data` of a JSON-RPC error.
     pub fn body(&self, format: &ProblemFormat, retry_after: Option<Duration>) -> Vec<u8> {
+        let status = self.error_status(format);
         let mut json = JsonObject::new();
         if format.profile == Profile::YooKassa {
-            providers::write_yookassa(self, format.status(self.code), retry_after, &mut json);
+            providers::write_yookassa(self, status, retry_after, &mut json);
         } else if format.uses_accepted_status(self.code) {
             json.text("detail", "Processing");
             json.text("status", "processing");
         } else {
             json.text("type", &format!("{}{}", format.type_base, self.code.as_str()));
             json.text("title", self.code.title());
-            json.number("status", format.status(self.code).as_u16());
+            json.number("status", status.as_u16());
             json.text("detail", &self.detail);
             json.text("code", self.code.as_str());
             json.text("retry", self.retry.as_str());
@@ -176,8 +204,10 @@ impl Problem {
         if let Some(status) = self.original_status {
             json.number("original_status", status.as_u16());
         }
-        if format.profile == Profile::Stripe {
-            json.object("error", providers::stripe_error(self, format.status(self.code)));
+        match format.profile {
+            Profile::Stripe => json.object("error", providers::stripe_error(self, status)),
+            Profile::JsonRpc => json = providers::jsonrpc_error(self, status, json),
+            _ => {}
         }
         json.finish()
     }
@@ -197,13 +227,16 @@ impl JsonObject {
     }
 
     fn number(&mut self, name: &str, value: impl Into<u128>) {
-        self.name(name);
-        self.0.extend(value.into().to_string().into_bytes());
+        self.raw(name, value.into().to_string().as_bytes());
     }
 
     fn object(&mut self, name: &str, value: Self) {
+        self.raw(name, &value.finish());
+    }
+
+    fn raw(&mut self, name: &str, json: &[u8]) {
         self.name(name);
-        self.0.extend(value.finish());
+        self.0.extend(json);
     }
 
     fn name(&mut self, name: &str) {

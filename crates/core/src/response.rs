@@ -162,12 +162,13 @@ pub fn end_to_end_trailers(trailers: &HeaderMap) -> HeaderMap {
 
 /// Removes the upstream's copies of headers that oncekey sets or consumes.
 pub fn strip_reserved(headers: &mut HeaderMap, key_header: &HeaderName) {
-    static RESERVED: [HeaderName; 7] = [
-        HeaderName::from_static("oncekey-claim"),
+    static RESERVED: [HeaderName; 8] = [
+        crate::claim_header::NAME,
         HeaderName::from_static("idempotent-replayed"),
         HeaderName::from_static("oncekey-problem"),
         HeaderName::from_static("oncekey-problem-json"),
         HeaderName::from_static("oncekey-operation-id"),
+        HeaderName::from_static("oncekey-request-digest"),
         OUTCOME_HEADER,
         HeaderName::from_static("oncekey-unguarded"),
     ];

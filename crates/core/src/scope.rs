@@ -27,7 +27,7 @@ pub enum ScopeSource {
     Authorization,
     /// `static:VALUE`: one scope for all requests of the route.
     Static(Box<str>),
-    /// `path`: the normalized request path, so that each webhook endpoint has its own keys.
+    /// `path`: the normalized request path, for senders that have no credentials.
     Path,
     /// `stripe-account`: the SHA-256 of `Authorization`, `Stripe-Account` and `Stripe-Context`. It
     /// has a value only if the request has the first header and one of the others.
@@ -68,6 +68,32 @@ impl FromStr for ScopeSource {
             _ => Err(ScopeSourceError::Unknown(text.to_owned())),
         }
     }
+}
+
+/// Finds a source that can never yield a value, because an earlier one always decides first. Takes the
+/// source names in order, and returns an explanation.
+pub fn unreachable_source(sources: &[&str]) -> Option<String> {
+    // The header from whose presence a source always gets a value.
+    let reads = |source: &str| {
+        let name = source.strip_prefix("header:").or_else(|| source.strip_prefix("secret-header:"));
+        name.or((source == "authorization").then_some(source)).map(str::to_ascii_lowercase)
+    };
+    let needs = |source: &str| match source.split(':').next() {
+        Some("jwt" | "stripe-account") => reads("authorization"),
+        _ => reads(source),
+    };
+    let hides = |earlier: &str, later: &str| {
+        matches!(earlier.split(':').next(), Some("static" | "path" | "auth"))
+            || earlier == later
+            || reads(earlier).is_some_and(|header| Some(header) == needs(later))
+    };
+    sources.iter().enumerate().find_map(|(index, later)| {
+        let earlier = sources[..index].iter().find(|earlier| hides(earlier, later))?;
+        Some(format!(
+            "`{later}` is never reached, because sources are alternatives and `{earlier}` always decides first; \
+             remove one of them, and set `scope_by_path = true` to separate each caller's keys by path"
+        ))
+    })
 }
 
 /// Whether `text` is an RFC 9110 token, as cookie names must be.
@@ -135,6 +161,16 @@ impl Scope {
         nibbles.filter_map(|nibble| char::from_digit(nibble.into(), 16)).collect()
     }
 
+    /// Returns a scope of the same owner that has separate keys for each `endpoint`. The endpoint is
+    /// appended to the source, so that operators still search by value. A long result is hashed.
+    #[must_use]
+    pub fn for_endpoint(&self, endpoint: &str) -> Self {
+        let source = format!("{} {endpoint}", self.source);
+        let is_storable = Self::new("source", &source).is_ok();
+        let source = if is_storable { source } else { Self::digest(source.as_bytes()) };
+        Self { source: source.into(), value: self.value.clone() }
+    }
+
     /// The name of the source, as [`ScopeSource`] displays it.
     pub fn source(&self) -> &str {
         &self.source
@@ -147,8 +183,8 @@ impl Scope {
 }
 
 impl fmt::Debug for Scope {
-    /// Omits the value, which may identify a person.
+    /// Omits the value and the endpoint, which may identify a person.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Scope({})", self.source)
+        write!(f, "Scope({})", self.source.split(' ').next().unwrap_or_default())
     }
 }

@@ -1,7 +1,7 @@
 //! JWT verification for `jwt:CLAIM` scopes.
 //!
-//! Keys are held in memory and refreshed in the background, so requests never wait for the JWKS
-//! endpoint. An unreadable key set, or one without usable keys, never replaces a working one.
+//! Keys are held in memory and refreshed in the background, so only a token with an unknown key
+//! waits for the JWKS endpoint. An unreadable key set, or one without usable keys, never replaces a working one.
 
 mod fetch;
 mod keys;

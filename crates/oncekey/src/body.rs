@@ -11,6 +11,7 @@ use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use http::HeaderMap;
+use http::header::CONTENT_TYPE;
 use http_body::{Body, Frame, SizeHint};
 use http_body_util::combinators::UnsyncBoxBody;
 
@@ -26,6 +27,11 @@ pub type BodyError = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) trait InnerBody: Body<Data = Bytes, Error: Into<BodyError>> + Send + 'static {}
 
 impl<B: Body<Data = Bytes, Error: Into<BodyError>> + Send + 'static> InnerBody for B {}
+
+pub(crate) fn is_event_stream(headers: &HeaderMap) -> bool {
+    let media_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    media_type.split(';').next().is_some_and(|name| name.trim().eq_ignore_ascii_case("text/event-stream"))
+}
 
 /// The body passed to the inner service: buffered for keyed requests, streaming otherwise.
 pub struct RequestBody(Inner);

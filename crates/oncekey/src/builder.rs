@@ -302,7 +302,7 @@ impl OncekeyBuilder {
         {
             return Err(BuildError::NoWorkers(route.name().to_owned()));
         }
-        if self.auth.is_none() && !routes.auth_headers.is_empty() {
+        if self.auth.is_none() && routes.iter().any(|route| route.scope.auth_headers().next().is_some()) {
             return Err(BuildError::NoForwardAuth);
         }
         if !operations::is_valid_path(&self.operations_path) {

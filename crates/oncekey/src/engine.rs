@@ -50,7 +50,7 @@ use std::time::Duration;
 use oncekey_core::{OwnerId, RecordId, Timestamp};
 use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle};
 use tokio::sync::oneshot;
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tracing::Span;
 
 pub use self::attempt::{Attempt, NotExecuted};
@@ -92,7 +92,7 @@ impl Engine {
     /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.
     ///
     /// A duplicate returns within the policy's `duplicate_wait`, and the call that executes returns within
-    /// `response_timeout`. A call that fails open returns when its handler finishes.
+    /// `response_timeout`, if that is set. A call that fails open returns when its handler finishes.
     pub fn run(&self, call: Call) -> impl Future<Output = CallResult> + Send {
         // Boxed so that the call does not enlarge each future that it passes through.
         let call = Box::new(call);
@@ -130,7 +130,7 @@ impl Engine {
 
     /// Spawns the leader and waits for its result.
     async fn lead(&self, guard: LeaderGuard, call: Box<Call>, arrived: Instant, has_waited: bool) -> CallResult {
-        let deadline = Instant::now() + call.policy.timing.response_timeout;
+        let time_limit = call.policy.timing.response_timeout;
         let flight = Arc::clone(&guard.flight);
         let recoverable = call.policy.can_recover(0);
         let is_transactional = call.policy.transactional;
@@ -140,7 +140,11 @@ impl Engine {
         // Boxed early because spawning would copy this large future several times.
         let leader = Box::pin(async move { Leader::new(&node, guard, &policy, caller).run(call, None).await });
         self.node.executions.spawn(leader);
-        let result = match timeout_at(deadline, &mut receiver).await {
+        let result = match time_limit {
+            Some(time_limit) => timeout(time_limit, &mut receiver).await,
+            None => Ok((&mut receiver).await),
+        };
+        let result = match result {
             Ok(result) => result,
             Err(_) => match flight.state() {
                 (Phase::AwaitingPermit, _) => return Reply::Overloaded.into(),

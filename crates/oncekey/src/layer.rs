@@ -10,16 +10,14 @@ use futures_util::future::BoxFuture;
 use http::header::ORIGIN;
 use http::{Request, Response, request};
 use http_body::Body;
-use oncekey_core::claim_header;
 use tower::{Layer, Service};
 
 use crate::body::budget::MemoryBudget;
 use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody};
 use crate::request::auth::{ForwardAuth, WithoutForgedTrailers, remove_forged_headers};
-use crate::request::key::{has_body_key, is_keyed_write, read_head_key};
+use crate::request::key::{has_body_key, is_keyed_write, needs_body, read_head_key};
 use crate::request::uri::{find_route, original_uri};
 use crate::response::cors::Cors;
-use crate::response::redirects::RecentRedirects;
 use crate::route::table::{RouteError, Routes};
 use crate::service::keyed::{KeyedExchange, resume};
 use crate::service::operations::{self, OperationQuery};
@@ -65,13 +63,13 @@ impl IdempotencyLayer {
             metrics: Arc::default(),
             unprotected_metrics: Arc::new(RouteMetrics::unprotected()),
             unmatched_keys: Arc::new(UnmatchedKeys::new()),
+            webhook_differences: metrics::counter!("oncekey_webhook_differences_total"),
             observers: Observers::default(),
             access_log: false,
             cors: None,
             budget: MemoryBudget::new(max_buffer_size),
             bodies: Arc::default(),
             shadow_history: Arc::default(),
-            redirects: Arc::new(RecentRedirects::new()),
             operations_path: operations::DEFAULT_PATH.into(),
             before_enqueue: Arc::new(|_: &mut request::Parts| {}),
         };
@@ -210,18 +208,19 @@ impl<S> Idempotency<S> {
         let inner = std::mem::replace(&mut self.inner, clone);
         let shared = Arc::clone(&self.shared);
         let (mut head, body) = request.into_parts();
-        remove_forged_headers(&mut head.headers, &shared.routes.auth_headers);
-        let body = WithoutForgedTrailers::new(body, &shared.routes.auth_headers);
-        claim_header::remove(&mut head.headers);
+        let index = find_route(&shared.routes, &head);
+        let is_unmatched_write = index.is_none() && is_keyed_write(&head, &shared.routes);
+        remove_forged_headers(&mut head.headers, &shared.routes, index.map(|index| shared.routes.get(index)));
+        let body = WithoutForgedTrailers::new(body, Arc::clone(&shared.routes));
         let path = original_uri(&head).path();
         let span = RequestSpan::current(access);
         if let Some(query) = OperationQuery::parse(&head, &shared) {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unmatched, &span);
             return Box::pin(async move { Ok(shared.serve_operation(head, query).await) });
         }
-        let Some(index) = find_route(&shared.routes, &head) else {
+        let Some(index) = index else {
             shared.unprotected_metrics.record_request(OutcomeLabel::Unmatched, &span);
-            if is_keyed_write(&head, &shared.routes) {
+            if is_unmatched_write {
                 shared.unmatched_keys.record(&head.method, path);
                 shared.observers.record_unmatched(&head.method, path);
             }
@@ -240,6 +239,7 @@ impl<S> Idempotency<S> {
         }
         // A ready service may hold a concurrency permit, which would block other requests while this one
         // uploads or waits for a duplicate. A clone holds none, and is polled for readiness when it is needed.
+        let key = key.filter(|_| !needs_body(&route));
         let exchange = KeyedExchange::new(route, &head, span);
         Box::pin(exchange.handle(inner.clone(), Box::new(head), body, key))
     }

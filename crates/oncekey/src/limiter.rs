@@ -27,7 +27,8 @@ pub(crate) struct ScopeId(u64);
 impl From<&Scope> for ScopeId {
     fn from(scope: &Scope) -> Self {
         static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
-        Self(HASHER.hash_one(scope))
+        // The source can include a path, which would give one caller any number of shares.
+        Self(HASHER.hash_one(scope.value()))
     }
 }
 

@@ -2,9 +2,11 @@
 
 pub(crate) mod auth;
 pub(crate) mod duplicates;
+pub(crate) mod jsonrpc;
 pub(crate) mod key;
 pub(crate) mod queue;
 pub(crate) mod uri;
+pub(crate) mod webhook;
 
 use http::request;
 use oncekey_core::fingerprint::{Body, Fingerprint, Recipe, RequestParts};

@@ -6,12 +6,11 @@
 
 pub(crate) mod cors;
 pub(crate) mod grpc;
-pub(crate) mod redirects;
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, RETRY_AFTER, TRAILER};
+use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, RETRY_AFTER, TRAILER, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Version, response};
 use oncekey_core::problem::{Code, Problem, Profile};
 use oncekey_core::response::{RecordedBody, retain};
@@ -24,6 +23,8 @@ use crate::route::{ResponseOptions, Route};
 const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 pub(crate) const OPERATION_ID: HeaderName = HeaderName::from_static("oncekey-operation-id");
 
+/// A recorded header with the hash of the webhook body to which the response belongs. It is never sent.
+pub(crate) const REQUEST_DIGEST: HeaderName = HeaderName::from_static("oncekey-request-digest");
 const PROBLEM: HeaderName = HeaderName::from_static("oncekey-problem");
 pub(crate) const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
 /// Marks the response to a request that failed open. The value gives the reason.
@@ -95,20 +96,10 @@ pub(crate) fn replay_response(
     let mut response = Response::new(ResponseBody::budgeted(body, permit).with_trailers(recorded.trailers.clone()));
     *response.status_mut() = recorded.status;
     *response.headers_mut() = recorded.headers.clone();
+    retain(response.headers_mut(), |name| name != REQUEST_DIGEST);
     response.headers_mut().insert(OPERATION_ID, id.into());
     response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
     Ok(response)
-}
-
-/// Removes the body and the headers that describe it. A webhook replay skips the application's
-/// signature check, so anyone who knows an event ID could otherwise read the response.
-pub(crate) fn without_body(recorded: &RecordedResponse) -> RecordedResponse {
-    let body = RecordedBody::Stored(Bytes::new());
-    let mut response = RecordedResponse { body, trailers: HeaderMap::new(), ..recorded.clone() };
-    retain(&mut response.headers, |name| {
-        !name.as_str().starts_with("content-") && !matches!(name.as_str(), "etag" | "digest" | "repr-digest")
-    });
-    response
 }
 
 /// Converts a problem to a response. Adds `Retry-After` if the problem is transient.
@@ -118,11 +109,15 @@ pub fn problem_response(
     retry_after: Option<Duration>,
 ) -> Response<ResponseBody> {
     let mut response = Response::new(ResponseBody::whole(Bytes::from(problem.body(options.format(), retry_after))));
-    *response.status_mut() = options.format().status(problem.code);
+    *response.status_mut() = problem.status(options.format());
     let headers = response.headers_mut();
     headers.clone_from(options.headers());
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(problem.media_type(options.format())));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    match problem.challenge {
+        Some(challenge) => drop(headers.entry(WWW_AUTHENTICATE).or_insert(HeaderValue::from_static(challenge))),
+        None => retain(headers, |name| name != WWW_AUTHENTICATE),
+    }
     headers.insert(PROBLEM, HeaderValue::from_static(problem.code.as_str()));
     if options.format().profile == Profile::Stripe {
         let should_retry = if problem.is_retryable() { "true" } else { "false" };

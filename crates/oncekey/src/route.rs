@@ -46,6 +46,7 @@ pub struct Route {
     pub(crate) key_from: Vec<KeySource>,
     pub(crate) key_format: KeyFormat,
     pub(crate) scope: ScopeExtractor,
+    pub(crate) scope_by_path: bool,
     pub(crate) recipe: Recipe,
     pub(crate) max_request_size: u64,
     pub(crate) forward_key_as: Vec<HeaderName>,
@@ -67,6 +68,7 @@ impl Route {
             key_from: Vec::new(),
             key_format: KeyFormat::Any,
             scope: ScopeExtractor::UNSET,
+            scope_by_path: false,
             recipe: Recipe::default(),
             max_request_size: DEFAULT_MAX_REQUEST_SIZE,
             forward_key_as: Vec::new(),
@@ -150,6 +152,12 @@ impl Route {
         Self { scope, ..self }
     }
 
+    /// Gives each caller separate keys for each request path, ignoring a trailing slash. By default, a
+    /// key that was used on another path gets `key-reused`.
+    pub fn scope_by_path(self) -> Self {
+        Self { scope_by_path: true, ..self }
+    }
+
     /// Sets which headers a retry must repeat and which fields it may change.
     pub fn fingerprint(self, recipe: Recipe) -> Self {
         Self { recipe, ..self }
@@ -177,12 +185,12 @@ impl Route {
     }
 
     /// Sets how long a duplicate waits for a running request before it receives `in-progress`.
-    /// Defaults to the policy's `response_timeout`, which is one minute.
+    /// Defaults to one minute.
     ///
     /// Most clients treat the default in-progress status, 202, as success. Shorten the wait only
     /// for clients that recognize that response, or together with another status.
     pub fn duplicate_wait(self, wait: Duration) -> Self {
-        self.policy(|policy| policy.timing.duplicate_wait = Some(wait))
+        self.policy(|policy| policy.timing.duplicate_wait = wait)
     }
 
     /// Sets what a retry does if the outcome is unknown. Defaults to [`OnUnknown::Hold`], which
@@ -293,6 +301,15 @@ impl Route {
         conflicts.into_iter().find_map(|(is_set, setting)| is_set.then_some(setting))
     }
 
+    /// Returns whether the route reads its key from the header `name`.
+    pub(crate) fn reads_key_from(&self, name: &HeaderName) -> bool {
+        if self.key_from.is_empty() {
+            self.key_header == name
+        } else {
+            self.key_from.iter().any(|source| source.header() == Some(name))
+        }
+    }
+
     /// Returns whether this route is in shadow mode.
     pub fn is_shadow(&self) -> bool {
         self.shadow
@@ -357,7 +374,8 @@ pub enum AsyncMode {
     Always,
 }
 
-/// Options for the responses that oncekey generates, such as errors.
+/// Options for the responses that oncekey generates, such as errors. A `WWW-Authenticate` among the
+/// headers replaces the Bearer challenge of a 401.
 ///
 /// ```
 /// # use http::HeaderMap;

@@ -21,7 +21,6 @@ use crate::request::BufferedRequest;
 use crate::request::auth::ForwardAuth;
 use crate::request::duplicates::SharedBodies;
 use crate::response::cors::Cors;
-use crate::response::redirects::RecentRedirects;
 use crate::response::remove_own_headers;
 use crate::route::Route;
 use crate::route::table::Routes;
@@ -58,13 +57,14 @@ pub(crate) struct LayerState {
     pub(crate) metrics: Arc<[RouteMetrics]>,
     pub(crate) unprotected_metrics: Arc<RouteMetrics>,
     pub(crate) unmatched_keys: Arc<UnmatchedKeys>,
+    /// Counts the webhook deliveries that were acknowledged although their body differs from the handled one.
+    pub(crate) webhook_differences: metrics::Counter,
     pub(crate) observers: Observers,
     pub(crate) access_log: bool,
     pub(crate) cors: Option<Cors>,
     pub(crate) budget: MemoryBudget,
     pub(crate) bodies: Arc<SharedBodies>,
     pub(crate) shadow_history: Arc<shadow::History>,
-    pub(crate) redirects: Arc<RecentRedirects>,
     /// The path prefix of the operation status endpoints.
     pub(crate) operations_path: Arc<str>,
     pub(crate) before_enqueue: Arc<EnqueueHook>,

@@ -15,9 +15,9 @@ use super::encoder::Encoder;
 use super::json::Document;
 use super::media_type::MediaType;
 use super::multipart::{self, Part};
-use super::pairs::Pairs;
+use super::pairs::{Pairs, sort_key};
 use super::recipe::{Encoding, Recipe};
-use crate::normalize_path;
+use crate::{normalize_path, without_trailing_slash};
 
 /// The byte that is hashed before a media type or a body to identify its kind. Stored fingerprints
 /// depend on these values, so they must not change.
@@ -98,7 +98,7 @@ impl<'a> CanonicalRequest<'a> {
     pub fn new(request: &RequestParts<'a>, recipe: &'a Recipe) -> Self {
         let (path, media_type) = match recipe.encoding {
             Encoding::WithoutPayload => (normalize_path(request.path), MediaType::Absent),
-            _ => (request.path.into(), MediaType::from_headers(request.headers)),
+            _ => (without_trailing_slash(request.path).into(), MediaType::from_headers(request.headers)),
         };
         let query = request.query.unwrap_or_default().as_bytes();
         let (query, content) = match recipe.encoding {
@@ -161,6 +161,7 @@ fn parse_content<'a>(request: &RequestParts<'a>, media_type: &MediaType<'_>, rec
     } else if media_type.is("multipart/form-data") {
         content_type.and_then(|content_type| multipart::parse(content_type, body)).map(|mut parts| {
             parts.retain(|part| !recipe.ignores_form_field(part.name));
+            parts.sort_by_key(|part| sort_key(part.name));
             Content::Multipart(parts)
         })
     } else {

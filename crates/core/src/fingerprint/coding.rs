@@ -73,12 +73,13 @@ impl<'a> Body<'a> {
         Self { raw, decoded: DecodedBody::Identity }
     }
 
-    pub(super) const fn raw(&self) -> &'a [u8] {
+    /// Returns the bytes as sent.
+    pub const fn raw(&self) -> &'a [u8] {
         self.raw
     }
 
     /// Returns the decoded bytes, or `None` if decoding failed.
-    pub(super) fn decoded(&self) -> Option<&[u8]> {
+    pub fn decoded(&self) -> Option<&[u8]> {
         match &self.decoded {
             DecodedBody::Identity => Some(self.raw),
             DecodedBody::Decoded(decoded) => Some(decoded),

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use http::HeaderName;
 
 use super::field::Field;
+use super::pairs::Pairs;
 use super::pointer::Pointer;
 
 /// The encoding version and settings used to compute a fingerprint.
@@ -70,9 +71,11 @@ impl Recipe {
         Ok(Self::default().with_settings(Settings { headers, ..Settings::default() }))
     }
 
-    /// Sets the values to exclude (the `fingerprint.ignore` setting), given in any order.
+    /// Adds values to exclude (the `fingerprint.ignore` setting), given in any order.
     #[must_use]
     pub fn with_ignored(self, mut fields: Vec<Field>) -> Self {
+        fields.extend(self.ignored_pointers().iter().cloned().map(Field::Json));
+        fields.extend_from_slice(&self.settings().ignored_fields);
         fields.sort();
         fields.dedup();
         let (mut pointers, mut named) = (Vec::new(), Vec::new());
@@ -91,6 +94,13 @@ impl Recipe {
     #[must_use]
     pub fn without_payload(self) -> Self {
         Self { encoding: Encoding::WithoutPayload, ..self }
+    }
+
+    /// Returns `query` as sent, without the ignored parameters.
+    pub fn retained_query(&self, query: &str) -> String {
+        let is_ignored =
+            |pair: &str| Pairs::parse(pair.as_bytes()).iter().any(|(name, _)| self.ignores_query_parameter(name));
+        query.split('&').filter(|pair| !is_ignored(pair)).collect::<Vec<_>>().join("&")
     }
 
     /// Creates the recipe of a fingerprint that is still encrypted.

@@ -128,13 +128,13 @@ impl Code {
                 StatusCode::BAD_REQUEST
             }
             Self::KeyReused => match profile {
-                Profile::Default | Profile::Webhook => StatusCode::CONFLICT,
+                Profile::Default | Profile::Webhook | Profile::JsonRpc => StatusCode::CONFLICT,
                 Profile::Ietf => StatusCode::UNPROCESSABLE_ENTITY,
                 Profile::Stripe | Profile::YooKassa => StatusCode::BAD_REQUEST,
             },
             Self::InProgress => match profile {
                 Profile::Default | Profile::YooKassa => StatusCode::ACCEPTED,
-                Profile::Ietf | Profile::Stripe => StatusCode::CONFLICT,
+                Profile::Ietf | Profile::Stripe | Profile::JsonRpc => StatusCode::CONFLICT,
                 Profile::Webhook => StatusCode::SERVICE_UNAVAILABLE,
             },
             Self::ResponseNotStored => StatusCode::CONFLICT,

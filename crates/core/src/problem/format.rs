@@ -21,11 +21,13 @@ pub enum Profile {
     YooKassa,
     /// Senders that redeliver an event until they see a 2xx.
     Webhook,
+    /// JSON-RPC 2.0, including the Model Context Protocol (MCP).
+    JsonRpc,
 }
 
 impl Profile {
     /// All profiles.
-    pub const ALL: [Self; 5] = [Self::Default, Self::Ietf, Self::Stripe, Self::YooKassa, Self::Webhook];
+    pub const ALL: [Self; 6] = [Self::Default, Self::Ietf, Self::Stripe, Self::YooKassa, Self::Webhook, Self::JsonRpc];
 
     /// The name used in configuration and documentation.
     pub const fn name(self) -> &'static str {
@@ -35,6 +37,7 @@ impl Profile {
             Self::Stripe => "stripe",
             Self::YooKassa => "yookassa",
             Self::Webhook => "webhook",
+            Self::JsonRpc => "jsonrpc",
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The error formats that the SDKs of payment providers expect (protocol rule P6).
+//! The error formats that the SDKs of payment providers and JSON-RPC clients expect (protocol rule P6).
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ pub(super) fn stripe_error(problem: &Problem, status: StatusCode) -> JsonObject 
         (Code::KeyReused, _) => ("idempotency_error", name),
         (Code::InProgress, _) => ("idempotency_error", "idempotency_key_in_use"),
         (_, 429) => ("invalid_request_error", "rate_limit"),
-        (_, 400 | 413) => ("invalid_request_error", name),
+        (_, 400 | 401 | 413) => ("invalid_request_error", name),
         _ => ("api_error", name),
     };
     let mut error = JsonObject::new();
@@ -21,6 +21,20 @@ pub(super) fn stripe_error(problem: &Problem, status: StatusCode) -> JsonObject 
     error.text("code", code);
     error.text("message", &problem.detail);
     error
+}
+
+/// Wraps a problem document in a JSON-RPC error response. The error's code is the problem's HTTP status,
+/// which lies outside the range that JSON-RPC and MCP reserve.
+pub(super) fn jsonrpc_error(problem: &Problem, status: StatusCode, document: JsonObject) -> JsonObject {
+    let mut error = JsonObject::new();
+    error.number("code", status.as_u16());
+    error.text("message", &problem.detail);
+    error.object("data", document);
+    let mut response = JsonObject::new();
+    response.text("jsonrpc", "2.0");
+    response.raw("id", problem.request_id.as_deref().unwrap_or("null").as_bytes());
+    response.object("error", error);
+    response
 }
 
 /// Writes the members of the `yookassa` format. They replace those of RFC 9457, because `type` and
@@ -36,6 +50,7 @@ pub(super) fn write_yookassa(
     } else {
         let code = match status.as_u16() {
             400 => "invalid_request",
+            401 => "invalid_credentials",
             429 => "too_many_requests",
             _ => "internal_server_error",
         };

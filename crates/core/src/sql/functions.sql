@@ -221,14 +221,15 @@ CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_ke
 --
 -- - `sql:ID`, from `claim`. It needs no secret, because only its own transaction can see the record.
 -- - `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`, from a gateway. The proof is the SHA-256 hash of the
---   fencing token followed by everything before the proof.
+--   fencing token followed by everything before the proof. For a webhook, the hash of the request's
+--   body precedes the proof.
 CREATE FUNCTION oncekey._claimed_id(claim text) RETURNS uuid LANGUAGE plpgsql AS $$
 BEGIN
     IF claim ~ '^sql:[0-9a-f-]+$' AND claim LIKE 'sql:________-____-____-____-____________'
         AND length(replace(claim, '-', '')) = 36
     THEN
         RETURN substr(claim, 5)::uuid;
-    ELSIF claim ~ '^[0-9a-f]+:[0-9]+:[^:]*:[0-9a-f]+$' AND strpos(claim, ':') = 33 AND length(split_part(claim, ':', 4)) = 64 THEN
+    ELSIF claim ~ '^[0-9a-f]+:[0-9]+:[^:]*(:[0-9a-f]+){1,2}$' AND strpos(claim, ':') = 33 AND length(split_part(claim, ':', -1)) = 64 THEN
         RETURN left(claim, 32)::uuid;
     END IF;
     PERFORM oncekey._reject('claim', 'the unchanged claim from oncekey.claim, or the Oncekey-Claim header '
@@ -265,6 +266,11 @@ BEGIN
                 'If the request needs no writes, pass allow_empty => true.';
     ELSE
         head := oncekey._encode_head(status, headers, string_to_array(split_part(claim, ':', 3), '/'));
+        IF split_part(claim, ':', 5) <> '' THEN
+            -- Add a header before the empty line that ends the head.
+            head := substr(head, 1, length(head) - 1)
+                || convert_to('oncekey-request-digest:' || split_part(claim, ':', 4) || E'\n\n', 'UTF8');
+        END IF;
     END IF;
 
     -- The row lock orders this update and a gateway's write that ends the attempt.

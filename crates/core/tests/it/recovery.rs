@@ -107,26 +107,37 @@ fn executing_again_after_success_or_gateway_error_limits_guarantee() {
 }
 
 #[test]
-fn temporary_redirect_releases_only_for_same_path() {
-    let classify = |recording: &RecordingPolicy, location: &str| {
-        let headers = HeaderMap::from_iter([(http::header::LOCATION, location.parse().unwrap())]);
-        recording.classify(recording.effective_status(StatusCode::TEMPORARY_REDIRECT, &headers, "/v1/orders"), false)
+fn router_redirect_keeps_host_query_and_normalized_path() {
+    let is_from_router = |location: &str| {
+        oncekey_core::is_router_redirect(location, &"/v1/orders?a=b+c".parse().unwrap(), &["api", "www:8443"])
     };
-    // A 307 to the same normalized path is classified like a 308, which frees the key by default.
-    // `listed` frees the key on every 307, and `empty` on no status.
-    let default = RecordingPolicy::default();
-    let listed = RecordingPolicy { release_status: StatusSet::new(&[307]), ..default.clone() };
-    let empty = RecordingPolicy { release_status: StatusSet::default(), ..default.clone() };
-    for same in
-        ["/v1/orders/", "HTTPS://api:8443/v1/Orders/?a=//b#c", "//api/v1/orders", "orders/", "../v1//orders", "?a"]
-    {
-        assert_eq!(classify(&default, same), ResponseClass::Released, "{same}");
-        assert_eq!(classify(&empty, same), ResponseClass::Completed, "{same}");
+    for same in [
+        "/v1/orders/?a=b+c",
+        "HTTPS://API:443/v1/Orders/?a=b%20c#d",
+        "//www:8443/v1/orders?a=b+c",
+        "orders/?a=b+c",
+        "?a=b+c",
+    ] {
+        assert!(is_from_router(same), "{same}");
     }
-    for other in ["/v1/orders/7", "7", "//v1/orders", "https://api", "/done?next=/v1/orders", "/a//b/v1/orders"] {
-        assert_eq!(classify(&default, other), ResponseClass::Completed, "{other}");
-        assert_eq!(classify(&listed, other), ResponseClass::Released, "{other}");
+    for other_path in ["/v1/orders/7", "7", "//v1/orders", "https://api", "/a//b/v1/orders"] {
+        assert!(!is_from_router(&format!("{other_path}?a=b+c")), "{other_path}");
     }
+    for other_host in ["https://psp", "//api:8443", "http://api@psp", "https://api.psp"] {
+        assert!(!is_from_router(&format!("{other_host}/v1/orders?a=b+c")), "{other_host}");
+    }
+    assert!(!is_from_router("/v1/orders") && !is_from_router("/v1/orders?a=b+c&session=1"));
+}
+
+#[test]
+fn retry_hints_are_classified() {
+    use ResponseClass::{Completed, Failed, Unknown};
+    let classify = |status, hint| RecordingPolicy::default().classify(StatusCode::from_u16(status).unwrap(), hint);
+    assert_eq!([classify(529, true), classify(529, false), classify(500, true)], [Failed, Completed, Completed]);
+    assert_eq!(
+        [520, 521, 522, 523, 524].map(|status| classify(status, false)),
+        [Unknown, Failed, Unknown, Failed, Unknown]
+    );
 }
 
 #[test]

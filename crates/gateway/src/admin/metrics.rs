@@ -18,6 +18,7 @@ const COUNTERS: [(&str, &str); 11] = [
         "oncekey_repeated_failures_total",
         "Retries on transactional routes that got a 5xx or no response, and no commit.",
     ),
+    ("oncekey_webhook_differences_total", "Webhook duplicates whose body differed from the handled delivery."),
     ("oncekey_response_differences_total", "Responses on transactional routes that differed from the committed one."),
     ("oncekey_takeovers_total", "Unknown outcomes that were taken over and executed again."),
     ("oncekey_store_errors_total", "Store calls that failed or timed out."),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use http::HeaderName;
 use oncekey::{AllowedOrigin, AsyncMode};
 use oncekey_core::policy::{GuaranteeLimit, OnUnknown, Policy};
-use oncekey_core::{KeySource, ScopeSource};
+use oncekey_core::{KeySource, ScopeSource, unreachable_source};
 
 use crate::config::address::{host, is_loopback};
 use crate::config::diagnostic::{ConfigSource, Diagnostics};
@@ -247,11 +247,7 @@ impl Validator<'_> {
         } else if route.ttl.value > Duration::from_hours(72) {
             self.warn("ttl", "over 72h: longer retention increases the store's size");
         }
-        if route.duplicate_wait.is_some_and(|wait| wait.value > route.response_timeout.value) {
-            let message = "longer than `response_timeout`: duplicates wait longer than the first request";
-            self.warn("duplicate_wait", message);
-        }
-        if self.top.shutdown_timeout.value < route.response_timeout.value {
+        if route.response_timeout.is_some_and(|timeout| self.top.shutdown_timeout.value < timeout.value) {
             self.warn("shutdown_timeout", "shorter than `response_timeout`: shutdown may disconnect waiting clients");
         }
         if route.on_unknown.value != OnUnknown::Hold && route.max_attempts.value == 1 {
@@ -285,6 +281,10 @@ impl Validator<'_> {
 
     fn check_scope(&mut self, route: &RouteSettings) {
         let scope = &route.scope;
+        let names: Vec<_> = scope.iter().map(ToString::to_string).collect();
+        if let Some(message) = unreachable_source(&names.iter().map(String::as_str).collect::<Vec<_>>()) {
+            self.error("scope", message);
+        }
         let from_header = scope.iter().any(|source| matches!(source, ScopeConfig::Request(ScopeSource::Header(_))));
         if from_header && !self.top.listen.ip().is_loopback() {
             let message = "`header:` scopes are not authenticated and `listen` is not a loopback address; a trusted \
@@ -339,10 +339,7 @@ impl Validator<'_> {
                 if self.top.auth_url.is_none() {
                     self.error("scope", format!("`{source}` requires `auth.url`"));
                 }
-                // Sources listed after an `auth:` source are never tried, so they need no check.
-                return;
-            }
-            if source.header().is_some_and(|name| self.is_auth_header(&name)) {
+            } else if source.header().is_some_and(|name| self.is_auth_header(&name)) {
                 let message = format!(
                     "`{source}` never has a value, because an `auth:` scope removes that header from every request"
                 );

@@ -5,7 +5,7 @@
 //!
 //! Routes inherit the profile named in `[defaults]` or at the top level, unless they name their own. A
 //! setting takes the first value found in: the route, `[defaults]` as the user wrote it, the route's
-//! profile, and the built-in defaults. `apply` describes one exception for webhooks.
+//! profile, and the built-in defaults. `apply` describes one exception.
 
 use oncekey_core::problem::Profile;
 use toml::Value;
@@ -21,8 +21,9 @@ fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Ent
         Profile::Default | Profile::Ietf => Vec::new(),
         Profile::Stripe => vec![("scope", vec!["stripe-account", "authorization"].into())],
         Profile::YooKassa => vec![("key_header", "Idempotence-Key".into()), ("scope", vec!["authorization"].into())],
+        Profile::JsonRpc => vec![("key", "optional".into()), ("release_status", vec![308, 400, 401, 403, 404].into())],
         Profile::Webhook => vec![
-            ("key", "required".into()),
+            ("key", "optional".into()),
             ("key_format", "any".into()),
             ("scope", vec!["path"].into()),
             ("release_status", vec!["3xx", "4xx", "5xx"].into()),
@@ -54,10 +55,10 @@ pub(crate) fn apply(layers: &mut Layers) {
     layers.defaults = with_profile(&written, inherited, false);
     for index in 0..layers.routes.len() {
         let profile = layers.route_settings(&layers.routes[index]).profile(&top);
-        // Values in `[defaults]` normally win over a route's profile. The webhook profile is the
+        // Values in `[defaults]` normally win over a route's profile. The webhook and JSON-RPC profiles are the
         // exception: `[defaults]` describes the API's own clients, and could require, for example,
         // a scope header that a webhook sender never sends.
-        let profile_wins = profile == Profile::Webhook && profile != inherited;
+        let profile_wins = matches!(profile, Profile::Webhook | Profile::JsonRpc) && profile != inherited;
         for (name, entry) in with_profile(&written, profile, profile_wins).entries {
             if layers.defaults.get(name) != Some(&entry) {
                 layers.routes[index].overrides.entries.entry(name).or_insert(entry);

@@ -114,7 +114,7 @@ mod tests {
         assert_eq!(settings.describe_upstream(), "http://other");
         assert_eq!((settings.shutdown_timeout.value.as_secs(), settings.max_inflight.value), (300, 7));
         let route = &config.routes[0].route;
-        assert_eq!((route.name(), route.get_policy().timing.duplicate_wait().as_secs()), ("/a", 3));
+        assert_eq!((route.name(), route.get_policy().timing.duplicate_wait.as_secs()), ("/a", 3));
         assert_eq!(route.get_response_options().format().profile.name(), "ietf");
     }
 

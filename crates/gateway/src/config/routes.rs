@@ -52,7 +52,7 @@ fn check_conflicts(routes: &[RouteConfig], layers: &Layers) -> Result<(), Diagno
             RouteError::SqlCompletionConflict(..) => {
                 layers.route_diagnostic(section, "transactional", error.to_string())
             }
-            RouteError::EarlyAcknowledgement(_) => {
+            RouteError::EarlyAcknowledgement(..) => {
                 let is_async = routes[index].route.is_async();
                 let (name, allowed) =
                     if is_async { ("async", "never") } else { ("in_progress_status", "409, 423, 425, 503") };
@@ -84,14 +84,13 @@ fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings)
     if settings.key.value == KeyPolicy::Required || settings.transactional {
         route = route.require_key();
     }
-    if profile == Profile::Webhook {
-        let recipe = route.get_fingerprint().clone().without_payload();
-        route = route.fingerprint(recipe);
-        // The webhook sender decides how often to redeliver. With a limit here, forged deliveries
-        // could use up the attempts and block the real event.
-        if !section.overrides.contains("max_attempts") {
-            route = route.policy(|policy| policy.max_attempts = u32::MAX);
-        }
+    if settings.scope_by_path {
+        route = route.scope_by_path();
+    }
+    // The webhook sender decides how often to redeliver. With a limit here, forged deliveries could use
+    // up the attempts and block the real event.
+    if profile == Profile::Webhook && !section.overrides.contains("max_attempts") {
+        route = route.policy(|policy| policy.max_attempts = u32::MAX);
     }
     if settings.mode.value == Mode::Shadow {
         route = route.shadow();
@@ -105,9 +104,9 @@ fn policy(route: &RouteSettings) -> Policy {
         timing: Timing {
             ttl: route.ttl.value,
             unknown_ttl: route.unknown_ttl.value,
-            duplicate_wait: route.duplicate_wait.map(|wait| wait.value),
+            duplicate_wait: route.duplicate_wait.value,
             retry_after: route.retry_after,
-            response_timeout: route.response_timeout.value,
+            response_timeout: route.response_timeout.map(|timeout| timeout.value),
             upstream_timeout: route.upstream_timeout.value,
             connect_timeout: route.connect_timeout.value,
             record_timeout: route.record_timeout.value,

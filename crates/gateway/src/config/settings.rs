@@ -141,9 +141,10 @@ pub(crate) struct RouteSettings {
     pub(crate) key_format: OneOf<KeyFormat>,
     #[serde(deserialize_with = "values::scope")]
     pub(crate) scope: Vec<ScopeConfig>,
+    pub(crate) scope_by_path: bool,
     pub(crate) ttl: DurationIn<100, { 3650 * DAY }>,
     pub(crate) unknown_ttl: DurationIn<100, { 3650 * DAY }>,
-    pub(crate) duplicate_wait: Option<DurationIn<0, HOUR>>,
+    pub(crate) duplicate_wait: DurationIn<0, HOUR>,
     #[serde(deserialize_with = "values::retry_after")]
     pub(crate) retry_after: Duration,
     #[serde(deserialize_with = "values::statuses")]
@@ -168,7 +169,7 @@ pub(crate) struct RouteSettings {
     pub(crate) max_response_size: SizeIn<0, { 4 * GIB }>,
     pub(crate) max_waiters_per_key: CountIn<0, 1_000_000>,
     pub(crate) connect_timeout: DurationIn<10, HOUR>,
-    pub(crate) response_timeout: DurationIn<10, DAY>,
+    pub(crate) response_timeout: Option<DurationIn<10, DAY>>,
     pub(crate) upstream_timeout: DurationIn<10, { 7 * DAY }>,
     pub(crate) record_timeout: DurationIn<10, HOUR>,
     #[serde(deserialize_with = "headers::forwarded")]

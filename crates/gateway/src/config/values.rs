@@ -292,7 +292,7 @@ pub(crate) fn key_sources<'de, D: Deserializer<'de>>(de: D) -> Result<Vec<KeySou
         Ok(source) => Ok(source),
         Err(error) => Err(format!("`{text}` is not a valid key source: {error}")),
     };
-    deserialize_value(de, "a list of header:NAME, query:NAME, form:NAME, json:POINTER", |value| {
+    deserialize_value(de, "a list of header:NAME, query:NAME, form:NAME, json:POINTER, body", |value| {
         let sources = parse_one_or_more(value, parse)?;
         for (index, source) in sources.iter().enumerate() {
             if sources[..index].contains(source) {

@@ -71,6 +71,18 @@ impl Refresher {
 
     /// Fetches the key set once. The current keys are kept on failure.
     pub(super) async fn refresh(&mut self) -> RefreshResult {
+        let Some(verifier) = self.verifier.upgrade() else { return RefreshResult::Unchanged };
+        // Change the value without waking the requests that wait for this fetch.
+        verifier.is_current.send_if_modified(|is_current| {
+            *is_current = false;
+            false
+        });
+        let result = self.fetch_into(&verifier).await;
+        verifier.is_current.send_replace(result != RefreshResult::Failed);
+        result
+    }
+
+    async fn fetch_into(&mut self, verifier: &JwtVerifier) -> RefreshResult {
         let text = match self.fetcher.fetch().await {
             Ok(text) if text == self.text => return RefreshResult::Unchanged,
             Ok(text) => text,
@@ -78,9 +90,7 @@ impl Refresher {
         };
         match KeySet::parse(&text) {
             Ok(keys) => {
-                if let Some(verifier) = self.verifier.upgrade() {
-                    verifier.replace_keys(keys);
-                }
+                verifier.replace_keys(keys);
                 self.text = text;
                 tracing::info!("the key set has changed");
                 RefreshResult::Changed

@@ -10,10 +10,14 @@ use jsonwebtoken::{Header, Validation};
 use oncekey::{InvalidScope, ScopeExtractor};
 use oncekey_store::Clock;
 use serde_json::{Map, Value};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
+use tokio::time::timeout;
 
 use super::keys::KeySet;
 use crate::config::{Jwks, Settings};
+
+/// How long a request waits for the key set to be fetched again.
+const REFRESH_WAIT: Duration = Duration::from_secs(3);
 
 type Claims = Map<String, Value>;
 
@@ -42,6 +46,8 @@ pub(crate) struct JwtVerifier {
     keys: ArcSwap<KeySet>,
     /// Notified when no known key verifies a token.
     pub(super) refresh_requested: Arc<Notify>,
+    /// False while the key set is being fetched, and after a failure. Receivers are woken when a fetch ends.
+    pub(super) is_current: watch::Sender<bool>,
     clock: Arc<dyn Clock>,
     pub(super) config: JwtConfig,
 }
@@ -67,7 +73,13 @@ pub(super) enum JwtError {
 
 impl JwtVerifier {
     pub(super) fn new(config: &JwtConfig, keys: KeySet, clock: Arc<dyn Clock>) -> Self {
-        Self { keys: ArcSwap::from_pointee(keys), refresh_requested: Arc::default(), clock, config: config.clone() }
+        Self {
+            keys: ArcSwap::from_pointee(keys),
+            refresh_requested: Arc::default(),
+            is_current: watch::Sender::new(true),
+            clock,
+            config: config.clone(),
+        }
     }
 
     pub(super) fn replace_keys(&self, keys: KeySet) {
@@ -79,14 +91,30 @@ impl JwtVerifier {
     /// A missing token or claim yields no value. An invalid token is an error, because falling back
     /// to another source would turn a retry with an expired token into a new operation.
     pub(crate) fn extractor(self: &Arc<Self>, source: &str, claim: &str) -> ScopeExtractor {
-        let verifier = Arc::clone(self);
+        let (verifier, refresher) = (Arc::clone(self), Arc::clone(self));
         let claim = claim.to_owned();
-        ScopeExtractor::new(source, move |head| verifier.extract_scope(head, &claim))
+        ScopeExtractor::new(source, move |head| verifier.extract_scope(head, &claim)).with_refresh(move |head| {
+            bearer_token(head).ok()?.filter(|token| refresher.needs_unknown_key(token))?;
+            // The issuer may have a new key. The failed verification has already requested a fetch.
+            let mut fetched = refresher.is_current.subscribe();
+            Some(Box::pin(async move { drop(timeout(REFRESH_WAIT, fetched.changed()).await) }))
+        })
+    }
+
+    fn needs_unknown_key(&self, token: &[u8]) -> bool {
+        let header = jsonwebtoken::decode_header(token);
+        header.is_ok_and(|header| {
+            header.kid.is_some() && self.keys.load().for_token(header.kid.as_deref(), header.alg).next().is_none()
+        })
     }
 
     pub(super) fn extract_scope(&self, head: &request::Parts, claim: &str) -> Result<Option<String>, InvalidScope> {
         let Some(token) = bearer_token(head)? else { return Ok(None) };
         let to_error = |reason: JwtError| {
+            // A 401 would make the client discard a token that may be valid.
+            if !*self.is_current.borrow() && self.needs_unknown_key(token) {
+                return InvalidScope::unavailable();
+            }
             InvalidScope::credential(format!("Retry with a valid token and the same key: {reason}."))
         };
         claim_value(&self.verify(token).map_err(to_error)?, claim)

@@ -10,6 +10,7 @@ use http::HeaderMap;
 use http_body::{Body, Frame};
 use http_body_util::{BodyExt, StreamBody};
 use oncekey_core::RecordedResponse;
+use oncekey_core::policy::ResponseClass;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 
@@ -39,8 +40,8 @@ impl ResponseStream {
 
 /// Delays the recording of a streamed response until its body is known (protocol rule R7).
 pub(crate) struct StreamCapture {
-    /// Receives the response with its body, unless the body fails or exceeds a limit.
-    pub(crate) response: oneshot::Receiver<Arc<RecordedResponse>>,
+    /// Receives the response with its body and its final class, unless the body fails or exceeds a limit.
+    pub(crate) response: oneshot::Receiver<(Arc<RecordedResponse>, ResponseClass)>,
     /// Dropped when the end of the stream may be delivered.
     pub(crate) recorded: oneshot::Sender<()>,
 }
@@ -119,7 +120,7 @@ pub(crate) fn stream_and_capture(
     body: impl InnerBody,
     limits: CaptureLimits,
     deadline: Instant,
-    to_record: impl FnOnce(Bytes, &HeaderMap) -> Arc<RecordedResponse> + Send + 'static,
+    to_record: impl FnOnce(Bytes, &HeaderMap) -> (Arc<RecordedResponse>, ResponseClass) + Send + 'static,
 ) -> (ResponseBody, ResponseStream) {
     let (sender, frames) = mpsc::channel(CHANNEL_CAPACITY);
     let (mut response_sender, response) = oneshot::channel();

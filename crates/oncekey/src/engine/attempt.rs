@@ -49,6 +49,8 @@ pub struct Attempt {
     /// This node's elapsed time just before the last heartbeat that preceded the claim. The claim is
     /// valid for one lease period from then.
     pub(super) heartbeat_at: Duration,
+    /// For a webhook, the hash of the request's body, which is recorded with the response.
+    pub(crate) request_digest: Option<Arc<str>>,
 }
 
 impl std::fmt::Debug for Attempt {
@@ -60,7 +62,9 @@ impl std::fmt::Debug for Attempt {
 impl Attempt {
     /// Returns the claim to pass to `oncekey.complete`, or `None` if the route is not transactional.
     pub fn claim_header(&self) -> Option<HeaderValue> {
-        self.policy.transactional.then(|| claim_header::encode(self.id, self.token, &self.policy.recording))
+        let encode =
+            || claim_header::encode(self.id, self.token, &self.policy.recording, self.request_digest.as_deref());
+        self.policy.transactional.then(encode)
     }
 
     /// Returns the PostgreSQL schema that holds the record, or `None` for any other store.

@@ -149,7 +149,7 @@ pub enum Reply {
     NotExecuted,
     /// A transactional attempt ended without a response and can no longer commit. A retry executes.
     NotCommitted,
-    /// The concurrency limit was reached or the queue is full. Nothing was claimed.
+    /// A limit on executions or waiters was reached, or the queue is full. Nothing was claimed.
     Overloaded,
     /// The store failed before anything was executed, or before a commit was confirmed.
     StoreUnavailable,

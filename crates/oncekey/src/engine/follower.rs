@@ -31,7 +31,7 @@ pub(super) struct Follower<'a> {
 
 impl<'a> Follower<'a> {
     pub(super) fn new(node: &'a Node, call: &'a Call, arrived: Instant) -> Self {
-        let deadline = arrived + call.policy.timing.duplicate_wait();
+        let deadline = arrived + call.policy.timing.duplicate_wait;
         Self { node, call, deadline, slot: None, timer: None, has_waited: false }
     }
 
@@ -66,7 +66,7 @@ impl<'a> Follower<'a> {
                 let per_key = Some((flight.id, policy.max_waiters_per_key));
                 self.slot = self.node.waiters.try_acquire(identity.scope().into(), per_key);
                 if self.slot.is_none() {
-                    return Some(Reply::InProgress);
+                    return Some(Reply::Overloaded);
                 }
             }
             self.timer.get_or_insert_with(|| timers.start_wait());

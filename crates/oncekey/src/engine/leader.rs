@@ -260,7 +260,7 @@ impl<'a> Leader<'a> {
     /// Waits for an execution permit. It reads the record first, because a replay must not wait for one.
     async fn wait_for_permit(&mut self, call: &Call, permit: &mut FairPermit) -> Result<(), Replies> {
         self.guard.flight.set_phase(Phase::AwaitingPermit);
-        let mut deadline = self.caller.arrived + self.policy.timing.response_timeout;
+        let mut deadline = Instant::now() + self.policy.timing.wait_limit();
         // Only clients get the short overload timeout. If a worker gave up, its operation would stay
         // reserved, and no other worker could start it until the reservation expired.
         if !matches!(call.mode, ExecutionMode::Dequeued(_)) {
@@ -391,7 +391,7 @@ impl<'a> Leader<'a> {
     }
 
     fn wait_deadline(&self) -> Instant {
-        self.caller.arrived + self.policy.timing.duplicate_wait()
+        self.caller.arrived + self.policy.timing.duplicate_wait
     }
 
     /// Fails once the caller has stopped waiting. A follower that still waits then takes over.
@@ -437,6 +437,7 @@ impl<'a> Leader<'a> {
             token: granted.token,
             lease: Arc::clone(&node.lease),
             heartbeat_at,
+            request_digest: None,
         };
         let Call { handler, timers, .. } = *call;
         let timer = timers.start_execution();
@@ -464,8 +465,8 @@ impl<'a> Leader<'a> {
                 // The status has shown that the operation completed, so a failure now only loses the body.
                 self.respond_early(&settlement.replies);
                 let captured = supervise(node, deadline, capture.response.map(Ok));
-                if let Ok(Ok(response)) = Box::pin(captured).instrument(span).await {
-                    classified.response = response;
+                if let Ok(Ok((response, class))) = Box::pin(captured).instrument(span).await {
+                    (classified.response, classified.class) = (response, class);
                     settlement = settle(policy, granted, Ok(classified));
                 }
                 stream_end = Some(capture.recorded);

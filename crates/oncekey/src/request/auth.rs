@@ -24,6 +24,7 @@ use crate::response::cors::Generated;
 use crate::response::original_response;
 use crate::route::Route;
 use crate::route::scope::AuthHeaders;
+use crate::route::table::Routes;
 
 const FORWARDED_METHOD: HeaderName = HeaderName::from_static("x-forwarded-method");
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
@@ -195,16 +196,20 @@ fn with_stripe_error(body: Bytes) -> Bytes {
     document.to_string().into()
 }
 
-/// Removes the client's copies of the headers that only the authentication service may set.
+/// Removes the client's copies of the headers that only oncekey may set: `Oncekey-*`, and the `reserved`
+/// ones unless `route` reads its key from them.
 ///
 /// Punctuation is not compared, because WSGI and CGI servers may read `X_User_Id` as `X-User-Id`.
-pub(crate) fn remove_forged_headers(headers: &mut HeaderMap, reserved: &[HeaderName]) {
+pub(crate) fn remove_forged_headers(headers: &mut HeaderMap, routes: &Routes, route: Option<&Route>) {
     fn normalized(name: &HeaderName) -> impl Iterator<Item = u8> {
         name.as_str().bytes().map(|byte| if byte.is_ascii_alphanumeric() { byte } else { b'-' })
     }
-    for reserved in reserved {
-        retain(headers, |name| !normalized(name).eq(normalized(reserved)));
-    }
+    const PREFIX: &str = "oncekey-";
+    let is_reserved = |name: &HeaderName| {
+        normalized(name).take(PREFIX.len()).eq(PREFIX.bytes())
+            || routes.reserved_headers.iter().any(|reserved| normalized(name).eq(normalized(reserved)))
+    };
+    retain(headers, |name| !is_reserved(name) || route.is_some_and(|route| route.reads_key_from(name)));
 }
 
 pin_project! {
@@ -213,13 +218,13 @@ pin_project! {
     pub(crate) struct WithoutForgedTrailers<B> {
         #[pin]
         body: B,
-        reserved: Vec<HeaderName>,
+        routes: Arc<Routes>,
     }
 }
 
 impl<B> WithoutForgedTrailers<B> {
-    pub(crate) fn new(body: B, reserved: &[HeaderName]) -> Self {
-        Self { body, reserved: reserved.to_vec() }
+    pub(crate) fn new(body: B, routes: Arc<Routes>) -> Self {
+        Self { body, routes }
     }
 }
 
@@ -231,7 +236,7 @@ impl<B: Body> Body for WithoutForgedTrailers<B> {
         let this = self.project();
         this.body.poll_frame(cx).map_ok(|mut frame| {
             if let Some(trailers) = frame.trailers_mut() {
-                remove_forged_headers(trailers, this.reserved);
+                remove_forged_headers(trailers, this.routes, None);
             }
             frame
         })

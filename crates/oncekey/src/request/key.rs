@@ -8,10 +8,10 @@ use http::header::UPGRADE;
 use http::{HeaderMap, HeaderValue, request};
 use oncekey_core::fingerprint::Body;
 use oncekey_core::problem::{Code, Problem};
-use oncekey_core::{Identity, Key, KeyFormat, KeySource, Namespace, Scope};
+use oncekey_core::{Identity, Key, KeyFormat, KeySource, Namespace, Scope, without_trailing_slash};
 
-use crate::request::request_parts;
-use crate::request::uri::{find_route, has_parent_segment, method_overrides};
+use crate::request::uri::{find_route, method_overrides, original_uri};
+use crate::request::{jsonrpc, request_parts, webhook};
 use crate::response::SentKey;
 use crate::route::Route;
 use crate::route::table::Routes;
@@ -22,14 +22,19 @@ pub(crate) fn has_body_key(route: &Route) -> bool {
 
 /// Reads the key of a route that does not take it from the body.
 pub(crate) fn read_head_key(head: &request::Parts, route: &Route) -> Result<Option<(Key, SentKey)>, Problem> {
-    if route.key_from.is_empty() {
-        read_key_header(head, route)
-    } else {
-        read_key_sources(head, &Body::unencoded(b""), route)
-    }
+    read_key(head, &Body::unencoded(b""), route)
 }
 
-/// Reads the key of a route that takes it from the body.
+fn read_key(head: &request::Parts, body: &Body<'_>, route: &Route) -> Result<Option<(Key, SentKey)>, Problem> {
+    if route.key_from.is_empty() { read_key_header(head, route) } else { read_key_sources(head, body, route) }
+}
+
+/// Returns whether the body must be read before the request can be identified or rejected.
+pub(crate) fn needs_body(route: &Route) -> bool {
+    has_body_key(route) || route.is_webhook() || route.is_jsonrpc()
+}
+
+/// Reads the key of a complete request.
 pub(crate) fn read_body_key(
     head: &request::Parts,
     body: &[u8],
@@ -40,7 +45,20 @@ pub(crate) fn read_body_key(
         return Err(Problem::body_too_large(max));
     }
     let body = Body::decode(&head.headers, body, max).map_err(|_| Problem::decoded_too_large(max))?;
-    read_key_sources(head, &body, route)
+    let key = read_key(head, &body, route)?;
+    let request = request_parts(head, &body);
+    if route.is_jsonrpc() {
+        jsonrpc::reject_keyed_batch(&request, route, key.is_some())?;
+    }
+    // The override could lead to another handler. A 2xx from there would mark the event as handled
+    // without a signature check, and the real delivery would be dropped.
+    if route.is_webhook()
+        && key.is_some()
+        && (method_overrides(head).next().is_some() || webhook::has_method_field(&request))
+    {
+        return Err(Problem::with_detail(Code::RequestInvalid, "Send the webhook without a method override."));
+    }
+    Ok(key)
 }
 
 fn read_key_header(head: &request::Parts, route: &Route) -> Result<Option<(Key, SentKey)>, Problem> {
@@ -81,15 +99,17 @@ pub(crate) fn extract_scope(head: &request::Parts, route: &Route) -> Result<Scop
         let detail = "A request with an idempotency key cannot switch protocols; send it without an upgrade.";
         return Err(Problem::with_detail(Code::RequestInvalid, detail));
     }
-    // `/comments/..%2Fwebhook` matches the route `/webhook` after normalization, but Express sends it
-    // to the handler of `/comments/:id`. A 2xx from there would mark the event as handled without a
-    // signature check, and the real delivery would be dropped. A method override can reach another
-    // handler too.
-    if route.is_webhook() && (has_parent_segment(head) || method_overrides(head).next().is_some()) {
-        let detail = "Send the webhook without a method override and without `..` in its path.";
-        return Err(Problem::with_detail(Code::RequestInvalid, detail));
-    }
-    route.scope.extract(head)
+    let scope = route.scope.extract(head)?;
+    Ok(if route.is_webhook() {
+        scope.for_endpoint(&webhook::endpoint(head, route))
+    } else {
+        scope_at_path(scope, route, original_uri(head).path())
+    })
+}
+
+/// Applies the route's `scope_by_path` to a caller's scope.
+pub(crate) fn scope_at_path(scope: Scope, route: &Route, path: &str) -> Scope {
+    if route.scope_by_path { scope.for_endpoint(without_trailing_slash(path)) } else { scope }
 }
 
 /// Returns whether the request has an unsafe method and carries a key. Used to warn about such
@@ -131,7 +151,7 @@ impl Routes {
     pub fn inspect(&self, head: &request::Parts, body: &[u8], namespace: &Namespace) -> Inspection<'_> {
         let Some(index) = find_route(self, head) else { return Inspection::Unprotected };
         let route = self.get(index);
-        let key = if has_body_key(route) { read_body_key(head, body, route) } else { read_head_key(head, route) };
+        let key = if needs_body(route) { read_body_key(head, body, route) } else { read_head_key(head, route) };
         let (key, sent) = match key {
             Ok(Some(key)) => key,
             Ok(None) => return Inspection::NoKey(route),

@@ -4,9 +4,9 @@
 //! sees the *inner* path `/orders`. A route may match either. A *method override* is a header, such
 //! as `X-HTTP-Method-Override`, that asks the application to treat the request as another method.
 
-use http::{Method, Uri, request};
+use http::header::HOST;
+use http::{HeaderValue, Method, Uri, request};
 use oncekey_core::fingerprint::METHOD_OVERRIDES;
-use percent_encoding::percent_decode_str;
 
 pub(crate) use crate::route::original_uri;
 use crate::route::table::Routes;
@@ -36,10 +36,10 @@ pub(crate) fn method_overrides(head: &request::Parts) -> impl Iterator<Item = Me
     names.filter_map(|name| Method::from_bytes(&name.trim_ascii().to_ascii_uppercase()).ok())
 }
 
-/// Returns whether normalizing the path would resolve a `..` segment.
-pub(crate) fn has_parent_segment(head: &request::Parts) -> bool {
-    let path = percent_decode_str(original_uri(head).path()).decode_utf8_lossy();
-    path.split('/').any(|segment| segment == ".." || segment.starts_with("..;"))
+/// Returns the host that the client addressed, and the one that a proxy in front of oncekey reports.
+pub(crate) fn hosts(head: &request::Parts) -> [Option<HeaderValue>; 2] {
+    let authority = || HeaderValue::from_str(original_uri(head).authority()?.as_str()).ok();
+    [head.headers.get(HOST).cloned().or_else(authority), head.headers.get("x-forwarded-host").cloned()]
 }
 
 fn find_for_method(routes: &Routes, head: &request::Parts, method: &Method) -> Option<usize> {

@@ -119,6 +119,7 @@ fn to_http_status(code: u16) -> Option<StatusCode> {
 /// Maps a problem to its gRPC status.
 const fn problem_status(problem: &Problem) -> u16 {
     match problem.code {
+        _ if problem.challenge.is_some() => grpc_code::UNAUTHENTICATED,
         Code::OutcomeUnknown => grpc_code::UNKNOWN,
         Code::KeyReused => grpc_code::FAILED_PRECONDITION,
         Code::BodyTooLarge => grpc_code::RESOURCE_EXHAUSTED,

@@ -14,9 +14,11 @@ impl Route {
     /// Every profile selects the status and format of errors. In addition:
     ///
     /// - [`Profile::YooKassa`] reads the key from `Idempotence-Key`.
-    /// - [`Profile::Webhook`] requires a key, uses the path as the scope and does not compare bodies
-    ///   or queries. It records only a 2xx and replays it without its body. After any other result,
-    ///   including an unknown one, the next delivery executes.
+    /// - [`Profile::Webhook`] has separate keys for each URL, needs no credentials and does not compare
+    ///   bodies. It records only a 2xx. After any other result, including an unknown one, the next
+    ///   delivery executes.
+    /// - [`Profile::JsonRpc`] ignores the request's `id` and MCP's `_meta`, and gives a replay the `id` of
+    ///   the retry. A 400, a 404 or an MCP request for more input frees the key.
     ///
     /// The other profiles keep the scope that you gave the builder. Use
     /// [`ScopeExtractor::stripe`](crate::ScopeExtractor::stripe) to separate connected accounts.
@@ -32,9 +34,9 @@ impl Route {
         match profile {
             Profile::Default | Profile::Ietf | Profile::Stripe => self,
             Profile::YooKassa => self.key_header(HeaderName::from_static("idempotence-key")),
+            Profile::JsonRpc => self.release_status(&[400, 404]),
             Profile::Webhook => {
-                self.recipe = self.recipe.without_payload();
-                self.require_key().scope(ScopeSource::Path.into()).policy(|policy| {
+                self.scope(ScopeSource::Path.into()).policy(|policy| {
                     // Every 3xx, 4xx and 5xx frees the key.
                     (3..=5).for_each(|class| policy.recording.release_status.insert_class(class));
                     policy.recording.retry_status = StatusSet::default();
@@ -46,12 +48,30 @@ impl Route {
         }
     }
 
+    /// Applies the parts of the profile that no option can override.
+    pub(super) fn with_profile_rules(mut self) -> Self {
+        if self.is_webhook() {
+            self.recipe = self.recipe.without_payload();
+        } else if self.is_jsonrpc() {
+            // An MCP client adds the last two when it repeats a call with the input that the server asked for.
+            let varying = ["/id", "/params/_meta", "/params/inputResponses", "/params/requestState"];
+            self.recipe = self.recipe.with_ignored(varying.map(|field| field.parse().expect("valid pointer")).into());
+            self = self.policy(|policy| policy.recording.drop_headers.push(HeaderName::from_static("mcp-session-id")));
+        }
+        self
+    }
+
+    pub(crate) fn is_jsonrpc(&self) -> bool {
+        self.response_options.format.profile == Profile::JsonRpc
+    }
+
     pub(crate) fn is_webhook(&self) -> bool {
         self.response_options.format.profile == Profile::Webhook
     }
 
-    /// Returns whether a request can get a 202 before its operation has finished.
+    /// Returns whether the route can send a 202 that its clients would take for the final response.
     pub(crate) fn acknowledges_early(&self) -> bool {
-        self.is_async() || self.response_options.format.in_progress == StatusCode::ACCEPTED
+        let sends_accepted = self.is_async() || self.response_options.format.in_progress == StatusCode::ACCEPTED;
+        sends_accepted && (self.is_webhook() || self.is_jsonrpc())
     }
 }

@@ -1,8 +1,9 @@
 //! Scope extraction (protocol rules S1 and S2).
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
+use futures_util::future::BoxFuture;
 use http::header::{AUTHORIZATION, COOKIE};
 use http::{HeaderMap, HeaderName, HeaderValue, request};
 use oncekey_core::problem::{Code, Problem};
@@ -13,7 +14,8 @@ use crate::route::original_uri;
 /// Determines the scope of a request: the account or user that its key belongs to.
 ///
 /// Callers with the same scope can receive each other's responses, so derive it from an
-/// authenticated identity. A keyed request without a scope is rejected (400 `scope-missing`).
+/// authenticated identity. A keyed request without a scope gets `scope-missing`.
+/// Its status is 401 if a source is named `authorization` or `jwt:CLAIM`, and 400 otherwise.
 ///
 /// Each extractor has a source name, which is part of the record's identity. Changing the name, or
 /// switching to another kind of extractor, lets retries of earlier requests execute again.
@@ -41,6 +43,7 @@ struct Source {
     extract: Arc<ExtractFn>,
     /// The header of an `auth:` source.
     auth_header: Option<HeaderName>,
+    refresh: Option<Arc<RefreshFn>>,
 }
 
 /// A request extension with the headers of the authentication service's 2xx response.
@@ -49,32 +52,31 @@ pub(crate) struct AuthHeaders(pub(crate) HeaderMap);
 
 type ExtractFn = dyn Fn(&request::Parts) -> Result<Option<String>, InvalidScope> + Send + Sync;
 
-/// An error from a [`ScopeExtractor`], returned to the client as 400 `scope-invalid`.
+type RefreshFn = dyn Fn(&request::Parts) -> Option<BoxFuture<'static, ()>> + Send + Sync;
+
+/// An error from a [`ScopeExtractor`], which is returned to the client.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{detail}")]
-pub struct InvalidScope {
-    detail: String,
-    is_credential: bool,
-}
+#[error("{}", .0.detail)]
+pub struct InvalidScope(Problem);
 
 impl InvalidScope {
-    /// Creates an error. `detail` is sent to the client, so it should explain the fix and must not
-    /// contain credentials.
+    /// Creates a 400 `scope-invalid`. `detail` is sent to the client, so it should explain the fix and must
+    /// not contain credentials.
     pub fn new(detail: impl Into<String>) -> Self {
-        Self { detail: detail.into(), is_credential: false }
+        Self(Problem::with_detail(Code::ScopeInvalid, detail))
     }
 
-    /// Creates an error for a rejected credential, such as an expired token.
+    /// Creates a 401 `scope-invalid` for a rejected credential, such as an expired token.
     ///
     /// The client should reuse its key (`retry` is `same-key`). The request is valid with a
     /// fresh credential and may be a retry of one that already executed.
     pub fn credential(detail: impl Into<String>) -> Self {
-        Self { detail: detail.into(), is_credential: true }
+        Self(Self::new(detail).0.unauthorized())
     }
 
-    fn into_problem(self) -> Problem {
-        let problem = Problem::with_detail(Code::ScopeInvalid, self.detail);
-        if self.is_credential { problem.retry_with_same_key() } else { problem }
+    /// Creates a 503 `auth-unavailable` for a credential that cannot be checked at the moment.
+    pub fn unavailable() -> Self {
+        Self(Problem::new(Code::AuthUnavailable))
     }
 }
 
@@ -132,7 +134,7 @@ impl ScopeExtractor {
     /// Uses the SHA-256 of the `Authorization` header.
     ///
     /// This suits long-lived API keys. A retry with a refreshed token has a different scope and
-    /// executes again.
+    /// executes again. A credential that is signed anew for each request, as with AWS SigV4, is rejected.
     pub fn authorization() -> Self {
         ScopeSource::Authorization.into()
     }
@@ -173,7 +175,28 @@ impl ScopeExtractor {
     where
         F: Fn(&request::Parts) -> Result<Option<String>, InvalidScope> + Send + Sync + 'static,
     {
-        Self { sources: vec![Source { name: source.into(), extract: Arc::new(extract), auth_header: None }] }
+        Self {
+            sources: vec![Source { name: source.into(), extract: Arc::new(extract), auth_header: None, refresh: None }],
+        }
+    }
+
+    /// Lets this extractor load what it needs to check a credential, such as a new signing key.
+    ///
+    /// `refresh` is called if a keyed request has no valid scope. If it returns a future, the request
+    /// waits for it, and its scope is extracted once more. The future must limit its own duration.
+    #[must_use]
+    pub fn with_refresh<F>(mut self, refresh: F) -> Self
+    where
+        F: Fn(&request::Parts) -> Option<BoxFuture<'static, ()>> + Send + Sync + 'static,
+    {
+        if let Some(source) = self.sources.last_mut() {
+            source.refresh = Some(Arc::new(refresh));
+        }
+        self
+    }
+
+    pub(crate) fn refresh(&self, head: &request::Parts) -> Option<BoxFuture<'static, ()>> {
+        self.sources.iter().find_map(|source| source.refresh.as_ref()?(head))
     }
 
     /// Tries `fallback` if this extractor finds no scope. Equal values from different sources are
@@ -199,8 +222,8 @@ impl ScopeExtractor {
 
     /// Returns the scope from the first source that has one.
     pub(crate) fn extract(&self, head: &request::Parts) -> Result<Scope, Problem> {
-        for Source { name, extract, auth_header } in &self.sources {
-            let value = extract(head).map_err(InvalidScope::into_problem)?;
+        for Source { name, extract, auth_header, .. } in &self.sources {
+            let value = extract(head).map_err(|InvalidScope(problem)| problem)?;
             match value.map(|value| Scope::new(name, &value)) {
                 // Do not fall back from an `auth:` source. The caller would get a different scope,
                 // possibly from a header that it controls.
@@ -212,7 +235,9 @@ impl ScopeExtractor {
                 Some(Err(error)) => return Err(Problem::scope_invalid(name, error)),
             }
         }
-        Err(Problem::scope_missing(self.sources()))
+        let missing = Problem::scope_missing(self.sources());
+        let expects_token = self.sources().any(|source| source == "authorization" || source.starts_with("jwt:"));
+        Err(if expects_token { missing.unauthorized() } else { missing })
     }
 }
 
@@ -245,7 +270,7 @@ impl From<ScopeSource> for ScopeExtractor {
             ScopeSource::Path => Ok(Some(path(head))),
             ScopeSource::StripeAccount => stripe_account(head),
         });
-        Self { sources: vec![Source { name, extract, auth_header }] }
+        Self { sources: vec![Source { name, extract, auth_header, refresh: None }] }
     }
 }
 
@@ -264,6 +289,19 @@ fn header(headers: &HeaderMap, header_name: &HeaderName, source: &ScopeSource) -
 fn credential(headers: &HeaderMap, name: &HeaderName) -> Result<Option<String>, InvalidScope> {
     let credential = single_header(headers, name)?.map(|value| value.as_bytes().trim_ascii());
     Ok(credential.filter(|credential| !credential.is_empty()).map(Scope::digest))
+}
+
+/// Returns whether an `Authorization` value differs in every request: it has a signature or a nonce among
+/// its parameters, or belongs to a scheme that is known to sign requests.
+fn is_signed_per_request(credential: &[u8]) -> bool {
+    const SIGNING_SCHEMES: [&str; 8] =
+        ["acs", "aws", "digest", "negotiate", "ntlm", "oss", "sharedkey", "sharedkeylite"];
+    let credential = String::from_utf8_lossy(credential).to_ascii_lowercase();
+    let Some((scheme, parameters)) = credential.trim().split_once(' ') else { return false };
+    let mut names =
+        parameters.split([',', ';', '&']).filter_map(|parameter| parameter.trim_end_matches('=').split_once('='));
+    let is_signature = |(name, _): (&str, _)| ["signature", "nonce"].iter().any(|end| name.trim_end().ends_with(end));
+    SIGNING_SCHEMES.contains(&scheme) || scheme.contains("hmac") || names.any(is_signature)
 }
 
 /// Returns the normalized path, or its digest if the path is not a valid scope.
@@ -287,7 +325,7 @@ fn stripe_account(head: &request::Parts) -> Result<Option<String>, InvalidScope>
     Ok(Some(Scope::digest(&[authorization, account, context].join(&b'\n'))))
 }
 
-/// Rejects a repeated header, even if the values are equal.
+/// Rejects a repeated header, even if the values are equal, and a credential that a retry cannot repeat.
 fn single_header<'a>(
     headers: &'a HeaderMap,
     header_name: &HeaderName,
@@ -296,6 +334,18 @@ fn single_header<'a>(
     match (values.next(), values.next()) {
         (_, Some(_)) => {
             Err(InvalidScope::new(format!("The request has multiple `{header_name}` headers; send only one.")))
+        }
+        (Some(value), None) if header_name == AUTHORIZATION && is_signed_per_request(value.as_bytes()) => {
+            static WARNING: Once = Once::new();
+            WARNING.call_once(|| {
+                tracing::warn!(
+                    "rejecting credentials that are signed for each request, because each retry would have a new \
+                     scope; use forward authentication (`auth.url` and an `auth:HEADER` scope) to identify the caller"
+                );
+            });
+            Err(InvalidScope::new(
+                "This credential differs in every request, so it cannot identify the caller of a retry.",
+            ))
         }
         (value, None) => Ok(value),
     }

@@ -1,7 +1,7 @@
 //! Route validation and matching.
 
 use http::{HeaderName, Method};
-use oncekey_core::{KeySource, Scope, normalize_path};
+use oncekey_core::{KeySource, Scope, normalize_path, unreachable_source};
 use oncekey_store::StoreHandle;
 use percent_encoding::percent_decode_str;
 
@@ -20,9 +20,12 @@ pub enum RouteError {
     /// The route has `transactional = true`, but the store cannot complete records through SQL.
     #[error("route {0}: this store does not support `oncekey.complete`; use PostgreSQL without encryption")]
     SqlCompletionUnsupported(String),
-    /// A webhook route could respond with 202, after which the sender would never redeliver.
-    #[error("route {0}: the `webhook` profile cannot queue requests or use 202 as its in-progress status")]
-    EarlyAcknowledgement(String),
+    /// A webhook or JSON-RPC route could respond with 202, after which the client would never retry.
+    #[error("route {0}: the `{1}` profile cannot queue requests or use 202 as its in-progress status")]
+    EarlyAcknowledgement(String, &'static str),
+    /// A scope source follows one that always decides first.
+    #[error("route {0}: {1}")]
+    UnreachableScope(String, String),
     /// The path pattern is invalid.
     #[error("invalid path pattern `{0}`: {1}")]
     Pattern(String, String),
@@ -47,8 +50,9 @@ pub enum RouteError {
 #[derive(Debug, Default)]
 pub struct Routes {
     all: Vec<Route>,
-    /// The headers of all `auth:` scope sources.
-    pub(crate) auth_headers: Vec<HeaderName>,
+    /// The headers that only oncekey may set, besides `Oncekey-*`: those of all `auth:` scope sources, and
+    /// of `forward_key_as`.
+    pub(crate) reserved_headers: Vec<HeaderName>,
     methods: Vec<(Method, MethodRoutes)>,
     /// The distinct headers and query parameters that suggest that a request has a key.
     pub(crate) key_sources: Vec<KeySource>,
@@ -68,9 +72,13 @@ impl Routes {
     /// path matches last.
     pub fn new(routes: Vec<Route>) -> Result<Self, RouteError> {
         let mut table = Self { key_sources: Route::all().get_key_sources(), ..Self::default() };
-        for route in routes {
-            if route.is_webhook() && route.acknowledges_early() {
-                return Err(RouteError::EarlyAcknowledgement(route.name().to_owned()));
+        for route in routes.into_iter().map(Route::with_profile_rules) {
+            if route.acknowledges_early() {
+                let profile = route.response_options.format().profile.name();
+                return Err(RouteError::EarlyAcknowledgement(route.name().to_owned(), profile));
+            }
+            if let Some(message) = unreachable_source(&route.scope.sources().collect::<Vec<_>>()) {
+                return Err(RouteError::UnreachableScope(route.name().to_owned(), message));
             }
             if let Some(setting) = route.sql_completion_conflict() {
                 return Err(RouteError::SqlCompletionConflict(route.name().to_owned(), setting));
@@ -89,9 +97,9 @@ impl Routes {
                     table.key_sources.push(source);
                 }
             }
-            for name in route.scope.auth_headers() {
-                if !table.auth_headers.contains(name) {
-                    table.auth_headers.push(name.clone());
+            for name in route.scope.auth_headers().chain(&route.forward_key_as) {
+                if !table.reserved_headers.contains(name) {
+                    table.reserved_headers.push(name.clone());
                 }
             }
             table.all.push(route);

@@ -10,13 +10,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
-use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, Uri, response};
+use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION};
+use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, response};
 use http_body::{Body, Frame};
 use http_body_util::BodyExt;
 use oncekey_core::policy::{RecordingPolicy, ResponseClass};
-use oncekey_core::response::{RecordedBody, RecordedResponse, retain, strip_hop_by_hop, strip_reserved};
-use oncekey_core::{Cause, Fingerprint, Identity, Recipe, TraceContext, claim_header};
+use oncekey_core::response::{RecordedBody, RecordedResponse, strip_hop_by_hop, strip_reserved};
+use oncekey_core::{Cause, Fingerprint, Identity, Recipe, TraceContext, claim_header, is_router_redirect};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout, timeout_at};
 use tower::ServiceExt;
@@ -24,11 +24,11 @@ use tower::ServiceExt;
 use crate::body::budget::{MemoryPermit, MemoryPool, SMALL_BODY_LIMIT};
 use crate::body::buffer::BodyBuffer;
 use crate::body::stream::{BufferedPrefix, CaptureLimits, failed_body, stream, stream_and_capture};
-use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody, trailers};
+use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody, is_event_stream, trailers};
 use crate::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
-use crate::request::BufferedRequest;
-use crate::request::uri::original_uri;
-use crate::response::{OPERATION_ID, grpc, header_value, original_response};
+use crate::request::uri::{hosts, original_uri};
+use crate::request::{BufferedRequest, jsonrpc};
+use crate::response::{OPERATION_ID, REQUEST_DIGEST, grpc, header_value, original_response};
 use crate::service::{InnerService, MatchedRoute};
 
 const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
@@ -46,6 +46,8 @@ pub(super) struct Executor<S> {
     pub(super) route: MatchedRoute,
     pub(super) identity: Identity,
     pub(super) request: BufferedRequest,
+    /// For a webhook, the hash of the request's body.
+    pub(super) request_digest: Option<Arc<str>>,
 }
 
 impl<S: InnerService> Handler for Executor<S> {
@@ -79,20 +81,20 @@ impl<S: InnerService> Handler for Executor<S> {
 impl<S: InnerService> Executor<S> {
     /// Sends the request, under the claim of `attempt` if there is one, and returns the response's head and body.
     async fn send(self: Box<Self>, attempt: Option<Attempt>) -> Result<(ResponseHead, S::Body), Failure> {
-        let Self { service, route, identity, request: BufferedRequest { mut head, body, .. } } = *self;
+        let Self { service, route, identity, request: BufferedRequest { mut head, body, .. }, request_digest } = *self;
         let mut service = service.into_inner();
-        wait_ready(&mut service, route.policy.timing.response_timeout).await.map_err(Failure::NotSent)?;
+        wait_ready(&mut service, route.policy.timing.wait_limit()).await.map_err(Failure::NotSent)?;
         // The claim may have expired during the wait for readiness, and another node may now be executing
         // the operation. Check it as late as possible to avoid a second execution (protocol rule E10).
         if let Some(attempt) = &attempt {
             attempt.begin().await.map_err(Failure::NotSent)?;
         }
 
-        // Overwrite or remove the client's values of oncekey's headers (protocol rule E11).
         let headers = &mut head.headers;
         // This fails only if the map is close to its maximum size.
         let _ = headers.try_reserve(ADDED_HEADERS);
-        if let Some(attempt) = attempt {
+        if let Some(mut attempt) = attempt {
+            attempt.request_digest.clone_from(&request_digest);
             headers.insert(OPERATION_ID, attempt.id.into());
             headers.insert(ATTEMPT, HeaderValue::from(attempt.number));
             // A compressed response could be replayed to a retry that cannot decompress it.
@@ -102,14 +104,12 @@ impl<S: InnerService> Executor<S> {
             headers.remove(grpc::TIMEOUT);
             headers.extend(attempt.claim_header().map(|claim| (claim_header::NAME, claim)));
             head.extensions.insert(attempt);
-        } else {
-            retain(headers, |name| !name.as_str().starts_with("oncekey-"));
         }
         for name in &route.forward_key_as {
             head.headers.insert(name, header_value(identity.forwarded_key()));
         }
 
-        let target = original_uri(&head).clone();
+        let (target, hosts) = (original_uri(&head).clone(), hosts(&head));
         let response = service.call(Request::from_parts(*head, RequestBody::budgeted(body.bytes, body.permit)));
         let (mut head, body) = response.await.map_err(|error| failure(&*error.into()))?.into_parts();
         strip_hop_by_hop(&mut head.headers);
@@ -119,7 +119,16 @@ impl<S: InnerService> Executor<S> {
         });
         strip_reserved(&mut head.headers, &route.key_header);
         let trace = head.extensions.remove();
-        Ok((ResponseHead { head, declared, trace, route, identity, target }, body))
+        // Routers redirect `/orders` to `/orders/` before any handler runs, so the key must stay free for the
+        // redirected request, as after a 308. A handler may send any other 307 after doing its work.
+        let is_from_router = head.status == StatusCode::TEMPORARY_REDIRECT
+            && route.policy.recording.listed_class(head.status).is_none()
+            && head.headers.get(LOCATION).is_some_and(|location| {
+                let hosts: Vec<_> = hosts.iter().flatten().filter_map(|host| host.to_str().ok()).collect();
+                is_router_redirect(&String::from_utf8_lossy(location.as_bytes()), &target, &hosts)
+            });
+        let effective_status = if is_from_router { StatusCode::PERMANENT_REDIRECT } else { head.status };
+        Ok((ResponseHead { head, effective_status, declared, trace, route, identity, request_digest }, body))
     }
 }
 
@@ -154,14 +163,15 @@ fn error_chain(error: &(dyn std::error::Error + 'static)) -> String {
 struct ResponseHead {
     /// Excludes hop-by-hop headers and oncekey's own headers.
     head: response::Parts,
+    /// The status by which the response is classified.
+    effective_status: StatusCode,
     /// The outcome that the upstream declared in `Oncekey-Outcome`.
     declared: Option<ResponseClass>,
     /// The trace context of the execution, if the inner service provided one.
     trace: Option<TraceContext>,
     route: MatchedRoute,
     identity: Identity,
-    /// The URI that the client sent.
-    target: Uri,
+    request_digest: Option<Arc<str>>,
 }
 
 /// # Reading the body
@@ -185,11 +195,8 @@ impl ResponseHead {
         let is_empty = body.is_end_stream()
             || self.declared_len() == Some(0)
             || matches!(self.head.status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED);
-        let media_type = self.head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let is_event_stream =
-            media_type.split(';').next().is_some_and(|name| name.trim().eq_ignore_ascii_case("text/event-stream"));
         let is_large = body.size_hint().lower() > self.recording().max_response_size;
-        !is_empty && (self.recording().stream || is_large || is_event_stream)
+        !is_empty && (self.recording().stream || is_large || is_event_stream(&self.head.headers))
     }
 
     /// Buffers the body. If it exceeds `max_response_size` or the memory budget, the rest is streamed.
@@ -320,7 +327,8 @@ impl ResponseHead {
             // trailers can contradict it, for example by asking for a retry of a completed operation.
             // Replaying them would make the client retry forever, so store neither body nor trailers.
             let is_consistent = self.class(Some(trailers)) == self.class(None);
-            self.classified(is_consistent.then_some((bytes, trailers))).response
+            let classified = self.classified(is_consistent.then_some((bytes, trailers)));
+            (classified.response, classified.class)
         };
         let (body, stream) = stream_and_capture(body, limits, deadline, to_record);
         Execution { original: original_response(head, body), classified, stream: Some(stream) }
@@ -340,24 +348,28 @@ impl ResponseHead {
     fn classified(&self, content: Option<(Bytes, &HeaderMap)>) -> Classified {
         let (status, headers) = (self.head.status, &self.head.headers);
         let (body, trailers) = content.unzip();
+        let asks_for_input =
+            self.route.is_jsonrpc() && body.as_ref().is_some_and(|body| jsonrpc::asks_for_input(headers, body));
+        let class =
+            if asks_for_input && self.declared.is_none() { ResponseClass::Released } else { self.class(trailers) };
         let body = body.map_or(RecordedBody::NotStored, RecordedBody::Stored);
         let mut response =
             RecordedResponse { trace: self.trace, ..RecordedResponse::new(status, headers, body, self.recording()) };
         if let Some(trailers) = trailers {
             response = response.with_trailers(trailers, self.recording());
         }
+        response.headers.extend(self.request_digest.iter().map(|digest| (REQUEST_DIGEST, header_value(digest))));
         let by_success =
             |status: StatusCode, _| if status.is_success() { ResponseClass::Completed } else { ResponseClass::Unknown };
         let is_success = grpc::classify(status, headers, trailers, by_success) == ResponseClass::Completed;
         let conclusive = is_success || self.has_declared_outcome();
-        Classified { response: Arc::new(response), class: self.class(trailers), conclusive }
+        Classified { response: Arc::new(response), class, conclusive }
     }
 
     fn class(&self, trailers: Option<&HeaderMap>) -> ResponseClass {
         let recording = self.recording();
-        let status = recording.effective_status(self.head.status, &self.head.headers, self.target.path());
         let by_status = |status, may_retry| recording.classify(status, may_retry);
-        self.declared.unwrap_or_else(|| grpc::classify(status, &self.head.headers, trailers, by_status))
+        self.declared.unwrap_or_else(|| grpc::classify(self.effective_status, &self.head.headers, trailers, by_status))
     }
 
     /// Returns whether the upstream declared a definite outcome, which a body error cannot make unknown.

@@ -8,24 +8,25 @@ use oncekey_core::fingerprint::decode_buffer_size;
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Fingerprint, Identity, Key, RecordedResponse};
+use oncekey_core::{Fingerprint, Identity, Key, RecordId, RecordedResponse, Scope};
 use oncekey_store::ReservedOperation;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tower::ServiceExt;
 
+use crate::body::budget::SMALL_BODY_LIMIT;
 use crate::body::buffer::{self, BodyLimits, BufferedBody};
 use crate::body::{InnerBody, RequestBody, ResponseBody, trailers};
 use crate::engine::{Call, CallResult, ExecutionMode, Failure, Reply};
 use crate::limiter::ScopeId;
-use crate::request::BufferedRequest;
 use crate::request::auth::{Rejection, denied_response};
 use crate::request::key::{extract_scope, read_body_key};
 use crate::request::queue::{decode_request, encode_request, preference};
 use crate::request::uri::{find_route, outer_uri};
+use crate::request::{BufferedRequest, jsonrpc, webhook};
 use crate::response::{
-    OPERATION_ID, RESPOND_ASYNC, SentKey, UNGUARDED, accepted_response, grpc, problem_response, replay_response,
-    without_body,
+    OPERATION_ID, REQUEST_DIGEST, RESPOND_ASYNC, SentKey, UNGUARDED, accepted_response, grpc, problem_response,
+    replay_response,
 };
 use crate::route::AsyncMode;
 use crate::service::execute::Executor;
@@ -43,6 +44,10 @@ pub(crate) struct KeyedExchange {
     outcome: OutcomeLabel,
     /// The headers that every response echoes, once the key is known.
     sent_key: Option<SentKey>,
+    /// In the `jsonrpc` profile, the JSON text of the request's `id`, once the body has arrived.
+    request_id: Option<String>,
+    /// In the `webhook` profile, the hash of the request's body.
+    request_digest: Option<Arc<str>>,
 }
 
 impl Drop for KeyedExchange {
@@ -53,10 +58,18 @@ impl Drop for KeyedExchange {
 
 impl KeyedExchange {
     pub(crate) fn new(route: MatchedRoute, head: &request::Parts, span: RequestSpan) -> Self {
-        Self { route, is_grpc: grpc::is_grpc(&head.headers), span, outcome: OutcomeLabel::Rejected, sent_key: None }
+        Self {
+            route,
+            is_grpc: grpc::is_grpc(&head.headers),
+            span,
+            outcome: OutcomeLabel::Rejected,
+            sent_key: None,
+            request_id: None,
+            request_digest: None,
+        }
     }
 
-    /// Handles the request. `head_key` is `None` if the route takes its key from the body.
+    /// Handles the request. `head_key` is `None` if the body must be read first.
     pub(crate) async fn handle<S: InnerService>(
         mut self,
         mut inner: S,
@@ -88,44 +101,57 @@ impl KeyedExchange {
         body: impl InnerBody,
         head_key: Option<Result<(Key, SentKey), Problem>>,
     ) -> Result<(BufferedRequest, Option<Identity>), Rejection> {
-        let identity = match head_key {
-            Some(key) => Some(self.identify(&mut head, key?).await?),
-            None => None,
-        };
-        // Buffered memory is charged to a scope. A request whose key is in its body may have none yet,
-        // because forward authentication has not run. Such requests share the default `ScopeId`.
-        let scope = match &identity {
-            Some(identity) => identity.scope().into(),
-            None => self.route.scope.extract(&head).as_ref().map(ScopeId::from).unwrap_or_default(),
-        };
         let max = self.route.max_request_size;
         let limits = BodyLimits { max, decoding: decode_buffer_size(&head.headers, max) };
-        let new_permit = || self.route.layer.budget.requests.for_scope(scope).empty_permit();
+        let mut key = head_key.transpose()?.map(|key| self.echo(key));
+        // Large bodies are charged to their sender. Without a key, the sender need not authenticate, so a
+        // rejection only puts the request into the share that all anonymous requests have in common.
+        let is_small = limits.decoding == 0 && body.size_hint().upper().is_some_and(|size| size <= SMALL_BODY_LIMIT);
+        let scope = match key {
+            Some(_) => Some(Ok(self.authenticate(&mut head).await?)),
+            None if is_small => None,
+            None => Some(self.authenticate(&mut head).await),
+        };
+        let payer = scope.iter().flatten().map(ScopeId::from).next().unwrap_or_default();
+        let new_permit = || self.route.layer.budget.requests.for_scope(payer).empty_permit();
         let (body, decode_permit) =
-            buffer::read(body, limits, new_permit, self.route.policy.timing.response_timeout).await?;
-        let request = BufferedRequest { head, body, decode_permit };
-        if identity.is_some() {
-            return Ok((request, identity));
+            buffer::read(body, limits, new_permit, self.route.policy.timing.wait_limit()).await?;
+        let mut request = BufferedRequest { head, body, decode_permit };
+        if key.is_none() {
+            let found;
+            ((found, self.request_id), request) = self
+                .route
+                .parse(request, |request, route| {
+                    let request_id = route.is_jsonrpc().then(|| jsonrpc::request_id(request, route)).flatten();
+                    (read_body_key(&request.head, &request.body.bytes, route), request_id)
+                })
+                .await;
+            key = found?.map(|key| self.echo(key));
         }
-        let (key, mut request) =
-            self.route.parse(request, |request, route| read_body_key(&request.head, &request.body.bytes, route)).await;
-        let Some(key) = key? else { return Ok((request, None)) };
-        let identity = self.identify(&mut request.head, key).await?;
-        Ok((request, Some(identity)))
+        let Some(key) = key else { return Ok((request, None)) };
+        let scope = match scope {
+            Some(scope) => scope?,
+            None => self.authenticate(&mut request.head).await?,
+        };
+        Ok((request, Some(Identity::new(self.route.layer.namespace.clone(), scope, key))))
     }
 
-    /// Authenticates the sender of a keyed request and determines its scope.
-    async fn identify(
-        &mut self,
-        head: &mut request::Parts,
-        (key, sent): (Key, SentKey),
-    ) -> Result<Identity, Rejection> {
+    /// Makes every response echo the key.
+    fn echo(&mut self, (key, sent): (Key, SentKey)) -> Key {
         self.sent_key = Some(sent);
+        key
+    }
+
+    /// Checks the sender of a request and returns its scope.
+    async fn authenticate(&self, head: &mut request::Parts) -> Result<Scope, Rejection> {
         if let Some(auth) = &self.route.layer.auth {
             // Unboxed, this future would enlarge the future of every request, even without authentication.
             Box::pin(auth.authorize(head, &self.route)).await?;
         }
-        Ok(Identity::new(self.route.layer.namespace.clone(), extract_scope(head, &self.route)?, key))
+        let scope = extract_scope(head, &self.route);
+        let Some(refresh) = scope.is_err().then(|| self.route.scope.refresh(head)).flatten() else { return Ok(scope?) };
+        refresh.await;
+        Ok(extract_scope(head, &self.route)?)
     }
 
     async fn run(
@@ -141,8 +167,14 @@ impl KeyedExchange {
         }
         let (started, id) = (Instant::now(), identity.id());
         self.route.layer.bodies.share(id, &mut request.body);
-        let (fingerprint, mut request) =
-            self.route.parse(request, |request, route| request.fingerprint(route, &route.recipe)).await;
+        let ((fingerprint, digest), mut request) = self
+            .route
+            .parse(request, |request, route| {
+                let digest = route.is_webhook().then(|| Scope::digest(&request.body.bytes).into());
+                (request.fingerprint(route, &route.recipe), digest)
+            })
+            .await;
+        self.request_digest = digest;
         request.decode_permit = None;
         let fingerprint = match fingerprint {
             Ok(fingerprint) => fingerprint,
@@ -162,25 +194,23 @@ impl KeyedExchange {
         };
         let is_nested = outer_uri(&request.head).is_some();
         let announce_trailers = trailers::needs_announcement(&request.head);
-        let request_id = (id, *fingerprint.digest());
-        let call = new_call(self.route.clone(), inner, request, identity.clone(), fingerprint, mode);
+        let call = new_call(
+            self.route.clone(),
+            inner,
+            request,
+            identity.clone(),
+            fingerprint,
+            mode,
+            self.request_digest.clone(),
+        );
         let (path, timers) = (Arc::clone(&call.origin.path), Arc::clone(&call.timers));
 
         // If the client disconnects while the engine runs, the request is counted with this label.
         self.outcome = OutcomeLabel::InProgress;
         let layer = &self.route.layer;
-        let mut result = layer.engine.run(call).await;
-        // A redirect from `/orders` to `/orders/` frees the key, and the record is then created for the
-        // second path. A retry starts at the first path and would not match, so repeat the redirect.
-        match &result {
-            CallResult::Executed { original, class: ResponseClass::Released } => {
-                layer.redirects.remember(request_id, &path, original, &self.route.policy.recording);
-            }
-            CallResult::Reply(Reply::KeyReused) => match layer.redirects.get(request_id) {
-                Some(response) => result = Reply::Replayed { response, waited: false, retryable: false }.into(),
-                None => layer.observers.record_key_reuse(identity.scope()),
-            },
-            _ => {}
+        let result = layer.engine.run(call).await;
+        if matches!(result, CallResult::Reply(Reply::KeyReused)) {
+            layer.observers.record_key_reuse(identity.scope());
         }
         let accepted =
             || accepted_response(&self.route, &layer.status_url(is_nested.then_some(&path), id), id, prefers_async);
@@ -246,12 +276,9 @@ impl KeyedExchange {
     ) -> (OutcomeLabel, Response<ResponseBody>) {
         let (id, pool) = (identity.id(), &self.route.layer.budget.responses);
         let span = ReplaySpan::new(id, self.route.name(), recorded.trace);
+        let adapted = self.adapt_replay(recorded, id);
+        let recorded = adapted.as_ref().unwrap_or(recorded);
         let replay = match recorded.body {
-            // Webhook replays have no body. A response that is still encrypted is reported as unreadable
-            // instead of acknowledging the webhook.
-            RecordedBody::Stored(_) | RecordedBody::NotStored if self.route.is_webhook() => {
-                replay_response(&without_body(recorded), pool, identity.scope(), id)
-            }
             // This request waited for an attempt that failed, and that attempt's body was not stored.
             // `response-not-stored` would tell the client to give up, although a retry can execute again.
             RecordedBody::NotStored if retryable => Err(Problem::new(Code::InProgress)),
@@ -267,6 +294,25 @@ impl KeyedExchange {
         });
         span.attach(&mut response);
         (outcome, response)
+    }
+
+    /// Returns the response to replay, if the route's profile changes it for this request.
+    fn adapt_replay(&self, recorded: &RecordedResponse, id: RecordId) -> Option<RecordedResponse> {
+        if let Some(request_id) = &self.request_id {
+            return Some(jsonrpc::with_id(recorded, request_id));
+        }
+        // A response that is still encrypted is reported as unreadable instead of acknowledging the webhook.
+        let digest = self.request_digest.as_deref().filter(|_| !recorded.is_encrypted())?;
+        let is_same_body = recorded.headers.get(REQUEST_DIGEST).map(|first| first == digest);
+        if is_same_body == Some(false) {
+            self.route.layer.webhook_differences.increment(1);
+            tracing::warn!(
+                operation = %id, route = self.route.name(),
+                "a webhook with a different body was acknowledged as a duplicate; if it holds other events, change `key_from`"
+            );
+        }
+        (is_same_body != Some(true) || recorded.body == RecordedBody::NotStored)
+            .then(|| webhook::acknowledgement(recorded))
     }
 
     /// There is no record, so the response has no operation ID.
@@ -286,6 +332,7 @@ impl KeyedExchange {
     fn problem(&self, problem: &Problem) -> Response<ResponseBody> {
         self.route.metrics().record_problem(problem.code);
         self.span.record_problem(problem.code);
+        let problem = &Problem { request_id: self.request_id.clone(), ..problem.clone() };
         let (options, retry_after) = (&self.route.response_options, self.route.policy.timing.retry_after);
         if self.is_grpc {
             grpc::problem_response(problem, options, retry_after)
@@ -302,9 +349,11 @@ fn new_call(
     identity: Identity,
     fingerprint: Fingerprint,
     mode: ExecutionMode,
+    request_digest: Option<Arc<str>>,
 ) -> Call {
     let (origin, policy, timers) = (request.origin(&route), Arc::clone(&route.policy), route.metrics().timers());
-    let handler = Box::new(Executor { service: Mutex::new(inner), route, identity: identity.clone(), request });
+    let handler =
+        Box::new(Executor { service: Mutex::new(inner), route, identity: identity.clone(), request, request_digest });
     Call { identity, fingerprint, origin, policy, mode, handler, timers }
 }
 
@@ -326,5 +375,13 @@ pub(crate) fn resume(
     let request =
         BufferedRequest { head: Box::new(head), body: BufferedBody { bytes, permit: None }, decode_permit: None };
     let route = MatchedRoute { layer, index };
-    Ok(new_call(route, inner, request, record.identity.clone(), record.fingerprint.clone(), ExecutionMode::Immediate))
+    Ok(new_call(
+        route,
+        inner,
+        request,
+        record.identity.clone(),
+        record.fingerprint.clone(),
+        ExecutionMode::Immediate,
+        None,
+    ))
 }

@@ -19,6 +19,7 @@ use tokio::time::Instant;
 
 use crate::body::ResponseBody;
 use crate::request::auth::{Rejection, denied_response};
+use crate::request::key::scope_at_path;
 use crate::request::queue::preference;
 use crate::request::uri::{original_uri, outer_uri};
 use crate::response::cors::Generated;
@@ -133,6 +134,8 @@ impl LayerState {
 
     /// Checks that the polling client may use the method and path that created the operation, and
     /// returns them. Returns `None` without forward authentication.
+    ///
+    /// Anyone but the operation's owner gets the response for a missing operation.
     async fn authorize_poll(
         &self,
         head: &mut request::Parts,
@@ -147,32 +150,30 @@ impl LayerState {
             self.effective_state(snapshot) != EffectiveState::Absent
                 && self.routes.iter().any(|route| route.is_async() && was_created_on(route, snapshot))
         };
-        let origin = match query.id {
-            Some(id) => {
-                self.find_record(id, None, None, can_be_polled).await.map_err(problem)?.map(|found| found.record.origin)
-            }
+        let found = match query.id {
+            Some(id) => self.find_record(id, None, None, can_be_polled).await.map_err(problem)?,
             None => None,
         };
-        let result = match &origin {
-            Some(origin) => auth.check(head, &origin.method, &origin.path).await,
-            // There is no such operation, but still call the authentication service. Otherwise a caller
-            // without credentials would get 404 here and 401 for real operations, revealing which
-            // exist.
-            None => auth.check(head, head.method.as_str(), original_uri(head).path()).await,
-        };
+        if let Some(found) = found {
+            match auth.check(head, &found.record.origin.method, &found.record.origin.path).await {
+                Ok(verified) => {
+                    head.extensions.insert(verified);
+                    if extract_scopes(head, self.routes.iter()).is_ok_and(|scopes| self.is_visible(&found, &scopes)) {
+                        return Ok(Some(found.record.origin));
+                    }
+                }
+                Err(Rejection::Problem(rejection)) => return Err(problem(rejection.code).into()),
+                // The denial could reveal that the operation exists, and a login redirect even its path.
+                Err(Rejection::Denied(_)) => {}
+            }
+        }
+        // A client whose credentials have expired must still learn that it has to sign in.
         let asks_to_sign_in = |status: StatusCode| status == StatusCode::UNAUTHORIZED || status.is_redirection();
-        let rejection = match result {
-            Ok(verified) if origin.is_some() => {
-                head.extensions.insert(verified);
-                return Ok(origin);
-            }
-            Err(Rejection::Denied(denial)) if origin.is_some() || asks_to_sign_in(denial.status()) => {
-                denied_response(*denial, route)
-            }
+        Err(Box::new(match auth.check(head, head.method.as_str(), original_uri(head).path()).await {
+            Err(Rejection::Denied(denial)) if asks_to_sign_in(denial.status()) => denied_response(*denial, route),
             Err(Rejection::Problem(rejection)) => problem(rejection.code),
             Ok(_) | Err(Rejection::Denied(_)) => not_found(route),
-        };
-        Err(Box::new(rejection))
+        }))
     }
 
     /// Returns the state of an operation if the sender of `head` may see it.
@@ -197,8 +198,11 @@ impl LayerState {
     /// request, so only the scope from the route that created the record counts.
     fn is_visible(&self, snapshot: &RecordSnapshot, caller_scopes: &[(&Route, Scope)]) -> bool {
         let identity = &snapshot.record.identity;
-        *identity.namespace() == self.namespace
-            && caller_scopes.iter().any(|(route, scope)| scope == identity.scope() && was_created_on(route, snapshot))
+        let owns = |(route, scope): &(&Route, Scope)| {
+            was_created_on(route, snapshot)
+                && scope_at_path(scope.clone(), route, &snapshot.record.origin.path) == *identity.scope()
+        };
+        *identity.namespace() == self.namespace && caller_scopes.iter().any(owns)
     }
 
     fn effective_state(&self, snapshot: &RecordSnapshot) -> EffectiveState {
@@ -289,10 +293,10 @@ fn extract_scopes<'a>(
     }
 }
 
-/// Returns the `Prefer: wait` duration (RFC 7240), capped at `response_timeout`.
+/// Returns the `Prefer: wait` duration (RFC 7240), capped at the route's limit for waits.
 fn preferred_wait(headers: &HeaderMap, route: &Route) -> Option<Duration> {
     let seconds = preference(headers, "wait")?.parse().ok()?;
-    Some(Duration::from_secs(seconds).min(route.policy.timing.response_timeout))
+    Some(Duration::from_secs(seconds).min(route.policy.timing.wait_limit()))
 }
 
 /// Builds the 404 response. It is also used for another scope's operation, which must be

@@ -12,6 +12,8 @@ mod forward_auth;
 mod frameworks;
 mod grpc;
 mod harness;
+mod identity;
+mod jsonrpc;
 mod key_sources;
 mod keys;
 mod lifecycle;

@@ -46,7 +46,7 @@ fn environment_does_not_override_route_values() {
     let waits: Vec<_> = loaded
         .routes
         .iter()
-        .map(|route_config| route_config.route.get_policy().timing.duplicate_wait().as_secs())
+        .map(|route_config| route_config.route.get_policy().timing.duplicate_wait.as_secs())
         .collect();
     assert_eq!(waits, [4, 3]);
 }

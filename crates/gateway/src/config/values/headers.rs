@@ -32,7 +32,7 @@ fn is_reserved_upstream(name: &str) -> bool {
 fn is_reserved_in_response(name: &str) -> bool {
     is_framing(name)
         || name.starts_with("oncekey-")
-        || matches!(name, "cache-control" | "content-encoding" | "date" | "location" | "via" | "www-authenticate")
+        || matches!(name, "cache-control" | "content-encoding" | "date" | "location" | "via")
         || matches!(name, "idempotency-key" | "idempotent-replayed" | "preference-applied" | "retry-after")
 }
 

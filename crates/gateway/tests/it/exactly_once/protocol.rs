@@ -263,7 +263,8 @@ async fn webhook_is_redelivered_after_failure_but_held_after_success_without_com
     let replay = fixture.gateway.send(&echo("event")).await;
     assert_eq!(replay.status, 201);
     assert!(replay.is_replay());
-    assert_eq!(replay.body.len(), 0);
+    assert!(!replay.body.is_empty(), "the sender has shown that it has the event");
+    assert!(fixture.gateway.send(&echo("event").body("other")).await.body.is_empty());
 
     // The upstream responds with 201 but never commits, which is an integration error.
     for _ in 0..2 {

@@ -109,7 +109,7 @@ pub(super) fn record_id(key: &str) -> RecordId {
 fn route(path: &str, on_unknown: OnUnknown) -> Route {
     Route::post(path).scope(ScopeExtractor::trusted_header("X-Account-Id")).on_unknown(on_unknown).policy(|policy| {
         // Long timeouts prevent `in-progress` responses on a slow machine.
-        policy.timing.response_timeout = Duration::from_mins(5);
+        policy.timing.response_timeout = Some(Duration::from_mins(5));
         policy.timing.record_timeout = Duration::from_mins(5);
     })
 }

@@ -84,7 +84,7 @@ pub(crate) fn settings() -> Settings {
 
 /// A policy whose waiters outlast `upstream_timeout`.
 pub(crate) fn long_wait_policy() -> Policy {
-    let timing = Timing { duplicate_wait: Some(Duration::from_mins(30)), ..Timing::default() };
+    let timing = Timing { duplicate_wait: Duration::from_mins(30), ..Timing::default() };
     Policy { timing, ..Policy::default() }
 }
 

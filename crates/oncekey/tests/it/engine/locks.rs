@@ -143,7 +143,7 @@ async fn lock_does_not_hide_the_record() {
         owner.run(upstream.call("k")).await;
         locks.held.lock().values_mut().for_each(|lock| lock.expires += Duration::from_hours(1));
 
-        let policy = Policy { timing: Timing { duplicate_wait: Some(wait), ..Timing::default() }, ..Policy::default() };
+        let policy = Policy { timing: Timing { duplicate_wait: wait, ..Timing::default() }, ..Policy::default() };
         let started = Instant::now();
         assert_eq!(send(&peer, upstream.call_with_policy("k", policy)).await, "replay run 1");
         assert!(started.elapsed() < Duration::from_secs(2));

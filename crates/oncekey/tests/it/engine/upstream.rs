@@ -14,7 +14,7 @@ use oncekey::ResponseBody;
 use oncekey::engine::{
     Attempt, Call, Classified, Execution, ExecutionMode, Failure, Handler, NotExecuted, ResponseStream,
 };
-use oncekey_core::policy::{Policy, ResponseClass};
+use oncekey_core::policy::{Policy, ResponseClass, Timing};
 use oncekey_core::record::Origin;
 use oncekey_core::{Cause, Fingerprint, Recipe};
 use oncekey_testkit::store::{Gate, samples};
@@ -96,9 +96,11 @@ impl Upstream {
         self.call_with_policy(key, Policy::default())
     }
 
-    /// Unless `policy` sets `duplicate_wait`, a duplicate gives up after one second, long before the original.
+    /// Unless `policy` changes `duplicate_wait`, a duplicate gives up after one second, long before the original.
     pub(crate) fn call_with_policy(self: &Arc<Self>, key: &str, mut policy: Policy) -> Call {
-        policy.timing.duplicate_wait.get_or_insert(Duration::from_secs(1));
+        if policy.timing.duplicate_wait == Timing::default().duplicate_wait {
+            policy.timing.duplicate_wait = Duration::from_secs(1);
+        }
         Call {
             identity: samples::identity("acc-1", key),
             fingerprint: fingerprint(1),

@@ -111,7 +111,7 @@ async fn leader_drops_its_request_before_recording() {
 async fn call_without_permit_is_overloaded() {
     let (fixture, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
     let (running, gate) = start_gated(&engine, &upstream, upstream.call("a"), Behavior::COMPLETE).await;
-    let timing = Timing { response_timeout: Duration::from_secs(3), ..Timing::default() };
+    let timing = Timing { response_timeout: Some(Duration::from_secs(3)), ..Timing::default() };
     let policy = Policy { timing, ..Policy::default() };
     assert_eq!(send(&engine, upstream.call_with_policy("b", policy)).await, "overloaded");
     assert!(fixture.snapshot("b").await.is_none());

@@ -160,7 +160,7 @@ async fn response_without_memory_is_delivered_unstored() {
         };
         // The response waits for memory for five minutes, half of `upstream_timeout`. With a shorter
         // `response_timeout`, the client would get `in-progress` instead of the response.
-        let setup = Setup::with_policy(|policy| policy.timing.response_timeout = 6 * MINUTE);
+        let setup = Setup::with_policy(|policy| policy.timing.response_timeout = Some(6 * MINUTE));
         let harness = Setup { budget: SMALL_BUDGET, ..setup }.start(Upstream::respond_with(respond)).await;
         let stuck = harness.head(order("stuck")).await;
         let response = harness.send(order("k")).await;

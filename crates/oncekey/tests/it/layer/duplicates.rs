@@ -33,7 +33,7 @@ async fn concurrent_duplicates_execute_once() {
 #[tokio::test(start_paused = true)]
 async fn duplicate_waits_as_long_as_the_original_by_default() {
     let (gate, upstream) = gated(|_| Ok(created("late")));
-    let harness = Setup::with_policy(|policy| policy.timing.response_timeout = 2 * MINUTE).start(upstream).await;
+    let harness = Setup::with_policy(|policy| policy.timing.response_timeout = Some(2 * MINUTE)).start(upstream).await;
     let _first = harness.spawn(order("k"));
     run_pending_tasks().await;
     let start = Instant::now();
@@ -50,7 +50,7 @@ async fn duplicate_waits_as_long_as_the_original_by_default() {
 async fn duplicate_and_original_have_separate_timeouts() {
     let (gate, upstream) = gated(|_| Ok(created("late")));
     let harness =
-        Setup::with_policy(|policy| policy.timing.duplicate_wait = Some(Duration::from_secs(3))).start(upstream).await;
+        Setup::with_policy(|policy| policy.timing.duplicate_wait = Duration::from_secs(3)).start(upstream).await;
     let start = Instant::now();
     let first = harness.spawn(order("k"));
     run_pending_tasks().await;
@@ -144,10 +144,8 @@ fn large_request() -> http::Request<TestBody> {
 async fn waiter_holds_no_body() {
     let (gate, upstream) = gated(|_| Ok(created("once")));
     // The budget fits two bodies: the first request's and one being read.
-    let setup = Setup {
-        budget: 4 * 1024 * 1024 + 4096,
-        ..Setup::with_policy(|policy| policy.timing.duplicate_wait = Some(MINUTE))
-    };
+    let setup =
+        Setup { budget: 4 * 1024 * 1024 + 4096, ..Setup::with_policy(|policy| policy.timing.duplicate_wait = MINUTE) };
     let harness = setup.start(upstream).await;
     let clients: Vec<_> = (0..20).map(|_| harness.spawn(large_request())).collect();
     run_pending_tasks().await;

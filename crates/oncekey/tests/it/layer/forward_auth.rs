@@ -10,7 +10,7 @@ use oncekey_core::problem::Profile;
 use parking_lot::Mutex;
 use tower::{Layer, ServiceExt, service_fn};
 
-use crate::layer::bodies::{TestBody, full, with_trailer_map};
+use crate::layer::bodies::{TestBody, channel_body, full, with_trailer_map};
 use crate::layer::harness::*;
 
 /// The headers of each call to the authentication service.
@@ -37,7 +37,7 @@ async fn start(route: Route) -> (Harness, Calls) {
             Ok(response.body("from the service".into())?)
         }
     });
-    let route = route.scope(ScopeExtractor::auth_header("X-User").or(account_scope()));
+    let route = route.scope(ScopeExtractor::auth_header("X-User"));
     let setup = Setup { auth: Some(auth.headers(["x-api-key".parse().unwrap()])), ..Setup::with_route(route) };
     (setup.start(Upstream::counting()).await, calls)
 }
@@ -160,15 +160,37 @@ async fn poll_is_authorized_as_the_original_request() {
     let accepted = harness.send(with_token(post("k"), "ann.1")).await;
     let location = header_values(&accepted, "location")[0];
     let missing = format!("/oncekey/operations/{}", id("missing"));
-    // Each row gives the status of a poll for Ann's operation, then for one that does not exist.
-    for (token, status, if_missing) in
-        [("ann.2", 200, 404), ("bob.1", 404, 404), ("401", 401, 401), ("403", 403, 404), ("500", 503, 503)]
-    {
-        assert_eq!(harness.send(with_token(Request::get(&missing), token)).await.status(), if_missing, "{token}");
-        assert_eq!(harness.send(with_token(Request::get(location), token)).await.status(), status, "{token}");
-        let call = calls.lock().pop().unwrap();
-        assert_eq!([&call["x-forwarded-method"], &call["x-forwarded-uri"]], ["POST", "/orders"]);
+    assert_eq!(harness.send(with_token(Request::get(location), "ann.2")).await.status(), 200);
+    let call = calls.lock().pop().unwrap();
+    assert_eq!([&call["x-forwarded-method"], &call["x-forwarded-uri"]], ["POST", "/orders"]);
+    // Everyone else gets the same response as for an operation that does not exist.
+    for (token, status) in [("bob.1", 404), ("200", 404), ("401", 401), ("302", 302), ("403", 404), ("500", 503)] {
+        for path in [&missing, location] {
+            assert_eq!(harness.send(with_token(Request::get(path), token)).await.status(), status, "{token}");
+            let asked = calls.lock().pop().unwrap();
+            assert!(
+                status == 503 || asked["x-forwarded-uri"] == path,
+                "a login redirect must not name the operation's path"
+            );
+        }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn unauthenticated_uploads_cannot_take_all_buffers() {
+    let (harness, _) = start(orders().key_from(["json:/id".parse().unwrap()])).await;
+    let mut stalled = Vec::new();
+    for _ in 0..100 {
+        let (sender, body) = channel_body();
+        let upload = harness.spawn(with_token(Request::post("/orders"), "401").map(|_| body));
+        sender.send(Ok(vec![b' '; 1_000_000].into())).unwrap();
+        stalled.push((sender, upload));
+    }
+    run_pending_tasks().await;
+    let body = format!(r#"{{"id":1,"note":"{}"}}"#, "x".repeat(1_000_000));
+    let started = tokio::time::Instant::now();
+    assert_eq!(harness.send(with_token(Request::post("/orders"), "ann.1").map(|_| full(body))).await.status(), 201);
+    assert!(started.elapsed().is_zero(), "the request must not wait for memory");
 }
 
 #[tokio::test(start_paused = true)]

@@ -100,7 +100,7 @@ async fn upstream_timeout_leaves_outcome_unknown() {
         });
         let limits = |policy: &mut oncekey_core::policy::Policy| {
             policy.timing.upstream_timeout = MINUTE;
-            policy.timing.response_timeout = 2 * MINUTE;
+            policy.timing.response_timeout = Some(2 * MINUTE);
         };
         let harness = Setup::with_policy(limits).start(upstream).await;
         assert_eq!(problem(&harness.send(order("k")).await), Some("outcome-unknown"));

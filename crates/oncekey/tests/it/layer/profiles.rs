@@ -1,10 +1,12 @@
 //! The route options of the `webhook` and `stripe` profiles.
 //!
-//! A *profile* is a preset for one kind of client. `webhook` uses the path as the scope, ignores the
-//! body and query when it compares deliveries, and records only a 2xx.
+//! A *profile* is a preset for one kind of client. `webhook` has separate keys for each URL, ignores
+//! the body when it compares deliveries, and records only a 2xx.
 
 use http::{Request, Response};
+use metrics_util::debugging::DebugValue;
 use oncekey::{AsyncMode, Route, RouteError, Routes, ScopeExtractor};
+use oncekey_core::Recipe;
 use oncekey_core::problem::Profile;
 
 use crate::layer::bodies::{TestBody, full};
@@ -27,26 +29,51 @@ fn respond(status: u16) -> Response<TestBody> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn webhook_success_is_replayed_without_its_body() {
-    for max_response_size in [0, 1024] {
+async fn webhook_replay_has_a_body_only_for_the_same_request_body() {
+    for (max_response_size, body, expected) in [(1024, "event", "private"), (1024, "event ", ""), (0, "event", "")] {
         let route = webhook().policy(|policy| policy.recording.max_response_size = max_response_size);
         let harness = Setup::with_route(route).start(Upstream::respond_with(|| respond(200))).await;
         assert_eq!(harness.send(event()).await.body(), "private");
-        let replay = harness.send(delivery("/Hooks/a/?attempt=2", "changed")).await;
-        assert_eq!((replay.status().as_u16(), replayed(&replay), replay.body().len()), (200, true, 0));
-        assert!(!replay.headers().contains_key("content-encoding"));
-        assert_eq!(harness.runs(), 1);
+        let replay = harness.send(delivery("/hooks/a", body)).await;
+        assert_eq!((replay.status().as_u16(), replayed(&replay), &replay.body()[..]), (200, true, expected.as_bytes()));
+        assert_eq!(replay.headers().contains_key("content-encoding"), !expected.is_empty());
+        assert!(!replay.headers().contains_key("oncekey-request-digest"));
+        let counters = harness.metrics.snapshot().into_vec().into_iter();
+        let differences = counters.filter(|(key, ..)| key.key().name() == "oncekey_webhook_differences_total");
+        assert!(differences.map(|(.., value)| value).eq([DebugValue::Counter((body != "event").into())]));
     }
 }
 
+/// Another spelling of the URL may reach another handler, whose 2xx must not suppress the real delivery.
 #[tokio::test(start_paused = true)]
-async fn webhook_paths_have_separate_keys() {
-    let harness = Setup::with_route(webhook()).start(Upstream::counting()).await;
-    for name in ["a", "b", "%00", &"x".repeat(300)] {
-        for is_replay in [false, true] {
-            let response = harness.send(delivery(&format!("/hooks/{name}"), "event")).await;
-            assert_eq!((response.status().as_u16(), replayed(&response)), (201, is_replay), "{name}");
+async fn each_webhook_url_has_separate_keys() {
+    let recipe = Recipe::default().with_ignored(vec!["query:attempt".parse().unwrap()]);
+    let route = Route::at("/hooks/{name}").profile(Profile::Webhook).fingerprint(recipe);
+    let harness = Setup::with_route(route).start(Upstream::counting()).await;
+    let long = format!("/hooks/{}", "x".repeat(300));
+    let uris = ["/hooks/a", "/hooks/b", "/Hooks/a", "/hooks/a/", "/notes/..%2Fhooks%2Fa", "/hooks/%00", &long];
+    let others = ["/hooks/a?_method=OPTIONS", "/hooks/a?x=1&y=2", "/hooks/a?y=2&x=1", "http://other/hooks/a"];
+    for is_replay in [false, true] {
+        let mut put = event();
+        *put.method_mut() = http::Method::PUT;
+        for request in uris.iter().chain(&others).map(|uri| delivery(uri, "event")).chain([put]) {
+            let uri = request.uri().clone();
+            let response = harness.send(request).await;
+            assert_eq!((response.status().as_u16(), replayed(&response)), (201, is_replay), "{uri}");
         }
+    }
+    assert!(replayed(&harness.send(delivery("/hooks/a?x=1&attempt=2&y=2", "event")).await));
+}
+
+#[tokio::test(start_paused = true)]
+async fn webhook_without_an_id_passes_through_or_is_keyed_by_its_body() {
+    for (source, expected_runs) in [("json:/id", 4), ("body", 3)] {
+        let route = webhook().key_from([source.parse().unwrap()]);
+        let harness = Setup::with_route(route).start(Upstream::counting()).await;
+        for body in [r#"{"challenge":1}"#, r#"{"challenge":1}"#, "", ""] {
+            assert_eq!(harness.send(delivery("/hooks/a", body)).await.status(), 201);
+        }
+        assert_eq!(harness.runs(), expected_runs, "{source}");
     }
 }
 
@@ -82,13 +109,14 @@ async fn webhook_executes_after_any_number_of_unknown_outcomes() {
 
 #[tokio::test(start_paused = true)]
 async fn webhook_is_never_acknowledged_early() {
-    let harness = Setup::with_route(webhook()).start(Upstream::new(|_| std::future::pending())).await;
+    let route = webhook().policy(|policy| policy.timing.response_timeout = Some(MINUTE));
+    let harness = Setup::with_route(route).start(Upstream::new(|_| std::future::pending())).await;
     for _ in 0..2 {
         let response = harness.send(event()).await;
         assert_eq!((response.status().as_u16(), problem(&response)), (503, Some("in-progress")));
     }
     let queued = Routes::new(vec![webhook().async_mode(AsyncMode::Allowed)]);
-    assert!(matches!(queued, Err(RouteError::EarlyAcknowledgement(_))));
+    assert!(matches!(queued, Err(RouteError::EarlyAcknowledgement(..))));
 }
 
 #[tokio::test(start_paused = true)]
@@ -107,14 +135,13 @@ async fn stripe_scope_separates_credentials_and_accounts() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn request_for_another_handler_cannot_suppress_webhook() {
+async fn method_override_cannot_suppress_webhook() {
     let harness = Setup::with_route(webhook()).start(Upstream::counting()).await;
     let mut overridden = event();
     overridden.headers_mut().insert("x-http-method-override", "OPTIONS".parse().unwrap());
-    // These paths normalize to `/hooks/a`, but the upstream might route them to another handler. If
-    // its 2xx were recorded, the real event would be treated as a duplicate and never delivered.
-    let paths = ["/notes/..%2Fhooks%2Fa", "/notes/%2e%2E/hooks/a", "/notes/..;x/hooks/a", "/hooks/b%2F..%2Fa"];
-    for forged in paths.into_iter().map(|path| delivery(path, "forged")).chain([overridden]) {
+    let mut form = delivery("/hooks/a", "a=1&%5Fmethod=OPTIONS");
+    form.headers_mut().insert("content-type", "application/x-www-form-urlencoded".parse().unwrap());
+    for forged in [overridden, form, delivery("/hooks/a", r#"{"_method":"GET"}"#)] {
         assert_eq!(problem(&harness.send(forged).await), Some("request-invalid"));
     }
     assert_eq!(harness.send(event()).await.body(), "run 1");

@@ -133,7 +133,7 @@ async fn keys_scopes_and_paths_create_no_series() {
 
 #[tokio::test(start_paused = true)]
 async fn overhead_excludes_execution_and_wait() {
-    let setup = Setup::with_policy(|policy| policy.timing.duplicate_wait = Some(Duration::from_secs(1)));
+    let setup = Setup::with_policy(|policy| policy.timing.duplicate_wait = Duration::from_secs(1));
     let harness = setup
         .start(Upstream::new(|_| async {
             advance_time(MINUTE / 2).await;

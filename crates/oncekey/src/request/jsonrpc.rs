@@ -1,0 +1,120 @@
+//! JSON-RPC 2.0 messages, including those of the Model Context Protocol (protocol rule P6).
+//!
+//! A retry has a new `id`, and a client ignores a response with any other. A response is either one JSON
+//! message or an event stream of them.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use http::HeaderMap;
+use oncekey_core::fingerprint::{Body, RequestParts};
+use oncekey_core::problem::{Code, Problem};
+use oncekey_core::response::RecordedBody;
+use oncekey_core::{Key, RecordedResponse};
+use serde::Deserialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use crate::body::is_event_stream;
+use crate::request::BufferedRequest;
+use crate::route::Route;
+
+/// The code of the MCP error that asks the user to visit a URL before the call is repeated.
+const URL_ELICITATION_REQUIRED: i64 = -32042;
+
+/// The members of a message that matter here.
+#[derive(Deserialize)]
+struct Envelope<'a> {
+    #[serde(borrow)]
+    id: Option<&'a RawValue>,
+    method: Option<&'a RawValue>,
+}
+
+/// A message with an `id`, located by byte ranges in its body.
+struct Message {
+    /// The whole body, or one event of a stream.
+    range: Range<usize>,
+    id: Range<usize>,
+    is_request: bool,
+}
+
+/// Returns the JSON text of a request's `id`.
+pub(crate) fn request_id(request: &BufferedRequest, route: &Route) -> Option<String> {
+    let body = Body::decode(&request.head.headers, &request.body.bytes, route.max_request_size).ok()?;
+    let body = body.decoded()?;
+    String::from_utf8(body[parse(body, 0)?.id].to_vec()).ok()
+}
+
+/// Fails for a batch with a key, because its calls could not be recorded separately.
+pub(crate) fn reject_keyed_batch(request: &RequestParts<'_>, route: &Route, has_key: bool) -> Result<(), Problem> {
+    let body = request.body.decoded().unwrap_or_default();
+    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+    let Ok(calls) = serde_json::from_slice::<Vec<&RawValue>>(body) else { return Ok(()) };
+    let is_keyed = |call: &&RawValue| {
+        let body = &Body::unencoded(call.get().as_bytes());
+        Key::from_sources(&route.key_from, &RequestParts { body, ..*request }, route.key_format) != Ok(None)
+    };
+    if has_key || calls.iter().any(is_keyed) {
+        return Err(Problem::with_detail(
+            Code::RequestInvalid,
+            "Send a call that has an idempotency key outside a batch.",
+        ));
+    }
+    Ok(())
+}
+
+/// Returns whether an MCP server asks for more input, after which the client repeats the call.
+pub(crate) fn asks_for_input(headers: &HeaderMap, body: &[u8]) -> bool {
+    json_texts(headers, body).any(|(_, json)| {
+        let message: Value = serde_json::from_slice(&json).unwrap_or_default();
+        message["result"]["resultType"] == "input_required" || message["error"]["code"] == URL_ELICITATION_REQUIRED
+    })
+}
+
+/// Returns the replay for a request with this `id`. It omits the server's own requests, which have been
+/// answered already.
+pub(crate) fn with_id(recorded: &RecordedResponse, id: &str) -> RecordedResponse {
+    let RecordedBody::Stored(body) = &recorded.body else { return recorded.clone() };
+    let (mut replay, mut copied, mut has_response) = (Vec::with_capacity(body.len()), 0, false);
+    for message in json_texts(&recorded.headers, body).filter_map(|(start, json)| parse(&json, start)) {
+        let (replaced, replacement) = if message.is_request { (message.range, "") } else { (message.id, id) };
+        replay.extend([&body[copied..replaced.start], replacement.as_bytes()].concat());
+        copied = replaced.end;
+        has_response |= !message.is_request;
+    }
+    replay.extend(&body[copied..]);
+    // A server may end the stream early and send the response on another. The client would wait forever.
+    if !has_response && is_event_stream(&recorded.headers) {
+        return recorded.without_body();
+    }
+    RecordedResponse { body: RecordedBody::Stored(Bytes::from(replay)), ..recorded.clone() }
+}
+
+/// Parses a message that begins at the offset `start`. Returns `None` unless it has an `id`.
+fn parse(json: &[u8], start: usize) -> Option<Message> {
+    // An array would also deserialize into a struct.
+    json.trim_ascii_start().starts_with(b"{").then_some(())?;
+    let Envelope { id, method } = serde_json::from_slice(json).ok()?;
+    let id = id?.get();
+    let id_start = start + id.as_ptr().addr() - json.as_ptr().addr();
+    Some(Message { range: start..start + json.len(), id: id_start..id_start + id.len(), is_request: method.is_some() })
+}
+
+/// Returns the offset and the JSON text of the body, or of each event. In an event, all bytes outside its
+/// `data` are replaced by spaces, so that positions in the text remain valid in the body.
+fn json_texts(headers: &HeaderMap, body: &[u8]) -> impl Iterator<Item = (usize, Vec<u8>)> {
+    if !is_event_stream(headers) {
+        return vec![(0, body.to_vec())].into_iter();
+    }
+    let (mut texts, mut offset) = (vec![(0, Vec::new())], 0);
+    for line in body.split_inclusive(|byte| *byte == b'\n') {
+        offset += line.len();
+        let data = line.strip_prefix(b"data:").unwrap_or_default();
+        let (_, text) = texts.last_mut().expect("there is always a current event");
+        text.extend(std::iter::repeat_n(b' ', line.len() - data.len()).chain(data.iter().copied()));
+        if matches!(line, b"\n" | b"\r\n") {
+            texts.push((offset, Vec::new()));
+        }
+    }
+    texts.into_iter()
+}

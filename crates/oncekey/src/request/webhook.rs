@@ -1,0 +1,42 @@
+//! The identity of a webhook delivery, and its replays (protocol rule P6).
+//!
+//! Anyone can send a delivery with a known event ID. Only the application can check its signature, and a
+//! replay never reaches the application.
+
+use bytes::Bytes;
+use http::{HeaderMap, request};
+use oncekey_core::fingerprint::{Field, RequestParts};
+use oncekey_core::response::{RecordedBody, retain};
+use oncekey_core::{KeyError, KeyFormat, KeySource, RecordedResponse, Scope};
+
+use crate::request::uri::{hosts, original_uri};
+use crate::route::Route;
+
+/// Returns the method and URL of a delivery exactly as sent, because any other spelling may reach another
+/// handler. The query can hold a secret, so it is hashed.
+pub(crate) fn endpoint(head: &request::Parts, route: &Route) -> String {
+    let uri = original_uri(head);
+    let hosts = hosts(head).map(|host| host.map(|host| host.as_bytes().escape_ascii().to_string()).unwrap_or_default());
+    let query = route.recipe.retained_query(uri.query().unwrap_or_default());
+    let query = if query.is_empty() { query } else { format!("?{}", Scope::digest(query.as_bytes())) };
+    // The quotes keep a host from imitating another host and a part of the path.
+    format!("{} {}{query} \"{}\" \"{}\"", head.method, uri.path(), hosts[0], hosts[1])
+}
+
+/// Returns whether the body has a `_method` field, with which frameworks let a form replace its method.
+pub(crate) fn has_method_field(request: &RequestParts<'_>) -> bool {
+    let fields = ["form:_method", "json:/_method"].map(|field| field.parse::<Field>().expect("valid field"));
+    let read = |field| KeySource::Field(field).read(request, KeyFormat::Any);
+    fields.into_iter().any(|field| !matches!(read(field), Ok(None) | Err(KeyError::UnreadableBody)))
+}
+
+/// Removes the body and the headers that describe it. This is the replay for a sender that knows the event
+/// ID but has not shown that it has the event.
+pub(crate) fn acknowledgement(recorded: &RecordedResponse) -> RecordedResponse {
+    let body = RecordedBody::Stored(Bytes::new());
+    let mut response = RecordedResponse { body, trailers: HeaderMap::new(), ..recorded.clone() };
+    retain(&mut response.headers, |name| {
+        !name.as_str().starts_with("content-") && !matches!(name.as_str(), "etag" | "digest" | "repr-digest")
+    });
+    response
+}

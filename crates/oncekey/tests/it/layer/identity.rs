@@ -1,0 +1,116 @@
+//! Who a request belongs to, and the headers that say so.
+
+use http::{HeaderMap, Request, Response};
+use oncekey::{AsyncMode, InvalidScope, ResponseOptions, Route, RouteError, Routes, ScopeExtractor};
+use oncekey_core::ScopeSource;
+
+use crate::layer::bodies::{TestBody, full};
+use crate::layer::harness::*;
+
+fn with_credential(credential: &str) -> Request<TestBody> {
+    post("k").header("Authorization", credential).body(full("")).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_authentication_is_401_with_a_challenge() {
+    let expired = ScopeExtractor::new("session", |_| Err(InvalidScope::credential("Sign in again.")));
+    let basic = HeaderMap::from_iter([(http::header::WWW_AUTHENTICATE, "Basic".parse().unwrap())]);
+    let basic = orders().response_options(ResponseOptions::new(<_>::default(), basic));
+    for (route, status, challenge) in [
+        (orders().scope(ScopeExtractor::authorization()), 401, &["Bearer"][..]),
+        (orders().scope(expired), 401, &[r#"Bearer error="invalid_token""#]),
+        (basic.clone().scope(ScopeExtractor::authorization()), 401, &["Basic"]),
+        (basic.scope(ScopeExtractor::secret_header("X-Api-Key")), 400, &[]),
+    ] {
+        let response = Setup::with_route(route).start(Upstream::counting()).await.send(order("k")).await;
+        assert_eq!(
+            (response.status().as_u16(), &header_values(&response, "www-authenticate")[..]),
+            (status, challenge)
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn credential_that_is_signed_for_each_request_is_refused() {
+    let harness = Setup::with_route(orders().scope(ScopeExtractor::stripe())).start(Upstream::counting()).await;
+    for signed in [
+        "AWS4-HMAC-SHA256 Credential=AKID/20260101/eu/ec2/aws4_request, SignedHeaders=host, Signature=ab12",
+        "AWS4-ECDSA-P256-SHA256 Credential=AKID,SignedHeaders=host,Signature=ab12",
+        r#"digest username="ann", nonce="n", response="ab12""#,
+        r#"OAuth oauth_consumer_key="c", oauth_nonce="n", oauth_signature="ab%3D""#,
+        r#"Hawk id="ann", ts="1", nonce="n", mac="ab=""#,
+        "SharedKey account:ab12=",
+    ] {
+        assert_eq!(problem(&harness.send(with_credential(signed)).await), Some("scope-invalid"), "{signed}");
+    }
+    for stable in ["Bearer nonce", "Basic YWxpY2U6nonce==", "OAuth y0_token", r#"Token token="abc""#, "digest"] {
+        assert_eq!(harness.send(with_credential(stable)).await.status(), 201, "{stable}");
+    }
+}
+
+#[test]
+fn unreachable_scope_source_is_refused() {
+    for (sources, is_reachable) in [
+        (["path", "authorization"], false),
+        (["static:a", "cookie:id"], false),
+        (["auth:X-User", "header:X-Account-Id"], false),
+        (["authorization", "stripe-account"], false),
+        (["header:X-Key", "secret-header:X-Key"], false),
+        (["stripe-account", "authorization"], true),
+        (["authorization", "static:guest"], true),
+    ] {
+        let scope = sources.iter().map(|source| source.parse::<ScopeSource>().unwrap().into()).collect();
+        let error = Routes::new(vec![orders().scope(scope)]).err();
+        assert_eq!(matches!(error, Some(RouteError::UnreachableScope(..))), !is_reachable, "{sources:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn scope_by_path_separates_callers_and_paths() {
+    let route = route_at("/pay/{id}").scope_by_path().async_mode(AsyncMode::Allowed);
+    let harness = Setup::with_route(route).start(Upstream::counting()).await;
+    let request = |account, path| Request::post(path).header("Idempotency-Key", "k").header("X-Account-Id", account);
+    for (account, path, expected) in
+        [("a", "/pay/1", "run 1"), ("a", "/pay/2", "run 2"), ("b", "/pay/1", "run 3"), ("a", "/pay/1/", "run 1")]
+    {
+        assert_eq!(harness.send(request(account, path).body(full("")).unwrap()).await.body(), expected);
+    }
+    let accepted = harness.send(request("a", "/pay/3").header("Prefer", "respond-async").body(full("")).unwrap()).await;
+    for (account, status) in [("a", 200), ("b", 404)] {
+        let poll = Request::get(header_values(&accepted, "location")[0]).header("X-Account-Id", account);
+        assert_eq!(harness.send(poll.body(full("")).unwrap()).await.status(), status);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn handler_redirect_is_replayed() {
+    for (location, runs) in [("https://psp.example/orders", 1), ("/orders?session=1", 1), ("http://api/orders/", 2)] {
+        let redirect = move || Response::builder().status(307).header("Location", location).body(full("")).unwrap();
+        let harness = Harness::new(Upstream::respond_with(redirect)).await;
+        for _ in 0..2 {
+            harness.send(post("k").header("Host", "api").body(full("")).unwrap()).await;
+        }
+        assert_eq!(harness.runs(), runs, "{location}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn clients_cannot_set_the_headers_of_oncekey() {
+    let forwarded = ["provider-key", "idempotency-key"].map(|name| name.parse().unwrap());
+    let hook = route_at("/hook").key_header("x-event".parse().unwrap()).forward_key_as(forwarded);
+    let harness = Setup {
+        routes: vec![orders(), hook, Route::post("/shadow").scope(account_scope()).shadow()],
+        ..Setup::default()
+    };
+    let harness = harness.start(Upstream::counting()).await;
+    let forged = ["Oncekey-Operation-Id", "Oncekey_Attempt", "oncekey.claim", "Provider-Key", "Provider_Key"];
+    for request in [post("k"), Request::post("/orders"), Request::post("/shadow"), Request::get("/other")] {
+        let request = forged.iter().fold(request, |request, name| request.header(*name, "forged"));
+        harness.send(request.body(full("")).unwrap()).await;
+    }
+    assert!(replayed(&harness.send(post("k").body(full("")).unwrap()).await), "another route's key header is kept");
+    assert_eq!(harness.runs(), 4);
+    assert!(
+        harness.requests.lock().iter().flat_map(|request| request.headers().values()).all(|value| value != "forged")
+    );
+}
