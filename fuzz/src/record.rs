@@ -38,12 +38,10 @@ pub(crate) mod stand_ins {
         pub(crate) const RESPOND_ASYNC: &str = "respond-async";
     }
 
-    pub(crate) mod schema {
-        pub(crate) mod keys {
-            /// Only the Lua scripts read this digest.
-            pub(crate) fn scope_digest(_: &oncekey_core::Namespace, _: &oncekey_core::Scope) -> [u8; 8] {
-                [0; 8]
-            }
+    pub(crate) mod keys {
+        /// Only the Lua scripts read this digest.
+        pub(crate) fn scope_digest(_: &oncekey_core::Namespace, _: &oncekey_core::Scope) -> [u8; 8] {
+            [0; 8]
         }
     }
 }

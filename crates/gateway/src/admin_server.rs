@@ -57,7 +57,7 @@ impl AdminServer {
         guarantees: &GuaranteeMonitor,
         clock: Arc<dyn Clock>,
         has_proxy: bool,
-    ) -> Result<(), Error> {
+    ) {
         let monitor = Monitor::new(clock);
         let sampler =
             Arc::clone(&monitor).run(self.metrics.clone(), self.readiness.subscribe(), guarantees.subscribe());
@@ -74,7 +74,6 @@ impl AdminServer {
             store: engine.store().clone(),
         };
         drop(self.router.send_replace(router(options)));
-        Ok(())
     }
 }
 

@@ -145,7 +145,7 @@ impl Node {
         let options = engine::Settings { sweeps: has_proxy, ..engine_settings(settings) };
         let engine = Engine::start(store, Arc::new(SystemClock), options).await?;
         let observers = Observers::default();
-        admin.enable_api(settings, &engine, &observers, &guarantees, Arc::new(SystemClock), has_proxy)?;
+        admin.enable_api(settings, &engine, &observers, &guarantees, Arc::new(SystemClock), has_proxy);
         admin.background.spawn(Arc::clone(&guarantees).run());
         Ok(Self { engine, observers, guarantees, admin })
     }

@@ -336,7 +336,7 @@ impl fmt::Debug for OncekeyBuilder {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum BuildError {
-    /// A route is invalid, conflicts with another, or needs a capability that the store lacks.
+    /// A route is invalid, conflicts with another, or is not supported by the store.
     #[error(transparent)]
     Route(#[from] RouteError),
     /// The named route would queue requests that no worker executes.

@@ -124,7 +124,7 @@ impl IdempotencyLayer {
     ///
     /// Services that are already wrapped keep their routes, so a request never sees the routes change.
     ///
-    /// Fails if the store lacks a capability that a route needs. The caller must give every route a
+    /// Fails if the store does not support a route. The caller must give every route a
     /// [scope](crate::Route::scope) and run [workers](Idempotency::resume) for asynchronous routes.
     pub fn with_routes(&self, routes: Routes) -> Result<Self, RouteError> {
         routes.check_store(&self.shared.engine.store())?;

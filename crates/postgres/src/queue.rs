@@ -149,12 +149,12 @@ struct ScanCursor {
     /// The position among new operations.
     enqueued_at: Timestamp,
     /// When the cursor was last moved to the beginning.
-    rewound_at: Timestamp,
+    last_rewind: Timestamp,
 }
 
 impl ScanCursor {
     const EPOCH: Timestamp = Timestamp::from_micros(0);
-    const START: Self = Self { due_at: Self::EPOCH, enqueued_at: Self::EPOCH, rewound_at: Self::EPOCH };
+    const START: Self = Self { due_at: Self::EPOCH, enqueued_at: Self::EPOCH, last_rewind: Self::EPOCH };
 
     /// How far scans start behind the position already reached. Commits can finish out of order, so an
     /// operation can become visible at a position that a scan has passed. If it is later than this
@@ -167,8 +167,8 @@ impl ScanCursor {
     /// Returns the cursor after a scan at `now` that reserved `entries`. If the batch was not full, the scan
     /// found everything that was available.
     fn advance(self, entries: &[QueueEntry], is_full: bool, now: Timestamp) -> Self {
-        if now < self.rewound_at || now.since(self.rewound_at) >= Self::FULL_SCAN_INTERVAL {
-            return Self { rewound_at: now, ..Self::START };
+        if now < self.last_rewind || now.since(self.last_rewind) >= Self::FULL_SCAN_INTERVAL {
+            return Self { last_rewind: now, ..Self::START };
         }
         let behind = |time: Timestamp| Timestamp::from_micros(time.as_micros().saturating_sub(Self::COMMIT_LAG_MICROS));
         let first_new = entries.iter().filter(|entry| entry.due.is_none()).map(|entry| entry.since).min();
@@ -319,10 +319,10 @@ mod tests {
 
     #[test]
     fn cursor_trails_scans_and_rewinds() {
-        let cursor = |due_at, enqueued_at, rewound_at| ScanCursor {
+        let cursor = |due_at, enqueued_at, last_rewind| ScanCursor {
             due_at: at(due_at),
             enqueued_at: at(enqueued_at),
-            rewound_at: at(rewound_at),
+            last_rewind: at(last_rewind),
         };
         let entry = |since, due: Option<i64>| QueueEntry {
             request: QueuedRequest("request".into()),

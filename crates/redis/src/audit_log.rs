@@ -1,6 +1,6 @@
 //! The audit log.
 //!
-//! Records are partitioned into buckets (see `schema/keys.rs`). Each bucket keeps its audit entries
+//! Records are partitioned into buckets (see `keys.rs`). Each bucket keeps its audit entries
 //! in a sorted set named `trail`, and the script that changes a record also adds the entry. The score
 //! is the entry's time. The member is a unique prefix followed by the encoded entry.
 

@@ -21,8 +21,8 @@ use tokio::time::{Instant, sleep};
 use crate::connection::node::{Command, ConnectOptions, Node};
 use crate::connection::value::Value;
 use crate::error::Error;
+use crate::keys::{self, Keys};
 use crate::options::{Address, RedisOptions, Topology};
-use crate::schema::keys::{self, Keys};
 use crate::scripts::Script;
 
 const INITIAL_BACKOFF: Duration = Duration::from_millis(10);

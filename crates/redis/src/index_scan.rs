@@ -1,6 +1,6 @@
 //! Merges indexes across all buckets, for listings, sweeps and the audit log.
 //!
-//! An index has one sorted set per bucket (see `schema/keys.rs`), scored by time.
+//! An index has one sorted set per bucket (see `keys.rs`), scored by time.
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;

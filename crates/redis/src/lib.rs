@@ -31,6 +31,8 @@
 //! - Settled records are listed by a scan, in no particular order. Their counts and all sizes are
 //!   estimates.
 
+pub mod keys;
+
 mod audit_log;
 mod connection;
 mod error;
@@ -39,6 +41,7 @@ mod index_scan;
 mod listing;
 mod locks;
 mod options;
+mod preflight;
 mod queue;
 mod records;
 mod schema;
@@ -49,6 +52,6 @@ mod store;
 pub use error::Error;
 pub use locks::RedisLocks;
 pub use options::{RedisOptions, UrlError};
-pub use schema::preflight::{PreflightReport, preflight};
-pub use schema::{MigrationReport, keys, migrate};
+pub use preflight::{PreflightReport, preflight};
+pub use schema::{MigrationReport, migrate};
 pub use store::RedisStore;

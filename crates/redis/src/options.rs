@@ -9,7 +9,7 @@ use oncekey_store::Clock;
 use oncekey_store::tls::{TlsOptions, Verification};
 use percent_encoding::percent_decode_str;
 
-use crate::schema::keys::{BUCKETS, Keys};
+use crate::keys::{BUCKETS, Keys};
 
 /// A server's host and port.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

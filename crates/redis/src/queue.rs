@@ -1,6 +1,6 @@
 //! Reserves and reschedules queued operations. The `claims` module enqueues them.
 //!
-//! Each bucket (see `schema/keys.rs`) has its own queue. A worker reserves operations, which hides them
+//! Each bucket (see `keys.rs`) has its own queue. A worker reserves operations, which hides them
 //! from other workers for a while. So that one long queue cannot starve the rest, this module serves
 //! buckets round-robin, and `scripts/reserve_due.lua` does the same for scopes within a bucket.
 //!
@@ -17,9 +17,9 @@ use tokio::time::{Instant, timeout};
 use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
+use crate::keys::BUCKETS;
 use crate::records::update::{Plan, Purpose, Write, update};
 use crate::records::{self, Reading};
-use crate::schema::keys::BUCKETS;
 use crate::schema::record::{self, Payload, RecordValue};
 use crate::scripts::{QUEUED_BYTES, READY, RESERVE_DUE};
 

@@ -1,7 +1,7 @@
 //! The operations behind [`Store`](oncekey_store::Store).
 //!
 //! This module reads records, and writes leases and replay counts. A script can use only one bucket (see
-//! `schema/keys.rs`), so operations on many records make a call per bucket.
+//! `keys.rs`), so operations on many records make a call per bucket.
 
 pub(crate) mod batch;
 pub(crate) mod claims;
@@ -20,7 +20,7 @@ use oncekey_store::RecordSnapshot;
 use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
-use crate::schema::keys::SHARED_BUCKET;
+use crate::keys::SHARED_BUCKET;
 use crate::schema::record::{self, Header, RecordValue};
 use crate::scripts::{HAS_LEASES, HEARTBEAT, READ, REPLAYS};
 

@@ -3,8 +3,6 @@
 //! The layout is the way that keys are named and records are stored. The marker is a key that holds
 //! its version number. The marker and the list are both stored in `SHARED_BUCKET`.
 
-pub mod keys;
-pub(crate) mod preflight;
 pub(crate) mod record;
 
 use oncekey_core::Namespace;
@@ -15,7 +13,7 @@ use crate::RedisOptions;
 use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
-use crate::schema::keys::{BUCKETS, SHARED_BUCKET};
+use crate::keys::{BUCKETS, SHARED_BUCKET};
 use crate::scripts::SET_COPY_MARKER;
 
 /// The layout version of this build.

@@ -1,6 +1,6 @@
 //! Store gauges, summed over all buckets.
 //!
-//! A bucket is a partition of the store (see `schema/keys.rs`). Completed and failed records are counted
+//! A bucket is a partition of the store (see `keys.rs`). Completed and failed records are counted
 //! in running totals (see `scripts/bucket.lua`), and all others by the size of their index. A claim that
 //! is no longer valid counts as `unknown` even before a sweep.
 

@@ -14,12 +14,12 @@ use oncekey_store::{
 };
 
 use crate::connection::{Call, RedisClient};
+use crate::keys;
 use crate::options::RedisOptions;
 use crate::queue::{self, Scheduler};
 use crate::records::batch::Batcher;
 use crate::records::notifications::CompletionListener;
 use crate::records::{self, claims, outcomes, sweep, update};
-use crate::schema::keys;
 use crate::scripts::{CLAIM, SETTLE};
 use crate::{audit_log, guarantee, listing, schema, stats};
 

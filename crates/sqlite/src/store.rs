@@ -170,12 +170,21 @@ impl Store for SqliteStore {
         reserve_for: Duration,
         except: Option<&Scope>,
     ) -> Result<Vec<ReservedOperation>, StoreError> {
-        let (namespace, except) = (self.info.namespace.clone(), except.map(queue::scope_name));
-        let reserve = move |connection: &Connection, now: Timestamp| {
-            queue::reserve(connection, &namespace, limit, now.after(reserve_for), except.as_deref(), now)
-        };
-        let reserved = self.writer.run(None, 0, reserve).await?;
-        self.read(&self.lookups, move |connection, _, now| queue::load(connection, &reserved, now)).await
+        let (mut operations, mut missing) = (Vec::new(), limit);
+        // Operations that cannot be loaded count against the limit, so another batch must replace them.
+        while missing > 0 {
+            let (namespace, except) = (self.info.namespace.clone(), except.map(queue::scope_name));
+            let reserve = move |connection: &Connection, now: Timestamp| {
+                queue::reserve(connection, &namespace, missing, now.after(reserve_for), except.as_deref(), now)
+            };
+            let reserved = self.writer.run(None, 0, reserve).await?;
+            let count = reserved.len();
+            let loaded =
+                self.read(&self.lookups, move |connection, _, now| queue::load(connection, &reserved, now)).await?;
+            missing = u32::try_from(count - loaded.len()).unwrap_or(0);
+            operations.extend(loaded);
+        }
+        Ok(operations)
     }
 
     async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {

@@ -1,6 +1,6 @@
 //! `POST /api/v1/records/resolve` and `/api/v1/records/purge`: bulk changes by filter.
 //!
-//! A call finds the matching records and then changes them in batches, one transaction each.
+//! A call finds the matching records and then changes them in batches.
 //! Finished batches are not rolled back. Changed records no longer match, so repeating a call
 //! resumes it.
 

@@ -132,7 +132,7 @@ impl Change {
         }
     }
 
-    /// Changes the records in batches, one transaction each. No batch starts after `deadline`. After an
+    /// Changes the records in batches. No batch starts after `deadline`. After an
     /// error, the finished batches stay applied.
     pub(crate) async fn apply(
         &mut self,

@@ -5,7 +5,6 @@
 //! `sealed` for encrypted or `stored` for plaintext. `get` returns a record still encrypted if it
 //! cannot decrypt it.
 
-use oncekey_store::StoreHandle;
 use oncekey_store::encryption::PlaintextPolicy;
 use oncekey_testkit::store::insert_completed;
 
@@ -14,7 +13,7 @@ use crate::fixture::{OLD_KEY, keys, store_and_client};
 /// Runs the SQL in `damage` and returns whether each of two records is unreadable.
 async fn unreadable_after(damage: &str) -> [bool; 2] {
     let (inner, db) = store_and_client().await;
-    let store = StoreHandle::from(inner).with_encryption(keys(&[OLD_KEY]), PlaintextPolicy::Allow);
+    let store = inner.with_encryption(keys(&[OLD_KEY]), PlaintextPolicy::Allow);
     let ids = [insert_completed(&store, "one", "1st").await, insert_completed(&store, "two", "2nd").await];
     db.execute(damage).await;
     let mut results = Vec::new();

@@ -1,8 +1,7 @@
 //! The cost of reserving queued operations, and the cleanup of their requests.
 //!
-//! The queue is the table `idempotency_queue`. A *turn* is an operation's position in arrival
-//! order. `db.flushed_count` reads one of PostgreSQL's statistics counters
-//! once it is up to date.
+//! The queue is the table `idempotency_queue`. `db.flushed_count` reads one of PostgreSQL's statistics
+//! counters once it is up to date.
 
 use std::time::Duration;
 
@@ -44,7 +43,7 @@ fn worker_claim(reserved: &ReservedOperation) -> Claim {
 ///
 /// The rows are inserted directly, in the column order of the schema. The SQL derives each ID as
 /// `RecordId` does, because reads verify it. The owner `'accepted, queued'` and a deadline 250 years
-/// ahead mark a record as queued. Operation `n` has scope `n % 1000` and turn `n`.
+/// ahead mark a record as queued. Operation `n` has scope `n % 1000` and is `n` ms younger than the first.
 /// The `set_byte` calls set the ID's UUID version and variant bits.
 async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
     const ID: &str = "substring(sha256('oncekey/operation/v1'::bytea || int8send(7) || 'default' || int8send(19) || 'header:X-Account-Id' \
@@ -64,9 +63,8 @@ async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
              decode(md5(key), 'hex'), 'accepted, queued', nextval('oncekey.idempotency_claims'), sha256('x'), 'v3', '*', 'POST', '/', 1, 1, 1, \
              t, t, t + interval '2190000 hours', 0 \
              FROM filling, (VALUES (timestamptz '2026-11-30')) AS v (t); \
-         INSERT INTO oncekey.idempotency_queue SELECT id, decode(md5(key), 'hex'), 'a request', timestamptz '2026-11-30', n % 1000, n, \
-             NULL, 'default' FROM filling; \
-         SELECT setval('oncekey.idempotency_turns', {operations})"
+         INSERT INTO oncekey.idempotency_queue SELECT id, decode(md5(key), 'hex'), 'a request', \
+             timestamptz '2026-11-30' + n * interval '1 ms', n % 1000, NULL, 'default' FROM filling"
     );
     let database = migrated(server).await;
     let db = SqlClient::connect_to(&server.url(&database)).await;
@@ -74,9 +72,9 @@ async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
     (database, db)
 }
 
-/// Returns the cumulative scan and read counts of the turn index, from one statistics snapshot.
+/// Returns the cumulative scan and read counts of the index of new operations, from one statistics snapshot.
 async fn index_usage(db: &SqlClient) -> (i64, i64) {
-    let sql = "SELECT idx_scan, idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'idempotency_queue_turn'";
+    let sql = "SELECT idx_scan, idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'idempotency_queue_new'";
     let row = db.client.query_one(sql, &[]).await.expect("index exists");
     (row.get(0), row.get(1))
 }
@@ -119,7 +117,7 @@ async fn cost_is_independent_of_queue_length() {
         assert!((320..1000).contains(&reads), "read {reads} entries to reserve 320, pooled: {pooled}");
 
         // Control: the counter detects a scan.
-        db.execute("SELECT max(enqueued_at) FROM oncekey.idempotency_queue").await;
+        db.execute("SELECT max(length(request)) FROM oncekey.idempotency_queue").await;
         assert_eq!(db.flushed_count(SCANS).await, scans + 1);
     }
 }
@@ -134,7 +132,7 @@ async fn skipping_scope_does_not_read_its_backlog() {
     // Move all operations to the scope `many`, except one that has 4,001 ahead of it.
     db.execute(
         "UPDATE oncekey.idempotency_queue SET scope = hashtextextended('default header:X-Account-Id many', 0) \
-         WHERE turn <> 4001",
+         WHERE enqueued_at <> timestamptz '2026-11-30' + interval '4001 ms'",
     )
     .await;
     // Rewrite the table, so that dead rows from the update do not count as reads.
@@ -154,10 +152,10 @@ async fn skipping_scope_does_not_read_its_backlog() {
 }
 
 /// Polls until the statistics update, then returns the index entries read per poll.
-async fn reads_per_poll(store: &StoreHandle, db: &SqlClient) -> i64 {
+async fn reads_per_poll(store: impl AsyncFn() -> StoreHandle, db: &SqlClient) -> i64 {
     let (scans, reads) = index_usage(db).await;
     loop {
-        assert_eq!(reserve(store, 16).await.len(), 0);
+        assert_eq!(reserve(&store().await, 16).await.len(), 0);
         let (scans_now, reads_now) = index_usage(db).await;
         if scans_now > scans {
             return (reads_now - reads) / (scans_now - scans);
@@ -179,17 +177,17 @@ async fn long_transaction_does_not_slow_polling() {
     for _ in 0..10 {
         assert_eq!(reserve(&store, 500).await.len(), 500);
     }
-    // Scans start up to two 10-second intervals behind, to catch late commits. Let the start catch up.
+    // Scans start 10 seconds behind, to catch late commits. Let the start catch up.
     for _ in 0..3 {
         clock.advance(Duration::from_secs(10));
         assert_eq!(reserve(&store, 16).await.len(), 0);
     }
     // Discard the first measurement, which may include the reads above.
-    reads_per_poll(&store, &db).await;
-    assert!(reads_per_poll(&store, &db).await < 10);
+    reads_per_poll(async || store.clone(), &db).await;
+    assert!(reads_per_poll(async || store.clone(), &db).await < 10);
 
-    let fresh = open(&POSTGRES_15.url(&database), clock.clone()).await;
-    assert!(reads_per_poll(&fresh, &db).await > 2500);
+    let fresh = async || open(&POSTGRES_15.url(&database), clock.clone()).await;
+    assert!(reads_per_poll(fresh, &db).await > 2500);
     drop(dump);
 }
 
@@ -273,6 +271,4 @@ async fn concurrent_enqueues_share_commits() {
     assert_eq!(db.count(same_commit).await, 196, "a request is committed with its record");
     let commits = db.count("SELECT count(DISTINCT xmin::text) FROM oncekey.idempotency_queue").await;
     assert!(commits <= 50, "{commits} commits for 196 valid and 4 rejected operations");
-    let turns = "SELECT count(DISTINCT turn) FROM oncekey.idempotency_queue";
-    assert_eq!(db.count(turns).await, 196, "turns are distinct");
 }

@@ -189,8 +189,7 @@ async fn role_without_ddl_can_serve() {
          GRANT SELECT, INSERT, UPDATE, DELETE ON oncekey.idempotency_keys, oncekey.idempotency_nodes, \
          oncekey.idempotency_audit, oncekey.idempotency_queue TO {database}_app; \
          GRANT SELECT ON oncekey.oncekey_schema TO {database}_app; \
-         GRANT USAGE ON SEQUENCE oncekey.idempotency_claims TO {database}_app; \
-         GRANT SELECT, UPDATE ON SEQUENCE oncekey.idempotency_turns TO {database}_app"
+         GRANT USAGE ON SEQUENCE oncekey.idempotency_claims TO {database}_app"
     );
     POSTGRES_15.execute(&database, &role).await.expect("role should be created");
     let options = options(&POSTGRES_15.url(&database).replace("postgres@", &format!("{database}_app@")));
@@ -249,14 +248,18 @@ async fn audit_log_size_limit_applies_per_namespace() {
     // Move `first` to another namespace and fill this one to one entry over the limit. The sweep must
     // then delete only `second`, which is this namespace's oldest entry.
     let fill = format!(
-        "UPDATE oncekey.idempotency_audit SET namespace = 'other' WHERE call_id = 'first'; \
+        "UPDATE oncekey.idempotency_audit SET namespace = 'other' WHERE entry #>> '{{operator,call_id}}' = 'first'; \
          WITH RECURSIVE series (n) AS (SELECT 2 UNION ALL SELECT n + 1 FROM series WHERE n < {MAX_AUDIT_ENTRIES}) \
-         INSERT INTO oncekey.idempotency_audit (created_at, action, namespace, operator_name, interface, call_id) \
-         SELECT created_at, action, namespace, '', '', '' FROM oncekey.idempotency_audit, series WHERE call_id = 'third'"
+         INSERT INTO oncekey.idempotency_audit (created_at, namespace, entry) \
+         SELECT created_at, namespace, '{{}}' FROM oncekey.idempotency_audit, series WHERE entry #>> '{{operator,call_id}}' = 'third'"
     );
     db.execute(&fill).await;
     while store.sweep(START, 1).await.expect("sweep").has_more {}
-    assert_eq!(db.count("SELECT count(*) FROM oncekey.idempotency_audit WHERE call_id = 'second'").await, 0);
+    assert_eq!(
+        db.count("SELECT count(*) FROM oncekey.idempotency_audit WHERE entry #>> '{operator,call_id}' = 'second'")
+            .await,
+        0
+    );
     assert_eq!(db.count("SELECT count(*) FROM oncekey.idempotency_audit").await.cast_unsigned(), MAX_AUDIT_ENTRIES + 1);
 }
 

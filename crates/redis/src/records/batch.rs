@@ -1,5 +1,5 @@
 //! Combines concurrent operations on one bucket into a single script call. A bucket is a partition of
-//! the store (see `schema/keys.rs`).
+//! the store (see `keys.rs`).
 //!
 //! Most of the cost of a small script is in starting it and in each command that it runs. A batch
 //! shares both. Batches never wait for a timer or for each other, so a lone operation is not delayed.

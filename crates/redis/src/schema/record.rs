@@ -31,7 +31,7 @@ use oncekey_store::{QueuedRequest, stored};
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
-use crate::schema::keys;
+use crate::keys;
 
 const HEADER_LEN: usize = 88;
 const START_TIME_LEN: usize = 8;

@@ -6,7 +6,7 @@
 -- ARGV[1]: clock override, or '' for the server's time
 -- ARGV[2]: notification channel
 --
--- Each script's own arguments follow. `schema/keys.rs` describes the indexes. `schema/record.rs`
+-- Each script's own arguments follow. `keys.rs` describes the indexes. `schema/record.rs`
 -- describes a record's value: a fixed-size header, further metadata, and then the response or the
 -- queued request.
 

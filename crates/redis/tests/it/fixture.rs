@@ -67,8 +67,8 @@ pub(crate) fn encrypted(store: impl Into<StoreHandle>, keys: &[&str]) -> StoreHa
 
 /// Simulates two nodes partway through a key rotation.
 fn with_key_rotation(mut fixture: Fixture) -> Fixture {
-    fixture.store = encrypted(fixture.store, &[OLD_KEY, NEW_KEY]).into();
-    fixture.other = encrypted(fixture.other, &[NEW_KEY, OLD_KEY]).into();
+    fixture.store = encrypted(fixture.store, &[OLD_KEY, NEW_KEY]);
+    fixture.other = encrypted(fixture.other, &[NEW_KEY, OLD_KEY]);
     fixture
 }
 

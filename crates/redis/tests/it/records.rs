@@ -94,10 +94,10 @@ async fn other_layout_version_is_rejected() {
     let prefix = key_prefix();
     let options = options(&REDIS_7.url()).with_prefix(&prefix);
     let report = migrate(options.clone()).await.expect("migrate");
-    assert_eq!(report, MigrationReport { from: 0, to: 4 });
-    assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 4, to: 4 });
+    assert_eq!(report, MigrationReport { from: 0, to: 5 });
+    assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 5, to: 5 });
     open(options.clone()).await;
-    for other in ["1", "3", "99"] {
+    for other in ["1", "4", "99"] {
         REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:layout"), other]).expect("command should succeed");
         for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
             assert!(matches!(rejected, Some(StoreError::Misconfigured(_))), "{rejected:?}");

@@ -79,12 +79,15 @@ async fn audit_log_size_limit_applies_per_namespace() {
     // Move "first" to another namespace, and fill this one to one entry over the limit. The sweep
     // must then delete only "second", this namespace's oldest entry.
     let fill = format!(
-        "UPDATE audit SET namespace = 'other' WHERE call_id = 'first'; \
+        "UPDATE audit SET namespace = 'other' WHERE entry ->> '$.operator.call_id' = 'first'; \
          WITH RECURSIVE series (n) AS (SELECT 2 UNION ALL SELECT n + 1 FROM series WHERE n < {MAX_AUDIT_ENTRIES}) \
-         INSERT INTO audit (created_at, action, namespace, operator_name, interface, call_id) \
-         SELECT created_at, action, namespace, '', '', '' FROM audit, series WHERE call_id = 'third'"
+         INSERT INTO audit (created_at, namespace, entry) \
+         SELECT created_at, namespace, '{{}}' FROM audit, series WHERE entry ->> '$.operator.call_id' = 'third'"
     );
     database.raw().execute_batch(&fill).expect("fill the log");
     while store.sweep(START, 1).await.expect("sweep").has_more {}
-    assert_eq!(database.strings("SELECT call_id FROM audit WHERE call_id <> '' ORDER BY seq"), ["first", "third"]);
+    assert_eq!(
+        database.strings("SELECT entry ->> '$.operator.call_id' FROM audit WHERE entry <> '{}' ORDER BY seq"),
+        ["first", "third"]
+    );
 }

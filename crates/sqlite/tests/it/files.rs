@@ -17,7 +17,7 @@ fn schema_error<T: std::fmt::Debug>(result: &Result<T, StoreError>) -> SchemaErr
 }
 
 /// The current schema version.
-const SCHEMA_VERSION: u32 = 8;
+const SCHEMA_VERSION: u32 = 9;
 
 fn open_error(database: &TestDatabase) -> SchemaError {
     schema_error(&SqliteStore::open(database.options(), clock()))

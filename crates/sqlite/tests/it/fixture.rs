@@ -74,7 +74,7 @@ pub(crate) fn clock() -> Arc<ManualClock> {
 
 /// Opens two stores on one database, to simulate two processes.
 pub(crate) fn fixture() -> Fixture {
-    Fixture::shared(TestDatabase::migrated(), |database, clock| database.open(clock))
+    Fixture::shared(TestDatabase::migrated(), TestDatabase::open)
 }
 
 pub(crate) fn two_namespaces() -> Fixture {

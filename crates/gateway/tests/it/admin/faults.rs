@@ -18,7 +18,8 @@ use tokio::time::timeout;
 
 use crate::admin::fixture::{fixture, send_request};
 
-const OPS: [Op; 8] = [Op::Get, Op::List, Op::Sweep, Op::Resolve, Op::Purge, Op::Stats, Op::AuditLog, Op::LogSweep];
+const OPS: [Op; 9] =
+    [Op::Get, Op::GetMetadata, Op::List, Op::Sweep, Op::Resolve, Op::Purge, Op::Stats, Op::AuditLog, Op::LogSweep];
 const ID: &str = "00000000-0000-8000-8000-000000000000";
 
 /// Returns the method, path and body of API requests that need the store.

@@ -141,7 +141,7 @@ async fn invalid_operations_path_fails_startup() {
 async fn unsupported_route_fails_startup_and_reconfiguration() {
     let builder = || Oncekey::builder(MemoryStore::default(), account_scope());
     let running = builder().build().await.unwrap();
-    let route = orders().policy(|policy| policy.transactional = true);
+    let route = orders().transactional();
     let expected = RouteError::SqlCompletionUnsupported("/orders".to_owned());
     let error = builder().route(route.clone()).build().await.unwrap_err();
     assert!(matches!(&error, BuildError::Route(error) if *error == expected), "{error}");

@@ -17,8 +17,8 @@ use oncekey_core::record::Origin;
 use oncekey_core::{Namespace, Recipe, RecordId};
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, Clock as _, Filter, ManualClock, QueuedRequest, RecordSnapshot,
-    ReservedOperation, Resolution, StoreHandle,
+    ActionResult, AdminAction, AdminCommand, Clock as _, Filter, FullRecord, ManualClock, MemoryStore, QueueEntry,
+    QueuedRequest, RecordSnapshot, ReservedOperation, Resolution, StoreHandle,
 };
 use oncekey_testkit::store::{Actions as _, START, advance_time, samples};
 use parking_lot::Mutex;
@@ -154,14 +154,18 @@ impl<'a> Cluster<'a> {
     }
 
     fn open_store(&self, node: usize) -> StoreHandle {
-        let store = self.backend.stores[node].clone();
+        self.encrypted(node, self.backend.stores[node].clone())
+    }
+
+    /// Adds a node's current encryption keys.
+    fn encrypted(&self, node: usize, store: StoreHandle) -> StoreHandle {
         let Some(newest) = self.encryption_keys[namespace_of(node)] else { return store };
         // Pad each number to 44 characters, which form the Base64 encoding of a 32-byte key.
         let keys: Vec<_> = (0..=newest).rev().map(|number| format!("{number:042}A=")).collect();
         let keys = Keys::parse(keys.iter().map(String::as_str)).expect("valid keys");
         let started_encrypted = namespace_of(node) == 0;
         let plaintext = if started_encrypted { PlaintextPolicy::Reject } else { PlaintextPolicy::Allow };
-        StoreHandle::from(store).with_encryption(Arc::new(keys), plaintext)
+        store.with_encryption(Arc::new(keys), plaintext)
     }
 
     /// Returns a node's store without faults, as an operator would use it.
@@ -406,17 +410,24 @@ impl<'a> Cluster<'a> {
         self.backend.call(self.store(node).get(key.identity().id())).expect("read record")
     }
 
+    /// Returns a queued request as a worker would receive it. To leave the operation unreserved, this
+    /// reserves a copy of it in another store.
+    async fn read_request(&self, node: usize, id: RecordId) -> Option<QueuedRequest> {
+        let store = self.store(node);
+        let record = store.backend().get(id).await.ok()??.record;
+        let queued = Some(QueueEntry { due: None, ..store.backend().queue_entry(id).await.ok()?? });
+        let copy = self.encrypted(node, MemoryStore::default().with_namespace(store.namespace().clone()).into());
+        copy.import(vec![FullRecord { record, response: None, queued }]).await.ok()?;
+        Some(copy.reserve(1, TTL, None).await.ok()?.pop()?.request)
+    }
+
     fn check_changed_records(&self) {
         let changed = std::mem::take(&mut self.network.lock().changed);
         for key in changed {
             let found = self.get(nodes_of(key.namespace).start, key);
-            let store = self.store(nodes_of(key.namespace).start);
             let must_run = self.network.lock().models[&key].must_run();
-            let mut request = None;
-            if must_run {
-                let loaded = self.backend.call(store.load_request(key.identity().id()));
-                request = loaded.ok().flatten().map(|(_token, request)| request);
-            }
+            let read = self.read_request(nodes_of(key.namespace).start, key.identity().id());
+            let request = if must_run { self.backend.call(read) } else { None };
             self.network.lock().check(key, |model, now| model.check_stored(found.as_ref(), request.as_ref(), now));
         }
         let mut network = self.network.lock();

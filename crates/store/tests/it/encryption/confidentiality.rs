@@ -58,7 +58,7 @@ fn count_canaries(database: &TestDatabase) -> usize {
 #[tokio::test]
 async fn files_contain_no_plaintext() {
     let database = TestDatabase::new();
-    let store = encrypted(database.open(clock()), &[OLD_KEY]).into();
+    let store = encrypted(database.open(clock()), &[OLD_KEY]);
     store_canaries(&store).await;
     assert_eq!(count_canaries(&database), 0);
     drop(store);
@@ -68,7 +68,7 @@ async fn files_contain_no_plaintext() {
 #[tokio::test]
 async fn control_unencrypted_files_contain_plaintext() {
     let database = TestDatabase::new();
-    store_canaries(&database.open(clock()).into()).await;
+    store_canaries(&database.open(clock())).await;
     assert!(database.dump().windows(REQUEST.len()).any(|window| window == REQUEST));
     // Four records, each with a canary in its body, header, trailer, fingerprint digest and recipe.
     assert!(count_canaries(&database) >= 4 * 5, "{}", count_canaries(&database));

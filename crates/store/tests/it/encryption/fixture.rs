@@ -22,8 +22,8 @@ pub(crate) fn encrypted(inner: impl Into<StoreHandle>, texts: &[&str]) -> StoreH
 
 /// Encrypts the fixture's two handles with different primary keys, like two nodes during a key rotation.
 fn with_key_rotation(mut fixture: Fixture) -> Fixture {
-    fixture.store = encrypted(fixture.store, &[OLD_KEY, NEW_KEY]).into();
-    fixture.other = encrypted(fixture.other, &[NEW_KEY, OLD_KEY]).into();
+    fixture.store = encrypted(fixture.store, &[OLD_KEY, NEW_KEY]);
+    fixture.other = encrypted(fixture.other, &[NEW_KEY, OLD_KEY]);
     fixture
 }
 

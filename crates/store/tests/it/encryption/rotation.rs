@@ -39,7 +39,7 @@ async fn queued_requests_survive_enabling_encryption_and_rotation() {
         let writer: &StoreHandle = if was_encrypted { &old } else { &plaintext };
         let claim = samples::claim(&samples::identity("acc-1", "k"), OwnerId::UNASSIGNED);
         granted(&writer.enqueue(claim, request.clone()).await);
-        let store = StoreHandle::from(plaintext).with_encryption(keys(configured), policy);
+        let store = plaintext.with_encryption(keys(configured), policy);
         let reserved = store.reserve(1, LEASE, None).await.expect("reserve").pop();
         assert_eq!(reserved.map(|reserved| reserved.request), runs.then(|| request.clone()));
     }

@@ -43,7 +43,7 @@ async fn after_tampering(damage: &str, policy: PlaintextPolicy) -> [String; 2] {
     insert_completed(&store, "two", "2nd").await;
     drop(store);
     database.connect().execute_batch(damage).expect("table modified");
-    read_both(&StoreHandle::from(database.open(clock())).with_encryption(keys(&[OLD_KEY]), policy)).await
+    read_both(&database.open(clock()).with_encryption(keys(&[OLD_KEY]), policy)).await
 }
 
 /// Makes record `one` look as if it predates encryption, with the response body `1`.

@@ -205,11 +205,13 @@ pub async fn discard_requires_unknown_record_and_matching_token(fixture: Fixture
     assert!(!fixture.store.reschedule(id, retry.token, schedule).await.expect("reschedule"));
 }
 
-/// A request can be read until it is deleted.
+/// A request can be read in its stored form until it is deleted.
 pub async fn request_can_be_loaded(fixture: Fixture) {
     let Claim { identity, token, .. } = enqueue(&fixture, "acc-1", "k").await;
     let id = identity.id();
-    assert_eq!(fixture.other.load_request(id).await.expect("load"), Some((token, request("first"))));
+    let (stored_token, stored) = fixture.other.load_request(id).await.expect("load").expect("request exists");
+    assert_eq!(stored_token, token);
+    assert_eq!(stored == request("first"), !fixture.other.is_encrypted());
     fixture.store.purge(id).await.expect("purge");
     assert_eq!(fixture.store.load_request(id).await.expect("load"), None);
 }
@@ -334,8 +336,9 @@ pub async fn queued_bytes_are_measured(fixture: Fixture) {
 pub async fn enqueue_with_must_exist_writes_nothing(fixture: Fixture) {
     let claim = Claim { must_exist: true, ..enqueue(&fixture, "acc-1", "k").await };
     let id = claim.identity.id();
+    let stored = fixture.store.load_request(id).await.expect("load").expect("request exists");
     granted(&fixture.store.enqueue(claim.clone(), request("")).await);
-    assert_eq!(fixture.store.load_request(id).await.expect("load"), Some((claim.token, request("first"))));
+    assert_eq!(fixture.store.load_request(id).await.expect("load"), Some(stored));
     fixture.store.apply(&[id], &samples::command(AdminAction::Purge)).await.expect("purge");
     assert!(fixture.store.enqueue(claim, request("")).await.is_err_and(|error| error.is_record_missing()));
     assert!(fixture.store.get(id).await.expect("read").is_none());
