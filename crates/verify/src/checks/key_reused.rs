@@ -5,20 +5,23 @@ use oncekey_core::problem::Code;
 
 use super::{Outcome, unexpected};
 use crate::evidence::Execution;
-use crate::fields::{self, Field, Kind, quote};
+use crate::fields::{self, Field, quote};
 use crate::report::Verdict;
 use crate::session::Session;
 use crate::template::Request;
 
-/// Values with these names are changed first, because no server should ignore them.
-const AMOUNT_WORDS: [&str; 5] = ["amount", "price", "qty", "quantity", "total"];
+/// The names of numbers that may be changed. They come first, because no server should ignore them.
+const AMOUNT_WORDS: [&str; 4] = ["amount", "qty", "quantity", "total"];
+
+/// The names of free text that may be extended.
+const TEXT_WORDS: [&str; 7] = ["comment", "description", "memo", "message", "note", "notes", "text"];
 
 pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
     let template = session.template;
     let Some((position, body)) = template.content_type().and_then(|media| change_body(media, &template.body)) else {
         return Err(Verdict::inconclusive(
             "The request has no value that verify can change safely.",
-            "Pass a request with an amount or a description in a JSON, form or text body with --request FILE.",
+            "Pass a request with an `amount`, `quantity`, `description` or `note` in a JSON or form body with --request FILE.",
         ));
     };
     let subject = format!("The same key with a different {}", quote(&position));
@@ -72,33 +75,42 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
     Ok(format!("{subject} was rejected with {response}."))
 }
 
-/// Changes one character of one value, so that the request probably stays valid. Returns the value's
-/// position and the new body. IDs are never changed, because the write could then affect another resource.
+/// Changes the last digit of an amount, or adds a period to a free text. Returns the value's position and
+/// the new body. Any other value could name a recipient, an account or a resource, to which the changed
+/// request would then write.
 fn change_body(content_type: &str, body: &[u8]) -> Option<(String, Bytes)> {
     let text = str::from_utf8(body).ok()?;
     let fields = match fields::json(text) {
         Some(fields) => fields,
         None if content_type.starts_with("application/x-www-form-urlencoded") => fields::form(text),
-        None if content_type.is_empty() || content_type.starts_with("text/plain") => fields::words(text),
         None => return None,
     };
-    let is_changeable = |field: &&Field<'_>| {
-        field.kind() == Kind::Other
-            && !matches!(field.value, "true" | "false" | "null")
-            && !field.value.contains(['\\', '%'])
-            && field.value.ends_with(|last: char| last.is_ascii_alphanumeric())
-            && (is_amount(field) || !field.value.contains(|character: char| character.is_ascii_digit()))
-    };
-    let field = fields.iter().filter(is_changeable).min_by_key(|field| !is_amount(field))?;
+    let field = fields.iter().find(|field| is_amount(field)).or_else(|| fields.iter().find(|field| is_text(field)))?;
     // The value is a slice of `text`, so its address gives its offset.
     let last = field.value.as_ptr().addr() - text.as_ptr().addr() + field.value.len() - 1;
     let mut changed = body.to_vec();
-    changed[last] = if matches!(body[last], b'9' | b'z' | b'Z') { body[last] - 1 } else { body[last] + 1 };
+    match body[last] {
+        b'9' => changed[last] = b'8',
+        b'0'..=b'8' => changed[last] += 1,
+        _ => changed.insert(last + 1, b'.'),
+    }
     Some((field.position.clone(), changed.into()))
 }
 
 fn is_amount(field: &Field<'_>) -> bool {
-    field.value.parse::<f64>().is_ok() && field.words().iter().any(|word| AMOUNT_WORDS.contains(&word.as_str()))
+    let is_number = field.value.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b'-'))
+        && field.value.ends_with(|last: char| last.is_ascii_digit());
+    let words = field.words();
+    let name = words.iter().rfind(|word| !matches!(word.as_str(), "value" | "cents"));
+    // A whole number named `price` may be the ID of a price.
+    is_number
+        && name.is_some_and(|name| AMOUNT_WORDS.contains(&&**name) || (name == "price" && field.value.contains('.')))
+}
+
+fn is_text(field: &Field<'_>) -> bool {
+    field.words().last().is_some_and(|name| TEXT_WORDS.contains(&name.as_str()))
+        && !matches!(field.value, "" | "true" | "false" | "null")
+        && !field.value.ends_with(|last: char| last.is_ascii_digit())
 }
 
 #[cfg(test)]
@@ -117,10 +129,15 @@ mod tests {
                 Some(r#"{"amount":{"currency":"RUB","value":"6"}}"#),
             ),
             (json, r#"{"price":"price_1Mow","price_id":7}"#, None),
-            (json, r#"{"customer":"cus_7","note":"tea"}"#, Some(r#"{"customer":"cus_7","note":"teb"}"#)),
+            (json, r#"{"customer":"cus_7","note":"tea"}"#, Some(r#"{"customer":"cus_7","note":"tea."}"#)),
             (json, r#"{"user_id":"ann","to":42,"paid":true,"sent_at":"noon"}"#, None),
             (form, "currency=eur&amount=100", Some("currency=eur&amount=101")),
-            ("text/plain", "tea", Some("teb")),
+            (json, r#"{"to":"alice"}"#, None),
+            (json, r#"{"amount":{"account":7},"total_to":7,"price":7,"comment":7,"message":{"to":"ann"}}"#, None),
+            (json, r#"{"channel":"ops","text":"hi @ann"}"#, Some(r#"{"channel":"ops","text":"hi @ann."}"#)),
+            (json, r#"["alice"]"#, None),
+            (form, "to=alice", None),
+            ("text/plain", "alice", None),
             ("multipart/form-data; boundary=a", "--a--", None),
             (json, "", None),
         ];
