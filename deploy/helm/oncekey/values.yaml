@@ -13,6 +13,7 @@ replicaCount: 2
 
 # The contents of oncekey.toml, written as YAML. See docs/configuration.md. This becomes a ConfigMap, so
 # refer to secrets as "env:NAME" or "file:PATH", and supply them with `extraEnv` or `extraVolumes`.
+# `namespace` defaults to KUBERNETES_NAMESPACE.RELEASE, so that releases can share a store.
 config: {}
 #  upstream: http://orders-headless:8000
 #  auth:
@@ -70,6 +71,14 @@ service:
   type: ClusterIP
   port: 80
   annotations: {}
+
+# Limits who can connect to the pods. Both lists hold NetworkPolicy peers. Probes are always allowed.
+networkPolicy:
+  enabled: false
+  # Who can reach the API port. If empty, everyone can.
+  apiFrom: []
+  # Who can reach the admin port, such as Prometheus. If empty, no other pod can.
+  adminFrom: []
 
 # Created only if there are several replicas, because it cannot keep a single one available.
 podDisruptionBudget:

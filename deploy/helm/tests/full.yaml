@@ -36,6 +36,9 @@ config:
 service:
   type: LoadBalancer
   annotations: {example.com/internal: "true"}
+networkPolicy:
+  enabled: true
+  adminFrom: [{podSelector: {matchLabels: {app: prometheus}}}]
 podDisruptionBudget:
   maxUnavailable: 34%
 serviceMonitor:

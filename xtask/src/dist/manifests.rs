@@ -24,7 +24,7 @@ const ACCEPTED: [(&str, &str, &[&str]); 4] = [
     ("postgres", "", &["PodDisruptionBudget"]),
     ("postgres", "replicaCount=1,store.existingSecret=,store.url=memory:", &["Secret"]),
     ("sqlite", "", &["PersistentVolumeClaim", "Secret"]),
-    ("full", "", &["PodDisruptionBudget", "PrometheusRule", "Secret", "ServiceMonitor"]),
+    ("full", "", &["NetworkPolicy", "PodDisruptionBudget", "PrometheusRule", "Secret", "ServiceMonitor"]),
 ];
 
 /// Invalid charts: a values file, a `--set` argument, and a part of the expected error.
@@ -113,10 +113,17 @@ impl Checker {
             let message = format!("the {} contains a secret in plain text", resource["kind"]);
             ensure(!resource.to_string().contains("hunter2"), &message)?;
         }
-        for set in ["config.lease=10s", "store.url=postgres://other/shop"] {
-            let changed = self.render("full", set)?;
-            let [before, after] = [find(&resources, "Deployment")?, find(&changed, "Deployment")?];
-            ensure(before["spec"]["template"] != after["spec"]["template"], &format!("`{set}` must replace the pods"))?;
+        let pod = |resources: &[Value]| find(resources, "Deployment").map(|found| found["spec"]["template"].clone());
+        let original = pod(&resources)?;
+        ensure(pod(&self.render("full", "config.lease=10s")?)? != original, "a new setting must replace the pods")?;
+        ensure(original["metadata"]["annotations"]["oncekey/revision"] == "1", "an upgrade must replace the pods")?;
+        for set in ["store.url=postgres://a:b@db/shop", "adminToken.value=c", "config.auth.url=http://auth/check?d"] {
+            ensure(pod(&self.render("full", set)?)? == original, &format!("the pod reveals `{set}`"))?;
+        }
+        for (set, namespace) in [("", "default.release-name"), ("config.namespace=shop", "shop")] {
+            let config = find(&self.render("postgres", set)?, "ConfigMap")?["data"]["oncekey.toml"].clone();
+            let line = format!("namespace = \"{namespace}\"");
+            ensure(text(&config).contains(&line), &format!("the configuration lacks `{line}`"))?;
         }
         self.check_rules(&find(&resources, "PrometheusRule")?["spec"])
     }

@@ -6,6 +6,7 @@ Renders oncekey.toml. Helm reads every number in a values file as a float, and `
 {{- $top := omit .Values.config "defaults" "route" -}}
 {{- $_ := set $top "shutdown_delay" (printf "%ds" (int .Values.shutdown.delaySeconds)) -}}
 {{- $_ = set $top "shutdown_timeout" (printf "%ds" (int .Values.shutdown.timeoutSeconds)) -}}
+{{- $_ = set $top "namespace" (include "oncekey.recordNamespace" .) -}}
 {{- if include "oncekey.embeddedStore" . }}{{ $_ = set $top "single_node" true }}{{ end -}}
 {{- include "oncekey.tomlTable" $top | trim }}
 {{- with .Values.config.defaults }}

@@ -41,3 +41,23 @@ ONCEKEY_ADMIN_READ_TOKEN: adminReadToken
 {{- end }}
 {{- end }}
 {{- end -}}
+
+{{/* The gateway's `namespace`, which has at most 64 characters. A hash keeps shortened names distinct. */}}
+{{- define "oncekey.recordNamespace" -}}
+{{- $name := printf "%s.%s" .Release.Namespace .Release.Name -}}
+{{- if gt (len $name) 64 }}{{ $name = printf "%s-%s" (trunc 51 $name) (sha256sum $name | trunc 12) }}{{ end -}}
+{{- .Values.config.namespace | default $name -}}
+{{- end -}}
+
+{{/*
+Annotations that replace the pods after a change. Anyone who can read a pod could test guesses against
+a hash, so the checksum covers no secret. A release that holds one gets new pods at every upgrade instead.
+*/}}
+{{- define "oncekey.rolloutAnnotations" -}}
+{{- $config := include "oncekey.config" . -}}
+{{- $public := regexReplaceAll "(://[^?\" ]*)\\?[^\"]*" $config "${1}" -}}
+checksum/config: {{ sha256sum $public | quote }}
+{{- if or (include "oncekey.secretData" .) (ne $public $config) }}
+oncekey/revision: {{ .Release.Revision | quote }}
+{{- end }}
+{{- end -}}

@@ -25,8 +25,7 @@ spec:
       labels:
         {{- merge (include "oncekey.labels" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       annotations:
-        checksum/config: {{ include "oncekey.config" . | sha256sum | quote }}
-        checksum/secret: {{ include "oncekey.secretData" . | sha256sum | quote }}
+        {{- include "oncekey.rolloutAnnotations" . | nindent 8 }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
