@@ -64,3 +64,23 @@ async fn shutdown_closes_idle_connections_and_listener() {
     stream.read_to_end(&mut rest).await.unwrap();
     assert!(TcpStream::connect(server.address).await.is_err());
 }
+
+#[tokio::test]
+async fn held_connections_do_not_starve_health_checks() {
+    let slow_body = "POST /api/v1/records/purge HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n\
+                     Content-Length: 9\r\n\r\n{";
+    for sent in ["", "GET /healthz HTTP/1.1\r\nHo", slow_body] {
+        let server = start_server().await;
+        let mut held = Vec::new();
+        for _ in 0..300 {
+            let mut stream = TcpStream::connect(server.address).await.unwrap();
+            stream.write_all(sent.as_bytes()).await.unwrap();
+            held.push(stream);
+        }
+        let mut probe = TcpStream::connect(server.address).await.unwrap();
+        let response = exchange(&mut probe, "GET /healthz HTTP/1.0\r\n\r\n");
+        // The held connections would time out after 30 seconds.
+        let response = tokio::time::timeout(std::time::Duration::from_secs(15), response).await.expect(sent);
+        assert!(response.starts_with("HTTP/1.0 200"), "{response}");
+    }
+}
