@@ -26,6 +26,11 @@ pub(super) fn parse_http_url(text: &str) -> Result<Url, &'static str> {
     }
 }
 
+/// Removes the query and fragment, which may hold a token.
+pub(super) fn without_query(url: &str) -> &str {
+    url.split(['?', '#']).next().unwrap_or(url)
+}
+
 /// Returns the host, without the brackets of an IPv6 address.
 pub(super) fn host(url: &Url) -> &str {
     url.host_str().unwrap_or_default().trim_matches(['[', ']'])
@@ -118,7 +123,7 @@ impl fmt::Display for Jwks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::File(path) => write!(f, "file:{}", path.display()),
-            Self::Url(url) => url.fmt(f),
+            Self::Url(url) => f.write_str(without_query(url.as_str())),
         }
     }
 }

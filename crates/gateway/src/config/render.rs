@@ -2,6 +2,7 @@
 
 use toml::Value;
 
+use crate::config::address::{parse_http_url, without_query};
 use crate::config::diagnostic::ConfigSource;
 use crate::config::layers::{Entry, Layer, Layers, Level, RouteSection, STATUS_LISTS, STORE_URLS};
 use crate::config::{Config, StoreUrl};
@@ -10,7 +11,7 @@ use crate::config::{Config, StoreUrl};
 const MAX_ALIGNED_WIDTH: usize = 60;
 
 impl Config {
-    /// Renders the configuration. Secrets appear only as references, and store URLs are redacted.
+    /// Renders the configuration. Secrets appear only as references, and URLs are redacted.
     pub(crate) fn to_toml(&self) -> String {
         let mut lines = top_level_lines(&self.layers.top);
         lines.extend(defaults_lines(&self.layers));
@@ -82,6 +83,12 @@ fn format_table<'a>(layer: &Layer, prefix: &str, names: impl Iterator<Item = &'a
 /// Returns the assignment and its comment.
 fn format_setting(key: &str, entry: Option<&Entry>) -> (String, String) {
     let Some(Entry { value, source }) = entry else { return (format!("# {key} is not set"), "default".to_owned()) };
+    if let Some(url) = value.as_str().filter(|url| matches!(key, "url" | "jwks") && parse_http_url(url).is_ok())
+        && without_query(url) != url
+    {
+        let comment = format!("{}; parameters are hidden", source.origin());
+        return (format!("{key} = {}", Value::from(without_query(url))), comment);
+    }
     let url =
         value.as_str().filter(|_| STORE_URLS.contains(&key)).map(|url| url.parse().expect("the URL was validated"));
     let Some(url @ (StoreUrl::Postgres(_) | StoreUrl::Redis(_))) = url else {

@@ -75,12 +75,10 @@ pub(super) fn read(environment: &Environment) -> Result<Option<ExporterConfig>, 
             "environment OTEL_EXPORTER_OTLP_ENDPOINT: grpc over TLS is not supported; use http/protobuf".to_owned()
         );
     }
-    if endpoint.is_some_and(|url| url.contains('@')) {
-        return Err(
-            "environment OTEL_EXPORTER_OTLP_ENDPOINT: the URL may be logged and must not contain credentials; \
-             use OTEL_EXPORTER_OTLP_HEADERS"
-                .to_owned(),
-        );
+    if endpoint.is_some_and(|url| url.contains(['@', '?'])) {
+        return Err("environment OTEL_EXPORTER_OTLP_ENDPOINT: the URL may be logged and must not contain credentials \
+             or a query; use OTEL_EXPORTER_OTLP_HEADERS"
+            .to_owned());
     }
     let timeout =
         otlp_var("TIMEOUT")?.and_then(|millis| millis.parse().ok()).map_or(DEFAULT_TIMEOUT, Duration::from_millis);

@@ -119,3 +119,13 @@ fn store_password_is_never_printed() {
     assert!(!output.contains("s3cret") && !output.contains("me:"), "{output}");
     assert!(!format!("{loaded:?}").contains("s3cret"));
 }
+
+#[test]
+fn query_of_a_url_is_never_printed() {
+    let text = "[auth]\nurl = 'http://auth/check?token=s3cret'\n\
+                [jwt]\njwks = 'https://id/keys?key=s3cret'\nissuer = 'id'\naudience = ['shop']";
+    let loaded = load_file(text).expect("valid config");
+    let output = loaded.to_toml();
+    assert!(output.contains("url = \"http://auth/check\"") && !output.contains("s3cret"), "{output}");
+    assert_eq!(loaded.settings.jwt_jwks.expect("key set").to_string(), "https://id/keys");
+}
