@@ -91,6 +91,8 @@ pub(crate) struct Change {
     pub(crate) changed: Vec<RecordId>,
     /// The matched records that the store did not change.
     pub(crate) refused: Vec<(RecordId, ActionResult)>,
+    /// The number of matched records that were queued.
+    queued: usize,
     /// The number of records that were running or changed concurrently.
     skipped: usize,
     /// Whether a limit stopped the search or the change.
@@ -100,7 +102,16 @@ pub(crate) struct Change {
 impl Change {
     /// Prepares a change of the records with these IDs.
     pub(crate) const fn new(action: RecordAction, matched: Vec<RecordId>) -> Self {
-        Self { action, filter: None, matched, changed: Vec::new(), refused: Vec::new(), skipped: 0, has_more: false }
+        Self {
+            action,
+            filter: None,
+            matched,
+            changed: Vec::new(),
+            refused: Vec::new(),
+            queued: 0,
+            skipped: 0,
+            has_more: false,
+        }
     }
 
     /// Prepares a change of up to `limit` records. `filter` comes from [`RecordAction::bulk_filter`].
@@ -121,6 +132,7 @@ impl Change {
                     change.skipped += 1;
                 } else if change.matched.len() < limit {
                     change.matched.push(record.id);
+                    change.queued += usize::from(record.started_at.is_none());
                 } else {
                     return Ok(Self { has_more: true, ..change });
                 }
@@ -189,6 +201,7 @@ impl Change {
         BulkResultView {
             matched: self.matched.len(),
             changed: self.changed.len(),
+            queued: (self.queued > 0).then_some(self.queued),
             skipped: matches!(self.action, RecordAction::Purge).then_some(self.skipped),
             ids: self.ids(is_dry_run).iter().take(MAX_REPORTED_IDS).map(RecordId::to_string).collect(),
             has_more: self.has_more,

@@ -170,6 +170,10 @@ pub(crate) struct BulkResultView {
     pub(crate) matched: usize,
     /// The number of records changed. Records that were modified concurrently are skipped.
     pub(crate) changed: usize,
+    /// How many of the matched records are queued operations, which a purge cancels. Omitted if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(crate) queued: Option<usize>,
     /// The number of records that a purge left in place because they were running or changed
     /// concurrently. Omitted for a resolution.
     #[serde(skip_serializing_if = "Option::is_none")]

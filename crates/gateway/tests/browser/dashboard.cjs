@@ -37,7 +37,9 @@ async function main() {
   await overview.leadsFromAlertToRecords(page);
   await resolvesRecordByKeyboard(page);
   await rendersUntrustedContentAsText(page);
+  await opensRecordById(page);
   await purgesRecord(page);
+  await countsWhatBulkPurgeCancelsAndSkips(page);
   await resolvesInBulkAfterDryRun(page);
   await repeatsBulkCallUntilDoneOrStopped(page);
   await overview.reportsThatAllIsWell(page);
@@ -87,6 +89,30 @@ async function rendersUntrustedContentAsText(page) {
   await page.screenshot({ path: `${screenshots}/record.png` });
   await page.getByLabel("Close").click();
   await page.waitForURL((url) => url.search === "");
+}
+
+async function opensRecordById(page) {
+  await page.getByRole("textbox", { name: "Operation ID" }).fill(` ${untrustedId} `);
+  await page.keyboard.press("Enter");
+  await page.locator("#record .details", { hasText: untrustedId }).waitFor();
+  await page.getByLabel("Close").click();
+}
+
+// The tests of asynchronous operations check these counts on the real API.
+async function countsWhatBulkPurgeCancelsAndSkips(page) {
+  const json = { matched: 5, changed: 5, queued: 3, skipped: 1, has_more: false };
+  await page.route("**/api/v1/records/purge", (route) => route.fulfill({ json }));
+  await page.locator("#bulk").click();
+  await page.getByRole("radio", { name: "Purge" }).check();
+  await page.locator("#change-effect", { hasText: "Queued operations are cancelled" }).waitFor();
+  await page.locator("#change-dry-run").click();
+  const found = "Found 5 records, including 3 queued operations to cancel. 1 running operation would be skipped.";
+  await page.locator("#change-result", { hasText: found }).waitFor();
+  await page.screenshot({ path: `${screenshots}/bulk-purge.png` });
+  await page.locator("#change-apply").click();
+  await page.locator("#change-result", { hasText: "Changed 5 of 5 records. Skipped 1 record" }).waitFor();
+  await page.locator("#change-cancel").click();
+  await page.unroute("**/api/v1/records/purge");
 }
 
 async function purgesRecord(page) {

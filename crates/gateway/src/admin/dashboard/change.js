@@ -14,7 +14,8 @@ const BULK_TIMEOUT_MS = 65_000;
 const EFFECTS = {
   completed: "Retries will receive this response. The operation will not execute again.",
   failed: "The next retry will execute the operation. If it already took effect, it will take effect twice.",
-  purge: "The next request with the same key will execute as a new operation, even if this one took effect.",
+  purge: "Queued operations are cancelled and never run. Running operations are not purged. "
+    + "The next request with a purged key will execute as a new operation, even if the first one took effect.",
 };
 
 export function openResolveDialog(id, onChanged) {
@@ -40,14 +41,16 @@ export function openBulkDialog(searchValues, onChanged) {
   }
   const filter = Object.fromEntries(conditions);
   const summary = conditions.map(([name, value]) => `${name} = ${value}`).join(", ");
-  const description = `Filter: ${summary}. Resolving affects only unknown records. Purging skips processing records.`;
+  const description = `Filter: ${summary}. Resolving affects only unknown records.`;
   const options = { title, description, actions: ["completed", "failed", "purge"], allowDryRun: true };
   openDialog(options, async (values, dryRun, progress) => {
     const path = values.as === "purge" ? "/api/v1/records/purge" : "/api/v1/records/resolve";
     const sendBatch = () => request("POST", path, { ...requestBody(values), filter, dry_run: dryRun }, BULK_TIMEOUT_MS);
     if (dryRun) {
-      const { matched, has_more: hasMore } = await sendBatch();
-      return `Found ${hasMore ? "more than " : ""}${recordCount(matched)}. Nothing was changed.`;
+      const { matched, queued, skipped, has_more: hasMore } = await sendBatch();
+      const cancelled = queued ? `, including ${formatCount(queued, "queued operation")} to cancel` : "";
+      const running = skipped ? ` ${formatCount(skipped, "running operation")} would be skipped.` : "";
+      return `Found ${hasMore ? "more than " : ""}${recordCount(matched)}${cancelled}.${running} Nothing was changed.`;
     }
     const message = await runBatches(sendBatch, progress);
     onChanged();
@@ -62,11 +65,12 @@ async function runBatches(sendBatch, progress) {
   let totalMatched = 0;
   let totalChanged = 0;
   for (;;) {
-    const { matched, changed, has_more: hasMore } = await sendBatch();
+    const { matched, changed, skipped, has_more: hasMore } = await sendBatch();
     // Records that one batch skipped can match again in the next, so `matched` cannot be summed.
     totalMatched = Math.max(totalMatched, totalChanged + matched);
     totalChanged += changed;
-    if (!hasMore) return `Changed ${formatNumber(totalChanged)} of ${recordCount(totalMatched)}.`;
+    const rest = skipped ? ` Skipped ${recordCount(skipped)}: running, or changed in the meantime.` : "";
+    if (!hasMore) return `Changed ${formatNumber(totalChanged)} of ${recordCount(totalMatched)}.${rest}`;
     const count = recordCount(totalChanged);
     if (progress.stopped) return `Stopped after changing ${count}. More records match.`;
     if (changed === 0) return `Stopped after changing ${count}. The rest are being modified concurrently.`;

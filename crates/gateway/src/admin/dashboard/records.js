@@ -106,6 +106,10 @@ export function initSearch(refreshAttention) {
     event.preventDefault();
     search();
   };
+  byId("lookup").onsubmit = (event) => {
+    event.preventDefault();
+    openRecord(formValues(byId("lookup")).operation.trim(), onChanged);
+  };
   byId("more").onclick = loadPage;
   byId("bulk").onclick = () => openBulkDialog(formValues(byId("search")), onChanged);
   return onChanged;

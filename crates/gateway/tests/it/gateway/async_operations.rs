@@ -252,7 +252,7 @@ async fn purge_by_filter_cancels_queued_and_reports_running_operations() {
         let result = stdout_json(&gateway.run_cli(&["records", "purge", "--scope", "acc-1", "--json", flag]));
         assert_eq!(result["matched"], 5);
         assert_eq!(result["changed"], changed);
-        assert_eq!(result["skipped"], 1);
+        assert_eq!([&result["queued"], &result["skipped"]], [5, 1]);
     }
     upstream.open_gate("response");
     // With one worker, any operation that had survived the purge would run before this one.
