@@ -124,6 +124,7 @@ fn build_upstream(config: &Config, urls: &[UpstreamUrl], tls: &Tls, drain: Drain
     let options = UpstreamOptions {
         host: settings.upstream_host.clone(),
         http: settings.upstream_http.value,
+        key_header: settings.upstream_key_header.value,
         traces: TraceHooks { inject: traces::inject, execution_context: traces::execution_context },
         idle_timeout: settings.upstream_idle_timeout.value,
         connect_timeout: config.defaults.connect_timeout.value,

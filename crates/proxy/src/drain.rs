@@ -8,6 +8,9 @@ use std::time::Duration;
 use oncekey::engine::ShutdownSignal;
 use tokio_util::task::TaskTracker;
 
+/// How long shutdown waits for a stream or tunnel that may never end.
+pub(crate) const STREAM_GRACE: Duration = Duration::from_secs(3);
+
 /// A handle for shutting down all client connections. Clones share the same state.
 #[derive(Clone, Debug, Default)]
 pub struct Drain {

@@ -112,7 +112,7 @@ pub(crate) fn add_forwarded(headers: &mut HeaderMap, client: Option<&HeaderValue
 
 /// Appends to a list header and merges it into one line, because many servers read only one line of
 /// `X-Forwarded-For`.
-fn extend_list(headers: &mut HeaderMap, name: HeaderName, member: &HeaderValue) {
+pub(crate) fn extend_list(headers: &mut HeaderMap, name: HeaderName, member: &HeaderValue) {
     let mut joined = Vec::new();
     for line in headers.get_all(&name) {
         joined.extend_from_slice(line.as_bytes());

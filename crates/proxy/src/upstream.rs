@@ -43,6 +43,7 @@ mod pool;
 mod request;
 mod response;
 mod socket;
+mod stream_cutoff;
 #[cfg(test)]
 mod tests;
 mod transport;
@@ -53,7 +54,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use http::header::HOST;
-use http::{Request, Response};
+use http::{Method, Request, Response};
 use hyper::ext::ReasonPhrase;
 use oncekey::RequestBody;
 use oncekey::engine::{Attempt, NotExecuted};
@@ -64,9 +65,10 @@ use self::balancer::Balancer;
 pub use self::body::UpstreamBody;
 use self::error::SendError;
 pub use self::error::UpstreamError;
-pub use self::options::{Endpoint, HostHeader, HttpVersion, KeepAlive, TraceHooks, UpstreamOptions};
+pub use self::options::{Endpoint, HostHeader, HttpVersion, KeepAlive, KeyHeader, TraceHooks, UpstreamOptions};
 use self::request::PreparedRequest;
 pub use self::request::persist_client_info;
+use self::stream_cutoff::StreamCutoff;
 use self::transport::RawResponse;
 use crate::drain::Drain;
 pub use crate::headers::ProtectedHeaders;
@@ -78,6 +80,7 @@ pub struct Upstream(Arc<Shared>);
 struct Shared {
     balancer: Arc<Balancer>,
     http: HttpVersion,
+    key_header: KeyHeader,
     preserve_host: bool,
     connect_timeout: Duration,
     header_read_timeout: Duration,
@@ -91,6 +94,7 @@ impl Upstream {
     pub fn new(options: UpstreamOptions, clock: Arc<dyn Clock>, drain: Drain) -> Self {
         Self(Arc::new(Shared {
             http: options.http,
+            key_header: options.key_header,
             preserve_host: options.host == HostHeader::Preserve,
             connect_timeout: options.connect_timeout,
             header_read_timeout: options.header_read_timeout,
@@ -140,7 +144,11 @@ impl Shared {
     async fn exchange(&self, request: Box<Request<RequestBody>>) -> Result<Response<UpstreamBody>, UpstreamError> {
         let PreparedRequest { mut request, attempt, upgrade } = request::prepare(request, &self.protected);
         (self.traces.inject)(request.headers_mut());
-        let allowed_versions = self.allowed_versions(upgrade.is_some()).map_err(UpstreamError::NotSent)?;
+        let prefers_http1 =
+            attempt.as_ref().is_some_and(|attempt| request::prevent_resend(&mut request, attempt, self.key_header));
+        let allowed_versions =
+            self.allowed_versions(upgrade.is_some(), prefers_http1).map_err(UpstreamError::NotSent)?;
+        let is_get = request.method() == Method::GET;
         let sent = self.send(request, attempt.as_ref(), allowed_versions);
         let response = if attempt.is_some() {
             let mut response = sent.await?;
@@ -155,12 +163,15 @@ impl Shared {
             let result = tokio::time::timeout(self.header_read_timeout, sent).await;
             result.map_err(|_| UpstreamError::interrupted("timed out waiting for the upstream response"))??
         };
-        response::receive(response, upgrade, self)
+        let mut response = response::receive(response, upgrade, self)?;
+        response.body_mut().cutoff = StreamCutoff::new(response.headers(), is_get, attempt, &self.drain);
+        Ok(response)
     }
 
     /// Returns the HTTP versions allowed for a request.
-    fn allowed_versions(&self, is_upgrade: bool) -> Result<HttpVersion, NotExecuted> {
+    fn allowed_versions(&self, is_upgrade: bool, prefers_http1: bool) -> Result<HttpVersion, NotExecuted> {
         match self.http {
+            HttpVersion::Auto if prefers_http1 => Ok(HttpVersion::Http1),
             http if !is_upgrade => Ok(http),
             HttpVersion::Http2 => {
                 Err(NotExecuted::because("protocol upgrades require HTTP/1.1, but `upstream_http` is \"2\""))
@@ -175,7 +186,7 @@ impl Shared {
         &self,
         mut request: Box<Request<RequestBody>>,
         attempt: Option<&Attempt>,
-        allowed_versions: HttpVersion,
+        mut allowed_versions: HttpVersion,
     ) -> Result<RawResponse, UpstreamError> {
         let replicas = self.balancer.replicas().await;
         let keep_host = self.preserve_host && request.headers().contains_key(HOST);
@@ -203,7 +214,12 @@ impl Shared {
                 }
                 result => return Ok(result?),
             }
-            tried.push(index);
+            // A keyed request only prefers HTTP/1.1, and this server may speak nothing but HTTP/2.
+            if transport.is_tls && attempt.is_some() && allowed_versions != self.http {
+                allowed_versions = self.http;
+            } else {
+                tried.push(index);
+            }
         }
         Err(UpstreamError::NotSent(last_error.unwrap_or_else(|| replicas.lookup_error())))
     }

@@ -13,6 +13,7 @@ const RELOADABLE: &[&str] = &[
     "upstream",
     "upstream_host",
     "upstream_http",
+    "upstream_key_header",
     "upstream_idle_timeout",
     "profile",
     "problem_type_base",

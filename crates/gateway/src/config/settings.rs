@@ -17,7 +17,7 @@ use oncekey_core::fingerprint::Field;
 use oncekey_core::policy::{OnUnknown, StatusSet};
 use oncekey_core::problem::Profile;
 use oncekey_core::{GuaranteeLevel, KeyFormat, KeySource, Namespace};
-use oncekey_proxy::upstream::{HostHeader, HttpVersion};
+use oncekey_proxy::upstream::{HostHeader, HttpVersion, KeyHeader};
 use oncekey_redis::RedisOptions;
 use oncekey_store::encryption::PlaintextPolicy;
 use serde::Deserialize;
@@ -48,6 +48,7 @@ pub struct Settings {
     pub(crate) lease: DurationIn<SECOND, HOUR>,
     pub(crate) upstream_idle_timeout: DurationIn<0, HOUR>,
     pub(crate) upstream_http: OneOf<HttpVersion>,
+    pub(crate) upstream_key_header: OneOf<KeyHeader>,
     pub(crate) replay_cache_ttl: DurationIn<0, HOUR>,
     pub(crate) store_timeout: DurationIn<10, { 10 * MINUTE }>,
     pub(crate) store_connections: CountIn<4, 1000>,
@@ -208,6 +209,10 @@ impl Keyword for Profile {
 
 impl Keyword for HttpVersion {
     const VALUES: &[(&str, Self)] = &[("auto", Self::Auto), ("1.1", Self::Http1), ("2", Self::Http2)];
+}
+
+impl Keyword for KeyHeader {
+    const VALUES: &[(&str, Self)] = &[("auto", Self::Auto), ("always", Self::Always), ("never", Self::Never)];
 }
 
 impl Keyword for PlaintextPolicy {

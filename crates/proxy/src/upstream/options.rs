@@ -23,6 +23,8 @@ pub struct UpstreamOptions {
     pub host: HostHeader,
     /// The HTTP version to use.
     pub http: HttpVersion,
+    /// Who may see the key of a keyed request.
+    pub key_header: KeyHeader,
     /// Connections idle for this long are not reused.
     pub idle_timeout: Duration,
     /// Connect timeout for unprotected requests. Keyed requests use their route's timeout.
@@ -52,6 +54,7 @@ impl UpstreamOptions {
             endpoints,
             host: HostHeader::Preserve,
             http: HttpVersion::Auto,
+            key_header: KeyHeader::Auto,
             idle_timeout: Duration::from_secs(1),
             connect_timeout: Duration::from_secs(5),
             header_read_timeout: Duration::from_mins(10),
@@ -114,6 +117,21 @@ pub enum HttpVersion {
     Http1,
     /// HTTP/2 only: with prior knowledge over plain TCP, negotiated through ALPN over TLS.
     Http2,
+}
+
+/// Controls the `Idempotency-Key` and `X-Idempotency-Key` headers of keyed requests.
+///
+/// Go's HTTP client, which Caddy and Traefik use, takes either header as permission to resend a request
+/// without a body when a reused connection drops.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeyHeader {
+    /// If such a resend could repeat the operation, the headers are hop-by-hop. An application still
+    /// receives them, but a proxy removes them.
+    Auto,
+    /// The headers are forwarded like any other.
+    Always,
+    /// The headers are removed.
+    Never,
 }
 
 /// HTTP/2 PING settings. A connection closes if a PING is not acknowledged within `timeout`.

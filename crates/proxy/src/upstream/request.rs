@@ -1,14 +1,20 @@
 //! Rewrites the headers and framing of requests for the upstream (protocol rules H1 and H2).
 
 use http::header::{CONNECTION, CONTENT_LENGTH, EXPECT, HeaderValue, TE, TRANSFER_ENCODING, UPGRADE};
-use http::{Extensions, Method, Request, Version, request};
+use http::{Extensions, HeaderName, Method, Request, Version, request};
 use http_body::Body;
 use hyper::upgrade::OnUpgrade;
 use oncekey::RequestBody;
 use oncekey::engine::Attempt;
+use oncekey_core::policy::OnUnknown;
 
+use super::options::KeyHeader;
 use crate::client_info::{ClientAddress, TlsInfo};
 use crate::headers::{self, ProtectedHeaders};
+
+/// See [`KeyHeader`].
+static RESEND_HEADERS: [HeaderName; 2] =
+    [HeaderName::from_static("idempotency-key"), HeaderName::from_static("x-idempotency-key")];
 
 /// A request that is ready to send, with the extensions taken from it.
 pub(super) struct PreparedRequest {
@@ -50,6 +56,26 @@ pub(super) fn prepare(mut request: Box<Request<RequestBody>>, protected: &Protec
     });
     *request.version_mut() = Version::HTTP_11;
     PreparedRequest { request, attempt, upgrade }
+}
+
+/// Keeps a proxy behind the gateway from resending a keyed request (protocol rule H2). Returns whether
+/// that relies on the `Connection` header, which only HTTP/1.1 has.
+///
+/// An empty chunked body would also stop the resend, but many servers reject or misread one.
+pub(super) fn prevent_resend(request: &mut Request<RequestBody>, attempt: &Attempt, mode: KeyHeader) -> bool {
+    let is_repeatable = attempt.policy.transactional || attempt.policy.on_unknown == OnUnknown::Retry;
+    let is_at_risk = !is_repeatable && request.body().size_hint().exact() == Some(0);
+    let headers = request.headers_mut();
+    let mut is_marked = false;
+    for name in &RESEND_HEADERS {
+        if mode == KeyHeader::Never {
+            headers.remove(name);
+        } else if mode == KeyHeader::Auto && is_at_risk && headers.contains_key(name) {
+            headers::extend_list(headers, CONNECTION, &name.clone().into());
+            is_marked = true;
+        }
+    }
+    is_marked
 }
 
 /// Moves the client's address and scheme from extensions to headers, so that a queued request retains them.

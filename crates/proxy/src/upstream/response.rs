@@ -1,5 +1,6 @@
 //! Validates the framing of upstream responses and removes hop-by-hop headers.
 
+use futures_util::FutureExt;
 use http::header::{CONNECTION, CONTENT_LENGTH, HeaderMap, HeaderValue, TRANSFER_ENCODING, UPGRADE};
 use http::{Response, StatusCode, Version};
 use hyper::body::Incoming;
@@ -11,7 +12,7 @@ use super::error::UpstreamError;
 use super::pool::Sender;
 use super::transport::RawResponse;
 use super::{Shared, http2};
-use crate::drain::Drain;
+use crate::drain::{Drain, STREAM_GRACE};
 use crate::headers;
 
 /// Prepares a response for forwarding. `upgrade` is the client side of a requested tunnel.
@@ -119,7 +120,7 @@ fn start_tunnel(
 }
 
 /// Copies data in both directions once both sides have upgraded. A half-close is forwarded, and an
-/// error closes both sides.
+/// error or a shutdown closes both sides.
 fn spawn_tunnel(client: OnUpgrade, upstream: OnUpgrade, sender: Sender, drain: &Drain) {
     let shutdown = drain.clone();
     drain.spawn(async move {
@@ -131,6 +132,7 @@ fn spawn_tunnel(client: OnUpgrade, upstream: OnUpgrade, sender: Sender, drain: &
         };
         tokio::select! {
             () = copy => {}
+            () = shutdown.stopping().cancelled().then(|()| tokio::time::sleep(STREAM_GRACE)) => {}
             () = shutdown.aborted() => {}
         }
     });

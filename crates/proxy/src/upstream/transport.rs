@@ -64,9 +64,10 @@ pub(super) struct Transport {
     /// HTTP/2 connections for all other requests. They are separate so that slow clients cannot
     /// disrupt keyed requests and cause unknown outcomes.
     pub(super) http2_unkeyed_pool: Arc<http2::Pool>,
-    /// Whether the last connection used HTTP/1.1. If so, the next one probably cannot be shared
+    /// Whether the last negotiation chose HTTP/1.1. If so, the next one probably cannot be shared
     /// either, so each request connects without waiting for the others.
     negotiated_http1: AtomicBool,
+    pub(super) is_tls: bool,
     /// Set if the last connection attempt failed.
     avoided_until: Mutex<Option<Duration>>,
     clock: Arc<dyn Clock>,
@@ -86,6 +87,7 @@ impl Transport {
             http2_keyed_pool: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),
             http2_unkeyed_pool: Arc::new(http2::Pool::new(options.idle_timeout, options.max_connections)),
             negotiated_http1: AtomicBool::new(false),
+            is_tls: matches!(endpoint, Endpoint::Tcp { tls: Some(_), .. }),
             avoided_until: Mutex::default(),
             clock,
             tasks: TaskTracker::new(),
@@ -117,7 +119,12 @@ impl Transport {
 
     /// Takes an idle HTTP/1.1 connection if that version is allowed.
     pub(super) fn take_idle(&self, allowed_versions: HttpVersion) -> Option<ReadyConnection> {
-        if allowed_versions == HttpVersion::Http2 { None } else { self.http1_pool.take().map(ReadyConnection::Http1) }
+        let is_allowed = match allowed_versions {
+            // The pool may hold connections that were opened without offering HTTP/2, which gRPC needs.
+            HttpVersion::Auto => self.negotiated_http1.load(Ordering::Relaxed) || !self.is_tls,
+            version => version == HttpVersion::Http1,
+        };
+        if is_allowed { self.http1_pool.take().map(ReadyConnection::Http1) } else { None }
     }
 
     /// Reserves an HTTP/2 stream or opens a connection.
@@ -162,7 +169,7 @@ impl Transport {
         self.record_connect(started, result.as_ref().err());
         match result? {
             NewConnection::Http1(sender) => {
-                self.negotiated_http1.store(true, Ordering::Relaxed);
+                self.negotiated_http1.fetch_or(allowed_versions == HttpVersion::Auto, Ordering::Relaxed);
                 Ok(ReadyConnection::Http1(sender))
             }
             NewConnection::Http2(connection) => {

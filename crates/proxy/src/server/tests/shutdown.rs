@@ -4,6 +4,7 @@ use tokio::net::TcpStream;
 use tokio_util::task::TaskTracker;
 
 use super::*;
+use crate::drain::STREAM_GRACE;
 use crate::scripted::frames::{GOAWAY, Http2Peer};
 
 /// Starts a shutdown that keeps accepting for `delay` and then waits up to `limit` for connections to
@@ -72,6 +73,55 @@ async fn shutdown_timeout_aborts_streams_and_tunnels() {
     let truncated = stream.read_to_end().await.unwrap_or_default();
     assert!(!truncated.ends_with(b"0\r\n\r\n"), "aborted stream must not look complete");
     assert_eq!(tunnel.read_to_end().await.unwrap_or_default(), b"");
+}
+
+#[tokio::test]
+async fn drain_ends_endless_streams_and_waits_for_the_others() {
+    // The method, the media type, what the upstream keeps sending, and whether shutdown waits for the end.
+    let cases = [
+        ("GET", "text/event-stream", "", false),
+        ("GET", "Text/Event-Stream; charset=utf-8", "data: 1\n\n", false),
+        ("POST", "text/event-stream", ": ping\n\n", false),
+        ("POST", "text/event-stream", ": ping\ndata: 1\n\n", true),
+        ("POST", "application/grpc+proto", "message", true),
+        ("GET", "application/json", "", true),
+    ];
+    let check = async |(method, media_type, tick, is_awaited): (_, _, &'static str, _)| {
+        let listener = Listener::bind();
+        let gateway = Gateway::proxy_to(listener.address()).await;
+        let mut client = gateway.send(format!("{method} / HTTP/1.1\r\nHost: a\r\n\r\n")).await;
+        let mut upstream = listener.accept().await;
+        upstream.read_message().await;
+        upstream.send(format!("HTTP/1.1 200 OK\r\nContent-Type: {media_type}\r\n\r\n")).await;
+        client.read_head().await.unwrap();
+        let drained = spawn_drain(&gateway.drain, Duration::ZERO, LONG_WAIT);
+        let end = tokio::time::Instant::now() + if is_awaited { STREAM_GRACE * 3 / 2 } else { LONG_WAIT };
+        let produce = async {
+            while !drained.is_finished() && tokio::time::Instant::now() < end {
+                upstream.try_send(tick).await;
+                tokio::time::sleep(Duration::from_millis(100)).await;
+            }
+        };
+        with_timeout(produce).await;
+        drop(upstream);
+        let body = client.read_to_end().await.unwrap_or_default();
+        assert_eq!(body.ends_with(b"0\r\n\r\n"), is_awaited, "{method} {media_type} {tick:?}");
+    };
+    futures_util::future::join_all(cases.map(check)).await;
+}
+
+#[tokio::test]
+async fn drain_closes_tunnels() {
+    let gateway = Gateway::proxy_to_script(|mut peer| async move {
+        peer.read_message().await;
+        peer.send("HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: upgrade\r\n\r\n").await;
+        let _ = peer.read_to_end().await;
+    })
+    .await;
+    let mut tunnel =
+        gateway.send("GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n").await;
+    tunnel.read_head().await.unwrap();
+    assert_eq!(with_timeout(spawn_drain(&gateway.drain, Duration::ZERO, LONG_WAIT)).await.unwrap(), 0);
 }
 
 #[tokio::test]
