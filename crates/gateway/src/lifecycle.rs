@@ -4,9 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::Response;
+use oncekey::Observers;
 use oncekey::engine::{self, Engine};
-use oncekey::{Observers, ResponseBody};
 use oncekey_proxy::server::SharedHandler;
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::{server, tls};
@@ -123,7 +122,7 @@ pub(crate) async fn serve_dashboard(config: Config) -> Result<(), Error> {
 
 /// Everything but the proxy.
 struct Node {
-    engine: Engine<Response<ResponseBody>>,
+    engine: Engine,
     observers: Observers,
     guarantees: Arc<GuaranteeMonitor>,
     admin: AdminServer,
@@ -179,8 +178,8 @@ impl Gateway {
         let verifier = jwt::verifier(settings, None, &node.admin.background, settings.start_timeout.value).await?;
         let store = node.engine.store();
         // Operations queued under an earlier configuration also need workers.
-        let needs_workers = has_async_route(&config)
-            || store.admin().map_err(Error::usage)?.gauges().await.is_ok_and(|gauges| gauges.oldest_queued.is_some());
+        let needs_workers =
+            has_async_route(&config) || store.stats().await.is_ok_and(|gauges| gauges.oldest_queued.is_some());
 
         let factory = ServiceFactory::new(node.engine.clone(), settings, node.observers.clone());
         let handler = SharedHandler::new(factory.build(&config, verifier.as_ref(), &tls)?);
@@ -214,7 +213,7 @@ impl Gateway {
         let (config, needs_restart, credentials) = read_files.await.map_err(Error::failed)??;
         reload::check_encryption(&self.config, &config, &needs_restart)?;
         if self.factory.has_workers() {
-            reload::check_queue(&self.config, &config, &**engine.store().admin().map_err(Error::usage)?).await?;
+            reload::check_queue(&self.config, &config, &engine.store()).await?;
         }
         let access = admin_access(credentials.admin_tokens, admin.loopback)?;
         let verifier = jwt::verifier(&config.settings, self.verifier.as_ref(), &admin.background, JWKS_TIMEOUT).await?;

@@ -3,10 +3,9 @@
 
 use std::sync::{Arc, Once};
 
-use http::Response;
 use http::header::COOKIE;
 use oncekey::engine::{Engine, NotExecuted};
-use oncekey::{Cors, Idempotency, IdempotencyLayer, Observers, ResponseBody};
+use oncekey::{Cors, Idempotency, IdempotencyLayer, Observers};
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{Endpoint, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
@@ -32,7 +31,7 @@ pub(crate) struct ServiceFactory {
 }
 
 impl ServiceFactory {
-    pub(crate) fn new(engine: Engine<Response<ResponseBody>>, settings: &Settings, observers: Observers) -> Self {
+    pub(crate) fn new(engine: Engine, settings: &Settings, observers: Observers) -> Self {
         let layer = IdempotencyLayer::new(engine, body_budget(settings))
             .with_observers(observers)
             .with_operations_path(&settings.operations_path)
@@ -42,12 +41,7 @@ impl ServiceFactory {
 
     /// Starts the queue workers, unless they are already running. Each operation runs on the
     /// service that is current when a worker reserves it.
-    pub(crate) fn spawn_workers(
-        &self,
-        engine: &Engine<Response<ResponseBody>>,
-        workers: usize,
-        current: &SharedHandler<Service>,
-    ) {
+    pub(crate) fn spawn_workers(&self, engine: &Engine, workers: usize, current: &SharedHandler<Service>) {
         let current = current.clone();
         self.workers_started.call_once(|| {
             let rebuild_call = move |operation: &_| {

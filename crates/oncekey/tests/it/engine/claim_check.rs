@@ -12,11 +12,11 @@ use std::time::Duration;
 
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, State};
-use oncekey_store::{Clock, Resolution, ResolveResult, Store};
-use oncekey_testkit::store::{Fault, Gate, Op, samples};
+use oncekey_store::{ActionResult, Clock, Resolution, Store};
+use oncekey_testkit::store::{Actions as _, Fault, Gate, Op, samples};
 
 use crate::engine::fixture::{Fixture, PAST_LEASE, join, run_until_idle, send, setup, spawn};
-use crate::engine::upstream::{Behavior, Upstream};
+use crate::engine::upstream::{Behavior, TestHandler, Upstream};
 
 const WITHIN_LEASE: Duration = Duration::from_secs(29);
 
@@ -24,17 +24,8 @@ const WITHIN_LEASE: Duration = Duration::from_secs(29);
 async fn run_with_pause(fixture: &Fixture, upstream: &Arc<Upstream>, pause: Duration) -> String {
     let engine = fixture.node().await;
     let gate = Gate::default();
-    let handler = upstream.handler();
     let mut call = upstream.call("k");
-    let handler_gate = gate.clone();
-    call.handler = Arc::new(move |attempt| {
-        let handler_gate = handler_gate.clone();
-        let handler = handler.clone();
-        Box::pin(async move {
-            handler_gate.pass().await;
-            handler(attempt).await
-        })
-    });
+    call.handler = Box::new(TestHandler { gate: gate.clone(), ..upstream.handler() });
     let first = spawn(&engine, call);
     gate.reached().await;
     fixture.clock.advance(pause);
@@ -142,7 +133,7 @@ async fn revalidated_claim_cannot_be_taken_over() {
     sent.reached().await;
     let id = samples::identity("acc-1", "k").id();
     let resolved = fixture.store.resolve(id, Resolution::Failed).await;
-    assert_eq!(resolved.expect("the store responds"), ResolveResult::NotUnknown(State::Processing));
+    assert_eq!(resolved.expect("the store responds"), ActionResult::NotUnknown(State::Processing));
     let retry_policy = Policy { on_unknown: OnUnknown::Retry, ..Policy::default() };
     assert_eq!(send(&other, upstream.call_with_policy("k", retry_policy)).await, "in progress");
     sent.open();
