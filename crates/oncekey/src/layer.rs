@@ -129,7 +129,7 @@ impl IdempotencyLayer {
     pub fn with_routes(&self, routes: Routes) -> Result<Self, RouteError> {
         routes.check_store(&self.shared.engine.store())?;
         Ok(self.modify(|shared| {
-            shared.metrics = routes.iter().map(|route| RouteMetrics::new(route.name())).collect();
+            shared.metrics = routes.iter().map(RouteMetrics::new).collect();
             shared.routes = Arc::new(routes);
         }))
     }

@@ -234,18 +234,8 @@ pub(crate) fn type_base<'de, D: Deserializer<'de>, T: From<String>>(de: D) -> Re
 pub(crate) fn route_path<'de, D: Deserializer<'de>>(de: D) -> Result<Option<String>, D::Error> {
     deserialize_string(de, "a path starting with `/`; {name} matches one segment and {*rest} the remainder", |text| {
         // Splitting at the braces yields literal text and parameter names in turn.
-        let mut literals = text.split(['{', '}']).step_by(2);
-        if !text.starts_with('/') {
-            Err(format!("`{text}` must start with `/`"))
-        } else if text.contains(['?', '#']) {
-            Err(format!("`{text}` contains a query or fragment; routes match on the path only"))
-        } else if literals.any(|literal| literal.contains('*')) {
-            Err(format!("`{text}` contains a literal `*`; use {{*rest}} to match the rest of the path"))
-        } else if text.contains("/:") {
-            Err(format!("`{text}` contains a literal `:name`; use {{name}} to match a segment"))
-        } else {
-            Ok(Some(text.to_owned()))
-        }
+        oncekey::Routes::new(vec![oncekey::Route::at(text)]).map_err(|error| error.to_string())?;
+        Ok(Some(text.to_owned()))
     })
 }
 

@@ -1,7 +1,7 @@
 //! Execution attempts, and the check that a claim is still valid just before its request is sent
 //! (protocol rule E10).
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use http::HeaderValue;
@@ -11,6 +11,7 @@ use oncekey_core::{RecordId, State, Token, claim_header};
 use oncekey_store::fault;
 
 use super::decide::is_running;
+use super::flight::Flight;
 use super::lease::Lease;
 
 /// Proof that no part of the operation was executed. An error with this type in its source chain
@@ -46,6 +47,7 @@ pub struct Attempt {
     pub policy: Arc<Policy>,
     pub(super) token: Token,
     pub(super) lease: Arc<Lease>,
+    pub(super) flight: Weak<Flight>,
     /// This node's elapsed time just before the last heartbeat that preceded the claim. The claim is
     /// valid for one lease period from then.
     pub(super) heartbeat_at: Duration,
@@ -66,6 +68,11 @@ impl Attempt {
     /// Returns the PostgreSQL schema that holds the record, or `None` for any other store.
     pub fn sql_schema(&self) -> Option<&Schema> {
         self.lease.store.sql_schema()
+    }
+
+    /// Returns whether the engine has finished recording the outcome. A streamed response may continue after that.
+    pub fn is_settled(&self) -> bool {
+        self.flight.strong_count() == 0
     }
 
     /// Checks that this attempt may still execute. Call it immediately before sending the first

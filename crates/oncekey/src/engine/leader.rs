@@ -436,6 +436,7 @@ impl<'a> Leader<'a> {
             policy: Arc::clone(policy),
             token: granted.token,
             lease: Arc::clone(&node.lease),
+            flight: Arc::downgrade(&self.guard.flight),
             heartbeat_at,
         };
         let Call { handler, timers, .. } = *call;

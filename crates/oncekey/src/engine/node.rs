@@ -8,7 +8,7 @@ use metrics::{Counter, counter, gauge};
 use oncekey_core::{Cause, RecordId, Timestamp};
 use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle, SweepStats};
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tokio_util::task::TaskTracker;
 
 use super::backlog::Backlog;
@@ -73,14 +73,13 @@ impl Node {
         settings: Settings,
     ) -> Result<Arc<Self>, StoreError> {
         let lease = Arc::new(Lease::acquire(store.clone(), Arc::clone(&clock), settings.lease).await?);
-        let executions = TaskTracker::new();
         let (poller, poll_task) = Poller::new(store.clone());
         let node = Arc::new(Self {
             lease,
             flights: Flights::default(),
             waiters: WaiterLimit::new(settings.max_waiters_total, gauge!("oncekey_waiters")),
             cache: ReplayCache::new(settings.replay_cache_ttl, settings.cache_bytes),
-            writer: Writer::new(store.clone(), executions.clone(), &settings),
+            writer: Writer::new(store.clone(), &settings),
             poller,
             // One scope may use all but 1/128 of the permits, so that its slow operations cannot block
             // every other scope.
@@ -100,7 +99,7 @@ impl Node {
             enqueued: Notify::new(),
             workers: AtomicUsize::new(0),
             sweep_config: watch::Sender::new((settings.sweep_interval, settings.sweep_batch_size)),
-            executions,
+            executions: TaskTracker::new(),
             draining: ShutdownSignal::default(),
             abort: ShutdownSignal::default(),
             background: TaskTracker::new(),
@@ -211,13 +210,18 @@ impl Node {
             self.abort.cancel();
             let _ = timeout(store_timeout, self.executions.wait()).await;
         }
+        // Abandoned claims executed nothing, so they do not justify waiting for the end of a store outage.
+        let deadline = Instant::now() + store_timeout;
+        self.writer.cleanups.close();
+        let _ =
+            tokio::join!(timeout_at(deadline, self.writer.cleanups.wait()), timeout_at(deadline, self.flush_replays()));
         // Wait for the tasks so that no heartbeat renews the lease after its release.
         self.stop.cancel();
         self.background.close();
         self.background.wait().await;
-        let _ = timeout(store_timeout, self.flush_replays()).await;
         // From here on, all nodes treat unrecorded outcomes as unknown.
-        if !matches!(timeout(store_timeout, self.store.heartbeat(self.lease.owner, Duration::ZERO)).await, Ok(Ok(_))) {
+        let release = self.store.heartbeat(self.lease.owner, Duration::ZERO);
+        if !matches!(timeout_at(deadline.max(Instant::now() + store_timeout / 5), release).await, Ok(Ok(_))) {
             tracing::warn!("cannot release the lease; this node's claims remain until it expires");
         }
         aborted

@@ -34,7 +34,8 @@ const MAX_CLEANUP_TASKS: usize = 10_000;
 pub(super) struct Writer {
     pub(super) late_claims: LateClaims,
     store: StoreHandle,
-    tasks: TaskTracker,
+    /// The tasks that end abandoned claims.
+    pub(super) cleanups: TaskTracker,
     store_timeout: Duration,
     retry_for: Duration,
     /// One permit for each byte of the outcomes that are still unrecorded after their response was sent.
@@ -61,11 +62,11 @@ pub(super) enum ClaimError {
 }
 
 impl Writer {
-    pub(super) fn new(store: StoreHandle, tasks: TaskTracker, settings: &Settings) -> Self {
+    pub(super) fn new(store: StoreHandle, settings: &Settings) -> Self {
         Self {
             late_claims: LateClaims::new(store.clone()),
             store,
-            tasks,
+            cleanups: TaskTracker::new(),
             store_timeout: settings.store_timeout,
             // Even if `record_retry_timeout` is zero, the first write gets the time of any other store call.
             retry_for: settings.record_retry_timeout.max(settings.store_timeout),
@@ -237,7 +238,7 @@ impl OpenClaim<'_> {
             return;
         };
         let (store, retry_for) = (writer.store.clone(), writer.retry_for);
-        writer.tasks.spawn(async move {
+        writer.cleanups.spawn(async move {
             let _permit = permit;
             let _ = timeout(retry_for, pending).await;
             retry(id, retry_for, || cleanup.apply(&store, id, token)).await;

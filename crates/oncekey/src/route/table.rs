@@ -110,9 +110,7 @@ impl Routes {
             let taken = routes.fallback.replace(index).is_some();
             return if taken { Err(RouteError::Overlap(method.clone(), "*".to_owned())) } else { Ok(()) };
         };
-        if !path.starts_with('/') {
-            return Err(RouteError::Pattern(path.to_owned(), "it must start with `/`".to_owned()));
-        }
+        check_syntax(path).map_err(|reason| RouteError::Pattern(path.to_owned(), reason))?;
         let pattern = normalize_pattern(path);
         routes.has_patterns = true;
         routes.router.insert(pattern.as_str(), index).map_err(|error| match error {
@@ -187,6 +185,27 @@ impl Routes {
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Route> {
         self.all.iter()
+    }
+}
+
+/// Rejects the patterns of other frameworks. They would be taken literally and leave the route unprotected.
+fn check_syntax(pattern: &str) -> Result<(), String> {
+    // A colon, a dollar sign and parentheses also occur in real paths: `/things:batch`, `/$batch`, `/items(1)`.
+    const FOREIGN: [&str; 15] = ["<", ">", "[", "]", "*", "^", "|", "\\", "?", "#", "/:", "(:", ".:", "-:", ".+"];
+    const FIX: &str = "use {name} to match a segment and {*rest} to match the rest of the path";
+    if !pattern.starts_with('/') {
+        return Err("it must start with `/`".to_owned());
+    }
+    let parts = pattern.split(['{', '}']);
+    let in_literal = |text: &&str| parts.clone().step_by(2).any(|literal| literal.contains(text));
+    let ends_with_anchor = pattern.ends_with('$') || pattern.contains("${");
+    if let Some(text) = FOREIGN.into_iter().find(in_literal).or_else(|| ends_with_anchor.then_some("$")) {
+        return Err(format!("`{text}` has no special meaning; {FIX}, or percent-encode a literal character"));
+    }
+    let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '-');
+    match parts.skip(1).step_by(2).find(|name| !name.strip_prefix('*').unwrap_or(name).split('.').all(is_word)) {
+        Some(name) => Err(format!("`{{{name}}}` is not a plain parameter; {FIX}")),
+        None => Ok(()),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Per-route metrics. Each request is counted under exactly one route and outcome.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use http::Method;
@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::engine::Timers;
+use crate::route::Route;
 use crate::telemetry::spans::RequestSpan;
 
 /// The `outcome` label of `oncekey_requests_total`.
@@ -111,9 +112,13 @@ impl ShadowOutcome {
     }
 }
 
-/// The metrics of one route. All counters are registered at zero on creation.
+/// The metrics of one route. Most are registered at its first request, so that idle routes stay cheap.
 pub(crate) struct RouteMetrics {
     route: String,
+    series: OnceLock<Series>,
+}
+
+struct Series {
     requests: Vec<(OutcomeLabel, Counter)>,
     shadow: Vec<(ShadowOutcome, Counter)>,
     problems: Vec<(Code, Counter)>,
@@ -123,54 +128,64 @@ pub(crate) struct RouteMetrics {
 }
 
 impl RouteMetrics {
-    pub(crate) fn new(route: &str) -> Self {
-        let seconds = |name: &'static str| histogram!(name, "route" => route.to_owned());
-        Self {
-            route: route.to_owned(),
-            requests: OutcomeLabel::ALL.map(|outcome| (outcome, request_counter(route, outcome.label()))).into(),
-            shadow: ShadowOutcome::ALL.map(|outcome| (outcome, request_counter(route, outcome.label()))).into(),
-            problems: Code::ALL.map(|code| (code, problem_counter(route, code))).into(),
-            wait: seconds("oncekey_wait_duration_seconds"),
-            execution: seconds("oncekey_execution_duration_seconds"),
-            overhead: seconds("oncekey_overhead_duration_seconds"),
+    pub(crate) fn new(route: &Route) -> Self {
+        // `rate()` sees an event only after a sample of zero. So the usual first outcome exists from the
+        // start, as does the one that raises an alert the first time it happens.
+        let first = if route.is_shadow() { ShadowOutcome::First.label() } else { OutcomeLabel::Executed.label() };
+        for outcome in std::iter::once(first).chain(route.policy.fail_open.then_some(OutcomeLabel::FailOpen.label())) {
+            request_counter(route.name(), outcome).increment(0);
         }
+        Self { route: route.name().to_owned(), series: OnceLock::new() }
     }
 
     /// Creates the metrics for requests that match no route. Their `route` label is `-`.
     pub(crate) fn unprotected() -> Self {
-        Self {
-            route: "-".to_owned(),
+        let series = Series {
             requests: vec![(OutcomeLabel::Unmatched, request_counter("-", OutcomeLabel::Unmatched.label()))],
             shadow: Vec::new(),
             problems: Vec::new(),
             wait: Histogram::noop(),
             execution: Histogram::noop(),
             overhead: Histogram::noop(),
-        }
+        };
+        Self { route: "-".to_owned(), series: series.into() }
+    }
+
+    fn series(&self) -> &Series {
+        let route = &*self.route;
+        let seconds = |name: &'static str| histogram!(name, "route" => route.to_owned());
+        self.series.get_or_init(|| Series {
+            requests: OutcomeLabel::ALL.map(|outcome| (outcome, request_counter(route, outcome.label()))).into(),
+            shadow: ShadowOutcome::ALL.map(|outcome| (outcome, request_counter(route, outcome.label()))).into(),
+            problems: Code::ALL.map(|code| (code, problem_counter(route, code))).into(),
+            wait: seconds("oncekey_wait_duration_seconds"),
+            execution: seconds("oncekey_execution_duration_seconds"),
+            overhead: seconds("oncekey_overhead_duration_seconds"),
+        })
     }
 
     /// Counts a request and records the outcome on its span.
     pub(crate) fn record_request(&self, outcome: OutcomeLabel, span: &RequestSpan) {
-        increment(&self.requests, outcome);
+        increment(&self.series().requests, outcome);
         span.finish(&self.route, outcome.label());
     }
 
     /// Counts a shadow outcome, which may only be known after the response was sent.
     pub(crate) fn record_shadow(&self, outcome: ShadowOutcome) {
-        increment(&self.shadow, outcome);
+        increment(&self.series().shadow, outcome);
     }
 
     pub(crate) fn record_problem(&self, code: Code) {
-        increment(&self.problems, code);
+        increment(&self.series().problems, code);
     }
 
     pub(crate) fn timers(&self) -> Arc<Timers> {
-        Arc::new(Timers::new(self.execution.clone(), self.wait.clone()))
+        Arc::new(Timers::new(self.series().execution.clone(), self.series().wait.clone()))
     }
 
     /// Records the time that a keyed request spent neither executing nor waiting for an execution.
     pub(crate) fn record_overhead(&self, total: Duration, timers: &Timers) {
-        self.overhead.record(total.saturating_sub(timers.elapsed()));
+        self.series().overhead.record(total.saturating_sub(timers.elapsed()));
     }
 }
 

@@ -81,7 +81,9 @@ pub(super) fn response_head(script: &Script, recorded: &RecordedRequest, content
     *response.status_mut() = script.status;
     let headers = response.headers_mut();
     headers.insert("x-serial", recorded.serial.into());
-    if let Some(media_type) = content.media_type() {
+    if let Some(media_type) = content.media_type()
+        && script.headers.iter().all(|(name, _)| name != CONTENT_TYPE)
+    {
         headers.insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
     }
     if script.framing == Framing::Length && !script::is_bodyless(script.status) {

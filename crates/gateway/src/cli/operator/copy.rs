@@ -89,7 +89,12 @@ pub(crate) async fn copy(from: &Settings, to: &Settings, console: &mut Console<'
 /// Returns a retired or incomplete store to service.
 pub(crate) async fn reactivate(config: &Settings, console: &mut Console<'_>) -> Result<(), Error> {
     let store = store_factory::open_for_copy(config).await?;
-    store.backend().set_copy_marker(None).await?;
+    // Keep a marker, because another store may now have an outdated copy of these records. Its new ID
+    // makes an unfinished copy fail.
+    if let Some(marker) = read_marker(&store).await? {
+        let copy_id = getrandom::u64().map_err(Error::failed)?;
+        store.backend().set_copy_marker(Some(&CopyMarker { stage: CopyStage::Complete, copy_id, ..marker })).await?;
+    }
     console.note(&format!("{} is in service. Do not start gateways on the other store of the copy.", config.store));
     Ok(())
 }
@@ -130,9 +135,13 @@ impl Stores<'_> {
         if let Some(marker) = source.as_ref().filter(|marker| marker.stage != CopyStage::Retiring) {
             marker.check_in_service()?;
         }
-        if let Some(marker) = destination.as_ref().filter(|marker| marker.stage != CopyStage::Complete) {
+        // If both stores have been in a copy, the destination may hold records that the source has since
+        // deleted, such as a cancelled operation. That causes no conflict, and the operation would run.
+        if let Some(marker) =
+            destination.as_ref().filter(|marker| source.is_some() || marker.stage != CopyStage::Complete)
+        {
             return Err(Error::usage(format_args!(
-                "{} is retired or incomplete after another copy with {}, so its records may be outdated. Copy to \
+                "{} took part in another copy with {}, so its records may be outdated. Copy to \
                  an empty store.",
                 self.destination.describe(),
                 marker.peer

@@ -283,14 +283,11 @@ fn invalid_methods_are_explained() {
 #[test]
 fn invalid_route_paths_are_explained() {
     let cases = [
-        ("[[route]]\npath = \"orders\"", "2:8: route.path: `orders` must start with `/`"),
+        ("[[route]]\npath = \"orders\"", "2:8: route.path: invalid path pattern `orders`: it must start with `/`"),
         (
-            "[[route]]\npath = \"/orders/*\"",
-            "2:8: route.path: `/orders/*` contains a literal `*`; use {*rest} to match the rest of the path",
-        ),
-        (
-            "[[route]]\npath = \"/orders/:id\"",
-            "2:8: route.path: `/orders/:id` contains a literal `:name`; use {name} to match a segment",
+            "[[route]]\npath = \"/orders/<int:pk>\"",
+            "2:8: route.path: invalid path pattern `/orders/<int:pk>`: `<` has no special meaning; use {name} to match \
+             a segment and {*rest} to match the rest of the path, or percent-encode a literal character",
         ),
     ];
     assert_errors(&cases, "; allowed: a path starting with `/`; {name} matches one segment and {*rest} the remainder");

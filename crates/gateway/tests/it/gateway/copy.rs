@@ -240,6 +240,21 @@ async fn conflict_keeps_both_stores_out_of_service_until_resolved() {
 }
 
 #[tokio::test]
+async fn outdated_copy_is_refused_as_a_destination() {
+    let directory = scratch_dir().expect("create directory");
+    let [a, b, c, unrelated] = ["a.db", "b.db", "c.db", "d.db"].map(|name| sqlite_url(&directory, name));
+    let _ = (open(&a, "default").await, open(&unrelated, "default").await);
+    assert!(copy(&a, &b).status.success());
+    for reactivated in [&a, &b] {
+        assert!(run(&["copy", "--reactivate", reactivated]).status.success());
+        assert_failure(&copy(&a, &b), EXIT_USAGE, &["another copy", "empty store"]);
+        assert_failure(&copy(&b, &a), EXIT_USAGE, &["another copy", "empty store"]);
+    }
+    assert!(copy(&a, &c).status.success());
+    assert!(copy(&unrelated, &c).status.success(), "two stores can still be merged");
+}
+
+#[tokio::test]
 async fn empty_source_causes_a_warning() {
     let directory = scratch_dir().expect("create directory");
     let output = copy(&redis(RedisVariant::Cluster).await, &sqlite_url(&directory, "new.db"));

@@ -1,4 +1,4 @@
-//! The `/metrics` endpoint. Counters exist from startup, and each request counts under exactly one outcome.
+//! The `/metrics` endpoint. Counters exist from a route's first request, and each request counts under exactly one outcome.
 //!
 //! `docs/reference/metrics.md` defines the outcomes. The route label `*` is the default route, and `-`
 //! stands for requests that match no route.
@@ -57,14 +57,33 @@ fn find_counter(counters: &Counters, route: &str, label: &str) -> Option<u64> {
 }
 
 #[tokio::test]
+async fn idle_routes_have_few_series() {
+    let routes = (0..158).map(|number| format!("[[route]]\npath = '/r{number}'\n")).collect::<Vec<_>>().concat();
+    let (_upstream, gateway) = setup(&format!("{routes}[[route]]\npath = '/open'\nfail_open = true\n")).await;
+    let requests = counters(&gateway, "oncekey_requests_total").await;
+    assert_eq!(find_counter(&requests, "/r7", "executed"), Some(0));
+    assert_eq!(find_counter(&requests, "/open", "fail_open"), Some(0));
+    let series = gateway.metrics().await.lines().filter(|line| line.starts_with("oncekey_")).count();
+    assert!(series < 500, "{series} series");
+    gateway.stop().await;
+}
+
+#[tokio::test]
 async fn route_counters_start_at_zero() {
     let settings = "[[route]]\npath = \"/orders\"\n[[route]]\npath = \"/payments/{id}\"\nmethods = [\"POST\"]\n";
     let (_upstream, gateway) = setup(settings).await;
+    for path in ["/orders", "/payments/1"] {
+        gateway.send(&TestRequest::post(path)).await;
+    }
     let requests = counters(&gateway, "oncekey_requests_total").await;
     let problems = counters(&gateway, "oncekey_problems_total").await;
     for route in ["/orders", "/payments/{id}"] {
         for outcome in OUTCOMES {
-            assert_eq!(find_counter(&requests, route, outcome), Some(0), "{route} {outcome}");
+            assert_eq!(
+                find_counter(&requests, route, outcome),
+                Some((outcome == "no_key").into()),
+                "{route} {outcome}"
+            );
         }
         for code in [
             "key-missing",

@@ -5,6 +5,7 @@
 
 mod grpc;
 mod lifecycle;
+mod resends;
 mod resets;
 
 use oncekey_testkit::frames::{EndStream, encode_headers, error_code, kind};

@@ -91,6 +91,26 @@ async fn claim_granted_after_abort_is_released() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn shutdown_waits_only_briefly_for_abandoned_claims() {
+    for store_recovers in [false, true] {
+        let (fixture, upstream, engine) = setup().await;
+        let claim = fixture.store.hold_after(Op::Claim);
+        assert_eq!(send(&engine, upstream.call("k")).await, "store unavailable");
+        let _heartbeat = (!store_recovers).then(|| fixture.store.hold_before(Op::ReleaseLease));
+        let started = tokio::time::Instant::now();
+        let (aborted, ()) = tokio::join!(engine.shutdown(DRAIN), async {
+            advance_time(Duration::from_secs(1)).await;
+            if store_recovers {
+                claim.open();
+            }
+        });
+        assert_eq!(aborted, 0);
+        assert!(started.elapsed() < settings().store_timeout * 2, "{:?}", started.elapsed());
+        assert_eq!(fixture.state("k").await == EffectiveState::Failed, store_recovers);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn shutdown_flushes_replay_counts() {
     let (fixture, upstream, engine) = setup().await;
     for _ in 0..3 {

@@ -84,6 +84,19 @@ fn invalid_routes_are_rejected() {
 }
 
 #[test]
+fn patterns_of_other_frameworks_are_rejected() {
+    let foreign = r"<int:pk> <id> :id (:num) a.:format [id] * ** *rest (\d+) (.+) (a|b) a$ ${id} a?b=1 a#b
+                    {id:int} {id:[0-9]+} {rest:path} {rest...} {**rest} {id?} {name=shelves/*} {{id}}";
+    for segment in foreign.split_whitespace() {
+        let error = Routes::new(vec![Route::post(&format!("/orders/{segment}"))]).expect_err(segment).to_string();
+        assert!(error.contains("use {name} to match a segment"), "{error}");
+    }
+    for segment in "things:batchCreate {id}:cancel $batch items(1) @me a+b v1.0 %2A {order-id} {order.id}".split(' ') {
+        Routes::new(vec![Route::post(&format!("/v1/{segment}"))]).expect(segment);
+    }
+}
+
+#[test]
 fn invalid_scope_source_name_is_rejected() {
     for name in ["", "a\nb", "sql", &"x".repeat(256)] {
         let invalid = Route::all().scope(ScopeExtractor::new(name, |_| Ok(None)));

@@ -40,6 +40,35 @@ async fn shutdown_finishes_tls_streams() {
 }
 
 #[tokio::test]
+async fn shutdown_ends_idle_streams_unless_their_outcome_is_pending() {
+    let certs = TlsFixture::new();
+    let backend = TestUpstream::start(HTTP2_TLS, &certs).await;
+    let routes = "[[route]]\npath = '/orders'\n[[route]]\npath = '/feed'\nmax_response_size = '1KiB'\n";
+    let mut gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &format!("{}{routes}", backend.settings)).await;
+    let client = Http2Client::connect(gateway.address).await.expect("connect");
+    let open = async |request: TestRequest, media_type: &str, gate: &str| {
+        let request = request.header("x-test-header", &format!("Content-Type: {media_type}"));
+        let request = request.header("x-test-body-bytes", "200000").header("x-test-body-gate", gate);
+        let (response, _) = client.open(&request.header("x-test-framing", "chunked"), true).await.expect("stream");
+        collect_response(response.await.expect("response"))
+    };
+    let events = open(TestRequest::get("/events"), "text/event-stream", "never").await;
+    let grpc = open(TestRequest::post("/shop.Orders/Watch"), "application/grpc", "never").await;
+    // This stream exceeds `max_response_size`, so its outcome is recorded without the body.
+    let recorded = open(TestRequest::post("/feed").scope("acc-1").key("a"), "text/event-stream", "never").await;
+    let pending = open(TestRequest::post("/orders").scope("acc-1").key("b"), "text/event-stream", "g").await;
+
+    gateway.process.terminate().expect("SIGTERM");
+    let (events, grpc, recorded) = tokio::join!(events, grpc, recorded);
+    assert!(events.is_err() && recorded.is_err(), "a truncated stream must not look complete");
+    assert_eq!(grpc.expect("trailers").trailers["grpc-status"], "14");
+    backend.upstream.open_gate("g");
+    assert_eq!(pending.await.expect("complete response").body.len(), 200_000);
+    assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    gateway.wait_for_log("\"cut_connections\":0").await;
+}
+
+#[tokio::test]
 async fn reload_does_not_interrupt_streams() {
     let certs = TlsFixture::new();
     let backend = TestUpstream::start(HTTP2_TLS, &certs).await;
