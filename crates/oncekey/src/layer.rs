@@ -129,7 +129,8 @@ impl IdempotencyLayer {
     pub fn with_routes(&self, routes: Routes) -> Result<Self, RouteError> {
         routes.check_store(&self.shared.engine.store())?;
         Ok(self.modify(|shared| {
-            shared.metrics = routes.iter().map(RouteMetrics::new).collect();
+            let count = routes.iter().count();
+            shared.metrics = routes.iter().map(|route| RouteMetrics::new(route, count)).collect();
             shared.routes = Arc::new(routes);
         }))
     }

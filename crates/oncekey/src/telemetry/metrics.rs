@@ -112,7 +112,10 @@ impl ShadowOutcome {
     }
 }
 
-/// The metrics of one route. Most are registered at its first request, so that idle routes stay cheap.
+/// With more routes than this, a route registers most of its 90 series at its first request.
+const MAX_EAGER_ROUTES: usize = 10;
+
+/// The metrics of one route.
 pub(crate) struct RouteMetrics {
     route: String,
     series: OnceLock<Series>,
@@ -128,14 +131,18 @@ struct Series {
 }
 
 impl RouteMetrics {
-    pub(crate) fn new(route: &Route) -> Self {
-        // `rate()` sees an event only after a sample of zero. So the usual first outcome exists from the
-        // start, as does the one that raises an alert the first time it happens.
-        let first = if route.is_shadow() { ShadowOutcome::First.label() } else { OutcomeLabel::Executed.label() };
-        for outcome in std::iter::once(first).chain(route.policy.fail_open.then_some(OutcomeLabel::FailOpen.label())) {
+    /// `rate()` sees an event only after a sample of zero, so series should exist before they count anything.
+    /// With many routes, that holds only for the usual outcome and for the one that raises an alert at once.
+    pub(crate) fn new(route: &Route, route_count: usize) -> Self {
+        let metrics = Self { route: route.name().to_owned(), series: OnceLock::new() };
+        if route_count <= MAX_EAGER_ROUTES {
+            metrics.series();
+        }
+        let usual = if route.is_shadow() { ShadowOutcome::First.label() } else { OutcomeLabel::Executed.label() };
+        for outcome in std::iter::once(usual).chain(route.policy.fail_open.then_some(OutcomeLabel::FailOpen.label())) {
             request_counter(route.name(), outcome).increment(0);
         }
-        Self { route: route.name().to_owned(), series: OnceLock::new() }
+        metrics
     }
 
     /// Creates the metrics for requests that match no route. Their `route` label is `-`.

@@ -1,4 +1,4 @@
-//! The `/metrics` endpoint. Counters exist from a route's first request, and each request counts under exactly one outcome.
+//! The `/metrics` endpoint. Counters exist from startup, and each request counts under exactly one outcome.
 //!
 //! `docs/reference/metrics.md` defines the outcomes. The route label `*` is the default route, and `-`
 //! stands for requests that match no route.
@@ -65,6 +65,10 @@ async fn idle_routes_have_few_series() {
     assert_eq!(find_counter(&requests, "/open", "fail_open"), Some(0));
     let series = gateway.metrics().await.lines().filter(|line| line.starts_with("oncekey_")).count();
     assert!(series < 500, "{series} series");
+
+    gateway.send(&TestRequest::post("/r7")).await;
+    let requests = counters(&gateway, "oncekey_requests_total").await;
+    assert_eq!(["no_key", "unknown"].map(|outcome| find_counter(&requests, "/r7", outcome)), [Some(1), Some(0)]);
     gateway.stop().await;
 }
 
@@ -72,18 +76,11 @@ async fn idle_routes_have_few_series() {
 async fn route_counters_start_at_zero() {
     let settings = "[[route]]\npath = \"/orders\"\n[[route]]\npath = \"/payments/{id}\"\nmethods = [\"POST\"]\n";
     let (_upstream, gateway) = setup(settings).await;
-    for path in ["/orders", "/payments/1"] {
-        gateway.send(&TestRequest::post(path)).await;
-    }
     let requests = counters(&gateway, "oncekey_requests_total").await;
     let problems = counters(&gateway, "oncekey_problems_total").await;
     for route in ["/orders", "/payments/{id}"] {
         for outcome in OUTCOMES {
-            assert_eq!(
-                find_counter(&requests, route, outcome),
-                Some((outcome == "no_key").into()),
-                "{route} {outcome}"
-            );
+            assert_eq!(find_counter(&requests, route, outcome), Some(0), "{route} {outcome}");
         }
         for code in [
             "key-missing",

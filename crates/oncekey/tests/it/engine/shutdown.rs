@@ -106,7 +106,7 @@ async fn shutdown_waits_only_briefly_for_abandoned_claims() {
         });
         assert_eq!(aborted, 0);
         assert!(started.elapsed() < settings().store_timeout * 2, "{:?}", started.elapsed());
-        assert_eq!(fixture.state("k").await == EffectiveState::Failed, store_recovers);
+        assert_eq!(fixture.state("k").await, EffectiveState::Failed);
     }
 }
 
