@@ -78,7 +78,7 @@ fn encodings_are_stable() {
         Content-Type: image/PNG; x=y\r\n\r\n\0\xff\r\n\r\n--b--\r\n";
     assert_eq!(
         hash_request(&[("content-type", "multipart/form-data; boundary=b")], multipart, &Recipe::default()).to_string(),
-        "a84350af038a728ddf5a1ea0b1675678afb4426bf786f2b8621da4ba0d2a41ce"
+        "5e701d2a551a6da555b3def19a2aa68378b59c2e2d12a589b1336f4a656da1d1"
     );
     let undecodable = [("content-type", "multipart/form-data; boundary=b"), ("content-encoding", "gzip")];
     assert_eq!(

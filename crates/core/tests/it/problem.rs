@@ -49,7 +49,7 @@ fn body_status_follows_profile() {
         let format = ProblemFormat::new(profile);
         for code in Code::ALL {
             assert_eq!(format.status(code), code.status(profile), "{code:?}");
-            if format.status(code) != StatusCode::ACCEPTED && profile != Profile::YooKassa {
+            if format.status(code) != StatusCode::ACCEPTED && !matches!(profile, Profile::YooKassa | Profile::JsonRpc) {
                 let status = body_with(&Problem::new(code), &format)["status"].as_u64();
                 assert_eq!(status, Some(u64::from(code.status(profile).as_u16())), "{code:?}");
             }

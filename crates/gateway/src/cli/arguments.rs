@@ -99,7 +99,7 @@ fn flag(name: &'static str) -> Arg {
             ("URL", "Redis server that keeps duplicates of running requests away from a postgres:// store")
         }
         "--admin" => ("ADDR", "Address for health checks, metrics and the admin API [default: 127.0.0.1:9464]"),
-        "--profile" => ("NAME", "Convention that clients expect: default, ietf, stripe, yookassa or webhook"),
+        "--profile" => ("NAME", "Convention that clients expect: default, ietf, stripe, yookassa, webhook or jsonrpc"),
         "--namespace" => ("NAME", "Namespace to use instead of the configured one"),
         _ => unreachable!("{name} is not a shared flag"),
     };

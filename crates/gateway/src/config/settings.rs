@@ -205,6 +205,7 @@ impl Keyword for Profile {
         ("stripe", Self::Stripe),
         ("yookassa", Self::YooKassa),
         ("webhook", Self::Webhook),
+        ("jsonrpc", Self::JsonRpc),
     ];
 }
 

@@ -138,7 +138,7 @@ fn risky_settings_produce_warnings() {
             "oncekey.toml:2:7: route.ttl: over 72h: longer retention increases the store's size",
         ),
         (
-            "shutdown_timeout = \"59s\"",
+            "shutdown_timeout = \"59s\"\n[defaults]\nresponse_timeout = \"60s\"",
             "oncekey.toml:1:20: shutdown_timeout: shorter than `response_timeout`: shutdown may disconnect waiting clients",
         ),
         (
@@ -197,10 +197,6 @@ fn risky_settings_produce_warnings() {
             "[tls]\ncert = \"a.pem\"\nkey = \"a.key\"\nclient_ca = \"ca.pem\"",
             "oncekey.toml:4:13: tls.client_ca: client certificates are requested, but no route has \
              `client-cert` in its `scope`",
-        ),
-        (
-            "[defaults]\nduplicate_wait = \"2m\"",
-            "oncekey.toml:2:18: defaults.duplicate_wait: longer than `response_timeout`: duplicates wait longer than the first request",
         ),
         (
             "[defaults]\non_unknown = \"retry\"\nmax_attempts = 1",

@@ -69,11 +69,11 @@ const CASES: &[(&str, &str)] = &[
     ),
     (
         "[[route]]\nkey_from = [\"json:id\"]",
-        "2:13: route.key_from: `json:id` is not a valid key source: a pointer must start with `/`; allowed: a list of header:NAME, query:NAME, form:NAME, json:POINTER",
+        "2:13: route.key_from: `json:id` is not a valid key source: a pointer must start with `/`; allowed: a list of header:NAME, query:NAME, form:NAME, json:POINTER, body",
     ),
     (
         "[[route]]\nkey_from = [\"header:Cookie\"]",
-        "2:13: route.key_from: `header:Cookie` uses a reserved header; allowed: a list of header:NAME, query:NAME, form:NAME, json:POINTER",
+        "2:13: route.key_from: `header:Cookie` uses a reserved header; allowed: a list of header:NAME, query:NAME, form:NAME, json:POINTER, body",
     ),
     ("[[route]]\npath = \"/a\"\n[[route]]\npath = \"/A/\"", "4:8: route: POST /A/ is protected by two routes"),
     ("[[route]]\nfingerprint.header = []", "2:13: route.fingerprint.header: no such setting; did you mean `headers`?"),

@@ -151,7 +151,7 @@ fn pattern(name: &str) -> Option<&'static str> {
         "admin.token" | "admin.read_token" | "encryption.keys" => "^(env|file):.",
         "path" | "operations_path" => "^/",
         "methods" => "^[^a-z ]+$",
-        "key_from" => "^(header|query|form|json):",
+        "key_from" => "^((header|query|form|json):|body$)",
         "scope" => "^((auth|jwt|header|secret-header|cookie|static):.+|client-cert|authorization|path|stripe-account)$",
         _ => return None,
     })

@@ -40,8 +40,9 @@ async fn ambiguous_response_is_delivered_once() {
 async fn timed_out_execution_is_marked_unknown() {
     let (fixture, upstream, engine) = setup().await;
     upstream.push(Behavior::Hang);
-    assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
-    advance_time(Duration::from_mins(10)).await;
+    let started = tokio::time::Instant::now();
+    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
+    assert_eq!(started.elapsed(), Duration::from_mins(10));
     assert_eq!(fixture.snapshot("k").await.expect("record should exist").record.state, oncekey_core::State::Unknown);
     assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!(upstream.runs(), 1);

@@ -230,7 +230,7 @@ async fn live_owner_is_not_taken_over_before_deadline() {
     }
     gate.open();
     run_until_idle().await;
-    assert_eq!(join(first).await, "in progress"); // `response_timeout` has elapsed.
+    assert_eq!(join(first).await, "executed run 1");
     assert_eq!(send(&rival, call()).await, "replay run 1");
     assert_eq!(upstream.runs(), 1);
 }

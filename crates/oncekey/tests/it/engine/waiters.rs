@@ -1,6 +1,6 @@
 //! Wait timeouts, waiter limits and execution permits.
 //!
-//! In these tests, a duplicate waits for one second and the executing call for one minute.
+//! In these tests, a duplicate waits for one second.
 //! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's
 //! timers.
 //!
@@ -37,7 +37,8 @@ async fn duplicate_times_out_after_wait() {
 async fn execution_continues_after_response_timeout() {
     let (_, upstream, engine) = setup().await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
-    assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
+    let timing = Timing { response_timeout: Some(Duration::from_mins(1)), ..Timing::default() };
+    assert_eq!(send(&engine, upstream.call_with_policy("k", Policy { timing, ..Policy::default() })).await, "in progress");
     gate.open();
     run_until_idle().await;
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
@@ -57,7 +58,7 @@ async fn per_key_waiter_limit_is_enforced() {
     assert_eq!(waiters.iter().filter(|call| call.is_finished()).count(), 2);
     gate.open();
     let outcomes = join_all(waiters).await;
-    assert_eq!((count(&outcomes, "waited run 1"), count(&outcomes, "in progress")), (3, 2));
+    assert_eq!((count(&outcomes, "waited run 1"), count(&outcomes, "overloaded")), (3, 2));
     assert_eq!(join(first).await, "executed run 1");
 }
 
@@ -70,7 +71,7 @@ async fn global_waiter_limit_excludes_cancelled_waiters() {
     let leaving = spawn(&engine, upstream.call("a"));
     let staying = spawn(&engine, upstream.call("b"));
     run_until_idle().await;
-    assert_eq!(send(&engine, upstream.call("a")).await, "in progress");
+    assert_eq!(send(&engine, upstream.call("a")).await, "overloaded");
     leaving.abort();
     run_until_idle().await;
     let late = spawn(&engine, upstream.call("a"));
@@ -127,7 +128,7 @@ async fn limits_can_change_during_execution() {
     let gates = ["a", "b"].map(|_| upstream.push_gated(Behavior::COMPLETE));
     let a = spawn(&engine, upstream.call("a"));
     gates[0].reached().await;
-    assert_eq!(send(&engine, upstream.call("a")).await, "in progress", "no waiters are allowed");
+    assert_eq!(send(&engine, upstream.call("a")).await, "overloaded", "no waiters are allowed");
     let b = spawn(&engine, upstream.call("b"));
     run_until_idle().await;
     assert!(fixture.snapshot("b").await.is_none(), "there is only one permit");
@@ -136,7 +137,7 @@ async fn limits_can_change_during_execution() {
     gates[1].reached().await;
     let waiter = spawn(&engine, upstream.call("a"));
     run_until_idle().await;
-    assert_eq!(send(&engine, upstream.call("a")).await, "in progress", "the waiter limit is reached");
+    assert_eq!(send(&engine, upstream.call("a")).await, "overloaded", "the waiter limit is reached");
 
     // Lowering the limits interrupts nothing. When `a` ends, `b` alone fills the new limit, so `c` must
     // keep waiting.

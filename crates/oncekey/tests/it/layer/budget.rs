@@ -74,8 +74,8 @@ async fn exhausted_budget_times_out_without_claim() {
     let response = harness.send(large_request("k")).await;
     assert_eq!((problem(&response), start.elapsed()), (Some("overloaded"), Duration::from_secs(5)));
     assert_eq!((harness.runs(), harness.state("k").await), (1, None));
-    // The gate never opens, so the first client is eventually told that its request is in progress.
-    assert_eq!(first.await.unwrap().status(), 202);
+    // The gate never opens, so the first client is eventually told that its outcome is unknown.
+    assert_eq!(first.await.unwrap().status(), 504);
 }
 
 #[tokio::test(start_paused = true)]

@@ -31,26 +31,28 @@ async fn concurrent_duplicates_execute_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn duplicate_waits_as_long_as_the_original_by_default() {
+async fn only_a_duplicate_stops_waiting_by_default() {
     let (gate, upstream) = gated(|_| Ok(created("late")));
-    let harness = Setup::with_policy(|policy| policy.timing.response_timeout = Some(2 * MINUTE)).start(upstream).await;
-    let _first = harness.spawn(order("k"));
+    let harness = Harness::new(upstream).await;
+    let first = harness.spawn(order("k"));
     run_pending_tasks().await;
     let start = Instant::now();
     assert_eq!(harness.send(order("k")).await.status(), 202);
-    assert_eq!(start.elapsed().as_secs(), 120);
+    assert_eq!(start.elapsed().as_secs(), 60);
 
-    let duplicate = harness.spawn(order("k"));
-    oncekey_testkit::store::advance_time(MINUTE).await;
+    oncekey_testkit::store::advance_time(8 * MINUTE).await;
     gate.notify_one();
-    assert_eq!(duplicate.await.unwrap().body(), "late");
+    assert_eq!(first.await.unwrap().body(), "late");
 }
 
 #[tokio::test(start_paused = true)]
 async fn duplicate_and_original_have_separate_timeouts() {
     let (gate, upstream) = gated(|_| Ok(created("late")));
     let harness =
-        Setup::with_policy(|policy| policy.timing.duplicate_wait = Duration::from_secs(3)).start(upstream).await;
+        Setup::with_policy(|policy| {
+policy.timing.duplicate_wait = Duration::from_secs(3);
+policy.timing.response_timeout = Some(MINUTE);
+}).start(upstream).await;
     let start = Instant::now();
     let first = harness.spawn(order("k"));
     run_pending_tasks().await;
@@ -70,7 +72,7 @@ async fn duplicate_over_max_waiters_per_key_returns_immediately() {
     let (first, waiter) = (harness.spawn(order("k")), harness.spawn(order("k")));
     run_pending_tasks().await;
     let start = Instant::now();
-    assert_eq!(harness.send(order("k")).await.status(), 202);
+    assert_eq!(harness.send(order("k")).await.status(), 503);
     assert_eq!(start.elapsed(), Duration::ZERO);
     gate.notify_one();
     assert_eq!(first.await.unwrap().status(), 201);

@@ -172,7 +172,7 @@ async fn disconnected_clients_count_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn duplicates_count_as_waited_or_in_progress() {
+async fn duplicates_count_as_waited_or_rejected() {
     let (gate, upstream) = gated(|_| Ok(created("")));
     let harness = Setup::with_policy(|policy| policy.max_waiters_per_key = 2).start(upstream).await;
     let clients: Vec<_> = (0..4).map(|_| harness.spawn(order("k"))).collect();
@@ -181,5 +181,5 @@ async fn duplicates_count_as_waited_or_in_progress() {
     for client in clients {
         client.await.unwrap();
     }
-    assert_eq!(harness.take_request_counts(), orders_counts([("executed", 1), ("waited", 2), ("in_progress", 1)]));
+    assert_eq!(harness.take_request_counts(), orders_counts([("executed", 1), ("waited", 2), ("rejected", 1)]));
 }

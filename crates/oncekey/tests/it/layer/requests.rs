@@ -95,7 +95,7 @@ async fn unkeyed_traffic_streams_unchanged() {
         [("/orders", &[][..]), ("/else", &[("Idempotency-Key", "k"), ("Idempotency-Key", "l")][..])]
     {
         let sent =
-            [("Oncekey-Attempt", "7"), ("Accept-Encoding", "br"), ("Oncekey-Problem", "forged"), ("Connection", "x")];
+            [("Accept-Encoding", "br"), ("Connection", "x")];
         let request = Request::post(path);
         let request =
             sent.iter().chain(key_headers).fold(request, |request, (name, value)| request.header(*name, *value));

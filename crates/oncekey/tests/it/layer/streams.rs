@@ -182,7 +182,7 @@ async fn stream_error_reaches_client_and_record_stays_completed() {
 /// The upstream takes two minutes, which is longer than the client's `response_timeout` of one minute.
 #[tokio::test(start_paused = true)]
 async fn stream_completes_after_client_times_out() {
-    let harness = Harness::new(Upstream::new(|_| async {
+    let harness = Setup::with_policy(|policy| policy.timing.response_timeout = Some(MINUTE)).start(Upstream::new(|_| async {
         advance_time(2 * MINUTE).await;
         let (sender, body) = channel_body();
         sender.send(Ok("a".into())).unwrap();
