@@ -317,7 +317,7 @@ pub(crate) struct StatsView {
 }
 
 impl StatsView {
-    /// Creates the view. `store` is the output of [`oncekey_store::Store::describe`].
+    /// Creates the view. `store` is the output of [`oncekey_store::StoreHandle::describe`].
     pub(crate) fn new(stats: Stats, guarantees: &Guarantees, store: String) -> Self {
         Self {
             records: stats.records,
