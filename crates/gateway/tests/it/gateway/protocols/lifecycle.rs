@@ -50,7 +50,7 @@ async fn shutdown_ends_idle_streams_unless_their_outcome_is_pending() {
         let request = request.header("x-test-header", &format!("Content-Type: {media_type}"));
         let request = request.header("x-test-body-bytes", "200000").header("x-test-body-gate", gate);
         let (response, _) = client.open(&request.header("x-test-framing", "chunked"), true).await.expect("stream");
-        collect_response(response.await.expect("response"))
+        response.await.expect("response")
     };
     let events = open(TestRequest::get("/events"), "text/event-stream", "never").await;
     let grpc = open(TestRequest::post("/shop.Orders/Watch"), "application/grpc", "never").await;
@@ -59,11 +59,12 @@ async fn shutdown_ends_idle_streams_unless_their_outcome_is_pending() {
     let pending = open(TestRequest::post("/orders").scope("acc-1").key("b"), "text/event-stream", "g").await;
 
     gateway.process.terminate().expect("SIGTERM");
-    let (events, grpc, recorded) = tokio::join!(events, grpc, recorded);
+    let (events, grpc, recorded) =
+        tokio::join!(collect_response(events), collect_response(grpc), collect_response(recorded));
     assert!(events.is_err() && recorded.is_err(), "a truncated stream must not look complete");
     assert_eq!(grpc.expect("trailers").trailers["grpc-status"], "14");
     backend.upstream.open_gate("g");
-    assert_eq!(pending.await.expect("complete response").body.len(), 200_000);
+    assert_eq!(collect_response(pending).await.expect("complete response").body.len(), 200_000);
     assert!(gateway.process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
     gateway.wait_for_log("\"cut_connections\":0").await;
 }
