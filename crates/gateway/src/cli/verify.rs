@@ -40,8 +40,11 @@ pub(crate) struct VerifyArguments {
 }
 
 fn profile_parser() -> impl TypedValueParser<Value = Profile> {
-    PossibleValuesParser::new(Profile::ALL.map(Profile::name))
-        .try_map(|name| Profile::ALL.into_iter().find(|profile| profile.name() == name).ok_or("unknown profile"))
+    // The checks read problems from the HTTP status, which JSON-RPC does not use.
+    PossibleValuesParser::new(
+        Profile::ALL.into_iter().filter(|profile| *profile != Profile::JsonRpc).map(Profile::name),
+    )
+    .try_map(|name| Profile::ALL.into_iter().find(|profile| profile.name() == name).ok_or("unknown profile"))
 }
 
 /// Runs the checks. Fails with status 1 if a check fails, or else with 69 if the server is unreachable.

@@ -38,7 +38,10 @@ async fn execution_continues_after_response_timeout() {
     let (_, upstream, engine) = setup().await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
     let timing = Timing { response_timeout: Some(Duration::from_mins(1)), ..Timing::default() };
-    assert_eq!(send(&engine, upstream.call_with_policy("k", Policy { timing, ..Policy::default() })).await, "in progress");
+    assert_eq!(
+        send(&engine, upstream.call_with_policy("k", Policy { timing, ..Policy::default() })).await,
+        "in progress"
+    );
     gate.open();
     run_until_idle().await;
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");

@@ -48,11 +48,12 @@ async fn only_a_duplicate_stops_waiting_by_default() {
 #[tokio::test(start_paused = true)]
 async fn duplicate_and_original_have_separate_timeouts() {
     let (gate, upstream) = gated(|_| Ok(created("late")));
-    let harness =
-        Setup::with_policy(|policy| {
-policy.timing.duplicate_wait = Duration::from_secs(3);
-policy.timing.response_timeout = Some(MINUTE);
-}).start(upstream).await;
+    let harness = Setup::with_policy(|policy| {
+        policy.timing.duplicate_wait = Duration::from_secs(3);
+        policy.timing.response_timeout = Some(MINUTE);
+    })
+    .start(upstream)
+    .await;
     let start = Instant::now();
     let first = harness.spawn(order("k"));
     run_pending_tasks().await;

@@ -186,7 +186,9 @@ async fn overloaded_response() {
 
 #[tokio::test(start_paused = true)]
 async fn in_progress_response() {
-    let harness = Setup::with_policy(|policy| policy.timing.response_timeout = Some(MINUTE)).start(Upstream::new(|_| std::future::pending())).await;
+    let harness = Setup::with_policy(|policy| policy.timing.response_timeout = Some(MINUTE))
+        .start(Upstream::new(|_| std::future::pending()))
+        .await;
     let first = harness.spawn(keyed());
     run_pending_tasks().await;
     for response in [harness.send(keyed()).await, first.await.unwrap()] {

@@ -94,8 +94,7 @@ async fn unkeyed_traffic_streams_unchanged() {
     for (path, key_headers) in
         [("/orders", &[][..]), ("/else", &[("Idempotency-Key", "k"), ("Idempotency-Key", "l")][..])]
     {
-        let sent =
-            [("Accept-Encoding", "br"), ("Connection", "x")];
+        let sent = [("Accept-Encoding", "br"), ("Connection", "x")];
         let request = Request::post(path);
         let request =
             sent.iter().chain(key_headers).fold(request, |request, (name, value)| request.header(*name, *value));

@@ -182,13 +182,14 @@ async fn stream_error_reaches_client_and_record_stays_completed() {
 /// The upstream takes two minutes, which is longer than the client's `response_timeout` of one minute.
 #[tokio::test(start_paused = true)]
 async fn stream_completes_after_client_times_out() {
-    let harness = Setup::with_policy(|policy| policy.timing.response_timeout = Some(MINUTE)).start(Upstream::new(|_| async {
-        advance_time(2 * MINUTE).await;
-        let (sender, body) = channel_body();
-        sender.send(Ok("a".into())).unwrap();
-        Ok(event_stream().body(body).unwrap())
-    }))
-    .await;
+    let harness = Setup::with_policy(|policy| policy.timing.response_timeout = Some(MINUTE))
+        .start(Upstream::new(|_| async {
+            advance_time(2 * MINUTE).await;
+            let (sender, body) = channel_body();
+            sender.send(Ok("a".into())).unwrap();
+            Ok(event_stream().body(body).unwrap())
+        }))
+        .await;
     assert_eq!(problem(&harness.send(order("k")).await), Some("in-progress"));
     advance_time(2 * MINUTE).await;
     assert_replayed(&harness, "a").await;
