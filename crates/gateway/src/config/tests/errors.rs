@@ -103,7 +103,7 @@ const CASES: &[(&str, &str)] = &[
     ),
     (
         "profile = \"strip\"",
-        "1:11: profile: `strip` is not a valid value; did you mean `stripe`?; allowed: default, ietf, stripe, yookassa, webhook",
+        "1:11: profile: `strip` is not a valid value; did you mean `stripe`?; allowed: default, ietf, stripe, yookassa, webhook, jsonrpc",
     ),
     (
         "[[route]]\nin_progress_status = 204",
