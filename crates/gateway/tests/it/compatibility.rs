@@ -7,8 +7,10 @@ mod deployments;
 mod docs;
 mod guides;
 mod matrix;
+mod mcp;
 mod restarts;
 mod sdk_errors;
+mod vendors;
 
 /// The directory of the applications and client drivers.
 const PROGRAMS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility");

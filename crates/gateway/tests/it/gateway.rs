@@ -34,7 +34,7 @@ mod reload;
 mod remote_wait;
 mod responses;
 mod routes;
-mod scopes;
+pub(crate) mod scopes;
 mod shadow;
 mod smuggling;
 mod startup;

@@ -26,9 +26,11 @@ pub(super) enum Framework {
     FastApi,
     Django,
     Express,
+    Mcp,
 }
 
 impl Framework {
+    /// The frameworks that serve the orders API.
     pub(super) const ALL: [Self; 3] = [Self::FastApi, Self::Django, Self::Express];
 
     pub(super) fn name_and_packages(self) -> (&'static str, &'static [&'static str]) {
@@ -36,6 +38,7 @@ impl Framework {
             Self::FastApi => ("FastAPI", &["pypi:fastapi", "pypi:uvicorn"]),
             Self::Django => ("Django", &["pypi:Django", "pypi:gunicorn"]),
             Self::Express => ("Express", &["npm:express"]),
+            Self::Mcp => ("MCP SDKs", &["pypi:mcp", "npm:@modelcontextprotocol/client"]),
         }
     }
 
@@ -43,6 +46,7 @@ impl Framework {
         let python = || Command::new(python().expect("Python is installed"));
         let (mut command, arguments) = match self {
             Self::FastApi => (python(), format!("-B -m uvicorn fastapi_app:app --port {port}")),
+            Self::Mcp => (python(), format!("-B -m uvicorn mcp_app:app --port {port}")),
             Self::Django => {
                 let options = "--threads 8 --no-control-socket";
                 (python(), format!("-B -m gunicorn django_app:app --bind 127.0.0.1:{port} {options}"))

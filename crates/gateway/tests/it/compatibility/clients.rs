@@ -61,13 +61,23 @@ impl Library {
 
     /// Loads the client. A Python client trusts the certificates in `ca_file`.
     pub(super) async fn start(self, ca_file: Option<&Path>) -> Driver {
-        let (mut command, driver, language) = match self.runtime {
-            Runtime::Shell => return Driver::Script(docs::example("clients", self.name, "sh")),
-            Runtime::Python => (Command::new(python().expect("Python is installed")), "driver.py", "python"),
-            Runtime::Node | Runtime::Browser => (node().expect("Node.js is installed"), "driver.cjs", "js"),
+        let language = match self.runtime {
+            Runtime::Shell => "sh",
+            Runtime::Python => "python",
+            Runtime::Node | Runtime::Browser => "js",
         };
-        command.current_dir(PROGRAMS).arg(driver).arg(docs::example("clients", self.name, language));
-        command.args((self.runtime == Runtime::Browser).then_some("browser"));
+        self.runtime.start(docs::example("clients", self.name, language), ca_file).await
+    }
+}
+
+impl Runtime {
+    async fn start(self, source: String, ca_file: Option<&Path>) -> Driver {
+        let (mut command, driver) = match self {
+            Self::Shell => return Driver::Script(source),
+            Self::Python => (Command::new(python().expect("Python is installed")), "driver.py"),
+            Self::Node | Self::Browser => (node().expect("Node.js is installed"), "driver.cjs"),
+        };
+        command.current_dir(PROGRAMS).arg(driver).arg(source).args((self == Self::Browser).then_some("browser"));
         command.env("no_proxy", "*").envs(ca_file.map(|file| ("REQUESTS_CA_BUNDLE", file)));
         let process = Process::start(&mut command).expect("start driver");
         let line = process.stdout().wait_for("listening on ").await.expect("driver should listen");
@@ -105,6 +115,12 @@ pub(super) enum Driver {
 }
 
 impl Driver {
+    /// Loads a client that is a file in [`PROGRAMS`] instead of an example.
+    pub(super) async fn load(file: &str) -> Self {
+        let runtime = if Path::new(file).extension() == Some("py".as_ref()) { Runtime::Python } else { Runtime::Node };
+        runtime.start(std::fs::read_to_string(Path::new(PROGRAMS).join(file)).expect(file), None).await
+    }
+
     /// Returns the order's ID or the client's error. Panics if the client reports success without an ID.
     pub(super) async fn create(&self, order: Order<'_>) -> Result<String, String> {
         let arguments = serde_json::to_value(order).expect("serialize");

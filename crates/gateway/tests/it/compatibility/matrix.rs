@@ -109,8 +109,11 @@ fn reference_lists_the_scenarios() {
 #[test]
 fn reference_lists_the_pinned_versions() {
     let clients = LIBRARIES.iter().map(|library| (library.name, library.packages));
-    let software =
-        clients.chain(Framework::ALL.map(Framework::name_and_packages)).chain([("nginx", &["conda:nginx"][..])]);
+    let software = clients.chain(Framework::ALL.map(Framework::name_and_packages)).chain([
+        Framework::Mcp.name_and_packages(),
+        ("Vendor SDKs", &["pypi:openai", "pypi:anthropic", "pypi:google-auth", "pypi:boto3"]),
+        ("Proxies", &["conda:nginx", "conda:caddy"]),
+    ]);
     let rows = software.map(|(name, packages)| {
         vec![name.to_owned(), packages.iter().copied().map(docs::pinned).collect::<Vec<_>>().join(", ")]
     });

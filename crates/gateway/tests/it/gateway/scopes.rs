@@ -16,14 +16,14 @@ use super::harness::{Gateway, order, serve_to_exit, setup};
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, stdout_json};
 
 /// A JWT issuer that serves its JWKS until dropped.
-pub(super) struct Issuer {
+pub(crate) struct Issuer {
     address: SocketAddr,
     keys: Arc<Mutex<Vec<(&'static str, EncodingKey)>>>,
     _server: JoinSet<()>,
 }
 
 impl Issuer {
-    pub(super) async fn start() -> Self {
+    pub(crate) async fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("allocate port");
         let address = listener.local_addr().expect("address");
         let keys: Arc<Mutex<Vec<(&'static str, EncodingKey)>>> = Arc::default();
@@ -49,7 +49,7 @@ impl Issuer {
     }
 
     /// Signs a token that expires in `seconds` with the current key.
-    pub(super) fn token(&self, subject: &str, seconds: i64) -> String {
+    pub(crate) fn token(&self, subject: &str, seconds: i64) -> String {
         #[expect(clippy::disallowed_methods, reason = "the program under test reads the machine's clock")]
         let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs();
         let expires = i64::try_from(now).expect("timestamp") + seconds;
@@ -61,7 +61,7 @@ impl Issuer {
     }
 
     /// Returns the `[jwt]` section that trusts this issuer.
-    pub(super) fn jwt_config(&self) -> String {
+    pub(crate) fn jwt_config(&self) -> String {
         let address = self.address;
         format!(
             "[jwt]\njwks = \"http://{address}/jwks\"\nissuer = \"issuer\"\naudience = [\"orders\"]\nleeway = \"0s\"\n"
