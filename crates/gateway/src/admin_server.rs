@@ -3,10 +3,9 @@
 use std::sync::Arc;
 
 use axum::Router;
-use http::Response;
 use metrics_exporter_prometheus::PrometheusHandle;
+use oncekey::Observers;
 use oncekey::engine::Engine;
-use oncekey::{Observers, ResponseBody};
 use oncekey_core::{RecordId, Timestamp};
 use oncekey_store::Clock;
 use tokio::net::TcpListener;
@@ -53,7 +52,7 @@ impl AdminServer {
     pub(crate) fn enable_api(
         &self,
         settings: &Settings,
-        engine: &Engine<Response<ResponseBody>>,
+        engine: &Engine,
         observers: &Observers,
         guarantees: &GuaranteeMonitor,
         clock: Arc<dyn Clock>,
@@ -72,7 +71,7 @@ impl AdminServer {
             guarantees: guarantees.subscribe(),
             node: Arc::new(RunningNode { engine: engine.clone(), observers: observers.clone() }),
             has_proxy,
-            store: engine.store().admin().cloned().map_err(Error::usage)?,
+            store: engine.store().clone(),
         };
         drop(self.router.send_replace(router(options)));
         Ok(())
@@ -86,7 +85,7 @@ pub(crate) fn admin_access(tokens: Tokens, loopback: bool) -> Result<Access, Err
 }
 
 struct RunningNode {
-    engine: Engine<Response<ResponseBody>>,
+    engine: Engine,
     observers: Observers,
 }
 
@@ -104,19 +103,15 @@ impl Node for RunningNode {
     }
 
     fn key_reuse(&self, limit: usize) -> Vec<ScopeKeyReuse> {
-        let scopes = self.observers.top_key_reuse(limit).into_iter().map(|entry| ScopeKeyReuse {
-            scope: entry.scope.value().to_owned(),
-            count: entry.count,
-            max_overcount: entry.max_overcount,
-        });
-        scopes.collect()
+        let scopes = self.observers.key_reuse().into_iter().take(limit);
+        scopes.map(|entry| ScopeKeyReuse { scope: entry.subject, count: entry.count }).collect()
     }
 
     fn unmatched(&self) -> Vec<UnmatchedPath> {
-        let paths = self.observers.unmatched_paths().into_iter().map(|entry| UnmatchedPath {
-            method: entry.method,
-            path: entry.path,
-            count: entry.requests,
+        let paths = self.observers.unmatched().into_iter().map(|entry| UnmatchedPath {
+            method: entry.subject.0,
+            path: entry.subject.1,
+            count: entry.count,
             idle_seconds: entry.idle.as_secs(),
         });
         paths.collect()

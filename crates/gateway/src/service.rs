@@ -3,10 +3,9 @@
 
 use std::sync::{Arc, Once};
 
-use http::Response;
 use http::header::COOKIE;
 use oncekey::engine::{Engine, NotExecuted};
-use oncekey::{Cors, Idempotency, IdempotencyLayer, Observers, ResponseBody};
+use oncekey::{Cors, Idempotency, IdempotencyLayer, Observers};
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{Endpoint, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
@@ -32,7 +31,7 @@ pub(crate) struct ServiceFactory {
 }
 
 impl ServiceFactory {
-    pub(crate) fn new(engine: Engine<Response<ResponseBody>>, settings: &Settings, observers: Observers) -> Self {
+    pub(crate) fn new(engine: Engine, settings: &Settings, observers: Observers) -> Self {
         let layer = IdempotencyLayer::new(engine, body_budget(settings))
             .with_observers(observers)
             .with_operations_path(&settings.operations_path)
@@ -42,12 +41,7 @@ impl ServiceFactory {
 
     /// Starts the queue workers, unless they are already running. Each operation runs on the
     /// service that is current when a worker reserves it.
-    pub(crate) fn spawn_workers(
-        &self,
-        engine: &Engine<Response<ResponseBody>>,
-        workers: usize,
-        current: &SharedHandler<Service>,
-    ) {
+    pub(crate) fn spawn_workers(&self, engine: &Engine, workers: usize, current: &SharedHandler<Service>) {
         let current = current.clone();
         self.workers_started.call_once(|| {
             let rebuild_call = move |operation: &_| {
@@ -124,6 +118,7 @@ fn build_upstream(config: &Config, urls: &[UpstreamUrl], tls: &Tls, drain: Drain
     let options = UpstreamOptions {
         host: settings.upstream_host.clone(),
         http: settings.upstream_http.value,
+        key_header: settings.upstream_key_header.value,
         traces: TraceHooks { inject: traces::inject, execution_context: traces::execution_context },
         idle_timeout: settings.upstream_idle_timeout.value,
         connect_timeout: config.defaults.connect_timeout.value,

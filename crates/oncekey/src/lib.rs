@@ -97,15 +97,17 @@
 //! store is always available.
 
 // Each module imports only the modules before it in this order:
-// engine, body, route, telemetry, response, request, service, layer, builder.
+// shutdown, limiter, body, engine, route, telemetry, response, request, service, layer, builder.
 mod body;
 mod builder;
 pub mod engine;
 mod layer;
+mod limiter;
 mod request;
 mod response;
 mod route;
 mod service;
+mod shutdown;
 mod telemetry;
 
 pub use body::{BodyError, RequestBody, ResponseBody};
@@ -121,10 +123,8 @@ pub use response::problem_response;
 pub use route::scope::{InvalidScope, ScopeExtractor};
 pub use route::table::{RouteError, Routes};
 pub use route::{AsyncMode, ResponseOptions, Route};
-pub use telemetry::Observers;
-pub use telemetry::mismatches::ScopeKeyReuse;
+pub use telemetry::observers::{Observed, Observers};
 pub use telemetry::spans::ReplaySpan;
-pub use telemetry::unmatched::UnmatchedPath;
 
 /// Types for the less common options of routes.
 pub mod policy {
@@ -138,7 +138,7 @@ pub mod policy {
 /// Encryption at rest for any store. See [`oncekey_store::encryption`] for what is encrypted.
 #[cfg(feature = "encryption")]
 pub mod encryption {
-    pub use oncekey_store::encryption::{EncryptedStore, Keys, KeysError, PlaintextPolicy};
+    pub use oncekey_store::encryption::{Keys, KeysError, PlaintextPolicy};
 }
 
 #[cfg(feature = "postgres")]

@@ -170,6 +170,10 @@ pub(crate) struct BulkResultView {
     pub(crate) matched: usize,
     /// The number of records changed. Records that were modified concurrently are skipped.
     pub(crate) changed: usize,
+    /// How many of the matched records are queued operations, which a purge cancels. Omitted if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(crate) queued: Option<usize>,
     /// The number of records that a purge left in place because they were running or changed
     /// concurrently. Omitted for a resolution.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -254,10 +258,8 @@ pub(crate) struct ListView {
 pub struct ScopeKeyReuse {
     /// The scope's value.
     pub scope: String,
-    /// The estimated number of `key-reused` responses since the node started.
+    /// The number of `key-reused` responses. It restarts after 100 other scopes have had one.
     pub count: u64,
-    /// The maximum amount by which `count` is overestimated.
-    pub max_overcount: u64,
 }
 
 /// Writes to one path that carried a key but matched no route, and were therefore not protected.

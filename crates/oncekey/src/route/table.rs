@@ -2,7 +2,7 @@
 
 use http::{HeaderName, Method};
 use oncekey_core::{KeySource, Scope, normalize_path};
-use oncekey_store::{CapabilityError, StoreHandle};
+use oncekey_store::StoreHandle;
 use percent_encoding::percent_decode_str;
 
 use crate::route::Route;
@@ -17,9 +17,9 @@ pub enum RouteError {
     /// A route that uses `oncekey.complete` has a setting that would bypass or contradict the commit.
     #[error("route {0} cannot use `{1}` with `transactional = true`; remove one of them")]
     SqlCompletionConflict(String, &'static str),
-    /// The route needs a capability that the store lacks.
-    #[error("route {0}: {1}")]
-    Unsupported(String, CapabilityError),
+    /// The route has `transactional = true`, but the store cannot complete records through SQL.
+    #[error("route {0}: this store does not support `oncekey.complete`; use PostgreSQL without encryption")]
+    SqlCompletionUnsupported(String),
     /// A webhook route could respond with 202, after which the sender would never redeliver.
     #[error("route {0}: the `webhook` profile cannot queue requests or use 202 as its in-progress status")]
     EarlyAcknowledgement(String),
@@ -110,9 +110,7 @@ impl Routes {
             let taken = routes.fallback.replace(index).is_some();
             return if taken { Err(RouteError::Overlap(method.clone(), "*".to_owned())) } else { Ok(()) };
         };
-        if !path.starts_with('/') {
-            return Err(RouteError::Pattern(path.to_owned(), "it must start with `/`".to_owned()));
-        }
+        check_syntax(path).map_err(|reason| RouteError::Pattern(path.to_owned(), reason))?;
         let pattern = normalize_pattern(path);
         routes.has_patterns = true;
         routes.router.insert(pattern.as_str(), index).map_err(|error| match error {
@@ -175,15 +173,11 @@ impl Routes {
         &self.all[index]
     }
 
-    /// Checks that `store` has every capability that the routes need.
+    /// Checks that `store` supports all routes.
     pub(crate) fn check_store(&self, store: &StoreHandle) -> Result<(), RouteError> {
         for route in &self.all {
-            let unsupported = |error| RouteError::Unsupported(route.name().to_owned(), error);
             if route.policy.transactional && !store.supports_sql_completion() {
-                return Err(unsupported(CapabilityError::SqlCompletion));
-            }
-            if route.is_async() {
-                store.queue().map_err(unsupported)?;
+                return Err(RouteError::SqlCompletionUnsupported(route.name().to_owned()));
             }
         }
         Ok(())
@@ -191,6 +185,27 @@ impl Routes {
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Route> {
         self.all.iter()
+    }
+}
+
+/// Rejects the patterns of other frameworks. They would be taken literally and leave the route unprotected.
+fn check_syntax(pattern: &str) -> Result<(), String> {
+    // A colon, a dollar sign and parentheses also occur in real paths: `/things:batch`, `/$batch`, `/items(1)`.
+    const FOREIGN: [&str; 15] = ["<", ">", "[", "]", "*", "^", "|", "\\", "?", "#", "/:", "(:", ".:", "-:", ".+"];
+    const FIX: &str = "use {name} to match a segment and {*rest} to match the rest of the path";
+    if !pattern.starts_with('/') {
+        return Err("it must start with `/`".to_owned());
+    }
+    let parts = pattern.split(['{', '}']);
+    let in_literal = |text: &&str| parts.clone().step_by(2).any(|literal| literal.contains(text));
+    let ends_with_anchor = pattern.ends_with('$') || pattern.contains("${");
+    if let Some(text) = FOREIGN.into_iter().find(in_literal).or_else(|| ends_with_anchor.then_some("$")) {
+        return Err(format!("`{text}` has no special meaning; {FIX}, or percent-encode a literal character"));
+    }
+    let is_word = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '-');
+    match parts.skip(1).step_by(2).find(|name| !name.strip_prefix('*').unwrap_or(name).split('.').all(is_word)) {
+        Some(name) => Err(format!("`{{{name}}}` is not a plain parameter; {FIX}")),
+        None => Ok(()),
     }
 }
 

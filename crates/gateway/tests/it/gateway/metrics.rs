@@ -57,6 +57,22 @@ fn find_counter(counters: &Counters, route: &str, label: &str) -> Option<u64> {
 }
 
 #[tokio::test]
+async fn idle_routes_have_few_series() {
+    let routes = (0..158).map(|number| format!("[[route]]\npath = '/r{number}'\n")).collect::<Vec<_>>().concat();
+    let (_upstream, gateway) = setup(&format!("{routes}[[route]]\npath = '/open'\nfail_open = true\n")).await;
+    let requests = counters(&gateway, "oncekey_requests_total").await;
+    assert_eq!(find_counter(&requests, "/r7", "executed"), Some(0));
+    assert_eq!(find_counter(&requests, "/open", "fail_open"), Some(0));
+    let series = gateway.metrics().await.lines().filter(|line| line.starts_with("oncekey_")).count();
+    assert!(series < 500, "{series} series");
+
+    gateway.send(&TestRequest::post("/r7")).await;
+    let requests = counters(&gateway, "oncekey_requests_total").await;
+    assert_eq!(["no_key", "unknown"].map(|outcome| find_counter(&requests, "/r7", outcome)), [Some(1), Some(0)]);
+    gateway.stop().await;
+}
+
+#[tokio::test]
 async fn route_counters_start_at_zero() {
     let settings = "[[route]]\npath = \"/orders\"\n[[route]]\npath = \"/payments/{id}\"\nmethods = [\"POST\"]\n";
     let (_upstream, gateway) = setup(settings).await;

@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use oncekey::engine::{Call, Engine, ExecutionMode};
 use oncekey_core::RecordId;
 use oncekey_core::policy::{OnUnknown, Policy, Timing};
+use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{OperationLocks, QueuedRequest, StoreHandle};
 use oncekey_testkit::store::{Fault, Op, advance_time};
 use parking_lot::Mutex;
@@ -57,7 +58,7 @@ impl OperationLocks for MemoryLocks {
 }
 
 /// Starts two nodes that share `store` and `locks`.
-async fn nodes(fixture: &Fixture, store: StoreHandle, locks: &MemoryLocks) -> [Engine<u32>; 2] {
+async fn nodes(fixture: &Fixture, store: StoreHandle, locks: &MemoryLocks) -> [Engine; 2] {
     let store = store.with_locks(locks.clone());
     let start = async || Engine::start(store.clone(), fixture.clock.clone(), settings()).await.expect("node starts");
     [start().await, start().await]
@@ -116,8 +117,21 @@ async fn stale_lock_only_delays_a_replay() {
     let [owner, peer] = nodes(&fixture, fixture.store.clone().into(), &locks).await;
     owner.run(upstream.call("k")).await;
     let started = Instant::now();
-    assert_eq!(send(&peer, upstream.call_with_policy("k", long_wait_policy())).await, "waited run 1");
+    assert_eq!(send(&peer, upstream.call_with_policy("k", long_wait_policy())).await, "replay run 1");
     assert!(started.elapsed() < Duration::from_secs(3));
+}
+
+#[tokio::test(start_paused = true)]
+async fn stale_lock_does_not_turn_a_retry_into_a_duplicate() {
+    for behavior in [Behavior::FAIL, Behavior::Disconnect] {
+        let (fixture, upstream) = (Fixture::new(), Upstream::new());
+        let locks = MemoryLocks { loses_unlocks: true, ..MemoryLocks::default() };
+        let [owner, peer] = nodes(&fixture, fixture.store.clone().into(), &locks).await;
+        let call = || upstream.call_with_policy("k", Policy { on_unknown: OnUnknown::Retry, ..long_wait_policy() });
+        upstream.push(behavior);
+        owner.run(call()).await;
+        assert_eq!(send(&peer, call()).await, "executed run 2");
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -131,7 +145,7 @@ async fn lock_does_not_hide_the_record() {
 
         let policy = Policy { timing: Timing { duplicate_wait: Some(wait), ..Timing::default() }, ..Policy::default() };
         let started = Instant::now();
-        assert_eq!(send(&peer, upstream.call_with_policy("k", policy)).await, "waited run 1");
+        assert_eq!(send(&peer, upstream.call_with_policy("k", policy)).await, "replay run 1");
         assert!(started.elapsed() < Duration::from_secs(2));
     }
 }
@@ -176,7 +190,9 @@ async fn stale_lock_does_not_accept_an_operation() {
 #[tokio::test(start_paused = true)]
 async fn lock_of_an_encrypted_store_has_no_fingerprint() {
     let (fixture, upstream, locks) = (Fixture::new(), Upstream::new(), MemoryLocks::default());
-    let [owner, peer] = nodes(&fixture, StoreHandle::from(fixture.store.clone()).mark_encrypted(), &locks).await;
+    let keys = Keys::parse(["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="]).unwrap();
+    let store = StoreHandle::from(fixture.store.clone()).with_encryption(Arc::new(keys), PlaintextPolicy::Allow);
+    let [owner, peer] = nodes(&fixture, store, &locks).await;
     let (_first, gate) = start_gated(&owner, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
     let lengths: Vec<_> = locks.held.lock().values().map(|lock| lock.value.len()).collect();
     assert_eq!(lengths, [16]);

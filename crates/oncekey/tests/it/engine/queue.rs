@@ -14,27 +14,27 @@ use bytes::Bytes;
 use oncekey::engine::{Call, Engine, ExecutionMode, Settings};
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, Fingerprint, OwnerId, Recipe, State};
-use oncekey_store::{ExpectedRecord, OperationQueue, QueuedRequest, ReservedOperation, Store, StoreAdmin};
-use oncekey_testkit::store::{Fault, Op, advance_time, granted, samples};
+use oncekey_store::{ExpectedRecord, QueuedRequest, ReservedOperation, Store};
+use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, granted, samples};
 
 use crate::engine::fixture::{
     Fixture, join, long_wait_policy, run_until_idle, send, settings, setup, setup_with, spawn,
 };
-use crate::engine::upstream::{Behavior, Upstream, mismatched};
+use crate::engine::upstream::{Behavior, Upstream};
 
-fn enqueue_call(upstream: &Arc<Upstream>, key: &str) -> Call<u32> {
+fn enqueue_call(upstream: &Arc<Upstream>, key: &str) -> Call {
     let request = QueuedRequest(Bytes::copy_from_slice(key.as_bytes()));
     Call { mode: ExecutionMode::Enqueue(request), ..upstream.call(key) }
 }
 
-fn spawn_workers(engine: &Engine<u32>, upstream: &Arc<Upstream>, policy: Policy) {
+fn spawn_workers(engine: &Engine, upstream: &Arc<Upstream>, policy: Policy) {
     spawn_workers_with(engine, upstream, move |call| Call { policy: Arc::new(policy.clone()), ..call });
 }
 
 fn spawn_workers_with(
-    engine: &Engine<u32>,
+    engine: &Engine,
     upstream: &Arc<Upstream>,
-    customize: impl Fn(Call<u32>) -> Call<u32> + Send + Sync + 'static,
+    customize: impl Fn(Call) -> Call + Send + Sync + 'static,
 ) {
     let upstream = Arc::clone(upstream);
     engine.spawn_workers(
@@ -77,7 +77,7 @@ async fn queued_operation_executes_once_and_replays() {
     fixture.advance_until("k", EffectiveState::Completed).await;
     assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "replay run 1");
     assert_eq!(upstream.attempts(), [1]);
-    assert!(fixture.store.reserve_due(10, Duration::ZERO).await.unwrap().is_empty(), "the request is deleted");
+    assert!(fixture.store.reserve(10, Duration::ZERO, None).await.unwrap().is_empty(), "the request is deleted");
 }
 
 #[tokio::test(start_paused = true)]
@@ -147,7 +147,7 @@ async fn node_that_cannot_execute_an_operation_does_not_keep_it() {
 async fn mismatch_is_rejected_while_queued() {
     let (_, upstream, engine) = setup().await;
     engine.run(enqueue_call(&upstream, "k")).await;
-    let call = mismatched(enqueue_call(&upstream, "k"));
+    let call = upstream.mismatched(enqueue_call(&upstream, "k"));
     assert_eq!(send(&engine, call).await, "mismatch");
 }
 
@@ -190,7 +190,7 @@ async fn operation_of_dead_worker_follows_policy() {
         engine.run(enqueue_call(&upstream, "k")).await;
         // Simulate a worker that dies: reserve and claim the operation as an owner that sends no
         // heartbeats.
-        let reserved = fixture.store.reserve_due(1, Duration::from_secs(30)).await.unwrap().remove(0);
+        let reserved = fixture.store.reserve(1, Duration::from_secs(30), None).await.unwrap().remove(0);
         let replaces =
             ExpectedRecord { token: reserved.snapshot.record.token, state: State::Processing, expired: false };
         let dead = samples::retry(&samples::identity("acc-1", "k"), samples::owner(), replaces);
@@ -204,7 +204,7 @@ async fn operation_of_dead_worker_follows_policy() {
         assert_eq!((upstream.runs(), fixture.state("k").await), (runs, final_state), "{on_unknown:?}");
         // Under `hold`, a worker discards the request when it next reserves it, within one lease.
         fixture.advance(settings().lease).await;
-        assert_eq!(fixture.store.gauges().await.expect("gauges").backlog, 0, "{on_unknown:?}");
+        assert_eq!(fixture.store.handle().stats().await.expect("gauges").backlog, 0, "{on_unknown:?}");
     }
 }
 
@@ -216,7 +216,7 @@ async fn unknown_outcome_discards_queued_request() {
     spawn_workers(&engine, &upstream, Policy::default());
     fixture.advance_until("k", EffectiveState::Unknown).await;
     run_until_idle().await;
-    assert_eq!(fixture.store.gauges().await.expect("gauges").backlog, 0);
+    assert_eq!(fixture.store.handle().stats().await.expect("gauges").backlog, 0);
     assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "unknown");
 }
 
@@ -245,8 +245,7 @@ async fn queued_operation_retains_recipe() {
     engine.run(enqueue_call(&upstream, "k")).await;
     // After a reload, the same request matches only under the old recipe.
     let recipe = Recipe::new(&[http::HeaderName::from_static("x-tenant")]).expect("recipe should be valid");
-    let reloaded =
-        move |call: Call<u32>| Call { fingerprint: Fingerprint::from_parts([9; 32], recipe.clone()), ..call };
+    let reloaded = move |call: Call| Call { fingerprint: Fingerprint::from_parts([9; 32], recipe.clone()), ..call };
     spawn_workers_with(&engine, &upstream, reloaded.clone());
     gate.reached().await;
     assert_eq!(send(&engine, reloaded(enqueue_call(&upstream, "k"))).await, "already accepted");
@@ -384,7 +383,7 @@ async fn purged_operation_never_runs() {
         if is_key_reused {
             assert_eq!(send(&fixture.node().await, enqueue_call(&upstream, "k")).await, "accepted");
             // Hide the new operation from the workers, so that any execution must be the purged one.
-            fixture.store.reserve_due(1, Duration::from_hours(1)).await.unwrap();
+            fixture.store.reserve(1, Duration::from_hours(1), None).await.unwrap();
         }
         gate.open();
         fixture.advance(Duration::from_mins(1)).await;
@@ -393,7 +392,7 @@ async fn purged_operation_never_runs() {
     }
 }
 
-fn enqueue_in_scope(upstream: &Arc<Upstream>, scope: &str, key: &str) -> Call<u32> {
+fn enqueue_in_scope(upstream: &Arc<Upstream>, scope: &str, key: &str) -> Call {
     Call { identity: samples::identity(scope, key), ..enqueue_call(upstream, key) }
 }
 
@@ -431,9 +430,9 @@ async fn busy_scope_yields_free_workers_to_other_scopes() {
     for n in 0..10 {
         engine.run(enqueue_in_scope(&upstream, "slow", &format!("k{n}"))).await;
     }
-    let handler = slow.handler();
+    let slow_upstream = Arc::clone(&slow);
     spawn_workers_with(&engine, &upstream, move |call| match call.identity.scope().value() {
-        "slow" => Call { handler: Arc::clone(&handler), ..call },
+        "slow" => Call { handler: Box::new(slow_upstream.handler()), ..call },
         _ => call,
     });
     run_until_idle().await;

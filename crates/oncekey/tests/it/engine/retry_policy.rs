@@ -17,19 +17,19 @@ use std::time::Duration;
 use oncekey::engine::Call;
 use oncekey_core::policy::{OnUnknown, Policy, ResponseClass, Timing};
 use oncekey_core::{EffectiveState, State};
-use oncekey_store::{Clock, PurgeResult, Resolution, Store, StoreAdmin};
-use oncekey_testkit::store::{Fault, Gate, Op, advance_time};
+use oncekey_store::{ActionResult, Clock, Resolution, Store};
+use oncekey_testkit::store::{Actions as _, Fault, Gate, Op, advance_time};
 
 use crate::engine::fixture::{
     Fixture, PAST_LEASE, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
 };
-use crate::engine::upstream::{Behavior, Upstream, mismatched, open_gate};
+use crate::engine::upstream::{Behavior, Upstream, open_gate};
 
 fn retry_policy() -> Policy {
     Policy { on_unknown: OnUnknown::Retry, ..Policy::default() }
 }
 
-fn call(upstream: &Arc<Upstream>) -> Call<u32> {
+fn call(upstream: &Arc<Upstream>) -> Call {
     upstream.call_with_policy("k", retry_policy())
 }
 
@@ -84,7 +84,7 @@ async fn mismatch_does_not_take_over() {
     let (fixture, upstream, engine) = setup().await;
     upstream.push(Behavior::Disconnect);
     engine.run(call(&upstream)).await;
-    let other = mismatched(call(&upstream));
+    let other = upstream.mismatched(call(&upstream));
     assert_eq!(send(&engine, other).await, "mismatch");
     assert_eq!((upstream.runs(), fixture.state("k").await), (1, EffectiveState::Unknown));
 }
@@ -121,7 +121,7 @@ struct StalledOwner {
     upstream: Arc<Upstream>,
     gate: Gate,
     first: RunningCall,
-    rival: oncekey::engine::Engine<u32>,
+    rival: oncekey::engine::Engine,
 }
 
 async fn stalled_owner() -> StalledOwner {
@@ -184,7 +184,7 @@ async fn fenced_owner_reports_failed_or_unknown_takeover() {
 async fn fenced_owner_never_gets_response_of_different_request() {
     let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
     let id = fixture.snapshot("k").await.expect("record should exist").record.identity.id();
-    assert_eq!(fixture.store.purge(id).await.expect("the store responds"), PurgeResult::Done);
+    assert_eq!(fixture.store.purge(id).await.expect("the store responds"), ActionResult::Done);
     assert_eq!(send(&rival, upstream.mismatched_call("k")).await, "executed run 2");
     gate.open();
     assert_eq!(join(first).await, "executed run 1");
@@ -307,8 +307,8 @@ async fn failed_takeover_never_fails_open() {
     // Let the first claim find the unknown record, and fail the second, which would take it over.
     fixture.store.fail_next(Op::Claim, Fault::HeldAfter(open_gate()));
     fixture.store.fail_next(Op::Claim, Fault::NotApplied);
-    let fail_open: oncekey::engine::FailOpenHandler<u32> = Arc::new(|| panic!("must not fail open"));
-    let call = Call { fail_open: Some(fail_open), ..call(&upstream) };
+    let mut call = call(&upstream);
+    Arc::make_mut(&mut call.policy).fail_open = true;
     assert_eq!(send(&engine, call).await, "store unavailable");
     assert_eq!(upstream.runs(), 1);
 }
