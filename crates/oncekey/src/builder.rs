@@ -302,7 +302,7 @@ impl OncekeyBuilder {
         {
             return Err(BuildError::NoWorkers(route.name().to_owned()));
         }
-        if self.auth.is_none() && !routes.auth_headers.is_empty() {
+        if self.auth.is_none() && routes.iter().any(|route| route.scope.auth_headers().next().is_some()) {
             return Err(BuildError::NoForwardAuth);
         }
         if !operations::is_valid_path(&self.operations_path) {
@@ -336,7 +336,7 @@ impl fmt::Debug for OncekeyBuilder {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum BuildError {
-    /// A route is invalid, conflicts with another, or needs a capability that the store lacks.
+    /// A route is invalid, conflicts with another, or is not supported by the store.
     #[error(transparent)]
     Route(#[from] RouteError),
     /// The named route would queue requests that no worker executes.
