@@ -117,7 +117,7 @@ pub(crate) async fn list(session: &Session, filter: &Filter, mut before: i64, li
     Cursor::paginate(matching, limit).map(|(records, next)| Page { records, next })
 }
 
-/// See [`oncekey_store::Store::namespaces`].
+/// See [`oncekey_store::transfer::Transfer::namespaces`].
 pub(crate) async fn namespaces(session: &Session) -> Result<Vec<Namespace>, PgError> {
     const SELECT: &str = "SELECT DISTINCT namespace FROM oncekey.idempotency_keys \
         UNION SELECT namespace FROM oncekey.idempotency_audit ORDER BY 1";

@@ -12,7 +12,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::change::{self, ClaimChange, OutcomeChange};
-use oncekey_store::transfer::{CopyMarker, CopyStatus, check_in_service};
+use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer, check_in_service};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page, QueueEntry,
     RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
@@ -240,6 +240,13 @@ impl Store for PostgresStore {
         stats::read(&self.scans, counting, self.queue.start()).await.map_err(PgError::not_applied)
     }
 
+    fn transfer(&self) -> Result<&dyn Transfer, StoreError> {
+        Ok(self)
+    }
+}
+
+#[async_trait]
+impl Transfer for PostgresStore {
     async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
         listing::namespaces(&self.scans).await.map_err(PgError::not_applied)
     }

@@ -140,7 +140,7 @@ pub(crate) async fn copy_marker(client: &RedisClient) -> Result<Option<CopyMarke
     }
 }
 
-/// See [`oncekey_store::Store::set_copy_marker`].
+/// See [`oncekey_store::transfer::Transfer::set_copy_marker`].
 pub(crate) async fn set_copy_marker(client: &RedisClient, marker: Option<&CopyMarker>) -> Result<(), Error> {
     let marker = marker.map(CopyMarker::to_string).unwrap_or_default();
     let call = Call::script(&SET_COPY_MARKER, SHARED_BUCKET, [client.keys().shared(COPY_KEY)], ["", &marker]);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures_util::future::{join, join_all};
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
-use oncekey_store::transfer::{CopyMarker, CopyStatus};
+use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page, QueueEntry,
     RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
@@ -172,6 +172,13 @@ impl Store for RedisStore {
         Ok(stats::read(&self.client, counting).await?)
     }
 
+    fn transfer(&self) -> Result<&dyn Transfer, StoreError> {
+        Ok(self)
+    }
+}
+
+#[async_trait]
+impl Transfer for RedisStore {
     async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
         Ok(schema::namespaces(&self.client).await?)
     }

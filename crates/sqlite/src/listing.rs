@@ -52,7 +52,7 @@ pub(crate) fn list(
     Cursor::paginate(matching, limit).map(|(records, next)| Page { records, next })
 }
 
-/// See [`oncekey_store::Store::namespaces`].
+/// See [`oncekey_store::transfer::Transfer::namespaces`].
 pub(crate) fn namespaces(connection: &Connection) -> Result<Vec<Namespace>, Error> {
     let mut select =
         connection.prepare("SELECT namespace FROM records UNION SELECT namespace FROM audit ORDER BY 1")?;

@@ -54,7 +54,7 @@ pub(crate) fn add_replays(connection: &Connection, replays: &[(RecordId, u32)]) 
     Ok(())
 }
 
-/// See [`oncekey_store::Store::copy_status`].
+/// See [`oncekey_store::transfer::Transfer::copy_status`].
 pub(crate) fn copy_status(connection: &Connection, now: Timestamp) -> Result<CopyStatus, Error> {
     let select = "SELECT marker, EXISTS (SELECT 1 FROM nodes WHERE alive_until > ?1) FROM copy_marker";
     let (marker, has_leases): (Option<String>, _) =

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
-use oncekey_store::transfer::{CopyMarker, CopyStatus};
+use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Clock, Counting, Cursor, Filter, FullRecord, Gauges, Guarantee,
     Outcome, Page, QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo,
@@ -240,6 +240,13 @@ impl Store for SqliteStore {
             .await
     }
 
+    fn transfer(&self) -> Result<&dyn Transfer, StoreError> {
+        Ok(self)
+    }
+}
+
+#[async_trait]
+impl Transfer for SqliteStore {
     async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
         self.scans.run(listing::namespaces).await
     }

@@ -10,7 +10,6 @@ use oncekey_core::{GuaranteeLevel, Namespace, OwnerId, RecordId, Scope, State, T
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::change::{self, ClaimChange, OutcomeChange};
-use crate::transfer::{CopyMarker, CopyStatus};
 use crate::{
     AUDIT_RETENTION, AuditFilter, AuditPage, Claim, ClaimResult, Clock, Counting, Cursor, Expected, Filter, FullRecord,
     Gauges, Guarantee, Outcome, Page, QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Stats, Store,
@@ -292,18 +291,5 @@ impl Store for MemoryStore {
             backlog: (table.indexes.ready.len() + table.indexes.delayed.len()) as u64,
             oldest_queued: table.queued().map(|(_, entry)| now.since(entry.since)).max(),
         })
-    }
-
-    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
-        Ok(vec![self.info.namespace.clone()])
-    }
-
-    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
-        let (table, now) = self.lock();
-        Ok(CopyStatus { marker: None, has_leases: table.owners.values().any(|until| now < *until) })
-    }
-
-    async fn set_copy_marker(&self, _: Option<&CopyMarker>) -> Result<(), StoreError> {
-        Err(StoreError::Misconfigured("a `memory:` store cannot take part in a copy".into()))
     }
 }

@@ -13,7 +13,7 @@ use crate::guarantee::Guarantee;
 use crate::listing::{Counting, Cursor, Filter, Gauges, Page};
 use crate::queue::{QueueEntry, RetrySchedule};
 use crate::record::{Claim, ClaimResult, FullRecord, Outcome, RecordSnapshot, ReservedOperation, WriteResult};
-use crate::transfer::{CopyMarker, CopyStatus};
+use crate::transfer::Transfer;
 
 /// A storage backend. It is shared by all tasks of a process, and usually by other processes too.
 /// Callers use it through a [`StoreHandle`](crate::StoreHandle), which validates their arguments.
@@ -22,7 +22,7 @@ use crate::transfer::{CopyMarker, CopyStatus};
 /// repeated write takes effect once. Dropping a future neither cancels nor undoes a submitted write.
 ///
 /// A store is bound to one [namespace](StoreInfo::namespace) when it is opened, and an ID from another
-/// namespace is absent. Only [`sweep`](Self::sweep) and the methods for copies affect other namespaces.
+/// namespace is absent. Only [`sweep`](Self::sweep) and [`transfer`](Self::transfer) affect other namespaces.
 ///
 /// All timestamps come from the store's clock. Results that depend on time include the store's `now`.
 #[async_trait]
@@ -137,15 +137,13 @@ pub trait Store: Send + Sync + 'static {
     /// [native expiry](Store::sweep), the counts of completed and failed records are always estimates.
     async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError>;
 
-    /// Lists the namespaces that may have data in the underlying database, possibly by a full scan.
-    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError>;
-
-    /// Returns the copy marker, and whether any node uses the database.
-    async fn copy_status(&self) -> Result<CopyStatus, StoreError>;
-
-    /// Replaces or removes the copy marker. A concurrent heartbeat either sees the new marker or is
-    /// seen by the next call to [`copy_status`](Self::copy_status).
-    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError>;
+    /// Returns the calls that a [copy](crate::transfer) needs. Fails by default, because only a
+    /// store that outlives its process can take part in a copy.
+    fn transfer(&self) -> Result<&dyn Transfer, StoreError> {
+        Err(StoreError::Misconfigured(
+            format!("the store `{}` cannot take part in a copy", self.info().location).into(),
+        ))
+    }
 }
 
 /// The facts about a store that never change.

@@ -7,7 +7,24 @@
 use std::fmt;
 use std::str::FromStr;
 
+use async_trait::async_trait;
+use oncekey_core::Namespace;
+
 use crate::error::StoreError;
+
+/// The calls that concern a whole database, with all its namespaces.
+#[async_trait]
+pub trait Transfer: Sync {
+    /// Lists the namespaces that may have data in the underlying database, possibly by a full scan.
+    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError>;
+
+    /// Returns the copy marker, and whether any node uses the database.
+    async fn copy_status(&self) -> Result<CopyStatus, StoreError>;
+
+    /// Replaces or removes the copy marker. A concurrent heartbeat either sees the new marker or is
+    /// seen by the next call to [`copy_status`](Self::copy_status).
+    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError>;
+}
 
 /// Tells whether a store can take part in a copy. All namespaces share it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -25,6 +25,7 @@ pub mod cases;
 pub mod samples;
 
 mod actions;
+mod broken;
 mod clock;
 mod expect;
 mod faulty;
@@ -32,14 +33,13 @@ mod fixture;
 mod gate;
 mod log_capture;
 mod suite;
-mod throughput;
 
 pub use crate::{namespace_suite, suite};
 pub use actions::Actions;
+pub use broken::{BrokenStore, Defect};
 pub use clock::advance_time;
 pub use expect::{existing_record, fenced, granted, written};
 pub use faulty::{Fault, FaultyStore, Op};
 pub use fixture::{Fixture, LEASE, START, block_on, insert_completed};
 pub use gate::Gate;
 pub use log_capture::{Log, SubscriberGuard, set_subscriber};
-pub use throughput::throughput;

@@ -1,4 +1,8 @@
 //! An HTTP server that counts executions and injects faults on request.
+//!
+//! A script is the set of `X-Test-*` request headers that tells the test server how to respond. A gate is a
+//! named point at which a request waits until the test opens it. A cut closes the connection before the
+//! response is complete.
 
 mod content;
 mod handler;
@@ -43,8 +47,7 @@ pub struct Options {
 /// detected. Each execution gets a unique serial number, returned in `X-Serial` and in the body.
 ///
 /// # Effects
-/// An execution takes effect once its body is read and its effect gate is open, even if the client
-/// has disconnected.
+/// An execution takes effect once its body is read, even if the client then disconnects.
 ///
 /// # Scripting
 /// These request headers control the response. A gate blocks until the test calls
@@ -61,7 +64,6 @@ pub struct Options {
 /// | `X-Test-Trailer: NAME: VALUE` | Adds a trailer. Requires `chunked` and `TE: trailers`. |
 /// | `X-Test-Informational: N` | Sends a 1xx response first. |
 /// | `X-Test-Delay-Ms: N` | Waits N milliseconds after reading the request. |
-/// | `X-Test-Effect-Gate: NAME` | Waits for the gate before taking effect. |
 /// | `X-Test-Gate: NAME` | Waits for the gate before responding. |
 /// | `X-Test-Body-Gate: NAME` | Waits for the gate after the first body chunk. |
 /// | `X-Test-Cut: fin`, `rst` | Closes the connection instead of responding. |

@@ -221,7 +221,7 @@ async fn open_store(settings: &Settings, report: &mut Report) -> Option<StoreHan
 /// Fails if `oncekey copy` has retired the store or left it incomplete.
 async fn check_in_service(settings: &Settings, report: &mut Report) {
     let check = async {
-        let marker = store_factory::open_for_copy(settings).await?.backend().copy_status().await?.marker;
+        let marker = store_factory::open_for_copy(settings).await?.backend().transfer()?.copy_status().await?.marker;
         marker.map_or(Ok(()), |marker| marker.check_in_service()).map_err(Error::from)
     };
     // A timeout is ignored here, because the guarantee check that follows reports it.

@@ -118,8 +118,8 @@ async fn store_faults(fixture: &mut Fixture) {
     for _ in 0..10 {
         fixture.fail(Op::Claim, Fault::ReplyLost);
         fixture.fail(Op::Claim, Fault::RequestLost);
-        fixture.fail(Op::RecordOutcome, Fault::ReplyLost);
-        fixture.fail(Op::RecordOutcome, Fault::NotApplied);
+        fixture.fail(Op::Finish, Fault::ReplyLost);
+        fixture.fail(Op::Finish, Fault::NotApplied);
     }
     let mut clients = JoinSet::new();
     for n in 0..KEYS {

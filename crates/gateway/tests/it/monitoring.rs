@@ -1,7 +1,5 @@
 //! Checks that `/metrics`, the Prometheus rules, the runbooks and the Grafana dashboard agree, and
 //! validates them with promtool.
-//!
-//! The full test tier is `cargo xtask test --full`; `by_tier(default, full)` picks a value for the run.
 
 mod exposition;
 mod promtool;

@@ -1,6 +1,11 @@
 //! Engine tests on the memory store.
+//!
+//! Outcomes are compared as text, such as `executed run 1`. `describe` in `fixture.rs` explains each form.
+//!
+//! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's timers.
+//! `clock.jump` moves only the store's time, like a faulty time server. A `control_` test removes the
+//! behavior under test, to show that the result depends on it.
 
-mod broken_store;
 mod fixture;
 mod upstream;
 

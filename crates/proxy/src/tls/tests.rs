@@ -1,4 +1,6 @@
 //! TLS tests that do not involve HTTP.
+//!
+//! `TlsFiles::new` creates a directory with a valid `ca.pem`, `server.pem` and `server.key`.
 
 mod files;
 mod handshakes;

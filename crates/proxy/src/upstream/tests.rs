@@ -2,6 +2,10 @@
 //!
 //! A *keyed* request carries an `Attempt`, through which the client confirms its claim before sending.
 //! `start_execution` obtains one from a real engine. An *unprotected* request has none.
+//!
+//! Requests are for `/orders?a=1` on `shop.example`. `keyed_request` is a POST with the 8-byte body
+//! `an order`. `is_not_sent` means that the request was provably not executed. `is_interrupted` means that
+//! the outcome is unknown. `free_address` returns an address that refuses connections.
 
 mod connections;
 mod h2_connections;

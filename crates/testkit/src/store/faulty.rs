@@ -9,8 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
-use oncekey_store::transfer::{CopyMarker, CopyStatus};
+use oncekey_core::{OwnerId, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome, Page,
     QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreHandle, StoreInfo,
@@ -22,17 +21,17 @@ use crate::store::Gate;
 
 /// A kind of store call. Some methods have several kinds, depending on their arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[expect(missing_docs, reason = "variants are named after what the call does")]
+#[expect(missing_docs, reason = "variants are named after the methods of the store and its handle")]
 pub enum Op {
     Claim,
-    RecordOutcome,
+    Finish,
     Get,
-    GetMetadata,
+    GetMany,
     Heartbeat,
     ReleaseLease,
     Sweep,
     Enqueue,
-    ReserveDue,
+    Reserve,
     ReserveExcept,
     QueuedBytes,
     Reschedule,
@@ -45,8 +44,8 @@ pub enum Op {
     Import,
     LogSweep,
     AuditLog,
+    Count,
     Stats,
-    Gauges,
     Guarantee,
 }
 
@@ -186,7 +185,7 @@ impl Store for FaultyStore {
     }
 
     async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
-        self.intercept(Op::RecordOutcome, self.inner.finish(id, token, outcome)).await
+        self.intercept(Op::Finish, self.inner.finish(id, token, outcome)).await
     }
 
     async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
@@ -194,7 +193,7 @@ impl Store for FaultyStore {
     }
 
     async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        self.intercept(Op::GetMetadata, self.inner.get_many(ids)).await
+        self.intercept(Op::GetMany, self.inner.get_many(ids)).await
     }
 
     fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
@@ -224,7 +223,7 @@ impl Store for FaultyStore {
         reserve_for: Duration,
         except: Option<&Scope>,
     ) -> Result<Vec<ReservedOperation>, StoreError> {
-        let op = if except.is_some() { Op::ReserveExcept } else { Op::ReserveDue };
+        let op = if except.is_some() { Op::ReserveExcept } else { Op::Reserve };
         self.intercept(op, self.inner.reserve(limit, reserve_for, except)).await
     }
 
@@ -265,19 +264,7 @@ impl Store for FaultyStore {
     }
 
     async fn stats(&self, counting: Counting) -> Result<Gauges, StoreError> {
-        let op = if counting == Counting::Exact { Op::Stats } else { Op::Gauges };
+        let op = if counting == Counting::Exact { Op::Count } else { Op::Stats };
         self.intercept(op, self.inner.stats(counting)).await
-    }
-
-    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
-        self.inner.namespaces().await
-    }
-
-    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
-        self.inner.copy_status().await
-    }
-
-    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
-        self.inner.set_copy_marker(marker).await
     }
 }

@@ -1,8 +1,6 @@
 //! Response bodies for the counting upstream. Large bodies are generated one chunk at a time.
 //!
-//! The serial is the request's number in order of arrival. A gate is a named point at which a request
-//! waits until the test opens it. A cut closes the connection before the response is complete. See
-//! `CountingUpstream` in `../upstream.rs`.
+//! The serial is the request's number in order of arrival.
 
 use std::sync::LazyLock;
 

@@ -1,9 +1,7 @@
 //! HTTP/1.1 request handling for the counting upstream.
 //!
-//! A script is the set of `X-Test-*` request headers that tells the test server how to respond. A gate
-//! is a named point at which a request waits until the test opens it. An execution is counted when a
-//! request arrives. Its effect, which stands for a database write, is counted after the body is read.
-//! See `CountingUpstream` in `../upstream.rs`.
+//! An execution is counted when a request arrives. Its effect, which stands for a database write, is
+//! counted after the body is read.
 
 use std::convert::Infallible;
 use std::io;
@@ -43,7 +41,7 @@ pub(super) async fn handle(connection: Arc<Connection>, mut request: Request<Inc
         Err(message) => return Ok(script_error(message)),
     };
     let received = receive(body, &script, state).await?;
-    let recorded = state.take_effect(recorded, script.gates.effect.clone()).await;
+    let recorded = state.take_effect(recorded);
     let content = Content::new(script.kind, &recorded, received);
     if let Some(gate) = &script.gates.response {
         state.wait_for_gate(gate).await;

@@ -1,8 +1,4 @@
 //! Plaintext HTTP/2 request handling for the counting upstream.
-//!
-//! A script is the set of `X-Test-*` request headers that tells the test server how to respond. A gate
-//! is a named point at which a request waits until the test opens it. See `CountingUpstream` in
-//! `../upstream.rs`.
 
 use std::io;
 use std::sync::Arc;
@@ -82,7 +78,7 @@ async fn handle(
     }
     let recorded = state.record(&head);
     let received = receive(&mut body, &script, &state).await?;
-    let recorded = state.take_effect(recorded, script.gates.effect.clone()).await;
+    let recorded = state.take_effect(recorded);
     let content = Content::new(script.kind, &recorded, received);
     if let Some(gate) = &script.gates.response {
         state.wait_for_gate(gate).await;

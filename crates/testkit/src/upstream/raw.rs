@@ -1,8 +1,4 @@
 //! Close-delimited and truncated responses, which hyper cannot produce.
-//!
-//! A script is the set of `X-Test-*` request headers that tells the test server how to respond. A cut
-//! closes the connection before the response is complete. A gate is a named point at which a request
-//! waits until the test opens it. See `CountingUpstream` in `../upstream.rs`.
 
 use std::io;
 

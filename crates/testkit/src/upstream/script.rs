@@ -1,7 +1,4 @@
 //! Parses the `X-Test-*` headers that script the counting upstream.
-//!
-//! A gate is a named point at which a request waits until the test opens it. A cut closes the
-//! connection before the response is complete. See `CountingUpstream` in `../upstream.rs`.
 
 use std::str::FromStr;
 use std::time::Duration;
@@ -63,7 +60,6 @@ pub(super) struct Http2Script {
 /// The names of the gates to wait for at each stage.
 #[derive(Debug)]
 pub(super) struct Gates {
-    pub(super) effect: Option<String>,
     pub(super) response: Option<String>,
     pub(super) body: Option<String>,
 }
@@ -98,11 +94,7 @@ impl Script {
             kind: if is_bodyless(status) { BodyKind::Empty } else { parse_body_kind(headers)? },
             framing: parse_framing(headers)?,
             delay: Duration::from_millis(parse_header(headers, "x-test-delay-ms")?.unwrap_or(0)),
-            gates: Gates {
-                effect: gate("x-test-effect-gate")?,
-                response: gate("x-test-gate")?,
-                body: gate("x-test-body-gate")?,
-            },
+            gates: Gates { response: gate("x-test-gate")?, body: gate("x-test-body-gate")? },
             cut: if matches!(fault, None | Some(StreamFault::Cut(_))) { parse_cut(headers)? } else { None },
             http2: Http2Script {
                 fault,

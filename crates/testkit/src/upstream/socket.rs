@@ -1,7 +1,4 @@
 //! A TCP stream shared with hyper, so that scripts can write bytes that hyper would not.
-//!
-//! A script is the set of `X-Test-*` request headers that tells the test server how to respond. See
-//! `CountingUpstream` in `../upstream.rs`.
 
 use std::io;
 use std::pin::Pin;

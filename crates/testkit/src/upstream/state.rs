@@ -1,18 +1,14 @@
 //! The counting upstream's request history, counters and gates.
 //!
 //! An execution is counted when a request arrives. Its effect, which stands for a database write, is
-//! counted after the body is read. A gate is
-//! a named point at which a request waits until the test opens it. See `CountingUpstream` in
-//! `../upstream.rs`.
+//! counted after the body is read.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
 
 use http::request::Parts;
 use http::{HeaderMap, Method};
 use parking_lot::Mutex;
-use tokio::sync::{oneshot, watch};
-use tokio::task::JoinSet;
+use tokio::sync::watch;
 
 use super::Options;
 
@@ -43,8 +39,6 @@ pub(super) struct State {
     pub(super) body_count: watch::Sender<u32>,
     pub(super) refusal_count: watch::Sender<u32>,
     pub(super) effect_count: watch::Sender<u32>,
-    /// Gated effects run as tasks so that they outlive their connections.
-    gated_effects: Mutex<JoinSet<()>>,
     gates: Mutex<HashMap<String, watch::Sender<bool>>>,
 }
 
@@ -91,25 +85,8 @@ impl State {
         first
     }
 
-    /// Applies the effect once the gate opens, even if this future is dropped. Returns the
-    /// execution to build the response from, which is the first one in idempotent mode.
-    pub(super) async fn take_effect(
-        self: &Arc<Self>,
-        recorded: RecordedRequest,
-        gate: Option<String>,
-    ) -> RecordedRequest {
-        let Some(gate) = gate else { return self.apply_effect(recorded) };
-        let (sender, receiver) = oneshot::channel();
-        let state = Arc::clone(self);
-        let request = recorded.clone();
-        self.gated_effects.lock().spawn(async move {
-            state.wait_for_gate(&gate).await;
-            let _ = sender.send(state.apply_effect(request)); // The receiver may have been dropped.
-        });
-        receiver.await.unwrap_or(recorded)
-    }
-
-    fn apply_effect(&self, recorded: RecordedRequest) -> RecordedRequest {
+    /// Returns the execution to build the response from, which is the first one in idempotent mode.
+    pub(super) fn take_effect(&self, recorded: RecordedRequest) -> RecordedRequest {
         let mut history = self.history.lock();
         let effects = history.effects.entry((recorded.scope.clone(), recorded.key.clone())).or_default();
         if let Some(first) = effects.first().filter(|_| self.options.idempotent) {

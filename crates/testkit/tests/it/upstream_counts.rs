@@ -1,9 +1,7 @@
 //! Counting, gates and effects of the counting upstream.
 //!
 //! An execution is counted when a request arrives. Its effect, which stands for a database write, is
-//! counted after the body is read. A gate is
-//! a named point at which a request waits until the test opens it. See `CountingUpstream` in
-//! `src/upstream.rs`.
+//! counted after the body is read. See `CountingUpstream` in `src/upstream.rs`.
 
 use oncekey_testkit::{Client, CountingUpstream, Options, RawClient, TestRequest};
 
@@ -104,23 +102,4 @@ async fn idempotent_mode_applies_one_effect() {
         client.post("/orders", "a", "2", "{}").await.unwrap();
         assert_eq!((upstream.effects("a", "2"), upstream.effects("b", "1")), (1, 0));
     }
-}
-
-#[tokio::test]
-async fn gated_effect_survives_client_disconnect() {
-    let upstream = CountingUpstream::start().await;
-    let client = Client::new(upstream.address());
-    {
-        let request = order().header("x-test-effect-gate", "effect");
-        let pending = client.call(&request);
-        tokio::select! {
-            response = pending => panic!("the gate is closed: {response:?}"),
-            () = upstream.wait_for_bodies(1) => {}
-        }
-    }
-    assert_eq!(upstream.effects("a", "1"), 0);
-
-    upstream.open_gate("effect");
-    upstream.wait_for_effects(1).await;
-    assert_eq!((upstream.total(), upstream.effects("a", "1")), (1, 1));
 }

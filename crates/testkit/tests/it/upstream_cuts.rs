@@ -1,7 +1,6 @@
 //! Truncated responses of the counting upstream.
 //!
-//! A script is the set of `X-Test-*` request headers that tells the test server how to respond. A cut
-//! closes the connection before the response is complete. See `CountingUpstream` in `src/upstream.rs`.
+//! See `CountingUpstream` in `src/upstream.rs`.
 
 use std::io::ErrorKind;
 

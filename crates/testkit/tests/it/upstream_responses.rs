@@ -1,8 +1,6 @@
 //! Scripted responses of the counting upstream.
 //!
-//! A script is the set of `X-Test-*` request headers that tells the test server how to respond. A gate
-//! is a named point at which a request waits until the test opens it. See `CountingUpstream` in
-//! `src/upstream.rs`.
+//! See `CountingUpstream` in `src/upstream.rs`.
 
 use std::collections::HashSet;
 use std::time::Duration;

@@ -53,7 +53,7 @@ pub(crate) async fn copy(from: &Settings, to: &Settings, console: &mut Console<'
     if already_copied {
         console.note("An earlier run has already copied all data.");
     } else {
-        for namespace in source.backend().namespaces().await? {
+        for namespace in source.backend().transfer()?.namespaces().await? {
             let [from, to] = [from, to].map(|config| Settings { namespace: namespace.clone(), ..config.clone() });
             // Redis keeps a list of its namespaces, and a migration adds only the configured one. Each
             // namespace therefore needs its own migration.
@@ -89,7 +89,7 @@ pub(crate) async fn copy(from: &Settings, to: &Settings, console: &mut Console<'
 /// Returns a retired or incomplete store to service.
 pub(crate) async fn reactivate(config: &Settings, console: &mut Console<'_>) -> Result<(), Error> {
     let store = store_factory::open_for_copy(config).await?;
-    store.backend().set_copy_marker(None).await?;
+    store.backend().transfer()?.set_copy_marker(None).await?;
     console.note(&format!("{} is in service. Do not start gateways on the other store of the copy.", config.store));
     Ok(())
 }
@@ -144,8 +144,8 @@ impl Stores<'_> {
         if let Err(error) = self.mark_both(copy_id).await {
             // No data has moved yet. Restore the previous markers, or the failed command would leave
             // the stores out of service.
-            self.source.backend().set_copy_marker(source.as_ref()).await?;
-            self.destination.backend().set_copy_marker(destination.as_ref()).await?;
+            self.source.backend().transfer()?.set_copy_marker(source.as_ref()).await?;
+            self.destination.backend().transfer()?.set_copy_marker(destination.as_ref()).await?;
             return Err(error);
         }
         Ok(CopyStart { copy_id, already_copied: false })
@@ -168,7 +168,7 @@ impl Stores<'_> {
     /// copy.
     async fn check_unused(&self) -> Result<(), Error> {
         for store in [self.source, self.destination] {
-            if store.backend().copy_status().await?.has_leases {
+            if store.backend().transfer()?.copy_status().await?.has_leases {
                 return Err(Error::failed(format_args!(
                     "A gateway holds a lease on {}. Stop the gateways of all namespaces and try again. The lease \
                      of a killed gateway ends after `lease` (30s by default).",
@@ -200,7 +200,7 @@ impl Stores<'_> {
             CopyStage::Retiring | CopyStage::Retired => (self.source, self.destination),
             CopyStage::Incomplete | CopyStage::Complete => (self.destination, self.source),
         };
-        store.backend().set_copy_marker(Some(&CopyMarker { stage, copy_id, peer: peer.describe() })).await
+        store.backend().transfer()?.set_copy_marker(Some(&CopyMarker { stage, copy_id, peer: peer.describe() })).await
     }
 
     /// Copies one namespace's records, holding at most two pages in memory.
@@ -244,7 +244,7 @@ impl Stores<'_> {
 }
 
 async fn read_marker(store: &StoreHandle) -> Result<Option<CopyMarker>, StoreError> {
-    Ok(store.backend().copy_status().await?.marker)
+    Ok(store.backend().transfer()?.copy_status().await?.marker)
 }
 
 /// Reads the records for one import. Returns none at the end.

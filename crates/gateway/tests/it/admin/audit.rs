@@ -1,8 +1,4 @@
 //! The audit log.
-//!
-//! `fixture.completed(key)` and `fixture.unknown(key)` create a record in that state, in the scope
-//! `acc-1` on the route `/orders`. `fixture.processing(scope, key)` creates a running one. The manual
-//! clock starts at 2025-11-30T10:53:20Z.
 
 use http::Method;
 use oncekey_gateway::admin::{Access, AdminToken, Tokens};

@@ -1,8 +1,4 @@
 //! Bulk resolve and purge.
-//!
-//! `fixture.completed(key)` and `fixture.unknown(key)` create a record in that state, in the scope
-//! `acc-1` on the route `/orders`. `fixture.processing(scope, key)` creates a running one.
-//! `fixture.invalidated` lists the IDs evicted from the replay cache.
 
 use std::time::Duration;
 

@@ -1,9 +1,4 @@
 //! Resolving and purging single records.
-//!
-//! `fixture.completed(key)` and `fixture.unknown(key)` create a record in that state, in the scope
-//! `acc-1` on the route `/orders`. `fixture.processing(scope, key)` creates a running one. Advancing
-//! the clock by `LEASE` expires running claims. `fixture.invalidated` lists the IDs evicted from the
-//! replay cache.
 
 use std::time::Duration;
 

@@ -1,9 +1,8 @@
 //! Behavior when the store fails or hangs.
 //!
-//! The fixture's store injects a `Fault` into the store method named by an `Op`. `HeldBefore` with a
-//! gate that is never opened makes the call hang. `RequestLost` skips the call and `ReplyLost` applies
-//! it, and both report that it may have been applied. `fixture.invalidated` lists the IDs evicted from
-//! the replay cache.
+//! The fixture's store injects a `Fault` into the store method named by an `Op`. `HeldBefore` with a gate
+//! that is never opened makes the call hang. `RequestLost` skips the call and `ReplyLost` applies it, and
+//! both report that it may have been applied.
 
 use std::time::Duration;
 
@@ -19,7 +18,7 @@ use tokio::time::timeout;
 use crate::admin::fixture::{fixture, send_request};
 
 const OPS: [Op; 9] =
-    [Op::Get, Op::GetMetadata, Op::List, Op::Sweep, Op::Resolve, Op::Purge, Op::Stats, Op::AuditLog, Op::LogSweep];
+    [Op::Get, Op::GetMany, Op::List, Op::Sweep, Op::Resolve, Op::Purge, Op::Count, Op::AuditLog, Op::LogSweep];
 const ID: &str = "00000000-0000-8000-8000-000000000000";
 
 /// Returns the method, path and body of API requests that need the store.
@@ -89,11 +88,11 @@ async fn unacknowledged_change_invalidates_cache() {
 #[tokio::test(start_paused = true)]
 async fn saturated_api_does_not_block_health_check() {
     let fixture = fixture().await;
-    fixture.store.fail_always(Op::Stats, Fault::HeldBefore(Gate::default()));
+    fixture.store.fail_always(Op::Count, Fault::HeldBefore(Gate::default()));
     let mut calls: FuturesUnordered<_> = (0..200).map(|_| fixture.get("/api/v1/stats")).collect();
     assert!(timeout(Duration::from_secs(1), calls.next()).await.is_err());
     // The API runs 16 requests at a time. The others wait.
-    assert_eq!(fixture.store.calls(Op::Stats), 16);
+    assert_eq!(fixture.store.calls(Op::Count), 16);
     assert_eq!(fixture.get("/healthz").await.status, 200);
     assert!(calls.next().now_or_never().is_none());
     assert_eq!(calls.map(|response| response.status).collect::<Vec<_>>().await, [503; 200]);

@@ -1,9 +1,6 @@
 //! Record histories.
 //!
-//! `fixture.completed(key)` and `fixture.unknown(key)` create a record in that state, in the scope
-//! `acc-1` on the route `/orders`. `fixture.processing(scope, key)` creates a running one. The manual
-//! clock starts at 2025-11-30T10:53:20Z. Advancing the clock by `LEASE` expires running claims. The
-//! node ID is the byte `ab` repeated.
+//! The node ID is the byte `ab` repeated.
 
 use std::time::Duration;
 

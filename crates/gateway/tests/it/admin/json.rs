@@ -1,12 +1,9 @@
 //! Compares complete JSON responses, since scripts depend on the field names.
 //!
-//! `fixture.completed(key)` and `fixture.unknown(key)` create a record in that state, in the scope
-//! `acc-1` on the route `/orders`. `fixture.processing(scope, key)` creates a running one. The node ID
-//! and the fingerprint are the bytes `ab` and `cd` repeated.
+//! The node ID and the fingerprint are the bytes `ab` and `cd` repeated.
 //!
-//! The manual clock starts at 2025-11-30T10:53:20Z. Advancing the clock by `LEASE` expires running
-//! claims. Completed records expire after 48 hours and unknown ones after 30 days. Clearing
-//! `trusts_clock` simulates a store clock that jumped ahead, which suspends expiry.
+//! Completed records expire after 48 hours and unknown ones after 30 days. Clearing `trusts_clock`
+//! simulates a store clock that jumped ahead, which suspends expiry.
 
 use std::time::Duration;
 

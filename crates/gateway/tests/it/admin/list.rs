@@ -1,8 +1,6 @@
 //! Filtering and pagination of `GET /api/v1/records`.
 //!
-//! `fixture.completed(key)` and `fixture.unknown(key)` create a record in that state, in the scope
-//! `acc-1` on the route `/orders`. `fixture.processing(scope, key)` creates a running one. Lists are
-//! ordered newest first.
+//! Lists are ordered newest first.
 
 use std::time::Duration;
 

@@ -1,6 +1,4 @@
 //! Runs the code and configurations of the guides on deployment, forward authentication and scopes.
-//!
-//! `by_tier(a, b)` is `b` under `cargo xtask test --full`, and `a` otherwise.
 
 use bytes::Bytes;
 use oncekey_core::Scope;

@@ -1,8 +1,6 @@
 //! Runs the configurations of the guides and checks what the guides say about them.
 //!
 //! `example(guide, heading, language)` returns a code block from `docs/guides`.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
 
 use oncekey_testkit::{TestRequest, free_address};
 use serde_json::json;

@@ -5,8 +5,6 @@
 //!
 //! A key's prefix controls the application: `slow` waits for `Application::finish`, `invalid` gets 422
 //! and `redirect` gets 307.
-//!
-//! The full test tier is `cargo xtask test --full`; `by_tier(default, full)` picks a value for the run.
 
 use std::net::SocketAddr;
 

@@ -1,8 +1,6 @@
 //! Rolling restarts of three replicas under load, as described in `docs/guides/replicas.md`.
 //!
 //! The full tier sends over 10,000 keyed requests to each framework. The default tier sends about 200 to Express.
-//!
-//! The full test tier is `cargo xtask test --full`; `by_tier(default, full)` picks a value for the run.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};

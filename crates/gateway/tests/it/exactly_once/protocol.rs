@@ -4,10 +4,6 @@
 //! The gateway passes each attempt's claim in `Oncekey-Claim`. The application commits by passing it to
 //! `oncekey.complete(claim, status, headers, body, allow_empty)`, which fails once the attempt has
 //! ended. The executions of a key are numbered from 1.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-gate` holds the upstream's response until the test opens the named gate. `x-test-cut` makes
-//! the upstream execute and then drop the connection.
 
 use oncekey_testkit::shared::{PGBOUNCER, POSTGRES_15};
 use oncekey_testkit::{CountingUpstream, TestRequest, TestResponse, wait_until};

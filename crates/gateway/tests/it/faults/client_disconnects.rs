@@ -2,8 +2,7 @@
 //! executed, recorded and replayed. An incomplete one has no effect.
 //!
 //! The `x-test-gate` header keeps a request running at the upstream until the test opens the gate, so that
-//! the client can disconnect during execution. Each scenario ends with retries. `Fixture::check` then
-//! compares the responses with the upstream's executions and the records.
+//! the client can disconnect during execution. Each scenario ends with retries.
 
 use std::net::SocketAddr;
 

@@ -1,7 +1,6 @@
 //! Concurrent requests with one key cause one execution and get the same response.
 //!
-//! Each round sends a new key from many clients at once. `Fixture::check` then compares the responses with
-//! the upstream's executions and the records.
+//! Each round sends a new key from many clients at once.
 
 use futures_util::future::join_all;
 use oncekey_testkit::{Client, by_tier};

@@ -3,8 +3,7 @@
 //! `RLIMIT_FSIZE` makes the gateway's writes fail for exactly as long as a test needs, without a
 //! dedicated file system.
 //!
-//! Each scenario frees the disk and retries. `Fixture::check` then compares the responses with the
-//! upstream's executions and the records.
+//! Each scenario frees the disk and retries.
 
 use oncekey_testkit::{Client, TestResponse, wait_until};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};

@@ -1,7 +1,6 @@
 //! HTTP/2 upstream faults. A refused stream can be retried, while an aborted one has an unknown outcome.
 //!
-//! Each request carries `x-test-*` headers that tell `CountingUpstream` how to fail. `Fixture::check` then
-//! compares the responses with the upstream's executions and the records.
+//! Each request carries `x-test-*` headers that tell `CountingUpstream` how to fail.
 
 use super::fixture::Fixture;
 use super::history::{Stats, assert_caught};

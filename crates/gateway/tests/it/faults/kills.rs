@@ -1,8 +1,7 @@
 //! SIGKILL at each step of an execution and at arbitrary times. Every key is then retried on a new
 //! process until its response is final.
 //!
-//! Each round kills one gateway while it handles a batch of keys. `Fixture::check` then compares the
-//! responses with the upstream's executions and the records.
+//! Each round kills one gateway while it handles a batch of keys.
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -1,6 +1,4 @@
 //! A panic during execution updates the record immediately and does not stop the process.
-//!
-//! `Fixture::check` verifies that responses, executions and records agree (see `faults::history`).
 
 use super::fixture::Fixture;
 use super::history::Stats;

@@ -4,7 +4,6 @@
 //! before sending, so the fault points `before_send@2` and `after_check@2` surround the second check.
 //!
 //! The owner resumes after the peer has reported an unknown outcome, and must not cause a second execution.
-//! `Fixture::check` then compares the responses with the upstream's executions and the records.
 
 use futures_util::future::join_all;
 use oncekey_testkit::TestResponse;

@@ -2,8 +2,7 @@
 //! `shutdown_timeout` are marked unknown immediately.
 //!
 //! The `x-test-gate` header keeps a request running at the upstream until the test opens the gate, so that
-//! the signal arrives during execution. The keys are retried on a new process. `Fixture::check` then
-//! compares the responses with the upstream's executions and the records.
+//! the signal arrives during execution. The keys are retried on a new process.
 
 use std::time::Duration;
 

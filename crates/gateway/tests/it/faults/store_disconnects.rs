@@ -1,7 +1,5 @@
 //! Store connections are cut repeatedly under load. The gateway uses the claim token to learn
 //! whether a write was applied, so no operation runs twice.
-//!
-//! `Fixture::check` verifies that responses, executions and records agree (see `faults::history`).
 
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;

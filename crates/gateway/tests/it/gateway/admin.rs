@@ -1,7 +1,4 @@
 //! Admin commands and the admin API, with running gateways on one SQLite file.
-//!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate. `x-test-cut` makes
-//! the upstream execute and then drop the connection.
 
 use http::Method;
 use oncekey_testkit::{Client, CountingUpstream, TestRequest, TestResponse, wait_until};

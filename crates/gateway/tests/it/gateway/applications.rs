@@ -1,7 +1,5 @@
 //! Real application servers close connections after five idle seconds. The gateway must never send
 //! a request on a connection that is about to close.
-//!
-//! The full test tier is `cargo xtask test --full`; `by_tier(default, full)` picks a value for the run.
 
 use std::time::Duration;
 

@@ -3,8 +3,6 @@
 //! A copy writes a marker to both stores. The source goes from `Retiring` to `Retired`, and the
 //! destination from `Incomplete` to `Complete`. Gateways refuse a store in any stage but the last. A
 //! *conflict* is a record of which the destination already has a different version.
-//!
-//! `by_tier(a, b)` is `b` under `cargo xtask test --full`, and `a` otherwise.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -158,14 +156,23 @@ async fn stores_report_leases_and_conflicts() {
         let owner = samples::owner();
         for stage in [CopyStage::Retiring, CopyStage::Incomplete, CopyStage::Retired] {
             let marker = CopyMarker { stage, copy_id: u64::MAX, peer: "sqlite:it's here.db".to_owned() };
-            store.backend().set_copy_marker(Some(&marker)).await.expect("set marker");
-            assert_eq!(staging.backend().copy_status().await.expect("read marker").marker, Some(marker));
+            store.backend().transfer().expect("copyable").set_copy_marker(Some(&marker)).await.expect("set marker");
+            assert_eq!(
+                staging.backend().transfer().expect("copyable").copy_status().await.expect("read marker").marker,
+                Some(marker)
+            );
             assert!(matches!(staging.heartbeat(owner, HOUR).await, Err(StoreError::Misconfigured(_))), "{url}");
-            assert!(!store.backend().copy_status().await.expect("read leases").has_leases, "{url}");
+            assert!(
+                !store.backend().transfer().expect("copyable").copy_status().await.expect("read leases").has_leases,
+                "{url}"
+            );
         }
-        store.backend().set_copy_marker(None).await.expect("remove marker");
+        store.backend().transfer().expect("copyable").set_copy_marker(None).await.expect("remove marker");
         staging.heartbeat(owner, HOUR).await.expect("heartbeat");
-        assert!(store.backend().copy_status().await.expect("read leases").has_leases, "{url}");
+        assert!(
+            store.backend().transfer().expect("copyable").copy_status().await.expect("read leases").has_leases,
+            "{url}"
+        );
 
         insert(&store, identity(&store, "one"), samples::completed("one")).await;
         let mut page: Vec<_> = export(&store).await.into_values().collect();
@@ -220,7 +227,7 @@ async fn conflict_keeps_both_stores_out_of_service_until_resolved() {
     source.claim(abandoned.clone()).await.expect("claim");
     assert_failure(&copy(&old, &sqlite_url(&directory, "./old.db")), EXIT_USAGE, &["same store"]);
     assert_failure(&copy(&old, "memory:"), EXIT_USAGE, &["memory:"]);
-    assert_eq!(source.backend().copy_status().await.expect("read marker").marker, None);
+    assert_eq!(source.backend().transfer().expect("copyable").copy_status().await.expect("read marker").marker, None);
 
     let output = copy(&old, &new);
     assert_eq!((output.status.code(), stderr(&output).contains(&id.to_string())), (Some(1), true), "{output:?}");

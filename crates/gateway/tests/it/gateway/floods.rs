@@ -1,8 +1,5 @@
 //! HTTP/2 denial-of-service attacks. The gateway must limit memory use and upstream requests, and
 //! keep serving other clients.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use std::io;
 

@@ -1,10 +1,6 @@
 //! HTTP/2 clients: concurrent streams, resets, early responses and shutdown.
 //!
 //! The `head` and `data` methods of `FrameClient` take the stream ID first. Clients use odd IDs.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
-//! `payload(n, length)` is the body that the upstream generates for its nth request.
 
 use std::io;
 

@@ -1,7 +1,4 @@
 //! HTTP/1.1 clients with an HTTP/2 upstream.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `payload(n, length)` is the body that the upstream generates for its nth request.
 
 use futures_util::future::join_all;
 use oncekey_testkit::{CountingUpstream, TestRequest, payload};

@@ -1,8 +1,5 @@
 //! Responses up to `max_response_size` are stored. Larger ones are streamed in full and recorded without
 //! their body.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `payload(n, length)` is the body that the upstream generates for its nth request.
 
 use oncekey_testkit::payload;
 

@@ -1,7 +1,4 @@
 //! Limits on connections, header size, time, buffer space and executions.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use std::time::Duration;
 

@@ -2,10 +2,6 @@
 //!
 //! `docs/reference/metrics.md` defines the outcomes. The route label `*` is the default route, and `-`
 //! stands for requests that match no route.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-gate` holds the upstream's response until the test opens the named gate. `x-test-cut` makes
-//! the upstream execute and then drop the connection.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,4 @@
 //! Responses that release a key, outcomes that stay unknown, and claims that reach the store late.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-cut` makes the upstream execute and then drop the connection.
 
 use oncekey_testkit::{CountingUpstream, Direction, FaultProxy, PythonUpstream, TestRequest, wait_until};
 

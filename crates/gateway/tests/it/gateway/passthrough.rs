@@ -1,7 +1,4 @@
 //! Unprotected traffic: streamed bodies, upgrades, trailers and interim responses.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `payload(n, length)` is the body that the upstream generates for its nth request.
 
 use oncekey_testkit::payload;
 

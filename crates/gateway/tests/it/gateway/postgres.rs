@@ -1,6 +1,4 @@
 //! Gateways that share a PostgreSQL server.
-//!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::{CountingUpstream, PostgresServer, free_address, wait_until};

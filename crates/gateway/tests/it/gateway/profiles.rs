@@ -2,8 +2,6 @@
 //!
 //! A profile makes the gateway follow an existing API convention, such as Stripe's. Keys are quoted
 //! here, as the IETF draft specifies.
-//!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use oncekey_testkit::{CountingUpstream, TestRequest, TestResponse};
 

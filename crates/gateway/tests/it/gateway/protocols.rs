@@ -1,7 +1,4 @@
 //! Every combination of client and upstream HTTP version, with and without TLS on each side.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-cut` makes the upstream execute and then drop the connection.
 
 mod grpc;
 mod lifecycle;

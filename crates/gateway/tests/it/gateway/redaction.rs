@@ -1,9 +1,6 @@
 //! Puts a canary string in every key, scope, credential, body and query, with trace logging and
 //! span export enabled. Logs, metrics and spans must not contain it. The audit log may show
 //! only scopes and keys.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists
-//! them. `x-test-cut` makes the upstream execute and then drop the connection.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -3,8 +3,6 @@
 //!
 //! The tests recognize the active `profile` by the status of a mismatch: 409 by default, 422 for `ietf`
 //! and 400 for `stripe`. Keys are quoted, as the IETF draft specifies.
-//!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -1,8 +1,4 @@
 //! Compares original responses and their replays on the wire.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-cut` makes the upstream execute and then drop the connection. `payload(n, length)` is the
-//! body that the upstream generates for its nth request. `x-serial` numbers the upstream's executions.
 
 use oncekey_testkit::{RawResponse, payload};
 

@@ -1,8 +1,6 @@
 //! Request smuggling. Each ambiguous request is followed by a second one, which must be handled as
 //! a separate request or not at all. The tests check what reaches the upstream, on new connections
 //! and after each kind of response that can leave a request body unread.
-//!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 mod cases;
 mod http2;

@@ -1,7 +1,4 @@
 //! Span export, trace context propagation and collector outages.
-//!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate. `x-test-cut` makes
-//! the upstream execute and then drop the connection.
 
 pub(crate) mod collector;
 

@@ -2,10 +2,6 @@
 //!
 //! After an unknown outcome, `retry` executes again (a *takeover*), and
 //! the default, `hold`, keeps reporting it as unknown.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-cut` makes the upstream execute and then drop the connection. `x-serial` numbers the
-//! upstream's executions.
 
 use oncekey_testkit::{CountingUpstream, Options};
 

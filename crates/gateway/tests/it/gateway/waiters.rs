@@ -1,6 +1,4 @@
 //! Many duplicates of one slow request all get its response without delaying other keys.
-//!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use futures_util::future::join_all;
 use oncekey_testkit::{CountingUpstream, TestResponse, raise_open_files};

@@ -246,7 +246,7 @@ impl Fixture {
             ("oncekey_wait_duration_seconds", expected.waits),
             ("oncekey_overhead_duration_seconds", expected.keyed_requests),
             ("oncekey_store_duration_seconds claim", self.store.calls(Op::Claim)),
-            ("oncekey_store_duration_seconds complete", self.store.calls(Op::RecordOutcome)),
+            ("oncekey_store_duration_seconds complete", self.store.calls(Op::Finish)),
         ] {
             all.push((name.to_owned(), count));
         }

@@ -1,11 +1,6 @@
 //! Pauses between the claim and the first byte.
 //!
-//! Before sending, a node *revalidates* a claim with the store if it is older than the 30-second
-//! lease. A `control_` test removes the behavior under test, to show that the result depends on it.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `waited run N` means that it waited for that execution
-//! and shared its response.
+//! Before sending, a node *revalidates* a claim with the store if it is older than the 30-second lease.
 
 use std::sync::Arc;
 use std::time::Duration;

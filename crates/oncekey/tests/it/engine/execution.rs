@@ -1,10 +1,6 @@
 //! Caller cancellation and unknown outcomes under the `hold` policy.
 //!
 //! By default, a caller waits for one minute and an execution times out after ten.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
-//! `waited run N` is one that the call waited for.
 
 use std::time::Duration;
 
@@ -67,7 +63,7 @@ async fn cancellation_in_any_phase_does_not_stop_execution() {
             "claiming" => fixture.store.hold_before(Op::Claim),
             "claimed" => fixture.store.hold_after(Op::Claim),
             "running" => upstream.push_gated(Behavior::COMPLETE),
-            _ => fixture.store.hold_before(Op::RecordOutcome),
+            _ => fixture.store.hold_before(Op::Finish),
         };
         let first = spawn(&engine, upstream.call("k"));
         gate.reached().await;

@@ -1,11 +1,7 @@
 //! Record expiry, sweeping and lease renewal.
 //!
-//! By default, the lease is 30 seconds, a sweep runs every minute, and unknown records are kept for
-//! 30 days. `fixture.clock` decides when leases and records expire, whereas `advance_time` fires
-//! Tokio's timers. `clock.jump` moves only the store's time, like a faulty time server.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
+//! By default, the lease is 30 seconds, a sweep runs every minute, and unknown records are kept for 30
+//! days.
 
 use std::time::Duration;
 
@@ -111,7 +107,7 @@ async fn lease_renewal_cost_is_independent_of_running_calls() {
         }
         run_until_idle().await;
         assert_eq!(upstream.runs() as usize, running);
-        let other_calls = || [Op::Claim, Op::RecordOutcome, Op::Get, Op::GetMetadata].map(|op| fixture.store.calls(op));
+        let other_calls = || [Op::Claim, Op::Finish, Op::Get, Op::GetMany].map(|op| fixture.store.calls(op));
         let other_calls_before = other_calls();
         let heartbeats_before = fixture.store.calls(Op::Heartbeat);
         advance_time(Duration::from_mins(5)).await;

@@ -1,9 +1,6 @@
 //! Failing open while the store is unavailable.
 //!
 //! By default, a store call times out after five seconds and an execution after ten minutes.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `fail open N` is an execution without a claim.
 
 use std::time::Duration;
 

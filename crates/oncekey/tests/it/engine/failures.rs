@@ -1,8 +1,4 @@
 //! Waiters and retries of `failed` records.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
-//! `waited run N` is one that the call waited for.
 
 use oncekey_core::EffectiveState;
 

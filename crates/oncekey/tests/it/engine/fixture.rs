@@ -134,6 +134,8 @@ pub(crate) async fn join_all(calls: Vec<RunningCall>) -> Vec<String> {
 /// - `executed run N`: this call ran execution N and got the original response.
 /// - `replay BODY`: the call got a recorded response.
 /// - `waited BODY`: the call waited for another execution and got its response.
+/// - `fail open N`: this call ran execution N without a claim.
+/// - `accepted`: this call queued the operation. `accepted before`: an earlier call did.
 /// - `unknown, recoverable`: the outcome is unknown, but a retry can resolve it.
 pub(crate) fn describe(outcome: &CallResult) -> String {
     let run = |response: &http::Response<_>| *response.extensions().get::<u32>().expect("a run number");

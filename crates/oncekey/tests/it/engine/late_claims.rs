@@ -1,10 +1,4 @@
 //! Claims that reach the store after the write that was meant to end them.
-//!
-//! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's
-//! timers.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution.
 
 use std::time::Duration;
 
@@ -91,5 +85,5 @@ async fn acknowledged_claims_are_not_watched() {
         engine.run(upstream.call("k")).await;
     }
     advance_time(settings().lease).await;
-    assert_eq!(fixture.store.calls(Op::GetMetadata), 0);
+    assert_eq!(fixture.store.calls(Op::GetMany), 0);
 }

@@ -1,4 +1,4 @@
-//! Locks in front of the store (protocol rule W5). Outcomes are compared as text (see `fixture.rs`).
+//! Locks in front of the store (protocol rule W5).
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -65,7 +65,7 @@ async fn nodes(fixture: &Fixture, store: StoreHandle, locks: &MemoryLocks) -> [E
 }
 
 fn queries(fixture: &Fixture) -> u64 {
-    [Op::Claim, Op::Get, Op::GetMetadata].map(|op| fixture.store.calls(op)).iter().sum()
+    [Op::Claim, Op::Get, Op::GetMany].map(|op| fixture.store.calls(op)).iter().sum()
 }
 
 #[tokio::test(start_paused = true)]
@@ -152,7 +152,7 @@ async fn lock_does_not_hide_the_record() {
 
 #[tokio::test(start_paused = true)]
 async fn expired_claim_is_taken_over_while_its_owner_reaches_the_locks() {
-    for (failing, elapsed) in [(Op::Heartbeat, PAST_LEASE), (Op::RecordOutcome, PAST_DEADLINE)] {
+    for (failing, elapsed) in [(Op::Heartbeat, PAST_LEASE), (Op::Finish, PAST_DEADLINE)] {
         let (fixture, upstream, locks) = (Fixture::new(), Upstream::new(), MemoryLocks::default());
         let owner_store = fixture.store_handle();
         let [owner, _] = nodes(&fixture, owner_store.clone().into(), &locks).await;

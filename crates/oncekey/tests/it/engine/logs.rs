@@ -26,7 +26,7 @@ async fn logs_contain_no_keys_or_scopes() {
     for fault in [Fault::NotApplied, Fault::ReplyLost, Fault::Corrupt] {
         fixture.store.fail_next(Op::Claim, fault.clone());
         engine.run(call(&format!("claim-{fault:?}"))).await;
-        fixture.store.fail_next(Op::RecordOutcome, fault.clone());
+        fixture.store.fail_next(Op::Finish, fault.clone());
         engine.run(call(&format!("record-{fault:?}"))).await;
     }
     for (behavior, suffix) in [(Behavior::Disconnect, "lost"), (Behavior::Refuse, "refused")] {

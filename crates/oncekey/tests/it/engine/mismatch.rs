@@ -2,10 +2,6 @@
 //!
 //! A *recipe* is the version and settings with which a fingerprint was computed. Each record keeps
 //! its own, which can differ from the route's current one.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
-//! `waited run N` is one that the call waited for.
 
 use std::sync::Arc;
 

@@ -1,21 +1,14 @@
 //! Duplicates and owner failures across two nodes that share a store.
 //!
-//! A duplicate waits for one second in these tests, and the lease is 30 seconds. `fixture.clock`
-//! decides when leases and records expire, whereas `advance_time` fires Tokio's timers. A `control_`
-//! test removes the behavior under test, to show that the result depends on it.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `waited run N` means that it waited for that execution
-//! and shared its response.
+//! A duplicate waits for one second in these tests, and the lease is 30 seconds.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_store::Store;
-use oncekey_testkit::store::{Fault, Gate, Op, advance_time};
+use oncekey_testkit::store::{BrokenStore, Defect, Fault, Gate, Op, advance_time};
 use tokio::time::Instant;
 
-use crate::engine::broken_store::{BrokenStore, StoreBug};
 use crate::engine::fixture::{
     Fixture, PAST_LEASE, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
 };
@@ -56,9 +49,9 @@ async fn remote_duplicate_times_out_after_wait() {
     let waited = started.elapsed();
     assert!(Duration::from_secs(1) <= waited && waited < Duration::from_millis(1100), "{waited:?}");
     run_until_idle().await;
-    let polls = fixture.store.calls(Op::GetMetadata);
+    let polls = fixture.store.calls(Op::GetMany);
     advance_time(Duration::from_secs(5)).await;
-    assert_eq!(fixture.store.calls(Op::GetMetadata), polls, "polling must stop without waiters");
+    assert_eq!(fixture.store.calls(Op::GetMany), polls, "polling must stop without waiters");
     assert!(!first.is_finished());
 }
 
@@ -113,7 +106,7 @@ async fn run_with_dead_owner(wrap_store: impl Fn(Arc<dyn Store>) -> Arc<dyn Stor
     let fixture = Fixture::new();
     let upstream = Upstream::new();
     let dying = fixture.store_handle();
-    dying.fail_always(Op::RecordOutcome, Fault::NotApplied);
+    dying.fail_always(Op::Finish, Fault::NotApplied);
     let node = fixture.node_on(dying.clone(), settings()).await;
     let other = fixture.node_on(wrap_store(fixture.store.clone()), settings()).await;
     upstream.push(Behavior::Hang);
@@ -134,7 +127,7 @@ async fn dead_owner_yields_unknown_without_reexecution() {
 
 #[tokio::test(start_paused = true)]
 async fn control_store_ignoring_leases_hides_dead_owner() {
-    let (outcome, _) = run_with_dead_owner(|store| Arc::new(BrokenStore::new(store, StoreBug::IgnoresLeases))).await;
+    let (outcome, _) = run_with_dead_owner(|store| Arc::new(BrokenStore::new(store, Defect::IgnoresLeases))).await;
     assert_ne!(outcome, "unknown");
 }
 
@@ -142,7 +135,7 @@ async fn control_store_ignoring_leases_hides_dead_owner() {
 async fn store_outage_does_not_extend_wait() {
     for fault in [Fault::NotApplied, Fault::HeldBefore(Gate::default())] {
         let TwoNodes { fixture, upstream, other, .. } = two_nodes(Behavior::COMPLETE).await;
-        fixture.store.fail_always(Op::GetMetadata, fault);
+        fixture.store.fail_always(Op::GetMany, fault);
         assert_eq!(send(&other, upstream.call("k")).await, "in progress");
     }
 }
@@ -150,7 +143,7 @@ async fn store_outage_does_not_extend_wait() {
 #[tokio::test(start_paused = true)]
 async fn poller_recovers_from_hung_query() {
     let TwoNodes { fixture, upstream, gate, other, .. } = two_nodes(Behavior::COMPLETE).await;
-    fixture.store.hold_before(Op::GetMetadata);
+    fixture.store.hold_before(Op::GetMany);
     assert_eq!(send(&other, upstream.call("k")).await, "in progress");
     advance_time(Duration::from_secs(10)).await;
     let waiter = spawn(&other, upstream.call("k"));

@@ -1,17 +1,11 @@
 //! Concurrent duplicates cause one execution.
-//!
-//! A `control_` test removes the behavior under test, to show that the result depends on it.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
-//! `waited run N` is one that the call waited for.
 
 use std::sync::Arc;
 
 use oncekey_core::policy::Policy;
 use oncekey_store::Store;
+use oncekey_testkit::store::{BrokenStore, Defect};
 
-use crate::engine::broken_store::{BrokenStore, StoreBug};
 use crate::engine::fixture::{
     Fixture, count, join, join_all, long_wait_policy, run_until_idle, settings, setup, spawn, start_gated,
 };
@@ -72,7 +66,7 @@ async fn duplicates_racing_on_two_nodes_execute_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn control_store_granting_all_claims_executes_twice() {
-    let rounds = race_duplicates(|store| Arc::new(BrokenStore::new(store, StoreBug::GrantsAllClaims))).await;
+    let rounds = race_duplicates(|store| Arc::new(BrokenStore::new(store, Defect::GrantsTwice))).await;
     assert!(rounds.iter().any(|round| round.executions > 1), "{rounds:?}");
 }
 

@@ -1,11 +1,4 @@
 //! Queued operations and workers.
-//!
-//! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's
-//! timers.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `accepted` means that the call
-//! queued the operation, and `accepted before` that an earlier call did. `replay run N` and
-//! `waited run N` carry the response of the upstream's Nth execution.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -260,11 +253,11 @@ async fn queued_operation_retains_recipe() {
 async fn lost_store_responses_lose_no_operations() {
     for (op, fault) in [
         (Op::Enqueue, Fault::ReplyLost),
-        (Op::ReserveDue, Fault::ReplyLost),
+        (Op::Reserve, Fault::ReplyLost),
         (Op::Claim, Fault::ReplyLost),
         (Op::Claim, Fault::RequestLost),
-        (Op::RecordOutcome, Fault::ReplyLost),
-        (Op::RecordOutcome, Fault::NotApplied),
+        (Op::Finish, Fault::ReplyLost),
+        (Op::Finish, Fault::NotApplied),
     ] {
         let (fixture, upstream, engine) = setup().await;
         fixture.store.fail_next(op, fault.clone());
@@ -451,7 +444,7 @@ async fn busy_scope_yields_free_workers_to_other_scopes() {
 async fn shutdown_runs_operation_that_is_being_reserved() {
     let (fixture, upstream, engine) = setup().await;
     engine.run(enqueue_call(&upstream, "k")).await;
-    let gate = fixture.store.hold_after(Op::ReserveDue);
+    let gate = fixture.store.hold_after(Op::Reserve);
     spawn_workers(&engine, &upstream, Policy::default());
     gate.reached().await;
     tokio::join!(engine.shutdown(Duration::from_mins(1)), async {

@@ -1,8 +1,4 @@
 //! Responses that free the key, and earlier attempts that prevent that.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `waited run N` means that it waited for that execution
-//! and shared its response. `unknown, recoverable` is an unknown outcome that a retry can resolve.
 
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{Cause, EffectiveState, State};
@@ -14,7 +10,7 @@ use crate::engine::upstream::{Behavior, Upstream};
 #[tokio::test(start_paused = true)]
 async fn released_key_leaves_no_record() {
     let (fixture, upstream, engine) = setup().await;
-    fixture.store.fail_next(Op::RecordOutcome, Fault::ReplyLost);
+    fixture.store.fail_next(Op::Finish, Fault::ReplyLost);
     for key in ["a", "b"] {
         upstream.push(Behavior::RELEASE);
         engine.run(upstream.call(key)).await;

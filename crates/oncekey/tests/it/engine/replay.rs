@@ -1,11 +1,6 @@
 //! The replay cache and replay counts.
 //!
 //! `setup` disables the cache. With `Settings::default()`, it keeps a record for one second.
-//! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's
-//! timers.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
 
 use std::time::Duration;
 

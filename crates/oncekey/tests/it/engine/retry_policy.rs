@@ -1,15 +1,7 @@
 //! The `on_unknown = "retry"` policy.
 //!
-//! A *takeover* is a retry that claims a record whose outcome is unknown. The *owner* is the node
-//! that ran the earlier attempt, and the *rival* is a second node. `fixture.clock` decides when
-//! leases and records expire, whereas `advance_time` fires Tokio's timers. `clock.jump` moves only
-//! the store's time, like a faulty time server. A `control_` test removes the behavior under test, to
-//! show that the result depends on it.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
-//! `waited run N` is one that the call waited for. `unknown, recoverable` is an unknown outcome that a
-//! retry can resolve.
+//! A *takeover* is a retry that claims a record whose outcome is unknown. The *owner* is the node that ran
+//! the earlier attempt, and the *rival* is a second node.
 
 use std::sync::Arc;
 use std::time::Duration;

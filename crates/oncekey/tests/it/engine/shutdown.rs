@@ -1,7 +1,4 @@
 //! Graceful shutdown.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution.
 
 use std::time::Duration;
 
@@ -54,7 +51,7 @@ async fn released_lease_leaves_unrecorded_outcome_unknown() {
     upstream.push(Behavior::Hang);
     let _first = spawn(&engine, upstream.call("k"));
     run_until_idle().await;
-    store.fail_always(Op::RecordOutcome, Fault::NotApplied);
+    store.fail_always(Op::Finish, Fault::NotApplied);
     assert_eq!(engine.shutdown(Duration::from_secs(1)).await, 1);
     assert_eq!(fixture.state("k").await, EffectiveState::Unknown);
     let heartbeats = store.calls(Op::Heartbeat);

@@ -1,9 +1,6 @@
 //! Store failures at claim time.
 //!
 //! A store call times out after five seconds by default.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,4 @@
 //! Streamed responses.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution.
 
 use oncekey_core::EffectiveState;
 use oncekey_testkit::store::{Gate, Op};
@@ -14,7 +11,7 @@ async fn stream_is_recorded_before_response_starts() {
     let (fixture, upstream, engine) = setup().await;
     let rest = Gate::default();
     upstream.push(Behavior::Stream(rest.clone()));
-    let recording = fixture.store.hold_before(Op::RecordOutcome);
+    let recording = fixture.store.hold_before(Op::Finish);
     let first = spawn(&engine, upstream.call("k"));
     recording.reached().await;
     run_until_idle().await;
@@ -34,7 +31,7 @@ async fn stream_is_drained_after_caller_disconnects() {
     let (fixture, upstream, engine) = setup().await;
     let rest = Gate::default();
     upstream.push(Behavior::Stream(rest.clone()));
-    let recording = fixture.store.hold_before(Op::RecordOutcome);
+    let recording = fixture.store.hold_before(Op::Finish);
     let first = spawn(&engine, upstream.call("k"));
     recording.reached().await;
     first.abort();

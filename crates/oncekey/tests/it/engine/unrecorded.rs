@@ -1,12 +1,7 @@
 //! Delayed, failed and fenced outcome writes.
 //!
 //! By default, a response waits five seconds for its outcome to be written. A claim expires after 630
-//! seconds, which is `upstream_timeout` plus one lease. `fixture.clock` decides when leases and
-//! records expire, whereas `advance_time` fires Tokio's timers. A `control_` test removes the
-//! behavior under test, to show that the result depends on it.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution.
+//! seconds, which is `upstream_timeout` plus one lease.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,10 +9,9 @@ use std::time::Duration;
 use oncekey::engine::Settings;
 use oncekey_core::{EffectiveState, State};
 use oncekey_store::{Clock, Resolution, Store};
-use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, samples};
+use oncekey_testkit::store::{Actions as _, BrokenStore, Defect, Fault, Op, advance_time, samples};
 use tokio::time::Instant;
 
-use crate::engine::broken_store::{BrokenStore, StoreBug};
 use crate::engine::fixture::{
     Fixture, PAST_DEADLINE, join, join_all, run_until_idle, send, settings, setup, setup_with, spawn, start_gated,
 };
@@ -26,7 +20,7 @@ use crate::engine::upstream::{Behavior, Upstream};
 #[tokio::test(start_paused = true)]
 async fn outcome_is_recorded_before_response() {
     let (fixture, upstream, engine) = setup().await;
-    let recording = fixture.store.hold_before(Op::RecordOutcome);
+    let recording = fixture.store.hold_before(Op::Finish);
     let first = spawn(&engine, upstream.call("k"));
     recording.reached().await;
     run_until_idle().await;
@@ -41,7 +35,7 @@ async fn control_store_dropping_outcomes_leaves_record_incomplete() {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
     let engine =
-        fixture.node_on(Arc::new(BrokenStore::new(fixture.store.clone(), StoreBug::DropsOutcomes)), settings()).await;
+        fixture.node_on(Arc::new(BrokenStore::new(fixture.store.clone(), Defect::DropsOutcomes)), settings()).await;
     assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     assert_ne!(fixture.state("k").await, EffectiveState::Completed);
 }
@@ -50,12 +44,12 @@ async fn control_store_dropping_outcomes_leaves_record_incomplete() {
 async fn failed_write_responds_after_timeout_and_retries() {
     for fault in [Fault::NotApplied, Fault::RequestLost, Fault::Misconfigured] {
         let (fixture, upstream, engine) = setup().await;
-        fixture.store.fail_always(Op::RecordOutcome, fault);
+        fixture.store.fail_always(Op::Finish, fault);
         let started = Instant::now();
         assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
         assert_eq!(started.elapsed().as_secs(), 5);
         assert_eq!(send(&engine, upstream.call("k")).await, "in progress", "a retry doesn't run it again");
-        fixture.store.heal(Op::RecordOutcome);
+        fixture.store.heal(Op::Finish);
         advance_time(Duration::from_secs(2)).await;
         assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
         assert_eq!(upstream.runs(), 1);
@@ -65,7 +59,7 @@ async fn failed_write_responds_after_timeout_and_retries() {
 #[tokio::test(start_paused = true)]
 async fn hung_write_responds_and_retries() {
     let (fixture, upstream, engine) = setup().await;
-    fixture.store.hold_before(Op::RecordOutcome);
+    fixture.store.hold_before(Op::Finish);
     assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     run_until_idle().await;
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
@@ -75,11 +69,11 @@ async fn hung_write_responds_and_retries() {
 async fn outcome_over_byte_limit_is_recorded_without_body() {
     let (fixture, upstream, engine) =
         setup_with(Settings { unrecorded_bytes: "run 1".len(), ..Settings::default() }).await;
-    fixture.store.fail_always(Op::RecordOutcome, Fault::NotApplied);
+    fixture.store.fail_always(Op::Finish, Fault::NotApplied);
     // Both writes fail, and `unrecorded_bytes` has room for only one of the two bodies.
     let calls = vec![spawn(&engine, upstream.call("a")), spawn(&engine, upstream.call("b"))];
     assert_eq!(join_all(calls).await, ["executed run 1", "executed run 2"]);
-    fixture.store.heal(Op::RecordOutcome);
+    fixture.store.heal(Op::Finish);
     advance_time(Duration::from_secs(2)).await;
     let mut outcomes = [send(&engine, upstream.call("a")).await, send(&engine, upstream.call("b")).await];
     outcomes.sort();
@@ -92,7 +86,7 @@ async fn retry_without_body_preserves_already_written_body() {
     let (fixture, upstream, engine) = setup_with(Settings { unrecorded_bytes: 0, ..Settings::default() }).await;
     // The first write stores the body but is never acknowledged. The zero byte limit makes the engine
     // retry without the body, which must not erase the stored one.
-    fixture.store.hold_after(Op::RecordOutcome);
+    fixture.store.hold_after(Op::Finish);
     assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     run_until_idle().await;
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
@@ -102,12 +96,12 @@ async fn retry_without_body_preserves_already_written_body() {
 async fn abandoned_outcome_becomes_unknown() {
     let (fixture, upstream, engine) =
         setup_with(Settings { record_retry_timeout: Duration::from_mins(1), ..settings() }).await;
-    fixture.store.fail_always(Op::RecordOutcome, Fault::NotApplied);
+    fixture.store.fail_always(Op::Finish, Fault::NotApplied);
     assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     advance_time(Duration::from_secs(70)).await;
-    let tries = fixture.store.calls(Op::RecordOutcome);
+    let tries = fixture.store.calls(Op::Finish);
     advance_time(Duration::from_secs(70)).await;
-    assert_eq!(fixture.store.calls(Op::RecordOutcome), tries, "retries must stop after record_retry_timeout");
+    assert_eq!(fixture.store.calls(Op::Finish), tries, "retries must stop after record_retry_timeout");
     assert_eq!(send(&engine, upstream.call("k")).await, "in progress");
     fixture.clock.advance(PAST_DEADLINE);
     assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
@@ -115,7 +109,7 @@ async fn abandoned_outcome_becomes_unknown() {
 }
 
 /// Resolves an expired claim while it is still executing. Returns the outcomes of the caller and of a retry.
-async fn resolve_during_execution(bug: Option<StoreBug>) -> [String; 2] {
+async fn resolve_during_execution(bug: Option<Defect>) -> [String; 2] {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
     let store: Arc<dyn Store> = match bug {
@@ -140,7 +134,7 @@ async fn operator_resolution_fences_late_outcome() {
 
 #[tokio::test(start_paused = true)]
 async fn control_store_ignoring_tokens_skips_fencing() {
-    assert_ne!(resolve_during_execution(Some(StoreBug::IgnoresTokens)).await, ["waited resolved", "replay resolved"]);
+    assert_ne!(resolve_during_execution(Some(Defect::IgnoresTokens)).await, ["waited resolved", "replay resolved"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -158,7 +152,7 @@ async fn late_outcome_is_recorded_without_takeover() {
 #[tokio::test(start_paused = true)]
 async fn first_write_finishes_when_retries_are_disabled() {
     let (fixture, upstream, engine) = setup_with(Settings { record_retry_timeout: Duration::ZERO, ..settings() }).await;
-    let recording = fixture.store.hold_before(Op::RecordOutcome);
+    let recording = fixture.store.hold_before(Op::Finish);
     let first = spawn(&engine, upstream.call("k"));
     recording.reached().await;
     advance_time(Duration::from_millis(100)).await;

@@ -1,12 +1,6 @@
 //! Wait timeouts, waiter limits and execution permits.
 //!
 //! In these tests, a duplicate waits for one second and the executing call for one minute.
-//! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's
-//! timers.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
-//! `waited run N` is one that the call waited for.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -97,7 +91,7 @@ async fn leader_drops_its_request_before_recording() {
     run_until_idle().await;
     // The references belong to this test, the leader and the ten waiters.
     assert_eq!(Arc::strong_count(&body), 12, "each call keeps its request in case the key is released");
-    let recording = fixture.store.hold_before(Op::RecordOutcome);
+    let recording = fixture.store.hold_before(Op::Finish);
     gate.open();
     recording.reached().await;
     assert_eq!(Arc::strong_count(&body), 11, "recording needs no body");

@@ -68,7 +68,7 @@ async fn logs_problems_and_labels_contain_no_secrets() {
         harness.store.fail_next(Op::Claim, fault);
         responses.push(harness.send(request_with_secrets("store").body(body()).unwrap()).await);
     }
-    harness.store.fail_next(Op::RecordOutcome, Fault::RequestLost);
+    harness.store.fail_next(Op::Finish, Fault::RequestLost);
     responses.push(harness.send(request_with_secrets("record").body(body()).unwrap()).await);
     let text = log.text();
     assert!(

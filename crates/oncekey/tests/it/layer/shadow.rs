@@ -69,7 +69,7 @@ async fn requests_pass_through_and_repeats_are_counted() {
         assert_eq!(harness.runs(), runs + 1, "{outcome}");
         assert_eq!(take_outcomes(&harness).await, single_count(outcome), "run {runs}");
     }
-    assert_eq!([Op::Claim, Op::Get, Op::RecordOutcome].map(|op| harness.store.calls(op)), [0; 3]);
+    assert_eq!([Op::Claim, Op::Get, Op::Finish].map(|op| harness.store.calls(op)), [0; 3]);
 }
 
 #[tokio::test(start_paused = true)]

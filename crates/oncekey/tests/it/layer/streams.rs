@@ -217,7 +217,7 @@ async fn end_of_stream_is_held_until_it_is_recorded() {
         let head = move || if has_length { event_stream().header("Content-Length", 2) } else { event_stream() };
         let (sender, upstream) = streaming_upstream(head);
         let harness = Harness::new(upstream).await;
-        let recording = harness.store.hold_before(Op::RecordOutcome);
+        let recording = harness.store.hold_before(Op::Finish);
         let mut body = harness.head(order("k")).await.into_body();
         sender.send(Ok("a".into())).unwrap();
         assert_eq!(next_chunk(&mut body).await, "a");

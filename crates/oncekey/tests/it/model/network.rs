@@ -13,8 +13,7 @@ use http::{Response, StatusCode};
 use oncekey::ResponseBody;
 use oncekey::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::{Cause, Event, Fingerprint, Namespace, OwnerId, Recipe, RecordId, Scope, Timestamp, Token};
-use oncekey_store::transfer::{CopyMarker, CopyStatus};
+use oncekey_core::{Cause, Event, Fingerprint, OwnerId, Recipe, RecordId, Scope, Timestamp, Token};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee, ManualClock,
     Outcome, Page, QueueEntry, QueuedRequest, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError,
@@ -362,18 +361,6 @@ impl Store for Connection {
     }
 
     async fn audit_log(&self, _: &AuditFilter, _: Option<Cursor>, _: u32) -> Result<AuditPage, StoreError> {
-        unreachable!("only operators make this call")
-    }
-
-    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
-        unreachable!("only operators make this call")
-    }
-
-    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
-        unreachable!("only operators make this call")
-    }
-
-    async fn set_copy_marker(&self, _: Option<&CopyMarker>) -> Result<(), StoreError> {
         unreachable!("only operators make this call")
     }
 }

@@ -1,6 +1,4 @@
 //! Error messages for invalid TLS files.
-//!
-//! `TlsFiles::new` creates a directory with a valid `ca.pem`, `server.pem` and `server.key`.
 
 use super::*;
 

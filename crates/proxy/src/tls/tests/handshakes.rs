@@ -1,6 +1,4 @@
 //! Handshakes between the listener and upstream configurations.
-//!
-//! `TlsFiles::new` creates a directory with a valid `ca.pem`, `server.pem` and `server.key`.
 
 use std::sync::Arc;
 

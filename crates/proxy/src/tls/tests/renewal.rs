@@ -1,6 +1,5 @@
 //! Reloading of changed TLS files.
 //!
-//! `TlsFiles::new` creates a directory with a valid `ca.pem`, `server.pem` and `server.key`.
 //! `Tls::reload` returns the listener's result and then the upstream's.
 
 use std::sync::Arc;

@@ -1,8 +1,4 @@
 //! HTTP/2 connection reuse, keep-alive and retries.
-//!
-//! The helpers are in the parent module. A *keyed* request is a POST with the body `an order` that runs
-//! under a claim. `is_not_sent` means that the request was provably not executed. `is_interrupted`
-//! means that the outcome is unknown.
 
 use h2::Reason;
 

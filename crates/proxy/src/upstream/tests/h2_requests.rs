@@ -1,7 +1,4 @@
 //! Requests as an HTTP/2 upstream receives them.
-//!
-//! The parent module builds requests for `/orders?a=1` on `shop.example`. `keyed_request` is a POST
-//! that runs under a claim and has the 8-byte body `an order`. The other requests have no claim.
 
 use http::{HeaderMap, HeaderValue};
 

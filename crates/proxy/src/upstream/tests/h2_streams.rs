@@ -1,7 +1,4 @@
 //! HTTP/2 multiplexing and stream limits.
-//!
-//! The helpers are in the parent module. A *keyed* request is a POST with the body `an order` that runs
-//! under a claim. `is_not_sent` means that the request was provably not executed.
 
 use super::*;
 use crate::scripted::frames::{HEADERS, MAX_CONCURRENT_STREAMS};

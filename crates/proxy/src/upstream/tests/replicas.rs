@@ -1,8 +1,4 @@
 //! Balancing, failover and the `Host` header.
-//!
-//! The helpers are in the parent module. A *keyed* request is a POST with the body `an order` that runs
-//! under a claim. `is_not_sent` means that the request was provably not executed. `is_interrupted`
-//! means that the outcome is unknown. `free_address` returns an address that refuses connections.
 
 use oncekey_testkit::free_address;
 use tokio::net::TcpListener;

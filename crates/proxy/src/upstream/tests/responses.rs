@@ -1,7 +1,4 @@
 //! HTTP/1 response framing and headers.
-//!
-//! The helpers are in the parent module. A *keyed* request is a POST with the body `an order` that runs
-//! under a claim. `is_interrupted` means that the outcome is unknown.
 
 use super::*;
 

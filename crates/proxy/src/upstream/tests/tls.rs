@@ -1,8 +1,5 @@
 //! Upstream TLS: error classification, connection reuse and ALPN.
 //!
-//! The helpers are in the parent module. A *keyed* request is a POST with the body `an order` that runs
-//! under a claim. `is_not_sent` means that the request was provably not executed.
-//!
 //! In TLS 1.3, the client finishes its handshake before the server checks the client certificate. A
 //! rejection can therefore arrive either before or after the request is sent.
 

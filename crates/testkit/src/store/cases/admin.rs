@@ -1,12 +1,6 @@
 //! Admin commands: resolve and purge.
 //!
 //! Resolving replaces an unknown outcome with the actual one, and purging deletes a record.
-//!
-//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
-//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
-//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome. Advancing the
-//! clock by `LEASE` expires the claim. `granted` asserts that a claim was granted and returns its
-//! attempt number.
 
 use std::time::Duration;
 

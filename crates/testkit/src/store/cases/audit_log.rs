@@ -1,9 +1,4 @@
 //! The audit log.
-//!
-//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
-//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
-//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome. Advancing the
-//! clock by `LEASE` expires the claim, which makes the outcome unknown.
 
 use std::time::Duration;
 

@@ -1,9 +1,4 @@
 //! Claims are exclusive, idempotent and isolated by identity.
-//!
-//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
-//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
-//! makes a claim whose owner has a lease. `granted` asserts that a claim was granted and returns its
-//! attempt number.
 
 use std::sync::Arc;
 

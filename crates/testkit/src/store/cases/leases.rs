@@ -4,10 +4,6 @@
 //! expires. The deadline is `lifetimes.run` after the claim. A record's *effective state* is its
 //! stored state adjusted for time: an expired claim normally counts as `unknown`, and an expired
 //! record as absent.
-//!
-//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
-//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
-//! makes a claim whose owner has a lease of length `LEASE`.
 
 use std::time::Duration;
 

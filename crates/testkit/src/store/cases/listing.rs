@@ -1,8 +1,4 @@
 //! Listings: filters, order, pages.
-//!
-//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
-//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
-//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome.
 
 use std::time::Duration;
 

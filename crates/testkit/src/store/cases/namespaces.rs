@@ -1,7 +1,7 @@
 //! Isolation between two namespaces that share a database.
 //!
-//! `fixture.store`, `&fixture.store` and `&fixture.store` are bound to the namespace `default`. The
-//! `other_` methods of `fixture` use a second namespace (see `Fixture::with_two_namespaces`).
+//! `fixture.store` is bound to the namespace `default`, and `fixture.other` to a second one (see
+//! `Fixture::with_two_namespaces`).
 
 use std::time::Duration;
 

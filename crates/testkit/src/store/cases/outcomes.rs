@@ -1,10 +1,7 @@
 //! State transitions, fencing, and repeated or late outcomes.
 //!
-//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
-//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
-//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome. `written` and
-//! `fenced` assert that a write was accepted or rejected, and return the expiry time and the current
-//! record, respectively.
+//! `written` and `fenced` assert that a write was accepted or rejected, and return the expiry time and the
+//! current record, respectively.
 
 use oncekey_core::{Cause, Event, State, TransitionError, transition};
 use oncekey_store::{ActionResult, Claim, ExpectedRecord, Outcome, Resolution, StoreError};

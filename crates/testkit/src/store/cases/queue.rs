@@ -3,10 +3,6 @@
 //! A queued operation is a `processing` record without an owner, plus its stored request. A worker
 //! *reserves* it, which hides it from other workers for a while, and *starts* it by claiming the
 //! record. The *queue token* is the token of the claim that enqueued it.
-//!
-//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
-//! `fixture.other` are two handles to it, which stand for two nodes. `granted` asserts that a claim was
-//! granted and returns its attempt number.
 
 use std::collections::HashSet;
 use std::time::Duration;

@@ -1,11 +1,6 @@
 //! Claims that replace an existing record.
 //!
 //! Such a claim names the token and state that it observed, in an `ExpectedRecord`.
-//!
-//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
-//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
-//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome. `granted`
-//! asserts that a claim was granted and returns its attempt number.
 
 use oncekey_core::State;
 use oncekey_store::ExpectedRecord;

@@ -1,7 +1,4 @@
 //! Stores return responses exactly as they were recorded.
-//!
-//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
-//! `fixture.other` are two handles to it, which stand for two nodes.
 
 use std::sync::Arc;
 

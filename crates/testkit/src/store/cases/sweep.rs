@@ -2,11 +2,6 @@
 //!
 //! A claim is *live* until its deadline passes or the lease of its *owner*, the node that made it,
 //! expires. The deadline is `lifetimes.run` after the claim.
-//!
-//! `fixture` is an empty store with a manual clock (see `fixture.rs`). `fixture.store` and
-//! `fixture.other` are two handles to it, which stand for two nodes. `fixture.claimed(scope, key)`
-//! makes a claim whose owner has a lease, and `fixture.finished` also records an outcome. `granted`
-//! asserts that a claim was granted and returns its attempt number.
 
 use std::collections::HashSet;
 use std::time::Duration;

@@ -1,18 +1,16 @@
 //! Negative controls: the listed cases must fail for each defect.
 //!
 //! This shows that the conformance suite detects bugs. Each entry of `controls!` becomes a test that
-//! runs its cases on a memory store with one deliberate `Defect` (see `broken.rs`).
+//! runs its cases on a memory store with one deliberate `Defect`.
 
 use std::panic::AssertUnwindSafe;
 
 use futures_util::FutureExt;
 use oncekey_store::MemoryStore;
-use oncekey_testkit::store::{Fixture, cases};
-
-use crate::store::broken::{BrokenStore, Defect};
+use oncekey_testkit::store::{BrokenStore, Defect, Fixture, cases};
 
 fn broken_fixture(defect: Defect) -> Fixture {
-    Fixture::new(MemoryStore::new).wrapped(|store| BrokenStore { inner: store.backend().clone(), defect })
+    Fixture::new(MemoryStore::new).wrapped(|store| BrokenStore::new(store.backend().clone(), defect))
 }
 
 /// Whether the case panics when it is given the broken store.

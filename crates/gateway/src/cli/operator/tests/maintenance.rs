@@ -18,7 +18,7 @@ async fn store_errors_map_to_exit_statuses() {
         (Fault::RequestLost, ExitStatus::Unavailable),
         (Fault::Corrupt, ExitStatus::Failed),
     ] {
-        for op in [Op::List, Op::Get, Op::GetMetadata, Op::Purge, Op::Resolve, Op::Stats, Op::AuditLog] {
+        for op in [Op::List, Op::Get, Op::GetMany, Op::Purge, Op::Resolve, Op::Count, Op::AuditLog] {
             store.fail_always(op, fault.clone());
         }
         let mut outputs = vec![

@@ -1,7 +1,6 @@
 //! The server clock jumps by days while gateways sweep. No record may expire or be deleted early.
 //!
-//! `Fixture::check` verifies that responses, executions and records agree (see `faults::history`). A
-//! `control_*` test makes the scenario unsafe on purpose, to show that the violation is detected.
+//! A `control_*` test makes the scenario unsafe on purpose, to show that the violation is detected.
 
 use std::sync::Arc;
 

@@ -1,8 +1,7 @@
 //! Server crashes under load (`pg_ctl restart -m immediate`). Acknowledged writes survive unless
 //! `synchronous_commit` is off.
 //!
-//! Every key is retried after the restart. `Fixture::check` then compares the responses with the
-//! upstream's executions and the records. The `control_*` test turns `synchronous_commit` off, to show
+//! Every key is retried after the restart. The `control_*` test turns `synchronous_commit` off, to show
 //! that lost claims would be noticed.
 
 use std::sync::Arc;

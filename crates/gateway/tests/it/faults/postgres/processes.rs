@@ -1,8 +1,7 @@
 //! Gateways are killed or paused while a peer shares their server. See `kills` for kills at each
 //! step of an execution.
 //!
-//! Every key is retried after the fault. `Fixture::check` then compares the responses with the upstream's
-//! executions and the records.
+//! Every key is retried after the fault.
 
 use futures_util::future::join_all;
 use oncekey_testkit::by_tier;

@@ -1,7 +1,4 @@
 //! Puts a canary string in requests and responses, then searches dumps of each store for it.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-cut` makes the upstream execute and then drop the connection.
 
 use std::path::Path;
 

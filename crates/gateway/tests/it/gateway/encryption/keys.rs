@@ -1,6 +1,4 @@
 //! Missing, invalid and newly added encryption keys.
-//!
-//! `x-test-cut` makes the upstream execute and then drop the connection.
 
 use oncekey_testkit::{CountingUpstream, TestRequest, wait_until};
 use serde_json::json;

@@ -3,8 +3,6 @@
 //!
 //! A gateway encrypts with its first key and decrypts with any. The steps are: add the new key last,
 //! move it to the front, and keep the old key until its records have expired.
-//!
-//! `by_tier(a, b)` is `b` under `cargo xtask test --full`, and `a` otherwise.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};

@@ -1,6 +1,4 @@
 //! Shutdown and reload with HTTP/2 over TLS on both sides.
-//!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};

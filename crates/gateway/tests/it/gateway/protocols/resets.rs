@@ -2,8 +2,6 @@
 //!
 //! The `head` and `data` methods of `FrameClient` take the stream ID first. A `ping` waits until the
 //! gateway has read all earlier frames.
-//!
-//! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use oncekey_testkit::frames::error_code::{CANCEL, INTERNAL_ERROR, NO_ERROR, REFUSED_STREAM};
 use oncekey_testkit::frames::{EndStream, StreamOutcome};

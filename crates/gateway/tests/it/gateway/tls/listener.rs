@@ -1,8 +1,4 @@
 //! The TLS listener: interoperability, ALPN and connection close.
-//!
-//! `x-test-*` request headers tell the upstream how to respond; `CountingUpstream` lists them.
-//! `x-test-gate` holds the upstream's response until the test opens the named gate. `x-test-cut` makes
-//! the upstream execute and then drop the connection.
 
 use std::io::ErrorKind;
 use std::process::Command;

@@ -1,6 +1,6 @@
 //! A store wrapper with one deliberate defect.
 //!
-//! `controls.rs` uses it to check that the conformance suite detects each defect.
+//! A negative control repeats a test's scenario on it, to show that the test would detect the defect.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,21 +8,27 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Namespace, OwnerId, RecordId, RecordedResponse, Scope, Timestamp, Token};
-use oncekey_store::transfer::{CopyMarker, CopyStatus};
+use oncekey_core::{OwnerId, RecordId, RecordedResponse, Scope, Timestamp, Token};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome, Page,
     QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update,
     WriteResult,
 };
-use oncekey_testkit::store::samples;
 
+use crate::store::samples;
+
+/// A deliberate defect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Defect {
+#[expect(missing_docs, reason = "the other variants need no explanation")]
+pub enum Defect {
     /// Grants a claim although a record exists.
     GrantsTwice,
     /// Writes outcomes without checking the token.
     IgnoresTokens,
+    /// Acknowledges outcomes without writing them.
+    DropsOutcomes,
+    /// Reports every owner as alive.
+    IgnoresLeases,
     /// Replaces a record that no longer matches the expected one.
     IgnoresStates,
     /// Sweeps with a clock that is years ahead.
@@ -41,12 +47,18 @@ pub(crate) enum Defect {
     AuditsRejections,
 }
 
-pub(crate) struct BrokenStore {
-    pub(crate) inner: Arc<dyn Store>,
-    pub(crate) defect: Defect,
+/// A store wrapper with one [`Defect`].
+pub struct BrokenStore {
+    inner: Arc<dyn Store>,
+    defect: Defect,
 }
 
 impl BrokenStore {
+    /// Wraps `inner`.
+    pub fn new(inner: Arc<dyn Store>, defect: Defect) -> Self {
+        Self { inner, defect }
+    }
+
     fn has(&self, defect: Defect) -> bool {
         self.defect == defect
     }
@@ -58,7 +70,7 @@ impl BrokenStore {
             let body = if self.has(Defect::CorruptsBinary) { Bytes::from(text) } else { body.clone() };
             Arc::new(RecordedResponse { body: RecordedBody::Stored(body), ..RecordedResponse::clone(&response) })
         });
-        RecordSnapshot { response, ..found }
+        RecordSnapshot { response, owner_alive: found.owner_alive || self.has(Defect::IgnoresLeases), ..found }
     }
 }
 
@@ -91,6 +103,11 @@ impl Store for BrokenStore {
     }
 
     async fn finish(&self, id: RecordId, mut token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+        if self.has(Defect::DropsOutcomes)
+            && let Some(RecordSnapshot { now, .. }) = self.inner.get(id).await?
+        {
+            return Ok(WriteResult::Written { expires: now.after(Duration::from_hours(1)), now });
+        }
         if self.has(Defect::IgnoresTokens) {
             token = self.inner.get(id).await?.map_or(token, |found| found.record.token);
         }
@@ -102,7 +119,7 @@ impl Store for BrokenStore {
     }
 
     async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
-        self.inner.get_many(ids).await
+        Ok(self.inner.get_many(ids).await?.into_iter().map(|found| self.corrupt(found)).collect())
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
@@ -184,17 +201,5 @@ impl Store for BrokenStore {
             *gauges.stats.records.entry("processing").or_default() += unknown;
         }
         Ok(gauges)
-    }
-
-    async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
-        self.inner.namespaces().await
-    }
-
-    async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
-        self.inner.copy_status().await
-    }
-
-    async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
-        self.inner.set_copy_marker(marker).await
     }
 }
