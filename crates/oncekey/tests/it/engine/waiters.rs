@@ -1,12 +1,6 @@
 //! Wait timeouts, waiter limits and execution permits.
 //!
 //! In these tests, a duplicate waits for one second.
-//! `fixture.clock` decides when leases and records expire, whereas `advance_time` fires Tokio's
-//! timers.
-//!
-//! Outcomes are compared as text (see `describe` in `fixture.rs`). `executed run N` means that the call
-//! itself ran the upstream's Nth execution. `replay run N` is a replay of that execution, and
-//! `waited run N` is one that the call waited for.
 
 use std::sync::Arc;
 use std::time::Duration;
