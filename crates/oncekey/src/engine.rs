@@ -124,18 +124,24 @@ impl Engine {
                 }
             }
         };
-        let has_waited = follower.is_some_and(|follower| follower.has_waited);
-        self.lead(guard, call, arrived, has_waited).await
+        let (has_followed, has_waited) = follower.map_or((false, false), |follower| (true, follower.has_waited));
+        let (sender, receiver) = oneshot::channel();
+        let caller = Caller { sender: Some(sender), arrived, has_waited, has_followed, span: Span::current() };
+        self.lead(guard, call, caller, receiver).await
     }
 
     /// Spawns the leader and waits for its result.
-    async fn lead(&self, guard: LeaderGuard, call: Box<Call>, arrived: Instant, has_waited: bool) -> CallResult {
+    async fn lead(
+        &self,
+        guard: LeaderGuard,
+        call: Box<Call>,
+        caller: Caller,
+        mut receiver: oneshot::Receiver<CallResult>,
+    ) -> CallResult {
         let time_limit = call.policy.timing.response_timeout;
         let flight = Arc::clone(&guard.flight);
         let recoverable = call.policy.can_recover(0);
         let is_transactional = call.policy.transactional;
-        let (sender, mut receiver) = oneshot::channel();
-        let caller = Caller { sender: Some(sender), arrived, has_waited, span: Span::current() };
         let (node, policy) = (Arc::clone(&self.node), Arc::clone(&call.policy));
         // Boxed early because spawning would copy this large future several times.
         let leader = Box::pin(async move { Leader::new(&node, guard, &policy, caller).run(call, None).await });

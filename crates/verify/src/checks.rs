@@ -38,8 +38,12 @@ pub(crate) async fn run(session: &mut Session<'_>) -> Vec<Finding> {
         let has_race = status(Check::Concurrent) == Some(Status::Fail);
         let outcome = until(deadline, async {
             match check {
-                Check::KeyReused | Check::ScopeIsolation | Check::Credentials if session.template.is_webhook() => {
-                    Err(Verdict::Skipped("A webhook route compares neither bodies nor callers.".to_owned()))
+                Check::KeyReused | Check::ScopeIsolation | Check::Credentials | Check::PathSpellings
+                    if session.template.is_webhook() =>
+                {
+                    Err(Verdict::Skipped(
+                        "A webhook route identifies a delivery only by its ID and its exact URL.".to_owned(),
+                    ))
                 }
                 Check::Replay => replay::check(session, &controls).await,
                 Check::KeyReused => key_reused::check(session).await,

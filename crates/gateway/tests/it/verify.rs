@@ -44,7 +44,7 @@ pub(crate) async fn assert_verified_strictly(url: &str) {
 
 #[tokio::test]
 async fn gateway_passes_with_each_profile() {
-    let profiles = [("default", 7), ("ietf", 7), ("stripe", 7), ("yookassa", 7), ("webhook", 4)];
+    let profiles = [("default", 7), ("ietf", 7), ("stripe", 7), ("yookassa", 7), ("webhook", 3)];
     futures_util::future::join_all(profiles.map(async |(profile, passed)| {
         let (_upstream, gateway) = setup(&format!("[defaults]\nprofile = \"{profile}\"\n")).await;
         let url = format!("http://{}/orders", gateway.address);

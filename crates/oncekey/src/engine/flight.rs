@@ -2,6 +2,7 @@
 //! without holding a store connection or a thread (protocol rules W1, W3).
 
 use std::collections::hash_map::Entry;
+use std::mem;
 use std::sync::Arc;
 
 use foldhash::HashMap;
@@ -47,8 +48,11 @@ impl Flight {
     }
 
     pub(super) fn set_phase(&self, phase: Phase) {
-        self.state.lock().0 = phase;
-        self.changed.notify_waiters();
+        let kind = mem::discriminant(&phase);
+        let previous = mem::replace(&mut self.state.lock().0, phase);
+        if mem::discriminant(&previous) != kind {
+            self.changed.notify_waiters();
+        }
     }
 
     /// Sets the fingerprint of the record that the leader found or created.

@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{Instrument as _, Span};
 
 use super::attempt::{Attempt, NotExecuted};
-use super::call::{Call, CallResult, Execution, ExecutionMode, Failure, Replies, Reply};
+use super::call::{Call, CallResult, Classified, Execution, ExecutionMode, Failure, Replies, Reply};
 use super::decide::{Decision, DecisionContext, Reclaim, decide, is_running};
 use super::flight::{LeaderGuard, Phase};
 use super::late_claims::Cleanup;
@@ -60,6 +60,8 @@ pub(super) struct Caller {
     pub(super) arrived: Instant,
     /// Whether the call has waited for an execution of its operation.
     pub(super) has_waited: bool,
+    /// Whether the call has followed another leader, which may have executed the operation unobserved.
+    pub(super) has_followed: bool,
     /// The parent of the leader's spans. It is never entered, so that it ends with the response.
     pub(super) span: Span,
 }
@@ -102,7 +104,7 @@ enum Written {
 
 impl<'a> Leader<'a> {
     pub(super) fn new(node: &'a Node, guard: LeaderGuard, policy: &'a Arc<Policy>, caller: Caller) -> Self {
-        let (id, may_have_run) = (guard.flight.id, caller.has_waited);
+        let (id, may_have_run) = (guard.flight.id, caller.has_followed);
         Self { node, guard, id, policy, caller, original: None, may_have_run }
     }
 
@@ -240,7 +242,7 @@ impl<'a> Leader<'a> {
         let node = self.node;
         // Without a lease, `oncekey copy` may have moved the records to another store, and a write to the
         // old one would be lost. An execution makes the same check in `Attempt::begin`.
-        if !node.lease.is_valid() && node.lease.renew().await.is_err() {
+        if !node.lease.is_valid() && (node.lease.renew().await.is_err() || !node.lease.is_valid()) {
             return Err(Replies::shared(Reply::StoreUnavailable));
         }
         let bytes = if let ExecutionMode::Enqueue(request) = &call.mode { request.0.len() } else { 0 };
@@ -263,7 +265,8 @@ impl<'a> Leader<'a> {
         let mut deadline = Instant::now() + self.policy.timing.wait_limit();
         // Only clients get the short overload timeout. If a worker gave up, its operation would stay
         // reserved, and no other worker could start it until the reservation expired.
-        if !matches!(call.mode, ExecutionMode::Dequeued(_)) {
+        let is_worker = matches!(call.mode, ExecutionMode::Dequeued(_));
+        if !is_worker {
             deadline = deadline.min(Instant::now() + OVERLOAD_TIMEOUT);
         }
         if let Ok(Ok(Some(found))) = timeout_at(deadline, self.read()).await {
@@ -273,7 +276,8 @@ impl<'a> Leader<'a> {
             return Err(Replies::shared(Reply::Overloaded));
         }
         self.guard.flight.set_phase(Phase::Claiming);
-        Ok(())
+        // A caller that has timed out here was told that nothing was executed.
+        if is_worker || self.caller.is_listening() { Ok(()) } else { Err(Replies::private(Reply::Overloaded)) }
     }
 
     /// Acts on the record that prevented a claim. Returns what the next claim replaces. `was_refused` means
@@ -467,7 +471,8 @@ impl<'a> Leader<'a> {
                 self.respond_early(&settlement.replies);
                 let captured = supervise(node, deadline, capture.response.map(Ok));
                 if let Ok(Ok((response, class))) = Box::pin(captured).instrument(span).await {
-                    (classified.response, classified.class) = (response, class);
+                    *classified =
+                        Classified { response, class, conclusive: classified.conclusive && class == classified.class };
                     settlement = settle(policy, granted, Ok(classified));
                 }
                 stream_end = Some(capture.recorded);

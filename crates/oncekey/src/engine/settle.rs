@@ -48,15 +48,15 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
         // stops it from committing. Anything else may have taken effect.
         Err(Failure::Lost(..)) if is_transactional => Event::Fail,
         Err(Failure::Lost(cause, _)) => Event::MarkUnknown(*cause),
-        Ok(Classified { response, class, .. }) => match (class, response.status.as_u16()) {
+        Ok(Classified { response, class, conclusive }) => match (class, response.status.as_u16()) {
             // A success without a commit: the application may have written outside its transaction.
-            (_, 200..300) if is_transactional => Event::MarkUnknown(Cause::NotCommitted),
+            (_, 200..300) if is_transactional && *conclusive => Event::MarkUnknown(Cause::NotCommitted),
             // By default a 401, 403 or 308. Deleting the record frees the key. A queued operation keeps
             // its record, because its client got only a 202 and must be able to poll.
             (Released, _) if claim.is_queued => Event::Fail,
             (Released, _) => Event::Release,
-            // The transaction did not commit, so an error has no effect.
-            (Unknown, _) | (_, 500..600) if is_transactional => Event::Fail,
+            // The transaction did not commit, so an error has no effect. gRPC sends its errors with a 200.
+            (Unknown, _) | (_, 200..300 | 500..600) if is_transactional => Event::Fail,
             // By default a 502, a 504, or a 503 without `Retry-After`.
             (Unknown, status @ 400..) => Event::MarkUnknown(Cause::Status(status)),
             (Unknown, _) => Event::MarkUnknown(Cause::Reported),
@@ -184,6 +184,8 @@ mod tests {
         Transactional,
         Queued,
         LastAttempt,
+        /// The body or the trailers report an error.
+        ErrorInBody,
         /// The second attempt, under `on_unknown = "retry"`, after the first lost its owner.
         Takeover,
     }
@@ -212,7 +214,7 @@ mod tests {
                 response: RecordedResponse::new(status, &HeaderMap::new(), RecordedBody::NotStored, &policy.recording)
                     .into(),
                 class: policy.recording.classify(status, false),
-                conclusive: status.is_success(),
+                conclusive: status.is_success() && !given.contains(&Given::ErrorInBody),
             }),
         };
         let Settlement { outcome, requeue, replies, .. } = settle(&policy, claim, result.as_ref());
@@ -257,6 +259,7 @@ mod tests {
             // A transaction that has not committed has had no effect.
             (201, &[Transactional], "MarkUnknown(NotCommitted); unknown; unknown"),
             (201, &[Transactional, Takeover], "MarkUnknown(NotCommitted); unknown; unknown"),
+            (200, &[Transactional, ErrorInBody], "Fail; original; replay"),
             (422, &[Transactional], "Complete; original; replay"),
             (401, &[Transactional], "Release; original; start again"),
             (500, &[Transactional], "Fail; original; replay"),

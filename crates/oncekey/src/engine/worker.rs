@@ -165,12 +165,11 @@ async fn process(node: Arc<Node>, reserved: ReservedOperation, requested_at: Dur
     // Give up after one lease. The reservation has then expired, so any worker can reserve the operation again.
     let Ok(guard) = timeout(node.settings.lease, become_leader(&node, &call)).await else { return };
     let policy = Arc::clone(&call.policy);
-    let caller = Caller { sender: None, arrived: Instant::now(), has_waited: false, span: Span::none() };
+    let caller =
+        Caller { sender: None, arrived: Instant::now(), has_waited: false, has_followed: false, span: Span::none() };
     let found = Found { snapshot: Box::new(reserved.snapshot), requested_at };
     let is_finished = match Leader::new(&node, guard, &policy, caller).run(call, Some(found)).await {
         Reply::Unknown { recoverable } => !recoverable,
-        // `oncekey.complete` completes the record but does not delete the queued request.
-        Reply::Replayed { retryable, .. } => policy.transactional && !retryable,
         Reply::NotExecuted => {
             // Keep the worker busy so that the backlog does not flood an unavailable upstream.
             node.draining.run_until_cancelled(sleep(backoff::after_unreachable())).await;
@@ -178,8 +177,9 @@ async fn process(node: Arc<Node>, reserved: ReservedOperation, requested_at: Dur
         }
         _ => false,
     };
-    if is_finished && let Err(error) = node.store.discard(id, reserved.queue_token).await {
-        tracing::warn!(operation = %id, %error, "cannot discard a queued request that will not be executed");
+    let discard = node.store.discard(id, reserved.queue_token);
+    if is_finished && !matches!(timeout(node.settings.store_timeout, discard).await, Ok(Ok(_))) {
+        tracing::warn!(operation = %id, "cannot discard a queued request that will not be executed");
     }
 }
 

@@ -196,7 +196,9 @@ impl ResponseHead {
             || self.declared_len() == Some(0)
             || matches!(self.head.status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED);
         let is_large = body.size_hint().lower() > self.recording().max_response_size;
-        !is_empty && (self.recording().stream || is_large || is_event_stream(&self.head.headers))
+        // Only the body tells whether a JSON-RPC call that did not commit claims to have succeeded.
+        let needs_body = self.route.is_jsonrpc() && self.route.policy.transactional;
+        !is_empty && !needs_body && (self.recording().stream || is_large || is_event_stream(&self.head.headers))
     }
 
     /// Buffers the body. If it exceeds `max_response_size` or the memory budget, the rest is streamed.
@@ -362,7 +364,7 @@ impl ResponseHead {
         let by_success =
             |status: StatusCode, _| if status.is_success() { ResponseClass::Completed } else { ResponseClass::Unknown };
         let is_success = grpc::classify(status, headers, trailers, by_success) == ResponseClass::Completed;
-        let conclusive = is_success || self.has_declared_outcome();
+        let conclusive = (is_success && !asks_for_input) || self.has_declared_outcome();
         Classified { response: Arc::new(response), class, conclusive }
     }
 

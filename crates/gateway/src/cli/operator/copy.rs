@@ -93,7 +93,11 @@ pub(crate) async fn reactivate(config: &Settings, console: &mut Console<'_>) -> 
     // makes an unfinished copy fail.
     if let Some(marker) = read_marker(&store).await? {
         let copy_id = getrandom::u64().map_err(Error::failed)?;
-        store.backend().transfer()?.set_copy_marker(Some(&CopyMarker { stage: CopyStage::Complete, copy_id, ..marker })).await?;
+        store
+            .backend()
+            .transfer()?
+            .set_copy_marker(Some(&CopyMarker { stage: CopyStage::Complete, copy_id, ..marker }))
+            .await?;
     }
     console.note(&format!("{} is in service. Do not start gateways on the other store of the copy.", config.store));
     Ok(())

@@ -17,7 +17,8 @@ enum Signature {
 
 /// Builds a delivery in the sender's format. Part of its body changes with each attempt.
 async fn delivery(gateway: &Gateway, sender: &str, event: &str, attempt: u32, signature: Signature) -> TestRequest {
-    let request = TestRequest::post(format!("/webhooks/{sender}"));
+    // Like a load balancer, name the same host to every gateway.
+    let request = TestRequest::post(format!("/webhooks/{sender}")).header("host", "shop.example");
     let (request, body) = match sender {
         "stripe" => (request, json!({"id": event, "object": "event", "pending_webhooks": attempt})),
         "github" => (request.header("x-github-delivery", event), json!({"action": "opened", "attempt": attempt})),
@@ -56,19 +57,20 @@ async fn webhooks_execute_until_one_delivery_succeeds() {
         application.finish(&handler);
         assert_eq!((failing.await.status.as_u16(), waiting.await.status.as_u16()), (500, 200), "{sender}");
 
-        // A replay skips the application's signature check, so it must not reveal the body.
-        for request in [&redelivery, &forged] {
+        // A replay skips the application's signature check, so only the same request gets the body.
+        for (request, has_body) in [(&redelivery, true), (&forged, false)] {
             let replay = peer.send(request).await;
             assert_eq!(replay.status, 200, "{sender}");
             assert!(replay.is_replay(), "{sender}");
-            assert_eq!(replay.body.len(), 0, "{sender}");
+            assert_eq!(!replay.body.is_empty(), has_body, "{sender}");
         }
         assert_eq!(application.executions(&handler), 2, "{sender}");
 
         assert_eq!(gateway.send(&delivery(&gateway, sender, "second", 1, Signature::Genuine).await).await.status, 200);
         assert_eq!(application.executions(&handler), 3, "{sender}");
         let without_id = TestRequest::post(format!("/webhooks/{sender}")).json("{}");
-        assert_problem(&gateway.send(&without_id).await, 400, "key-missing");
+        let refused = gateway.send(&without_id).await;
+        assert_eq!((refused.status.as_u16(), refused.problem()), (400, None), "the application checks the signature");
     }
 }
 

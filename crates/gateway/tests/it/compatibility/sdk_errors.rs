@@ -63,7 +63,10 @@ async fn sdks_raise_the_documented_error_for_every_problem() {
 async fn yookassa_retries_in_progress_responses_over_https() {
     let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
     let _replica = application.start_replica(address).await;
-    let settings = format!("{}[defaults]\nresponse_timeout = '1s'\nretry_after = '1s'", YOOKASSA.settings());
+    let settings = format!(
+        "{}[defaults]\nresponse_timeout = '1s'\nduplicate_wait = '1s'\nretry_after = '1s'",
+        YOOKASSA.settings()
+    );
     let gateway = Gateway::start(&format!("http://{address}"), &settings).await;
     let ca = TestCa::new("Test CA");
     let proxy = TlsProxy::start(gateway.address, TestCa::server_config(&ca.issue(&["127.0.0.1"]), None)).await;

@@ -147,13 +147,13 @@ async fn counters_match_client_outcomes() {
         }
     }
     let overflow = clients.join_next().await.expect("client").expect("join task");
-    assert_eq!(overflow.problem(), Some("in-progress"));
+    assert_eq!(overflow.problem(), Some("overloaded"));
     upstream.open_gate("g");
     assert!(clients.join_all().await.iter().all(|response| response.status == 201));
-    for (outcome, count) in [("executed", 1), ("waited", 3), ("in_progress", 1)] {
+    for (outcome, count) in [("executed", 1), ("waited", 3), ("rejected", 1)] {
         *expected.entry(outcome).or_default() += count;
     }
-    problems.insert("in-progress", 1);
+    problems.insert("overloaded", 1);
 
     let requests = counters(&gateway, "oncekey_requests_total").await;
     for outcome in OUTCOMES {

@@ -16,8 +16,7 @@ async fn following_slash_redirect_creates_one_order() {
     assert_eq!(redirect.status, 307);
     let location: http::Uri = redirect.header("location").expect("location").parse().expect("valid URL");
     assert_eq!(post(location.path()).await.status, 201);
-    let retry = post("/purchases").await;
-    assert_eq!((retry.status, retry.header("location")), (redirect.status, redirect.header("location")));
+    assert!(post("/purchases").await.is_replay());
     assert!(post(location.path()).await.is_replay());
     let changed = TestRequest::post("/purchases").scope("acc-1").key("k").json("[]");
     assert_eq!(gateway.send(&changed).await.status, 409);

@@ -142,10 +142,10 @@ async fn waiter_span_links_to_execution() {
     let (slow, duplicate) = (traced(FIRST_TRACEPARENT), traced(SECOND_TRACEPARENT));
     let duplicates = async {
         upstream.wait_for_requests(1).await;
-        // Only one may wait, so the other's in-progress response shows that a waiter exists.
+        // Only one may wait, so the other's rejection shows that a waiter exists.
         let (one, other) = (Box::pin(gateway.send(&duplicate)), Box::pin(gateway.send(&duplicate)));
         let (overflow, waiting) = select(one, other).await.factor_first();
-        assert_eq!(overflow.problem(), Some("in-progress"));
+        assert_eq!(overflow.problem(), Some("overloaded"));
         upstream.open_gate("g");
         waiting.await
     };

@@ -18,12 +18,8 @@ async fn fill_waiters(gateway: &Gateway, upstream: &CountingUpstream, waiters: u
         clients.spawn(gateway.send(&slow));
     }
     let overflow = clients.join_next().await.expect("client").expect("join task");
-    assert_problem(&overflow, 202, "in-progress");
-    assert_eq!(overflow.header("retry-after"), Some("2"));
-    let body = overflow.json();
-    assert_eq!(body["detail"], "Processing");
-    assert_eq!(body["status"], "processing");
-    assert_eq!(body["operation_id"].as_str(), overflow.header("oncekey-operation-id"));
+    assert_problem(&overflow, 503, "overloaded");
+    assert!(overflow.header("retry-after").is_some());
     clients
 }
 

@@ -95,7 +95,7 @@ async fn leader_drops_its_request_before_recording() {
     run_until_idle().await;
     // The references belong to this test, the leader and the ten waiters.
     assert_eq!(Arc::strong_count(&body), 12, "each call keeps its request in case the key is released");
-    let recording = fixture.store.hold_before(Op::RecordOutcome);
+    let recording = fixture.store.hold_before(Op::Finish);
     gate.open();
     recording.reached().await;
     assert_eq!(Arc::strong_count(&body), 11, "recording needs no body");
