@@ -1,4 +1,4 @@
-// Calls the tool of mcp_app.py in a new session, and repeats the call if the connection is lost.
+// Calls the tool of mcp_app.py in a new session, and repeats the call after any error.
 
 const { Client, StreamableHTTPClientTransport } = require("@modelcontextprotocol/client");
 
@@ -14,7 +14,7 @@ async function createOrder(baseUrl, token, key, amount, timeout, retries) {
       try {
         // The SDK reports a broken event stream only to `onerror`, and lets the call time out.
         return await new Promise((resolve, reject) => {
-          client.onerror = (error) => remaining && reject(error);
+          client.onerror = reject;
           const result = client.callTool(call, { timeout: timeout * 1000, onprogress() {} });
           result.then(({ structuredContent }) => resolve(structuredContent.result)).catch(reject);
         });

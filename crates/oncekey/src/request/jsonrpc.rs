@@ -30,10 +30,9 @@ struct Envelope<'a> {
     method: Option<&'a RawValue>,
 }
 
-/// A message with an `id`, located by byte ranges in its body.
+/// A message with an `id`.
 struct Message {
-    /// The whole body, or one event of a stream.
-    range: Range<usize>,
+    /// The position of the `id` in the body.
     id: Range<usize>,
     is_request: bool,
 }
@@ -72,15 +71,19 @@ pub(crate) fn asks_for_input(headers: &HeaderMap, body: &[u8]) -> bool {
 }
 
 /// Returns the replay for a request with this `id`. It omits the server's own requests, which have been
-/// answered already.
+/// answered already, and progress notifications, whose token belongs to the first request.
 pub(crate) fn with_id(recorded: &RecordedResponse, id: &str) -> RecordedResponse {
     let RecordedBody::Stored(body) = &recorded.body else { return recorded.clone() };
     let (mut replay, mut copied, mut has_response) = (Vec::with_capacity(body.len()), 0, false);
-    for message in json_texts(&recorded.headers, body).filter_map(|(start, json)| parse(&json, start)) {
-        let (replaced, replacement) = if message.is_request { (message.range, "") } else { (message.id, id) };
+    for (start, json) in json_texts(&recorded.headers, body) {
+        let (replaced, replacement) = match parse(&json, start) {
+            Some(message) if !message.is_request => (message.id, id),
+            None if !is_progress(&json) => continue,
+            _ => (start..start + json.len(), ""),
+        };
         replay.extend([&body[copied..replaced.start], replacement.as_bytes()].concat());
         copied = replaced.end;
-        has_response |= !message.is_request;
+        has_response |= !replacement.is_empty();
     }
     replay.extend(&body[copied..]);
     // A server may end the stream early and send the response on another. The client would wait forever.
@@ -90,6 +93,10 @@ pub(crate) fn with_id(recorded: &RecordedResponse, id: &str) -> RecordedResponse
     RecordedResponse { body: RecordedBody::Stored(Bytes::from(replay)), ..recorded.clone() }
 }
 
+fn is_progress(json: &[u8]) -> bool {
+    serde_json::from_slice::<Value>(json).is_ok_and(|message| message["method"] == "notifications/progress")
+}
+
 /// Parses a message that begins at the offset `start`. Returns `None` unless it has an `id`.
 fn parse(json: &[u8], start: usize) -> Option<Message> {
     // An array would also deserialize into a struct.
@@ -97,7 +104,7 @@ fn parse(json: &[u8], start: usize) -> Option<Message> {
     let Envelope { id, method } = serde_json::from_slice(json).ok()?;
     let id = id?.get();
     let id_start = start + id.as_ptr().addr() - json.as_ptr().addr();
-    Some(Message { range: start..start + json.len(), id: id_start..id_start + id.len(), is_request: method.is_some() })
+    Some(Message { id: id_start..id_start + id.len(), is_request: method.is_some() })
 }
 
 /// Returns the offset and the JSON text of the body, or of each event. In an event, all bytes outside its

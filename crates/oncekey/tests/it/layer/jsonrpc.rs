@@ -44,6 +44,7 @@ fn parse(response: &Response<bytes::Bytes>) -> Value {
 async fn replay_carries_the_id_of_the_retry() {
     for (media_type, first, replay) in [
         (JSON, r#"{"result":{"id":1}, "id" : 1}"#, r#"{"result":{"id":1}, "id" : "b"}"#),
+        (EVENTS, "data: {\"method\":\"notifications/progress\"}\n\ndata: {\"id\":1}\n\n", "data: {\"id\":\"b\"}\n\n"),
         (
             EVENTS,
             "data:\n\ndata: {\"method\":\"log\"}\n\ndata: {\"id\":1,\"method\":\"ask\"}\n\nid: 1\r\ndata: {\"result\":1,\r\ndata:\"id\":1}\r\n\r\n",
