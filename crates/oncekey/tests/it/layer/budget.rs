@@ -74,8 +74,8 @@ async fn exhausted_budget_times_out_without_claim() {
     let response = harness.send(large_request("k")).await;
     assert_eq!((problem(&response), start.elapsed()), (Some("overloaded"), Duration::from_secs(5)));
     assert_eq!((harness.runs(), harness.state("k").await), (1, None));
-    // The gate never opens, so the first client is eventually told that its request is in progress.
-    assert_eq!(first.await.unwrap().status(), 202);
+    // The gate never opens, so the first client is eventually told that its outcome is unknown.
+    assert_eq!(first.await.unwrap().status(), 504);
 }
 
 #[tokio::test(start_paused = true)]
@@ -160,7 +160,7 @@ async fn response_without_memory_is_delivered_unstored() {
         };
         // The response waits for memory for five minutes, half of `upstream_timeout`. With a shorter
         // `response_timeout`, the client would get `in-progress` instead of the response.
-        let setup = Setup::with_policy(|policy| policy.timing.response_timeout = 6 * MINUTE);
+        let setup = Setup::with_policy(|policy| policy.timing.response_timeout = Some(6 * MINUTE));
         let harness = Setup { budget: SMALL_BUDGET, ..setup }.start(Upstream::respond_with(respond)).await;
         let stuck = harness.head(order("stuck")).await;
         let response = harness.send(order("k")).await;
