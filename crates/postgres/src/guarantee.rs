@@ -25,11 +25,24 @@ const STANDBYS: &str = "SELECT \
     (SELECT count(*) FROM pg_stat_replication WHERE state IS DISTINCT FROM 'backup'), \
     (SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT active)";
 
+/// Notes that the server has a standby, because one without a slot leaves no trace when it disconnects.
+/// The note is a lease that never expires. Base backups and logical subscribers cannot be promoted, so
+/// they do not count. The commit does not wait for a standby, which may be down.
+const REMEMBER_STANDBY: &str = "INSERT INTO oncekey.idempotency_nodes (owner, alive_until) \
+    SELECT 'standby was seen', 'infinity' FROM set_config('synchronous_commit', 'local', true) \
+    WHERE EXISTS (SELECT FROM pg_stat_replication WHERE application_name <> 'pg_basebackup' \
+        AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')) \
+    ON CONFLICT DO NOTHING";
+
+const HAD_STANDBY: &str = "SELECT FROM oncekey.idempotency_nodes WHERE owner = 'standby was seen'";
+
 /// Settings read from the server. Unreadable settings are absent.
 #[derive(Debug, Default)]
 pub(crate) struct Settings {
     values: HashMap<String, String>,
     standbys: Option<Standbys>,
+    /// Whether any node has ever seen a standby.
+    had_standby: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -48,7 +61,24 @@ pub(crate) async fn read(session: &Session) -> Result<Settings, PgError> {
         Some(row) => Some(Standbys { connected: row.try_get(0)?, disconnected: row.try_get(1)? }),
         None => None,
     };
-    Ok(Settings { values, standbys })
+    let had_standby = match session.read(HAD_STANDBY, &[]).await {
+        // Before the first start, the table is missing or not yet granted. Any other error proves nothing.
+        Err(failure) if failure.rejection_code().is_some_and(|code| code.code().starts_with("42")) => false,
+        rows => !rows?.is_empty(),
+    };
+    Ok(Settings { values, standbys, had_standby })
+}
+
+/// Like [`read`], and notes a connected standby in the store, so that losing it never raises the level.
+pub(crate) async fn read_and_remember(session: &Session) -> Result<Settings, PgError> {
+    let settings = read(session).await?;
+    if !settings.had_standby
+        && settings.standbys.is_some_and(|standbys| standbys.connected > 0)
+        && let Err(error) = session.query(REMEMBER_STANDBY, &[]).await
+    {
+        tracing::warn!(%error, "cannot note in the store that it has a standby");
+    }
+    Ok(settings)
 }
 
 /// Returns no rows if the server rejects the query.
@@ -98,11 +128,11 @@ impl Settings {
             None => guarantee.limit_unless_assumed(BestEffort, "`synchronous_commit` cannot be read"),
         }
         match (has_synchronous, self.standbys) {
-            (Some(true), _) | (_, Some(Standbys { connected: 0, disconnected: 0 })) => {}
+            (Some(true), _) => {}
+            (_, Some(Standbys { connected: 0, disconnected: 0 })) if !self.had_standby => {}
             (Some(false), Some(Standbys { connected: 0, .. })) => guarantee.limit_unless_assumed(
                 AtMostOnceUntilFailover,
-                "a replication slot belongs to a disconnected standby, and `synchronous_standby_names` is empty: \
-                 a failover to it would lose commits",
+                "a standby has disconnected, and `synchronous_standby_names` is empty: a failover to it would lose commits",
             ),
             (Some(false), Some(_)) => guarantee.limit(
                 AtMostOnceUntilFailover,
@@ -135,7 +165,11 @@ mod tests {
     fn settings(overrides: &[(&str, &str)], standbys: Option<i64>) -> Settings {
         let values =
             SAFE.iter().chain(overrides).map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        Settings { values, standbys: standbys.map(|connected| Standbys { connected, disconnected: 0 }) }
+        Settings {
+            values,
+            standbys: standbys.map(|connected| Standbys { connected, disconnected: 0 }),
+            had_standby: false,
+        }
     }
 
     #[test]

@@ -101,7 +101,7 @@ pub(crate) async fn copy_status(session: &Session) -> Result<(Option<String>, bo
     // for it. Otherwise the copy could find no leases and start while a node is active.
     const WAIT: &str = "DO $$ BEGIN LOCK oncekey.idempotency_nodes IN SHARE MODE; END $$";
     const SELECT: &str = "SELECT copy_marker, EXISTS (SELECT FROM oncekey.idempotency_nodes \
-        WHERE alive_until > coalesce($1, statement_timestamp())) FROM oncekey.oncekey_schema";
+        WHERE alive_until > coalesce($1, statement_timestamp()) AND owner <> 'standby was seen') FROM oncekey.oncekey_schema";
     session.read(WAIT, &[]).await?;
     let rows = session.read(SELECT, &[(&session.server().clock_override(), Type::TIMESTAMPTZ)]).await?;
     let row = rows.first().ok_or(PgError::Other("copy marker query returned no rows"))?;

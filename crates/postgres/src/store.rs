@@ -185,7 +185,7 @@ impl Store for PostgresStore {
     }
 
     async fn guarantee(&self) -> Result<Guarantee, StoreError> {
-        let settings = guarantee::read(self.lookup_session()).await.map_err(PgError::not_applied)?;
+        let settings = guarantee::read_and_remember(self.lookup_session()).await.map_err(PgError::not_applied)?;
         Ok(settings.guarantee())
     }
 

@@ -16,7 +16,9 @@ use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{existing_record, granted, samples};
 use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT, wait_until};
 
-use crate::fixture::{StoreExt, clock, migrated, open, open_with_server_clock, options, run_blocking, start_server};
+use crate::fixture::{
+    SqlClient, StoreExt, clock, migrated, open, open_with_server_clock, options, run_blocking, start_server,
+};
 
 #[tokio::test]
 async fn read_only_host_is_skipped() {
@@ -228,6 +230,26 @@ async fn standby_is_never_used() {
             store.grant(&key).await;
         }
     }
+}
+
+#[tokio::test]
+async fn disconnected_standby_does_not_raise_level() {
+    let cluster = Cluster::start(Release::V15).await;
+    let store = cluster.open().await;
+    cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnceUntilFailover).await;
+    run_blocking(&cluster.standby, PostgresServer::stop).await;
+    let db = SqlClient::connect_to(&cluster.primary.url(&cluster.database)).await;
+    db.wait_for_count("SELECT count(*) FROM pg_stat_replication", 0).await;
+    store.sweep(store.now().await.expect("time"), 10).await.expect("sweep");
+
+    for store in [&store, &cluster.open().await] {
+        let guarantee = store.guarantee().await.expect("guarantee");
+        assert_eq!(guarantee.level, GuaranteeLevel::AtMostOnceUntilFailover);
+        assert_eq!(guarantee.assume(Some(GuaranteeLevel::AtMostOnce)).level, GuaranteeLevel::AtMostOnce);
+    }
+    assert!(!store.backend().copy_status().await.expect("status").has_leases, "the note does not prevent a copy");
+    db.execute("DELETE FROM oncekey.idempotency_nodes WHERE owner = 'standby was seen'").await;
+    assert_eq!(store.guarantee().await.expect("guarantee").level, GuaranteeLevel::AtMostOnce);
 }
 
 /// The standby is down while the claims are written. The guarantee level reports this risk.
