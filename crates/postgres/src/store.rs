@@ -110,6 +110,9 @@ impl Store for PostgresStore {
 
     async fn claim(&self, claim: Claim) -> Result<ClaimResult, StoreError> {
         let writer = if claim.request.is_some() { &self.enqueues } else { &self.changes };
+        if claim.is_confirmation() {
+            writer.require_confirmation();
+        }
         let claim = Arc::new(claim);
         let id = claim.identity.id();
         for _ in 0..MAX_ATTEMPTS {

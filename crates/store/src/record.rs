@@ -37,7 +37,8 @@ pub struct Claim {
     ///
     /// Workers set this so that they never start an operation that was purged after they reserved it.
     /// Repeating an unacknowledged enqueue with this flag reveals whether the first call was applied,
-    /// without writing anything.
+    /// without changing anything. A `processing` record that such a call finds is as durable as a granted
+    /// claim, whoever wrote it.
     pub must_exist: bool,
     /// See [`Record::transactional`]. Only valid if the store
     /// [supports it](crate::StoreHandle::supports_sql_completion).
@@ -48,6 +49,13 @@ pub struct Claim {
     /// The owner must then be [`OwnerId::UNASSIGNED`]. Such a claim never expires, does not count as an
     /// attempt, and can be replaced by any caller that has read the record.
     pub request: Option<QueuedRequest>,
+}
+
+impl Claim {
+    /// Returns whether the claim only confirms an earlier enqueue. See [`must_exist`](Self::must_exist).
+    pub const fn is_confirmation(&self) -> bool {
+        self.must_exist && self.request.is_some()
+    }
 }
 
 /// The record that a claim expects to replace.

@@ -59,6 +59,9 @@ impl<'a> Follower<'a> {
                 Phase::Claiming | Phase::AwaitingPermit => {}
                 _ if !is_same_request => return Some(Reply::KeyReused),
                 Phase::FailingOpen => {}
+                Phase::RunningElsewhere if enqueues => {
+                    return Some(Box::pin(self.node.accept_duplicate(self.call)).await);
+                }
                 _ if enqueues => return Some(Reply::Accepted { newly_queued: false }),
                 Phase::Executing(_) | Phase::RunningElsewhere => self.has_waited = true,
             }

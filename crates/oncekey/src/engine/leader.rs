@@ -117,6 +117,9 @@ impl<'a> Leader<'a> {
                 result = Box::pin(self.fail_open(call)).await;
                 Replies::shared(if result.is_some() { Reply::InProgress } else { Reply::StoreUnavailable })
             }
+            Err(replies @ Replies { reply: Reply::Accepted { newly_queued: false }, .. }) => {
+                Replies { reply: Box::pin(self.node.accept_duplicate(&call)).await, ..replies }
+            }
             Err(replies) => replies,
         };
         let result = result.unwrap_or_else(|| self.result_for_caller(&replies));

@@ -4,22 +4,24 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
+use bytes::Bytes;
 use metrics::{Counter, counter, gauge};
-use oncekey_core::{Cause, RecordId, Timestamp};
-use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle, SweepStats};
+use oncekey_core::{Cause, OwnerId, RecordId, Timestamp};
+use oncekey_store::{Claim, Clock, QueuedRequest, RecordSnapshot, StoreError, StoreHandle, SweepStats};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tokio_util::task::TaskTracker;
 
 use super::backlog::Backlog;
+use super::call::{Call, Reply};
 use super::flight::Flights;
-use super::gauges;
 use super::lease::Lease;
 use super::poller::Poller;
 use super::replay_cache::ReplayCache;
 use super::settings::Settings;
 use super::waiters::WaiterLimit;
 use super::writer::Writer;
+use super::{gauges, random};
 use crate::limiter::FairLimiter;
 use crate::shutdown::ShutdownSignal;
 
@@ -134,6 +136,29 @@ impl Node {
     pub(super) async fn read(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
         let read = timeout(self.settings.store_timeout, self.store.get(id)).await;
         read.unwrap_or_else(|_| Err(StoreError::NotApplied("reading the record exceeded store_timeout".into())))
+    }
+
+    /// Accepts a call whose operation another call has queued (protocol rule L2). That call may have failed
+    /// because its write was not replicated, so the store must confirm the record first.
+    pub(super) async fn accept_duplicate(&self, call: &Call) -> Reply {
+        let confirmation = self.store.claim(Claim {
+            identity: call.identity.clone(),
+            token: random::token(),
+            owner: OwnerId::UNASSIGNED,
+            fingerprint: call.fingerprint.clone(),
+            origin: call.origin.clone(),
+            lifetimes: call.policy.timing.lifetimes(self.settings.lease),
+            replaces: None,
+            cause: None,
+            must_exist: true,
+            transactional: false,
+            request: Some(QueuedRequest(Bytes::new())),
+        });
+        if let Ok(Ok(_)) = timeout(self.settings.store_timeout, confirmation).await {
+            return Reply::Accepted { newly_queued: false };
+        }
+        tracing::warn!(operation = %call.identity.id(), "cannot confirm that a queued operation is durable");
+        Reply::StoreUnavailable
     }
 
     /// See [`super::Engine::reconfigure`].

@@ -58,6 +58,7 @@ struct Job {
 pub(crate) struct Writer {
     normal: mpsc::Sender<Job>,
     urgent: mpsc::Sender<Job>,
+    unconfirmed: Arc<AtomicU64>,
 }
 
 impl Writer {
@@ -71,7 +72,12 @@ impl Writer {
         let unconfirmed = Arc::default();
         server.tasks().spawn(WriterTask::new(server, &unconfirmed).run(queues));
         server.tasks().spawn(WriterTask::new(server, &unconfirmed).run_overflow(overflow_rx));
-        Self { normal, urgent }
+        Self { normal, urgent, unconfirmed }
+    }
+
+    /// Makes the next batch wait until all earlier commits, of any node, have reached the synchronous standbys.
+    pub(crate) fn require_confirmation(&self) {
+        self.unconfirmed.fetch_add(1, Ordering::Release);
     }
 
     /// Writes and commits `item`. It is submitted on the first poll, and dropping the future after

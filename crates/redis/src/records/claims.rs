@@ -3,7 +3,7 @@
 //! `scripts/claim.lua` inserts a new record or returns the existing one, which decides almost every
 //! claim in one call. Replacing a record takes a second call.
 
-use oncekey_core::Timestamp;
+use oncekey_core::{State, Timestamp};
 use oncekey_store::change::{self, ClaimChange};
 use oncekey_store::{Claim, ClaimResult, StoreError};
 
@@ -98,6 +98,14 @@ fn plan<'a>(client: &RedisClient, reading: &Reading, claim: &'a Claim) -> Result
             Plan::Write(Write::put(Purpose::Rewrite, existing.record, Payload::Unchanged), granted(attempt))
         }
         (ClaimChange::AlreadyGranted { attempt }, _) => Plan::Return(granted(attempt)),
+        (ClaimChange::Exists, Some(existing))
+            if claim.is_confirmation()
+                && existing.record.state == State::Processing
+                && client.options().wait_replicas > 0 =>
+        {
+            let write = Write::put(Purpose::Rewrite, existing.record.clone(), Payload::Unchanged);
+            Plan::Write(write, Some(ClaimResult::Exists(Box::new(existing))))
+        }
         (ClaimChange::Exists, Some(existing)) => Plan::Return(Some(ClaimResult::Exists(Box::new(existing)))),
         (ClaimChange::Exists, None) => Plan::Return(None),
     })

@@ -317,6 +317,21 @@ async fn timed_out_enqueue_still_executes_if_applied() {
     assert_eq!(upstream.runs(), 1);
 }
 
+/// The record may be left from an enqueue that was never replicated.
+#[tokio::test(start_paused = true)]
+async fn duplicate_is_accepted_only_once_store_confirms_record() {
+    let (fixture, upstream, engine) = setup().await;
+    engine.run(enqueue_call(&upstream, "k")).await;
+    fixture.store.hold_before(Op::Enqueue).open(); // This write finds the record.
+    fixture.store.fail_always(Op::Enqueue, Fault::ReplyLost);
+    for call in [enqueue_call(&upstream, "k"), upstream.fail_open_call("k")] {
+        assert_eq!(send(&engine, call).await, "store unavailable");
+    }
+    fixture.store.heal(Op::Enqueue);
+    assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "already accepted");
+    assert_eq!(upstream.runs(), 0);
+}
+
 /// Nothing ran under the abandoned claim, so the operation must not fail.
 #[tokio::test(start_paused = true)]
 async fn abandoned_worker_claim_is_requeued() {
