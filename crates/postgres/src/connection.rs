@@ -4,6 +4,9 @@
 //! its own transaction. A paused process therefore holds no locks, and PgBouncer may route each
 //! statement to a different backend. Frequent statements are prepared on direct connections (see
 //! `prepared`).
+//!
+//! A connection can stay open and never answer again. Whatever silenced it has probably silenced the
+//! others too, so one timeout *retires* all connections that are open at the time.
 
 pub(crate) mod direct;
 pub(crate) mod prepared;
@@ -16,8 +19,8 @@ use std::time::Duration;
 
 use oncekey_core::Namespace;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::sync::Mutex;
-use tokio::time::timeout;
+use tokio::sync::{Mutex, watch};
+use tokio::time::{Instant, timeout};
 use tokio_postgres::error::{DbError, Severity};
 use tokio_postgres::{AsyncMessage, Client, Connection, Row, SimpleQueryMessage, SimpleQueryRow};
 use tokio_postgres_rustls::MakeRustlsConnect;
@@ -36,14 +39,17 @@ pub(crate) struct Server {
     options: PostgresOptions,
     tls: MakeRustlsConnect,
     tasks: TaskTracker,
+    /// Connections of earlier generations are retired.
+    generation: watch::Sender<u64>,
 }
 
 #[derive(Clone)]
 struct OpenConnection {
     client: Arc<Client>,
-    /// Set when the server sends a warning, which is the only sign that a successful commit did not
-    /// wait for its standby (see `records/writer.rs`). Cleared by `take_warning`.
-    warned: Arc<AtomicBool>,
+    generation: u64,
+    /// When the first statement since the last reply was sent. Unlike a timer, this outlives a caller
+    /// that stops waiting.
+    silent_since: Arc<parking_lot::Mutex<Option<Instant>>>,
     /// `None` behind a pooler and in sessions for slow statements.
     prepared: Option<Arc<StatementCache>>,
 }
@@ -55,12 +61,15 @@ pub(crate) struct Session {
     timeout: Option<Duration>,
     /// Whether the session runs only short statements, for which it forces index plans.
     short_queries: bool,
+    /// Set when the server sends a warning, which is the only sign that a successful commit did not
+    /// wait for its standby (see `records/writer.rs`). Cleared by `take_warning`.
+    warned: Arc<AtomicBool>,
 }
 
 impl Server {
     pub(crate) fn new(options: PostgresOptions) -> Result<Arc<Self>, PgError> {
         let tls = tls::connector(&options.tls)?;
-        Ok(Arc::new(Self { options, tls, tasks: TaskTracker::new() }))
+        Ok(Arc::new(Self { options, tls, tasks: TaskTracker::new(), generation: watch::Sender::new(0) }))
     }
 
     pub(crate) fn options(&self) -> &PostgresOptions {
@@ -85,9 +94,13 @@ impl Server {
         self.options.clock.as_ref().map(|clock| PgTimestamp(clock.now()))
     }
 
-    async fn connect(&self, short_queries: bool) -> Result<OpenConnection, PgError> {
+    fn retire(&self, generation: u64) {
+        self.generation.send_modify(|current| *current = (generation + 1).max(*current));
+    }
+
+    async fn connect(&self, short_queries: bool, warned: &Arc<AtomicBool>) -> Result<OpenConnection, PgError> {
         let (client, connection) = self.options.config.connect(self.tls.clone()).await?;
-        let warned = Arc::new(AtomicBool::new(false));
+        let generation = *self.generation.borrow();
         self.tasks.spawn(drive(connection, warned.clone()));
         let prepared = if short_queries {
             StatementCache::set_up(&client).await?.map(Arc::new)
@@ -95,7 +108,7 @@ impl Server {
             disable_jit(&client).await?;
             None
         };
-        Ok(OpenConnection { client: Arc::new(client), warned, prepared })
+        Ok(OpenConnection { client: Arc::new(client), generation, silent_since: Arc::default(), prepared })
     }
 }
 
@@ -149,7 +162,8 @@ impl Session {
     /// Creates a session for short statements, with the configured timeout.
     pub(crate) fn new(server: &Arc<Server>) -> Self {
         let time_limit = Some(server.options.timeout);
-        Self { server: Arc::clone(server), connection: Mutex::default(), timeout: time_limit, short_queries: true }
+        let (connection, warned) = Default::default();
+        Self { server: Arc::clone(server), connection, timeout: time_limit, short_queries: true, warned }
     }
 
     /// Creates a session for slow statements. It still has a timeout, or a hung server would stop
@@ -174,17 +188,25 @@ impl Session {
 
     async fn connection(&self) -> Result<OpenConnection, PgError> {
         let mut connection = self.connection.lock().await;
-        if let Some(connection) = connection.as_ref().filter(|connection| !connection.client.is_closed()) {
+        if let Some(connection) = connection.as_ref().filter(|connection| self.is_usable(connection)) {
             return Ok(connection.clone());
         }
         // Boxed to keep the future small in the common case of an open connection.
-        let connecting = Box::pin(self.server.connect(self.short_queries));
+        let connecting = Box::pin(self.server.connect(self.short_queries, &self.warned));
         let fresh = match timeout(self.server.options.timeout, connecting).await {
             Ok(connected) => connected.map_err(PgError::while_connecting)?,
             Err(_) => return Err(PgError::Other("timed out connecting to PostgreSQL")),
         };
         *connection = Some(fresh.clone());
         Ok(fresh)
+    }
+
+    fn is_usable(&self, connection: &OpenConnection) -> bool {
+        let silent_since = *connection.silent_since.lock();
+        if silent_since.zip(self.timeout).is_some_and(|(since, time_limit)| since.elapsed() >= time_limit) {
+            self.server.retire(connection.generation);
+        }
+        !connection.client.is_closed() && connection.generation == *self.server.generation.borrow()
     }
 
     /// Drops a broken connection unless it has already been replaced.
@@ -213,10 +235,21 @@ impl Session {
         connection: &OpenConnection,
         query: impl Future<Output = Result<T, PgError>>,
     ) -> Result<T, PgError> {
-        let result = match self.timeout {
-            Some(time_limit) => timeout(time_limit, query).await.unwrap_or(Err(PgError::Timeout)),
-            None => query.await,
+        connection.silent_since.lock().get_or_insert_with(Instant::now);
+        // The time limit of a slow statement is too long to wait for on a retired connection.
+        let retired = async {
+            let _ = self.server.generation.subscribe().wait_for(|current| *current > connection.generation).await;
         };
+        let result = tokio::select! {
+            biased;
+            result = timeout(self.timeout.unwrap_or(Duration::MAX), query) => result.unwrap_or(Err(PgError::Timeout)),
+            () = retired, if !self.short_queries => Err(PgError::Timeout),
+        };
+        if matches!(result, Err(PgError::Timeout)) {
+            self.server.retire(connection.generation);
+        } else {
+            *connection.silent_since.lock() = None;
+        }
         if let Err(failure) = &result
             && (matches!(failure, PgError::Timeout) || connection.is_broken_by(failure))
         {
@@ -261,7 +294,7 @@ impl Session {
     }
 
     /// Returns whether the server has sent a warning since the last call.
-    pub(crate) async fn take_warning(&self) -> bool {
-        self.connection.lock().await.as_ref().is_some_and(|connection| connection.warned.swap(false, Ordering::AcqRel))
+    pub(crate) fn take_warning(&self) -> bool {
+        self.warned.swap(false, Ordering::AcqRel)
     }
 }

@@ -234,7 +234,7 @@ impl WriterTask {
         // Two cases leave a commit unconfirmed. If the server did not answer, the write may have
         // committed. If the wait for a standby was cancelled, PostgreSQL reports success with a
         // warning, and these statements have no other reason to warn.
-        if is_ambiguous || self.session.take_warning().await {
+        if self.session.take_warning() || is_ambiguous {
             self.unconfirmed.fetch_add(1, Ordering::Release);
         }
         let written = written?;
@@ -250,7 +250,7 @@ impl WriterTask {
             return Ok(());
         }
         let result = self.session.query(NO_OP_WRITE, &[]).await;
-        if self.session.take_warning().await || result.is_err() {
+        if self.session.take_warning() || result.is_err() {
             return Err(PgError::NotReplicated);
         }
         self.confirmed = unconfirmed;

@@ -280,3 +280,22 @@ async fn takeover_waits_for_concurrent_heartbeat() {
     assert!(existing_record(result).owner_alive);
     written(&store.end(&owned, samples::completed("x")).await);
 }
+
+/// The queue's callers always give up before the store's timeout, and a sweep's own timeout is ten minutes.
+#[tokio::test]
+async fn silent_connections_are_replaced_for_every_caller() {
+    let database = migrated(&POSTGRES_15).await;
+    let proxy = FaultProxy::start(POSTGRES_15.address()).await;
+    let options = options(&PostgresServer::url_at(proxy.address(), &database)).with_timeout(Duration::from_secs(3));
+    let store = wait_until("the store to open", async || PostgresStore::open(options.clone()).await.ok()).await;
+    let store = StoreHandle::from(store);
+    let reserve = async || {
+        let reserved = store.reserve(1, Duration::from_mins(1), None);
+        tokio::time::timeout(Duration::from_secs(1), reserved).await.ok()?.ok()
+    };
+    wait_until("the queue's connection", reserve).await;
+    let now = wait_until("the time", async || store.now().await.ok()).await;
+
+    proxy.hold_existing();
+    tokio::join!(wait_until("the queue", reserve), wait_until("a sweep", async || store.sweep(now, 1).await.ok()));
+}
