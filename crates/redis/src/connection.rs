@@ -10,6 +10,7 @@ pub(crate) mod value;
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -33,6 +34,8 @@ pub(crate) struct RedisClient {
     options: RedisOptions,
     connect_options: ConnectOptions,
     sentinels: Vec<Arc<Node>>,
+    /// The index of the sentinel that answered last. It is asked first, so that one that is down causes no delay.
+    preferred_sentinel: AtomicUsize,
     nodes: Mutex<HashMap<Address, Arc<Node>>>,
     /// The master of each bucket. Empty until the first refresh.
     masters_by_bucket: RwLock<Arc<[Arc<Node>]>>,
@@ -41,6 +44,8 @@ pub(crate) struct RedisClient {
 }
 
 const MIN_REFRESH_INTERVAL: Duration = Duration::from_millis(50);
+
+const SENTINEL_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A command and the bucket to route it to.
 #[derive(Clone, Debug)]
@@ -100,6 +105,7 @@ impl RedisClient {
             options,
             connect_options,
             sentinels,
+            preferred_sentinel: AtomicUsize::new(0),
             nodes: Mutex::default(),
             masters_by_bucket: RwLock::default(),
             last_refresh,
@@ -266,14 +272,27 @@ impl RedisClient {
         Ok(())
     }
 
+    /// Keeps asking the sentinels, if there are any, for the master. After a planned failover, no error
+    /// reveals the change: the old master accepts writes for several more seconds, and then discards them.
+    pub(crate) async fn follow_sentinels(self: Arc<Self>) {
+        while !self.sentinels.is_empty() {
+            sleep(SENTINEL_POLL_INTERVAL).await;
+            if let Err(error) = self.refresh(0).await {
+                tracing::debug!(%error, "cannot ask the sentinels for the master");
+            }
+        }
+    }
+
     async fn query_sentinels(&self, master: &str) -> Result<Address, Error> {
         let mut last_error = Error::NoMaster("no sentinels are configured".to_owned());
-        for sentinel in &self.sentinels {
+        let preferred = self.preferred_sentinel.load(Ordering::Relaxed);
+        for (index, sentinel) in self.sentinels.iter().enumerate().cycle().skip(preferred).take(self.sentinels.len()) {
             let mut command = redis::cmd("SENTINEL");
             command.arg("get-master-addr-by-name").arg(master);
             match sentinel.send(&command, false).await {
                 Ok(Value::Array(parts)) if parts.len() == 2 => {
                     let port = u16::try_from(parts[1].number()?).map_err(|_| Error::UnexpectedReply)?;
+                    self.preferred_sentinel.store(index, Ordering::Relaxed);
                     return Ok(Address { host: parts[0].text()?.to_owned(), port });
                 }
                 Ok(_) => {

@@ -12,6 +12,7 @@ use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page, QueueEntry,
     RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update, WriteResult,
 };
+use tokio::task::JoinSet;
 
 use crate::connection::{Call, RedisClient};
 use crate::keys;
@@ -34,6 +35,8 @@ pub struct RedisStore {
     scheduler: Scheduler,
     /// Serves reservations that skip a scope, which its queue lengths leave out.
     except_scheduler: Scheduler,
+    /// Aborted when the store is dropped.
+    _tasks: JoinSet<()>,
 }
 
 impl RedisStore {
@@ -46,6 +49,8 @@ impl RedisStore {
             StoreInfo { namespace: options.keys.namespace().clone(), location: options.location(), sql_schema: None };
         let client = Arc::new(RedisClient::new(options)?);
         schema::check(&client).await?;
+        let mut tasks = JoinSet::new();
+        tasks.spawn(Arc::clone(&client).follow_sentinels());
         Ok(Self {
             // A claim is not sent again after a lost reply. The lost command could still reach Redis
             // after the key has been released, and would then claim the key again. The engine removes
@@ -61,6 +66,7 @@ impl RedisStore {
             listener: CompletionListener::default(),
             scheduler: Scheduler::default(),
             except_scheduler: Scheduler::default(),
+            _tasks: tasks,
         })
     }
 }

@@ -199,3 +199,26 @@ async fn sentinel_failover_preserves_replicated_claims() {
     let stats = store.count().await.expect("stats").records;
     assert!(stats[State::Completed.name()] > 100, "{stats:?}");
 }
+
+/// The old master cannot be demoted here, so it never returns an error that would reveal the failover.
+#[tokio::test]
+async fn planned_sentinel_failover_moves_writes_to_new_master() {
+    let start = || {
+        let sentinels = RedisSentinels::start(RedisRelease::Redis7, 1, "")?;
+        sentinels.servers[0].command(&["ACL", "SETUSER", "default", "-slaveof", "-replicaof"])?;
+        Ok::<_, std::io::Error>(Arc::new(sentinels))
+    };
+    let sentinels = spawn_blocking(start).await.expect("join task").expect("sentinels start");
+    let prefix = key_prefix();
+    let store = open(options(&sentinels.url()).with_prefix(&prefix)).await;
+    let switching = Arc::clone(&sentinels);
+    spawn_blocking(move || switching.switch_over()).await.expect("join task").expect("failed over");
+
+    let promoted = open(options(&sentinels.servers[1].url()).with_prefix(&prefix)).await;
+    wait_until("a claim on the new master", async || {
+        let claim = samples::claim_for(&key_prefix());
+        store.claim(claim.clone()).await.ok()?;
+        promoted.get(claim.identity.id()).await.ok()?
+    })
+    .await;
+}

@@ -64,6 +64,19 @@ impl RedisSentinels {
         reply.replace('\n', ":").parse().map_err(io::Error::other)
     }
 
+    /// Promotes a replica although the master is healthy, and blocks until the first sentinel reports it.
+    pub fn switch_over(&self) -> io::Result<()> {
+        let old_master = self.master()?;
+        block_until("the failover", || {
+            let is_done = self.master().is_ok_and(|master| master != old_master);
+            // The command is refused until a replica is known to be suitable, and during a failover.
+            if !is_done {
+                let _ = self.sentinels[0].command(&["SENTINEL", "FAILOVER", "main"]);
+            }
+            is_done
+        })
+    }
+
     /// Blocks until the sentinels replace the stopped `old_master`.
     pub fn wait_for_failover(&self, old_master: SocketAddr) -> io::Result<()> {
         for sentinel in &self.sentinels {
