@@ -8,15 +8,17 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{GuaranteeLevel, RecordId};
+use oncekey_core::{GuaranteeLevel, OwnerId, RecordId};
 use oncekey_postgres::PostgresStore;
-use oncekey_store::{StoreError, StoreHandle};
+use oncekey_store::{Claim, QueuedRequest, StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
 use oncekey_testkit::store::{existing_record, granted, samples};
 use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT, wait_until};
 
-use crate::fixture::{StoreExt, clock, migrated, open, open_with_server_clock, options, run_blocking, start_server};
+use crate::fixture::{
+    SqlClient, StoreExt, clock, migrated, open, open_with_server_clock, options, run_blocking, start_server,
+};
 
 #[tokio::test]
 async fn read_only_host_is_skipped() {
@@ -131,6 +133,27 @@ async fn unreplicated_claim_is_not_granted() {
     granted(&wait_until("the claim to be confirmed", confirmed).await);
 }
 
+/// Another node knows nothing about the failed enqueue, and finds its record on the primary.
+#[tokio::test]
+async fn unreplicated_enqueue_is_not_confirmed_to_another_node() {
+    let harness = Harness::start().await;
+    harness.require_standby().await;
+    let enqueue = || Claim { owner: OwnerId::UNASSIGNED, request: Some(QueuedRequest("x".into())), ..claim_for("k") };
+    let cancel = || harness.on_blocked_commit("pg_cancel_backend(pid)");
+    let (result, ()) = tokio::join!(harness.store.claim(enqueue()), cancel());
+    assert!(matches!(result, Err(StoreError::MayHaveBeenApplied(_))), "{result:?}");
+
+    let other = open(&harness.server.url(&harness.database), clock()).await;
+    wait_until("the local commit", async || other.get(enqueue().identity.id()).await.expect("read")).await;
+    let confirm = || other.claim(Claim { must_exist: true, ..enqueue() });
+    let (result, ()) = tokio::join!(confirm(), cancel());
+    assert!(result.is_err(), "{result:?}");
+
+    harness.execute("ALTER SYSTEM RESET synchronous_standby_names").await;
+    harness.execute("SELECT pg_reload_conf()").await;
+    existing_record(Ok(wait_until("the confirmation", async || confirm().await.ok()).await));
+}
+
 /// The store writes outcomes on a second connection while its first is blocked, here by the claim for
 /// `other`. A retry on that connection finds the outcome committed, but must not report success,
 /// because no standby has it.
@@ -228,6 +251,26 @@ async fn standby_is_never_used() {
             store.grant(&key).await;
         }
     }
+}
+
+#[tokio::test]
+async fn disconnected_standby_does_not_raise_level() {
+    let cluster = Cluster::start(Release::V15).await;
+    let store = cluster.open().await;
+    cluster.wait_for_level(&store, GuaranteeLevel::AtMostOnceUntilFailover).await;
+    run_blocking(&cluster.standby, PostgresServer::stop).await;
+    let db = SqlClient::connect_to(&cluster.primary.url(&cluster.database)).await;
+    db.wait_for_count("SELECT count(*) FROM pg_stat_replication", 0).await;
+    store.sweep(store.now().await.expect("time"), 10).await.expect("sweep");
+
+    for store in [&store, &cluster.open().await] {
+        let guarantee = store.guarantee().await.expect("guarantee");
+        assert_eq!(guarantee.level, GuaranteeLevel::AtMostOnceUntilFailover);
+        assert_eq!(guarantee.assume(Some(GuaranteeLevel::AtMostOnce)).level, GuaranteeLevel::AtMostOnce);
+    }
+    assert!(!store.backend().copy_status().await.expect("status").has_leases, "the note does not prevent a copy");
+    db.execute("DELETE FROM oncekey.idempotency_nodes WHERE owner = 'standby was seen'").await;
+    assert_eq!(store.guarantee().await.expect("guarantee").level, GuaranteeLevel::AtMostOnce);
 }
 
 /// The standby is down while the claims are written. The guarantee level reports this risk.
