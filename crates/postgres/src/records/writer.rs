@@ -58,6 +58,7 @@ struct Job {
 pub(crate) struct Writer {
     normal: mpsc::Sender<Job>,
     urgent: mpsc::Sender<Job>,
+    unconfirmed: Arc<AtomicU64>,
 }
 
 impl Writer {
@@ -71,7 +72,12 @@ impl Writer {
         let unconfirmed = Arc::default();
         server.tasks().spawn(WriterTask::new(server, &unconfirmed).run(queues));
         server.tasks().spawn(WriterTask::new(server, &unconfirmed).run_overflow(overflow_rx));
-        Self { normal, urgent }
+        Self { normal, urgent, unconfirmed }
+    }
+
+    /// Makes the next batch wait until all earlier commits, of any node, have reached the synchronous standbys.
+    pub(crate) fn require_confirmation(&self) {
+        self.unconfirmed.fetch_add(1, Ordering::Release);
     }
 
     /// Writes and commits `item`. It is submitted on the first poll, and dropping the future after
@@ -228,7 +234,7 @@ impl WriterTask {
         // Two cases leave a commit unconfirmed. If the server did not answer, the write may have
         // committed. If the wait for a standby was cancelled, PostgreSQL reports success with a
         // warning, and these statements have no other reason to warn.
-        if is_ambiguous || self.session.take_warning().await {
+        if self.session.take_warning() || is_ambiguous {
             self.unconfirmed.fetch_add(1, Ordering::Release);
         }
         let written = written?;
@@ -244,7 +250,7 @@ impl WriterTask {
             return Ok(());
         }
         let result = self.session.query(NO_OP_WRITE, &[]).await;
-        if self.session.take_warning().await || result.is_err() {
+        if self.session.take_warning() || result.is_err() {
             return Err(PgError::NotReplicated);
         }
         self.confirmed = unconfirmed;
