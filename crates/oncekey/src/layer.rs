@@ -69,6 +69,7 @@ impl IdempotencyLayer {
             cors: None,
             budget: MemoryBudget::new(max_buffer_size),
             bodies: Arc::default(),
+            session_calls: Arc::default(),
             shadow_history: Arc::default(),
             operations_path: operations::DEFAULT_PATH.into(),
             before_enqueue: Arc::new(|_: &mut request::Parts| {}),

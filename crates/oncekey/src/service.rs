@@ -20,6 +20,7 @@ use crate::engine::Engine;
 use crate::request::BufferedRequest;
 use crate::request::auth::ForwardAuth;
 use crate::request::duplicates::SharedBodies;
+use crate::request::jsonrpc::SessionCalls;
 use crate::response::cors::Cors;
 use crate::response::remove_own_headers;
 use crate::route::Route;
@@ -64,6 +65,7 @@ pub(crate) struct LayerState {
     pub(crate) cors: Option<Cors>,
     pub(crate) budget: MemoryBudget,
     pub(crate) bodies: Arc<SharedBodies>,
+    pub(crate) session_calls: Arc<SessionCalls>,
     pub(crate) shadow_history: Arc<shadow::History>,
     /// The path prefix of the operation status endpoints.
     pub(crate) operations_path: Arc<str>,

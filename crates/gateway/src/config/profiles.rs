@@ -21,7 +21,9 @@ fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Ent
         Profile::Default | Profile::Ietf => Vec::new(),
         Profile::Stripe => vec![("scope", vec!["stripe-account", "authorization"].into())],
         Profile::YooKassa => vec![("key_header", "Idempotence-Key".into()), ("scope", vec!["authorization"].into())],
-        Profile::JsonRpc => vec![("key", "optional".into()), ("release_status", vec![308, 400, 401, 403, 404].into())],
+        Profile::JsonRpc => {
+            vec![("key", "optional".into()), ("release_status", vec![308, 400, 401, 403, 404, 406, 415].into())]
+        }
         Profile::Webhook => vec![
             ("key", "optional".into()),
             ("key_format", "any".into()),

@@ -178,7 +178,7 @@ async fn process(node: Arc<Node>, reserved: ReservedOperation, requested_at: Dur
         _ => false,
     };
     let discard = node.store.discard(id, reserved.queue_token);
-    if is_finished && !matches!(timeout(node.settings.store_timeout, discard).await, Ok(Ok(_))) {
+    if is_finished && !matches!(timeout(node.settings.store_timeout, discard).await, Ok(Ok(()))) {
         tracing::warn!(operation = %id, "cannot discard a queued request that will not be executed");
     }
 }

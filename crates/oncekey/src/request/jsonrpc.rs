@@ -3,21 +3,27 @@
 //! A retry has a new `id`, and a client ignores a response with any other. A response is either one JSON
 //! message or an event stream of them.
 
+use std::collections::VecDeque;
+use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
 
 use bytes::Bytes;
-use http::HeaderMap;
+use http::{HeaderMap, HeaderName};
 use oncekey_core::fingerprint::{Body, RequestParts};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Key, RecordedResponse};
+use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use crate::body::budget::SMALL_BODY_LIMIT;
 use crate::body::is_event_stream;
 use crate::request::BufferedRequest;
 use crate::route::Route;
+
+const SESSION_ID: HeaderName = HeaderName::from_static("mcp-session-id");
 
 /// The code of the MCP error that asks the user to visit a URL before the call is repeated.
 const URL_ELICITATION_REQUIRED: i64 = -32042;
@@ -35,6 +41,38 @@ struct Message {
     /// The position of the `id` in the body.
     id: Range<usize>,
     is_request: bool,
+}
+
+/// The latest keyed calls in MCP sessions, as hashes of the session and the request's `id`.
+///
+/// A client that times out cancels its call. The server would then stop the tool halfway or drop its result,
+/// so the cancellation of a keyed call is withheld, like a disconnect (protocol rule E3).
+#[derive(Default)]
+pub(crate) struct SessionCalls {
+    hasher: RandomState,
+    calls: Mutex<VecDeque<u64>>,
+}
+
+impl SessionCalls {
+    const CAPACITY: usize = 65_536;
+
+    pub(crate) fn insert(&self, headers: &HeaderMap, id: &str) {
+        let Some(session) = headers.get(SESSION_ID) else { return };
+        let mut calls = self.calls.lock();
+        calls.truncate(Self::CAPACITY - 1);
+        calls.push_front(self.hasher.hash_one((session, id)));
+    }
+
+    /// Returns whether the message cancels one of these calls.
+    pub(crate) fn is_cancelled_by(&self, headers: &HeaderMap, body: &[u8]) -> bool {
+        let Some(session) = headers.get(SESSION_ID).filter(|_| body.len() as u64 <= SMALL_BODY_LIMIT) else {
+            return false;
+        };
+        let message: Value = serde_json::from_slice(body).unwrap_or_default();
+        let id = message["params"]["requestId"].to_string();
+        message["method"] == "notifications/cancelled"
+            && self.calls.lock().contains(&self.hasher.hash_one((session, id)))
+    }
 }
 
 /// Returns the JSON text of a request's `id`.

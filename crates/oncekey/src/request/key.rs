@@ -8,9 +8,9 @@ use http::header::UPGRADE;
 use http::{HeaderMap, HeaderValue, request};
 use oncekey_core::fingerprint::Body;
 use oncekey_core::problem::{Code, Problem};
-use oncekey_core::{Identity, Key, KeyFormat, KeySource, Namespace, Scope, without_trailing_slash};
+use oncekey_core::{Identity, Key, KeyFormat, KeySource, Namespace, Scope, normalize_path};
 
-use crate::request::uri::{find_route, method_overrides, original_uri};
+use crate::request::uri::{find_route, original_uri};
 use crate::request::{jsonrpc, request_parts, webhook};
 use crate::response::SentKey;
 use crate::route::Route;
@@ -52,11 +52,11 @@ pub(crate) fn read_body_key(
     }
     // The override could lead to another handler. A 2xx from there would mark the event as handled
     // without a signature check, and the real delivery would be dropped.
-    if route.is_webhook()
-        && key.is_some()
-        && (method_overrides(head).next().is_some() || webhook::has_method_field(&request))
-    {
-        return Err(Problem::with_detail(Code::RequestInvalid, "Send the webhook without a method override."));
+    if route.is_webhook() && key.is_some() && webhook::may_override_method(&request) {
+        return Err(Problem::with_detail(
+            Code::RequestInvalid,
+            "Send a well-formed webhook without a method override.",
+        ));
     }
     Ok(key)
 }
@@ -107,9 +107,9 @@ pub(crate) fn extract_scope(head: &request::Parts, route: &Route) -> Result<Scop
     })
 }
 
-/// Applies the route's `scope_by_path` to a caller's scope.
+/// Applies the route's `scope_by_path` to a caller's scope. All spellings of a path share their keys.
 pub(crate) fn scope_at_path(scope: Scope, route: &Route, path: &str) -> Scope {
-    if route.scope_by_path { scope.for_endpoint(without_trailing_slash(path)) } else { scope }
+    if route.scope_by_path { scope.for_endpoint(&normalize_path(path)) } else { scope }
 }
 
 /// Returns whether the request has an unsafe method and carries a key. Used to warn about such

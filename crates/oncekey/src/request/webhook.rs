@@ -4,10 +4,10 @@
 //! replay never reaches the application.
 
 use bytes::Bytes;
-use http::{HeaderMap, request};
-use oncekey_core::fingerprint::{Field, RequestParts};
+use http::{HeaderMap, HeaderName, request};
+use oncekey_core::fingerprint::{METHOD_OVERRIDES, RequestParts};
 use oncekey_core::response::{RecordedBody, retain};
-use oncekey_core::{KeyError, KeyFormat, KeySource, RecordedResponse, Scope};
+use oncekey_core::{RecordedResponse, Scope};
 
 use crate::request::uri::{hosts, original_uri};
 use crate::route::Route;
@@ -23,11 +23,14 @@ pub(crate) fn endpoint(head: &request::Parts, route: &Route) -> String {
     format!("{} {}{query} \"{}\" \"{}\"", head.method, uri.path(), hosts[0], hosts[1])
 }
 
-/// Returns whether the body has a `_method` field, with which frameworks let a form replace its method.
-pub(crate) fn has_method_field(request: &RequestParts<'_>) -> bool {
-    let fields = ["form:_method", "json:/_method"].map(|field| field.parse::<Field>().expect("valid field"));
-    let read = |field| KeySource::Field(field).read(request, KeyFormat::Any);
-    fields.into_iter().any(|field| !matches!(read(field), Ok(None) | Err(KeyError::UnreadableBody)))
+/// Returns whether the application might handle the delivery as a request with another method.
+pub(crate) fn may_override_method(request: &RequestParts<'_>) -> bool {
+    // Servers that follow CGI read any punctuation in a header's name as a hyphen.
+    let is_override = |name: &HeaderName| {
+        let name = name.as_str().replace(|c: char| !c.is_ascii_alphanumeric(), "-");
+        METHOD_OVERRIDES.iter().any(|header| *header == *name)
+    };
+    request.headers.keys().any(is_override) || request.may_have_method_field()
 }
 
 /// Removes the body and the headers that describe it. This is the replay for a sender that knows the event

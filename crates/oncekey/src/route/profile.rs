@@ -18,7 +18,7 @@ impl Route {
     ///   bodies. It records only a 2xx. After any other result, including an unknown one, the next
     ///   delivery executes.
     /// - [`Profile::JsonRpc`] ignores the request's `id` and MCP's `_meta`, and gives a replay the `id` of
-    ///   the retry. A 400, a 404 or an MCP request for more input frees the key.
+    ///   the retry. A 400, 404, 406 or 415, or an MCP request for more input, frees the key.
     ///
     /// The other profiles keep the scope that you gave the builder. Use
     /// [`ScopeExtractor::stripe`](crate::ScopeExtractor::stripe) to separate connected accounts.
@@ -34,7 +34,7 @@ impl Route {
         match profile {
             Profile::Default | Profile::Ietf | Profile::Stripe => self,
             Profile::YooKassa => self.key_header(HeaderName::from_static("idempotence-key")),
-            Profile::JsonRpc => self.release_status(&[400, 404]),
+            Profile::JsonRpc => self.release_status(&[400, 404, 406, 415]),
             Profile::Webhook => {
                 self.scope(ScopeSource::Path.into()).policy(|policy| {
                     // Every 3xx, 4xx and 5xx frees the key.
@@ -56,7 +56,12 @@ impl Route {
             // An MCP client adds the last two when it repeats a call with the input that the server asked for.
             let varying = ["/id", "/params/_meta", "/params/inputResponses", "/params/requestState"];
             self.recipe = self.recipe.with_ignored(varying.map(|field| field.parse().expect("valid pointer")).into());
-            self = self.policy(|policy| policy.recording.drop_headers.push(HeaderName::from_static("mcp-session-id")));
+            // A replay is edited, so it must not be compressed or keep a digest of the original.
+            self = self.policy(|policy| {
+                policy.recording.preserve_accept_encoding = false;
+                let dropped = ["mcp-session-id", "etag", "digest", "content-digest", "repr-digest"];
+                policy.recording.drop_headers.extend(dropped.map(HeaderName::from_static));
+            });
         }
         self
     }

@@ -3,7 +3,8 @@
 
 use std::sync::Arc;
 
-use http::{HeaderValue, Request, Response, request};
+use bytes::Bytes;
+use http::{HeaderValue, Request, Response, StatusCode, request};
 use oncekey_core::fingerprint::decode_buffer_size;
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::problem::{Code, Problem};
@@ -79,6 +80,15 @@ impl KeyedExchange {
     ) -> Result<Response<ResponseBody>, S::Error> {
         let mut response = match self.read(head, body, head_key).await {
             Ok((request, Some(identity))) => self.run(inner, request, identity).await,
+            Ok((BufferedRequest { head, body, .. }, None))
+                if self.route.is_jsonrpc()
+                    && self.route.layer.session_calls.is_cancelled_by(&head.headers, &body.bytes) =>
+            {
+                self.outcome = OutcomeLabel::NoKey;
+                let mut response = Response::new(ResponseBody::whole(Bytes::new()));
+                *response.status_mut() = StatusCode::ACCEPTED;
+                response
+            }
             Ok((BufferedRequest { head, body, decode_permit }, None)) => {
                 self.outcome = OutcomeLabel::NoKey;
                 drop(decode_permit);
@@ -105,14 +115,14 @@ impl KeyedExchange {
         let limits = BodyLimits { max, decoding: decode_buffer_size(&head.headers, max) };
         let mut key = head_key.transpose()?.map(|key| self.echo(key));
         // Large bodies are charged to their sender. Without a key, the sender need not authenticate, so a
-        // rejection only puts the request into the share that all anonymous requests have in common.
+        // rejection only puts the request into the share that all anonymous requests, such as webhooks, have in common.
         let is_small = limits.decoding == 0 && body.size_hint().upper().is_some_and(|size| size <= SMALL_BODY_LIMIT);
         let scope = match key {
             Some(_) => Some(Ok(self.authenticate(&mut head).await?)),
             None if is_small => None,
             None => Some(self.authenticate(&mut head).await),
         };
-        let payer = scope.iter().flatten().map(ScopeId::from).next().unwrap_or_default();
+        let payer = scope.iter().flatten().find(|_| !self.route.is_webhook()).map(ScopeId::from).unwrap_or_default();
         let new_permit = || self.route.layer.budget.requests.for_scope(payer).empty_permit();
         let (body, decode_permit) =
             buffer::read(body, limits, new_permit, self.route.policy.timing.wait_limit()).await?;
@@ -167,6 +177,9 @@ impl KeyedExchange {
         }
         let (started, id) = (Instant::now(), identity.id());
         self.route.layer.bodies.share(id, &mut request.body);
+        if let Some(request_id) = &self.request_id {
+            self.route.layer.session_calls.insert(&request.head.headers, request_id);
+        }
         let ((fingerprint, digest), mut request) = self
             .route
             .parse(request, |request, route| {

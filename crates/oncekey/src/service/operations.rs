@@ -154,18 +154,21 @@ impl LayerState {
             Some(id) => self.find_record(id, None, None, can_be_polled).await.map_err(problem)?,
             None => None,
         };
-        if let Some(found) = found {
-            match auth.check(head, &found.record.origin.method, &found.record.origin.path).await {
-                Ok(verified) => {
-                    head.extensions.insert(verified);
-                    if extract_scopes(head, self.routes.iter()).is_ok_and(|scopes| self.is_visible(&found, &scopes)) {
-                        return Ok(Some(found.record.origin));
-                    }
+        // Ask even if there is no record, or the number of calls would reveal which operations exist.
+        let (method, path) = match &found {
+            Some(found) => (&*found.record.origin.method, &*found.record.origin.path),
+            None => (head.method.as_str(), original_uri(head).path()),
+        };
+        match (auth.check(head, method, path).await, found) {
+            (Ok(verified), Some(found)) => {
+                head.extensions.insert(verified);
+                if extract_scopes(head, self.routes.iter()).is_ok_and(|scopes| self.is_visible(&found, &scopes)) {
+                    return Ok(Some(found.record.origin));
                 }
-                Err(Rejection::Problem(rejection)) => return Err(problem(rejection.code).into()),
-                // The denial could reveal that the operation exists, and a login redirect even its path.
-                Err(Rejection::Denied(_)) => {}
             }
+            (Err(Rejection::Problem(rejection)), _) => return Err(problem(rejection.code).into()),
+            // A denial could reveal that the operation exists, and a login redirect even its path.
+            (Ok(_), None) | (Err(Rejection::Denied(_)), _) => {}
         }
         // A client whose credentials have expired must still learn that it has to sign in.
         let asks_to_sign_in = |status: StatusCode| status == StatusCode::UNAUTHORIZED || status.is_redirection();
@@ -284,6 +287,10 @@ fn extract_scopes<'a>(
     for route in routes {
         match route.scope.extract(head) {
             Ok(scope) => scopes.push((route, scope)),
+            // A client that is not asked to renew its expired token would stop polling.
+            Err(problem) if problem.challenge.is_some() && problem.code == Code::ScopeInvalid => {
+                first_error = Some(problem);
+            }
             Err(problem) => first_error = first_error.or(Some(problem)),
         }
     }

@@ -268,7 +268,10 @@ async fn disconnected_standby_does_not_raise_level() {
         assert_eq!(guarantee.level, GuaranteeLevel::AtMostOnceUntilFailover);
         assert_eq!(guarantee.assume(Some(GuaranteeLevel::AtMostOnce)).level, GuaranteeLevel::AtMostOnce);
     }
-    assert!(!store.backend().copy_status().await.expect("status").has_leases, "the note does not prevent a copy");
+    assert!(
+        !store.backend().transfer().unwrap().copy_status().await.expect("status").has_leases,
+        "the note does not prevent a copy"
+    );
     db.execute("DELETE FROM oncekey.idempotency_nodes WHERE owner = 'standby was seen'").await;
     assert_eq!(store.guarantee().await.expect("guarantee").level, GuaranteeLevel::AtMostOnce);
 }

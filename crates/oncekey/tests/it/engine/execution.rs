@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use oncekey_core::EffectiveState;
 use oncekey_core::policy::ResponseClass;
-use oncekey_testkit::store::{Op, advance_time};
+use oncekey_testkit::store::Op;
 
 use crate::engine::fixture::{join, join_all, run_until_idle, send, setup, spawn, start_gated};
 use crate::engine::upstream::{Behavior, TestHandler};

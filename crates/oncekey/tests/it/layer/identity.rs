@@ -75,6 +75,7 @@ async fn scope_by_path_separates_callers_and_paths() {
     {
         assert_eq!(harness.send(request(account, path).body(full("")).unwrap()).await.body(), expected);
     }
+    assert_eq!(harness.send(request("a", "/PAY/%31").body(full("")).unwrap()).await.status(), 409);
     let accepted = harness.send(request("a", "/pay/3").header("Prefer", "respond-async").body(full("")).unwrap()).await;
     for (account, status) in [("a", 200), ("b", 404)] {
         let poll = Request::get(header_values(&accepted, "location")[0]).header("X-Account-Id", account);

@@ -107,3 +107,17 @@ async fn batch_passes_through_unless_it_has_a_key() {
     assert_eq!((response.status().as_u16(), problem(&response), harness.runs()), (400, Some("request-invalid"), 2));
     assert_eq!(parse(&response)["id"], Value::Null);
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_cancellations_of_keyed_calls_are_withheld() {
+    let harness = start(200, JSON, "{}").await;
+    let send_in = |session: &str, mut request: Request<TestBody>| {
+        request.headers_mut().insert("mcp-session-id", session.parse().unwrap());
+        harness.send(request)
+    };
+    send_in("a", call(1, 5)).await;
+    for (session, id, status) in [("a", 1, 202), ("a", 2, 200), ("b", 1, 200)] {
+        let cancellation = send_json(&json!({"method": "notifications/cancelled", "params": {"requestId": id}}));
+        assert_eq!(send_in(session, cancellation).await.status(), status, "{session} {id}");
+    }
+}

@@ -137,12 +137,27 @@ async fn stripe_scope_separates_credentials_and_accounts() {
 #[tokio::test(start_paused = true)]
 async fn method_override_cannot_suppress_webhook() {
     let harness = Setup::with_route(webhook()).start(Upstream::counting()).await;
-    let mut overridden = event();
-    overridden.headers_mut().insert("x-http-method-override", "OPTIONS".parse().unwrap());
-    let mut form = delivery("/hooks/a", "a=1&%5Fmethod=OPTIONS");
-    form.headers_mut().insert("content-type", "application/x-www-form-urlencoded".parse().unwrap());
-    for forged in [overridden, form, delivery("/hooks/a", r#"{"_method":"GET"}"#)] {
-        assert_eq!(problem(&harness.send(forged).await), Some("request-invalid"));
+    let (form, json) = (("content-type", "application/x-www-form-urlencoded"), ("content-type", "application/json"));
+    let nested = format!(r#"{{"a":{}{},"\u005fmethod":"GET"}}"#, "[".repeat(200), "]".repeat(200));
+    for ((name, value), body) in [
+        (("x-http-method-override", "OPTIONS"), "{}"),
+        (("x_http_method_override", "OPTIONS"), "{}"),
+        (form, "a=1&%5Fmethod=OPTIONS"),
+        (form, "_method[]=OPTIONS"),
+        (form, "\u{feff}_method=OPTIONS"),
+        (form, r#"{"x":"&[_method]=OPTIONS&"}"#),
+        (json, r#"{"_method":"GET"}"#),
+        (json, nested.leak()),
+        (("content-type", "application/json; charset=UTF-7"), r#"{"+AF8-method":"GET"}"#),
+        (("content-type", "multipart/form-data; boundary=b"), "malformed"),
+        (("content-encoding", "gzip"), "malformed"),
+    ] {
+        let mut forged = delivery("/hooks/a", body);
+        forged.headers_mut().insert(name, value.parse().unwrap());
+        assert_eq!(problem(&harness.send(forged).await), Some("request-invalid"), "{value}: {body}");
     }
-    assert_eq!(harness.send(event()).await.body(), "run 1");
+    let mut genuine = delivery("/hooks/b", "payment_method=card&method=x&_method_id=1&text=_method");
+    genuine.headers_mut().insert(form.0, form.1.parse().unwrap());
+    assert_eq!(harness.send(genuine).await.body(), "run 1");
+    assert_eq!(harness.send(event()).await.body(), "run 2");
 }
