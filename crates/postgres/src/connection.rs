@@ -13,16 +13,18 @@ pub(crate) mod prepared;
 pub(crate) mod tls;
 
 use std::borrow::Cow;
+use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use oncekey_core::Namespace;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout};
+use tokio_postgres::config::LoadBalanceHosts;
 use tokio_postgres::error::{DbError, Severity};
-use tokio_postgres::{AsyncMessage, Client, Connection, Row, SimpleQueryMessage, SimpleQueryRow};
+use tokio_postgres::{AsyncMessage, Client, Config, Connection, Row, SimpleQueryMessage, SimpleQueryRow};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_util::task::TaskTracker;
 
@@ -41,6 +43,9 @@ pub(crate) struct Server {
     tasks: TaskTracker,
     /// Connections of earlier generations are retired.
     generation: watch::Sender<u64>,
+    /// The index of the host to try first. It moves on when that host fails, so that a hung host delays
+    /// only the first attempts.
+    preferred_host: AtomicUsize,
 }
 
 #[derive(Clone)]
@@ -69,7 +74,10 @@ pub(crate) struct Session {
 impl Server {
     pub(crate) fn new(options: PostgresOptions) -> Result<Arc<Self>, PgError> {
         let tls = tls::connector(&options.tls)?;
-        Ok(Arc::new(Self { options, tls, tasks: TaskTracker::new(), generation: watch::Sender::new(0) }))
+        let is_random = options.hosts[0].get_load_balance_hosts() == LoadBalanceHosts::Random;
+        let preferred_host = usize::from(if is_random { RandomState::new().hash_one(()).to_le_bytes()[0] } else { 0 });
+        let (generation, preferred_host) = (watch::Sender::new(0), AtomicUsize::new(preferred_host));
+        Ok(Arc::new(Self { options, tls, tasks: TaskTracker::new(), generation, preferred_host }))
     }
 
     pub(crate) fn options(&self) -> &PostgresOptions {
@@ -98,8 +106,33 @@ impl Server {
         self.generation.send_modify(|current| *current = (generation + 1).max(*current));
     }
 
+    /// Connects to the first host that accepts writes. Each host has its own time limit, which includes
+    /// the handshake, because the kernel of a hung server still accepts connections.
     async fn connect(&self, short_queries: bool, warned: &Arc<AtomicBool>) -> Result<OpenConnection, PgError> {
-        let (client, connection) = self.options.config.connect(self.tls.clone()).await?;
+        const TIMED_OUT: PgError = PgError::Other("timed out connecting to PostgreSQL");
+        let hosts = &self.options.hosts;
+        let first = self.preferred_host.load(Ordering::Relaxed);
+        let mut failure = TIMED_OUT;
+        for index in first..first + hosts.len() {
+            let host = &hosts[index % hosts.len()];
+            let per_host = host.get_connect_timeout().copied().filter(|_| hosts.len() > 1);
+            let time_limit = per_host.unwrap_or(Duration::MAX).min(self.options.timeout);
+            match timeout(time_limit, self.connect_to(host, short_queries, warned)).await.unwrap_or(Err(TIMED_OUT)) {
+                Ok(connection) => return Ok(connection),
+                Err(error) => failure = error.while_connecting(),
+            }
+            self.preferred_host.fetch_max(index + 1, Ordering::Relaxed);
+        }
+        Err(failure)
+    }
+
+    async fn connect_to(
+        &self,
+        host: &Config,
+        short_queries: bool,
+        warned: &Arc<AtomicBool>,
+    ) -> Result<OpenConnection, PgError> {
+        let (client, connection) = host.connect(self.tls.clone()).await?;
         let generation = *self.generation.borrow();
         self.tasks.spawn(drive(connection, warned.clone()));
         let prepared = if short_queries {
@@ -192,11 +225,7 @@ impl Session {
             return Ok(connection.clone());
         }
         // Boxed to keep the future small in the common case of an open connection.
-        let connecting = Box::pin(self.server.connect(self.short_queries, &self.warned));
-        let fresh = match timeout(self.server.options.timeout, connecting).await {
-            Ok(connected) => connected.map_err(PgError::while_connecting)?,
-            Err(_) => return Err(PgError::Other("timed out connecting to PostgreSQL")),
-        };
+        let fresh = Box::pin(self.server.connect(self.short_queries, &self.warned)).await?;
         *connection = Some(fresh.clone());
         Ok(fresh)
     }

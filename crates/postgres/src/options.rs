@@ -26,7 +26,8 @@ use tokio_postgres::config::Host;
 /// ```
 #[derive(Clone)]
 pub struct PostgresOptions {
-    pub(crate) config: Config,
+    /// Never empty. The entries differ only in their address.
+    pub(crate) hosts: Vec<Config>,
     pub(crate) schema: Schema,
     pub(crate) namespace: Namespace,
     pub(crate) tls: TlsOptions,
@@ -61,10 +62,10 @@ impl PostgresOptions {
     /// Like [`from_url`](Self::from_url), with values for the parameters that the URL omits, such as
     /// `password`. The values are not percent-encoded. If a name is repeated, the last value applies.
     pub fn from_url_with_defaults(url: &str, defaults: &[(&str, String)]) -> Result<Self, UrlError> {
-        let (mut config, tls, schema) = url::parse(url, defaults)?;
-        Self::set_defaults(&mut config);
+        let (mut hosts, tls, schema) = url::parse(url, defaults)?;
+        hosts.iter_mut().for_each(Self::set_defaults);
         Ok(Self {
-            config,
+            hosts,
             schema,
             namespace: Namespace::default(),
             tls,
@@ -145,15 +146,16 @@ impl PostgresOptions {
 
     /// Returns the hosts, ports, database and any custom schema for display, without credentials.
     pub fn redacted_url(&self) -> String {
-        let ports = self.config.get_ports();
-        let port = |index: usize| ports.get(index).or_else(|| ports.first()).copied().unwrap_or(5432);
-        let name = |(index, host): (usize, &Host)| match host {
-            Host::Tcp(name) => format!("{name}:{}", port(index)),
-            #[cfg(unix)]
-            Host::Unix(path) => format!("{}:{}", path.display(), port(index)),
+        let address = |config: &Config| {
+            let port = config.get_ports().first().unwrap_or(&5432);
+            config.get_hosts().first().map(|host| match host {
+                Host::Tcp(name) => format!("{name}:{port}"),
+                #[cfg(unix)]
+                Host::Unix(path) => format!("{}:{port}", path.display()),
+            })
         };
-        let hosts: Vec<_> = self.config.get_hosts().iter().enumerate().map(name).collect();
-        let url = format!("postgres://{}/{}", hosts.join(","), self.config.get_dbname().unwrap_or_default());
+        let hosts: Vec<_> = self.hosts.iter().filter_map(address).collect();
+        let url = format!("postgres://{}/{}", hosts.join(","), self.hosts[0].get_dbname().unwrap_or_default());
         if self.schema == Schema::default() { url } else { format!("{url}?oncekey_schema={}", self.schema) }
     }
 }
@@ -226,7 +228,7 @@ mod tests {
             ("sslrootcert=system&sslmode=verify-full", SslMode::Require, Verification::Host, None),
         ] {
             let options = parse(parameters);
-            assert_eq!((options.config.get_ssl_mode(), options.tls.verification), (mode, verify), "{parameters}");
+            assert_eq!((options.hosts[0].get_ssl_mode(), options.tls.verification), (mode, verify), "{parameters}");
             assert_eq!(options.tls.roots, roots.map(Into::into), "{parameters}");
         }
     }
@@ -243,7 +245,7 @@ mod tests {
         ] {
             assert_eq!(options(url).redacted_url(), location, "{url}");
         }
-        let config = options("postgres://h?tcp_user_timeout=1500").config;
+        let config = &options("postgres://h?tcp_user_timeout=1500").hosts[0];
         assert_eq!(config.get_tcp_user_timeout(), Some(&Duration::from_millis(1500)));
         assert!(parse_error("postgres://h?gssencmode=require").contains("gssencmode"));
     }
@@ -262,7 +264,7 @@ mod tests {
             ("postgres://u@h,other/d", &defaults[..1], None),
         ] {
             let options = PostgresOptions::from_url_with_defaults(url, defaults).expect(url);
-            assert_eq!(options.config.get_password(), expected.map(str::as_bytes), "{url}");
+            assert_eq!(options.hosts[0].get_password(), expected.map(str::as_bytes), "{url}");
         }
     }
 
@@ -272,7 +274,7 @@ mod tests {
             ["", "?target_session_attrs=read-write", "?target_session_attrs=primary", "?target_session_attrs=any"]
         {
             let options = options(&format!("postgres://u@h{parameters}"));
-            assert_eq!(options.config.get_target_session_attrs(), TargetSessionAttrs::ReadWrite);
+            assert_eq!(options.hosts[0].get_target_session_attrs(), TargetSessionAttrs::ReadWrite);
         }
         assert!(parse_error("postgres://u@h/d?target_session_attrs=standby").contains("replica"));
     }

@@ -22,13 +22,15 @@ fn invalid(reason: &str) -> UrlError {
     UrlError(reason.to_owned())
 }
 
-pub(super) fn parse(url: &str, defaults: &[(&str, String)]) -> Result<(Config, TlsOptions, Schema), UrlError> {
+/// Returns the settings of each host, of which there is at least one, and those that they share.
+pub(super) fn parse(url: &str, defaults: &[(&str, String)]) -> Result<(Vec<Config>, TlsOptions, Schema), UrlError> {
     let given = defaults.iter().cloned().chain(split(url)?);
     let mut parameters: Parameters<'_> = given.filter(|(_, value)| !value.is_empty()).collect();
     let host = parameters.get("host").or_else(|| parameters.get("hostaddr"));
     let host = host.cloned().ok_or_else(|| invalid("the URL has no host"))?;
     let is_socket = host.split(',').all(|host| host.starts_with('/'));
     let (ssl_mode, tls) = take_tls(&mut parameters, is_socket)?;
+    let host_count = host.split(',').count();
     parameters.insert("host", host);
     if let Some(path) = parameters.remove("passfile")
         && !parameters.contains_key("password")
@@ -42,12 +44,23 @@ pub(super) fn parse(url: &str, defaults: &[(&str, String)]) -> Result<(Config, T
     let schema = parameters.remove("oncekey_schema").map_or_else(|| Ok(Schema::default()), |name| name.parse());
     let schema = schema.map_err(|error| UrlError(format!("oncekey_schema is invalid: {error}")))?;
 
-    let mut config = to_config(&parameters)?;
-    config.ssl_mode(ssl_mode).target_session_attrs(TargetSessionAttrs::ReadWrite);
-    if let Some(millis) = tcp_timeout {
-        config.tcp_user_timeout(Duration::from_millis(millis));
+    let mut hosts = Vec::new();
+    for index in 0..host_count {
+        let mut parameters = parameters.clone();
+        for (_, list) in parameters.iter_mut().filter(|(name, _)| ["host", "hostaddr", "port"].contains(name)) {
+            // One port applies to every host. Connecting rejects a list of any other length.
+            if list.split(',').count() == host_count {
+                *list = list.split(',').skip(index).take(1).collect();
+            }
+        }
+        let mut config = to_config(&parameters)?;
+        config.ssl_mode(ssl_mode).target_session_attrs(TargetSessionAttrs::ReadWrite);
+        if let Some(millis) = tcp_timeout {
+            config.tcp_user_timeout(Duration::from_millis(millis));
+        }
+        hosts.push(config);
     }
-    Ok((config, tls, schema))
+    Ok((hosts, tls, schema))
 }
 
 /// Returns every part of the URL as a parameter. The query comes last because it takes precedence.

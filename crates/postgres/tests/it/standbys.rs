@@ -237,6 +237,21 @@ async fn synchronous_failover_keeps_claims() {
 }
 
 #[tokio::test]
+async fn hung_primary_is_skipped_after_failover() {
+    let cluster = Cluster::start(Release::V15).await;
+    let hosts = format!("{},{}", cluster.primary.address(), cluster.standby.address());
+    let options = options(&format!("postgres://postgres@{hosts}/{}", cluster.database));
+    let options = options.with_timeout(Duration::from_secs(2));
+    let store = wait_until("the store to open", async || PostgresStore::open(options.clone()).await.ok()).await;
+    let store = StoreHandle::from(store);
+    granted(&store.claim_until_definite(&claim_for("before")).await);
+    cluster.primary.pause(true).expect("pause");
+    run_blocking(&cluster.standby, PostgresServer::promote).await;
+    granted(&store.claim_until_definite(&claim_for("after")).await);
+    cluster.primary.pause(false).expect("resume");
+}
+
+#[tokio::test]
 async fn standby_is_never_used() {
     for release in Release::for_tier() {
         let cluster = Cluster::start(release).await;
