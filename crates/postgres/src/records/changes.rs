@@ -95,13 +95,15 @@ impl DuplicateRate {
 }
 
 /// Writes a batch that has at most one change per record and is sorted by ID. Waits up to
-/// `lock_timeout` for row locks. Each statement commits by itself and can be repeated.
+/// `lock_timeout` for row locks. Each statement commits by itself and can be repeated. Its results are
+/// added to `results`, even if a later statement fails.
 pub(super) async fn write(
     batch: &[&Change],
     session: &Session,
     lock_timeout: Duration,
     duplicates: &mut DuplicateRate,
-) -> Result<Results, PgError> {
+    results: &mut Results,
+) -> Result<(), PgError> {
     let (mut claims, mut outcomes) = (Vec::<&Claim>::new(), Vec::<&Finish>::new());
     for change in batch {
         match change {
@@ -109,7 +111,6 @@ pub(super) async fn write(
             Change::Finish(finish) => outcomes.push(finish),
         }
     }
-    let mut results = Results::with_capacity(batch.len());
     let new_params = || {
         let mut params = Params::default();
         params.value(Type::TIMESTAMPTZ, session.server().clock_override());
@@ -124,7 +125,7 @@ pub(super) async fn write(
         claims::add_columns(&mut params, &replacing);
         claims::add_requests(&mut params, &replacing);
         claims::add_expected(&mut params, &replacing);
-        run(session, &claims::REPLACE, &params, &mut results).await?;
+        run(session, &claims::REPLACE, &params, results).await?;
     }
     if duplicates.0 >= DuplicateRate::HIGH {
         let ids: Vec<_> = first_claims.iter().map(|claim| claim.identity.id()).collect();
@@ -143,7 +144,7 @@ pub(super) async fn write(
         let mut params = new_params();
         claims::add_columns(&mut params, &enqueues);
         claims::add_requests(&mut params, &enqueues);
-        run(session, &claims::ENQUEUE, &params, &mut results).await?;
+        run(session, &claims::ENQUEUE, &params, results).await?;
     }
 
     // New claims share one statement with the outcomes of ordinary first attempts (the fast path).
@@ -157,9 +158,9 @@ pub(super) async fn write(
         outcomes::add_columns(&mut params, &common);
     }
     match (inserts.is_empty(), common.is_empty()) {
-        (false, false) => run(session, &CLAIM_AND_FINISH, &params, &mut results).await?,
-        (false, true) => run(session, &claims::INSERT, &params, &mut results).await?,
-        (true, false) => run(session, &outcomes::FINISH_FIRST_ATTEMPTS, &params, &mut results).await?,
+        (false, false) => run(session, &CLAIM_AND_FINISH, &params, results).await?,
+        (false, true) => run(session, &claims::INSERT, &params, results).await?,
+        (true, false) => run(session, &outcomes::FINISH_FIRST_ATTEMPTS, &params, results).await?,
         (true, true) => {}
     }
 
@@ -168,10 +169,10 @@ pub(super) async fn write(
         let mut params = new_params();
         outcomes::add_columns(&mut params, &outcomes);
         outcomes::add_transitions(&mut params, &outcomes);
-        run(session, &outcomes::FINISH, &params, &mut results).await?;
+        run(session, &outcomes::FINISH, &params, results).await?;
     }
-    duplicates.update(&first_claims, &results);
-    Ok(results)
+    duplicates.update(&first_claims, results);
+    Ok(())
 }
 
 async fn run(session: &Session, sql: &'static str, params: &Params<'_>, results: &mut Results) -> Result<(), PgError> {

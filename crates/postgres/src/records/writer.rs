@@ -188,13 +188,14 @@ impl WriterTask {
     /// Writes a batch and replies to every caller. A rejected batch is bisected so that only the
     /// offending operation fails. Only a batch of one waits for the full lock timeout.
     async fn write_all(&mut self, batch: Vec<Job>) {
+        let mut results = Results::with_capacity(batch.len());
         let mut parts = vec![batch];
         while let Some(mut part) = parts.pop() {
             let configured = self.session.server().options().lock_timeout;
             let lock_timeout = if part.len() > 1 { configured.min(BATCH_LOCK_TIMEOUT) } else { configured };
             let items: Vec<_> = part.iter().map(|job| &job.item).collect();
-            match self.write(&items, lock_timeout).await {
-                Ok(mut results) => {
+            match self.write(&items, lock_timeout, &mut results).await {
+                Ok(()) => {
                     for job in part {
                         let written = results.remove(&job.item.id());
                         // The caller may have been cancelled.
@@ -207,29 +208,39 @@ impl WriterTask {
                 }
                 Err(failure) => {
                     for job in part {
-                        _ = job.reply.send(Err(failure.clone().into_write_error()));
+                        // An earlier statement of the batch may have committed this change.
+                        _ = job.reply.send(Err(if results.contains_key(&job.item.id()) {
+                            StoreError::MayHaveBeenApplied(failure.clone().into())
+                        } else {
+                            failure.clone().into_write_error()
+                        }));
                     }
                 }
             }
         }
     }
 
-    async fn write(&mut self, batch: &[&Change], lock_timeout: Duration) -> Result<Results, PgError> {
+    async fn write(&mut self, batch: &[&Change], lock_timeout: Duration, results: &mut Results) -> Result<(), PgError> {
         for _ in 1..MAX_ATTEMPTS {
-            match self.write_once(batch, lock_timeout).await {
+            match self.write_once(batch, lock_timeout, results).await {
                 // Earlier statements of the batch may have committed. Repeating them is safe because
                 // they carry the same tokens, by which the store recognizes its own writes.
                 Err(failure) if failure.is_transient() => {}
                 result => return result,
             }
         }
-        self.write_once(batch, lock_timeout).await
+        self.write_once(batch, lock_timeout, results).await
     }
 
-    async fn write_once(&mut self, batch: &[&Change], lock_timeout: Duration) -> Result<Results, PgError> {
+    async fn write_once(
+        &mut self,
+        batch: &[&Change],
+        lock_timeout: Duration,
+        results: &mut Results,
+    ) -> Result<(), PgError> {
         self.session.connect().await?;
         self.confirm_replication().await?;
-        let written = changes::write(batch, &self.session, lock_timeout, &mut self.duplicates).await;
+        let written = changes::write(batch, &self.session, lock_timeout, &mut self.duplicates, results).await;
         let is_ambiguous = written.as_ref().is_err_and(|failure| failure.rejection_code().is_none());
         // Two cases leave a commit unconfirmed. If the server did not answer, the write may have
         // committed. If the wait for a standby was cancelled, PostgreSQL reports success with a
@@ -237,9 +248,8 @@ impl WriterTask {
         if self.session.take_warning() || is_ambiguous {
             self.unconfirmed.fetch_add(1, Ordering::Release);
         }
-        let written = written?;
-        self.confirm_replication().await?;
-        Ok(written)
+        written?;
+        self.confirm_replication().await
     }
 
     /// If any commit is unconfirmed, commits a no-op. Once that reaches the synchronous standbys,

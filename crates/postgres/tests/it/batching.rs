@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use oncekey_core::State;
 use oncekey_store::{ClaimResult, StoreError};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::samples::claim_for;
@@ -13,7 +14,7 @@ use oncekey_testkit::store::{existing_record, granted, samples, written};
 use oncekey_testkit::{PostgresServer, Release, TEST_TIMEOUT};
 use tokio::task::JoinSet;
 
-use crate::fixture::{SqlClient, StoreExt, clock, migrated, open, open_with_lock_timeout, store_and_client};
+use crate::fixture::{SqlClient, StoreExt, clock, migrated, open, open_with_lock_timeout, retry_of, store_and_client};
 
 /// PostgreSQL rejects text that contains NUL.
 #[tokio::test]
@@ -36,6 +37,23 @@ async fn rejected_row_does_not_fail_batch() {
             granted(&result);
         }
     }
+}
+
+/// A batch has several statements. Here the first reclaims a key, the second fails, and the store cannot
+/// open a connection to read the record. `NotApplied` would leave a claim that nobody ends.
+#[tokio::test]
+async fn committed_statement_is_not_reported_as_unapplied() {
+    let database = migrated(&POSTGRES_15).await;
+    let store = open(&POSTGRES_15.url(&database), clock()).await;
+    let failed = store.grant("k").await;
+    written(&store.end(&failed, samples::failed()).await);
+    let refuse = format!("ALTER DATABASE {database} ALLOW_CONNECTIONS false");
+    POSTGRES_15.execute("postgres", &refuse).await.expect("refuse connections");
+    let mut invalid = claim_for("other");
+    invalid.origin.path = "/a\0b".into();
+    let (reclaimed, rejected) = tokio::join!(store.claim(retry_of(&failed, State::Failed)), store.claim(invalid));
+    assert_eq!(granted(&reclaimed), 2);
+    assert!(matches!(rejected, Err(StoreError::NotApplied(_))), "{rejected:?}");
 }
 
 #[tokio::test]

@@ -35,6 +35,20 @@ async fn claim_overtaken_by_its_cleanup_is_ended() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn unacknowledged_retry_returns_to_failed() {
+    let (fixture, upstream, engine) = setup().await;
+    upstream.push(Behavior::FAIL);
+    engine.run(upstream.call("k")).await;
+    fixture.store.hold_before(Op::Claim).open(); // This call finds the failed record.
+    fixture.store.fail_next(Op::Claim, Fault::ReplyLost);
+    fixture.store.fail_next(Op::Claim, Fault::NotApplied);
+    fixture.store.fail_next(Op::RecordOutcome, Fault::NotApplied);
+    assert_eq!(send(&engine, upstream.call("k")).await, "store unavailable");
+    advance_time(Duration::from_secs(1)).await;
+    assert_eq!((upstream.runs(), fixture.state("k").await), (1, EffectiveState::Failed));
+}
+
+#[tokio::test(start_paused = true)]
 async fn late_takeover_returns_to_unknown() {
     let (fixture, upstream, engine) = setup().await;
     let call = || upstream.call_with_policy("k", Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
