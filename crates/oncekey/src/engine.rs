@@ -29,6 +29,7 @@ mod late_claims;
 mod leader;
 mod lease;
 mod lock;
+mod lost_outcomes;
 mod node;
 mod poller;
 mod random;

@@ -23,7 +23,8 @@ static MATCHES_FILTER: Statement = Statement::new(|| {
          AND ($4 IS NULL OR k.account_id = $4)
          AND ($5 IS NULL OR k.idempotency_key = $5)
          AND ($6 IS NULL OR k.route = $6)
-         AND ($7 IS NULL OR k.started_at <= {NOW} - $7 * {MICROSECOND})"
+         AND ($7 IS NULL OR k.started_at <= {NOW} - $7 * {MICROSECOND})
+         AND ($10 IS NULL OR k.owner = $10)"
     )
 });
 
@@ -65,7 +66,7 @@ static LIST_PROCESSING_OR_UNKNOWN: Statement = Statement::new(|| {
         "WITH candidates AS MATERIALIZED (
              ({running_ids})
              UNION SELECT id FROM oncekey.idempotency_keys WHERE $8 = 'unknown' AND status = 'unknown'
-             UNION SELECT id FROM oncekey.idempotency_queue WHERE $8 = 'processing'
+             UNION SELECT id FROM oncekey.idempotency_queue WHERE $8 = 'processing' AND $10 IS NULL
          )
          SELECT {RECORD_COLUMNS}
          FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
@@ -91,7 +92,7 @@ pub(crate) async fn list(session: &Session, filter: &Filter, mut before: i64, li
     let mut matching = Vec::new();
     while matching.len() <= limit as usize {
         let now = session.server().clock_override();
-        let params: [Param<'_>; 9] = [
+        let params: [Param<'_>; 10] = [
             (&now, Type::TIMESTAMPTZ),
             (&before, Type::INT8),
             (&session.server().namespace().as_str(), Type::TEXT),
@@ -101,6 +102,7 @@ pub(crate) async fn list(session: &Session, filter: &Filter, mut before: i64, li
             (&filter.older_than.map(micros), Type::INT8),
             (&filter.state.map(State::name), Type::TEXT),
             (&i64::from(chunk_rows), Type::INT8),
+            (&filter.owner.as_ref().map(|owner| &owner.as_bytes()[..]), Type::BYTEA),
         ];
         let rows = session.read(sql, &params).await?;
         for row in &rows {

@@ -56,6 +56,7 @@ async fn add_indexed(
 ) -> Result<bool, Error> {
     let indexes: &[&str] = match filter.state {
         None => &["running", "queued", "unknown"],
+        Some(State::Processing) if filter.owner.is_some() => &["running"],
         Some(State::Processing) => &["running", "queued"],
         // A running record is effectively unknown once its claim has expired.
         Some(State::Unknown) => &["running", "unknown"],

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use oncekey_core::State;
+use oncekey_core::{OwnerId, State};
 
 use crate::change;
 use crate::error::StoreError;
@@ -27,6 +27,8 @@ pub struct Filter {
     pub route: Option<String>,
     /// Only records claimed at least this long ago.
     pub older_than: Option<Duration>,
+    /// Only records that this node claimed. A search for `processing` then need not read the queue.
+    pub owner: Option<OwnerId>,
 }
 
 impl Filter {
@@ -37,6 +39,7 @@ impl Filter {
         accepts(&self.scope, record.identity.scope().value())
             && accepts(&self.key, record.identity.key().as_str())
             && accepts(&self.route, &record.origin.route)
+            && self.owner.is_none_or(|owner| record.owner == owner)
             && self.older_than.is_none_or(|age| record.times.started.after(age) <= *now)
             && self.state.is_none_or(|state| change::current_state(record, *owner_alive, *now) == Some(state))
     }

@@ -83,6 +83,7 @@ impl Params {
             state: self.parse("state", &states, |text| text.parse().ok())?,
             route: self.text("route")?,
             older_than: self.parse("older_than", durations, |text| humantime::parse_duration(text).ok())?,
+            owner: None,
         })
     }
 

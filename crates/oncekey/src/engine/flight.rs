@@ -80,6 +80,11 @@ impl Flights {
         }
     }
 
+    /// Returns whether the record has a leader that is not just waiting for another claim.
+    pub(super) fn may_hold_claim(&self, id: RecordId) -> bool {
+        self.0.lock().get(&id).is_some_and(|flight| !matches!(flight.state.lock().0, Phase::RunningElsewhere))
+    }
+
     /// Returns the start times of this node's executions whose outcome is not yet recorded.
     pub(super) fn executions(&self) -> Vec<Instant> {
         let started = |flight: &Arc<Flight>| match flight.state.lock().0 {

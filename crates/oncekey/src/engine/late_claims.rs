@@ -105,6 +105,11 @@ impl LateClaims {
         }
     }
 
+    /// Returns whether the record is a watched claim, which the next check will end.
+    pub(super) fn will_end(&self, record: &Record) -> bool {
+        self.watched.lock().iter().any(|(_, claim)| claim.has_arrived(record))
+    }
+
     /// Checks the watched claims three times per `lease`, until the future is dropped.
     pub(super) async fn run(&self, lease: Duration) {
         let mut ticks = interval(lease / 3);

@@ -296,6 +296,7 @@ impl<'a> Leader<'a> {
             }
             let _timer = call.timers.start_wait();
             sleep(RETRY_DELAY).await;
+            self.guard.flight.set_phase(Phase::Claiming);
         }
         Ok(Some(reclaim))
     }

@@ -21,7 +21,7 @@ use super::replay_cache::ReplayCache;
 use super::settings::Settings;
 use super::waiters::WaiterLimit;
 use super::writer::Writer;
-use super::{gauges, random};
+use super::{gauges, lost_outcomes, random};
 use crate::limiter::FairLimiter;
 use crate::shutdown::ShutdownSignal;
 
@@ -116,6 +116,7 @@ impl Node {
             node.spawn_background(Arc::clone(&node).run_sweeper());
         }
         node.spawn_background(Arc::clone(&node).run_late_claim_checks());
+        node.spawn_background(lost_outcomes::run(Arc::clone(&node)));
         node.spawn_background(Arc::clone(&node).run_flusher());
         node.spawn_background(gauges::updater(node.store.clone(), node.flights.clone()));
         Ok(node)

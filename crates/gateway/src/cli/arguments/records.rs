@@ -80,7 +80,7 @@ pub(crate) struct RecordFilter {
 
 impl From<RecordFilter> for Filter {
     fn from(RecordFilter { scope, key, state, route, older_than }: RecordFilter) -> Self {
-        Self { scope, key, state, route, older_than }
+        Self { scope, key, state, route, older_than, owner: None }
     }
 }
 

@@ -13,7 +13,7 @@ use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_store::{Claim, Store};
 use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, granted};
 
-use crate::engine::fixture::{Fixture, send, settings, setup};
+use crate::engine::fixture::{Fixture, long_wait_policy, send, settings, setup, spawn, start_gated};
 use crate::engine::upstream::Behavior;
 
 /// Delivers `claim` minutes after its call failed, and returns the record's state one lease later.
@@ -95,6 +95,30 @@ async fn executed_claim_restored_by_failover_is_not_released() {
     // record and repeating the claim recreates it exactly as it was during the execution.
     fixture.store.purge(claim.identity.id()).await.unwrap();
     assert_eq!(deliver_late(&fixture, &claim).await, EffectiveState::Processing);
+}
+
+#[tokio::test(start_paused = true)]
+async fn claim_whose_outcome_was_lost_ends_within_a_lease() {
+    for (transactional, expected) in [(false, EffectiveState::Unknown), (true, EffectiveState::Failed)] {
+        let (fixture, upstream, engine) = setup().await;
+        let other = fixture.node().await;
+        let _running = start_gated(&engine, &upstream, upstream.call("running"), Behavior::COMPLETE).await;
+        let _elsewhere = start_gated(&other, &upstream, upstream.call("elsewhere"), Behavior::COMPLETE).await;
+        engine.run(upstream.call("k")).await;
+        // Simulate the failover by restoring the claim. A waiting retry must not hide it from its owner.
+        let claim = Claim { transactional, ..fixture.store.last_claim().unwrap() };
+        fixture.store.purge(claim.identity.id()).await.unwrap();
+        granted(&fixture.store.claim(claim).await);
+        let _retry = (!transactional).then(|| spawn(&engine, upstream.call_with_policy("k", long_wait_policy())));
+        for _ in 0..settings().lease.as_secs() {
+            fixture.clock.advance(Duration::from_secs(1));
+            advance_time(Duration::from_secs(1)).await;
+        }
+        assert_eq!(fixture.state("k").await, expected);
+        for key in ["running", "elsewhere"] {
+            assert_eq!(fixture.state(key).await, EffectiveState::Processing, "{key}");
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -358,7 +358,7 @@ impl Store for Connection {
     }
 
     async fn list(&self, _: &Filter, _: Option<Cursor>, _: u32) -> Result<Page, StoreError> {
-        unreachable!("only operators make this call")
+        Err(StoreError::NotApplied("the model loses no outcomes".into()))
     }
 
     async fn audit_log(&self, _: &AuditFilter, _: Option<Cursor>, _: u32) -> Result<AuditPage, StoreError> {
