@@ -29,7 +29,16 @@ impl StoreError {
     pub fn is_record_missing(&self) -> bool {
         matches!(self, Self::NotApplied(source) if source.is::<RecordMissingError>())
     }
+
+    pub(crate) fn is_out_of_service(&self) -> bool {
+        matches!(self, Self::Misconfigured(source) if source.is::<OutOfServiceError>())
+    }
 }
+
+/// A [copy](crate::transfer) has taken the store out of service.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct OutOfServiceError(pub(crate) String);
 
 #[derive(Debug, thiserror::Error)]
 #[error("the record was deleted before it could be claimed")]

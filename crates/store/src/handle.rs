@@ -4,6 +4,7 @@ use std::error::Error;
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use metrics::{Counter, Histogram, counter, histogram};
@@ -46,6 +47,7 @@ struct Parts {
     store: Arc<dyn Store>,
     cipher: Option<Arc<dyn Cipher>>,
     locks: Option<Arc<dyn OperationLocks>>,
+    is_out_of_service: Arc<AtomicBool>,
     /// The duration of each kind of [`Call`].
     durations: [Histogram; 5],
     errors: Counter,
@@ -111,6 +113,7 @@ impl StoreHandle {
             store,
             cipher: None,
             locks: None,
+            is_out_of_service: Arc::default(),
             durations: ["claim", "renew", "complete", "lookup", "sweep"]
                 .map(|op| histogram!("oncekey_store_duration_seconds", "op" => op)),
             errors: counter!("oncekey_store_errors_total"),
@@ -224,7 +227,17 @@ impl StoreHandle {
     /// See [`Store::heartbeat`].
     pub async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
         let call = if lease.is_zero() { Call::Untimed } else { Call::Renew };
-        self.measure(call, self.0.store.heartbeat(owner, lease)).await
+        let result = self.measure(call, self.0.store.heartbeat(owner, lease)).await;
+        if !lease.is_zero() && result.as_ref().err().is_none_or(StoreError::is_out_of_service) {
+            self.0.is_out_of_service.store(result.is_err(), Ordering::Relaxed);
+        }
+        result
+    }
+
+    /// Returns whether the latest answer to a heartbeat was that a [copy](crate::transfer) has taken the
+    /// store out of service.
+    pub fn is_out_of_service(&self) -> bool {
+        self.0.is_out_of_service.load(Ordering::Relaxed)
     }
 
     /// Reads the store's clock.

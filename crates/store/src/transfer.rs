@@ -7,7 +7,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use crate::error::StoreError;
+use crate::error::{OutOfServiceError, StoreError};
 
 /// Tells whether a store can take part in a copy. All namespaces share it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,7 +75,7 @@ impl CopyMarker {
                  used it, go back with `oncekey copy --reactivate URL` on this store"
             ),
         };
-        Err(StoreError::Misconfigured(message.into()))
+        Err(StoreError::Misconfigured(OutOfServiceError(message).into()))
     }
 }
 

@@ -36,6 +36,7 @@ pub(crate) async fn ready(admin: Admin, query: Query<Vec<(String, String)>>) -> 
     match readiness {
         Readiness::Starting => STARTING,
         Readiness::Draining => (StatusCode::SERVICE_UNAVAILABLE, "draining\n"),
+        Readiness::Ready if admin.store.is_out_of_service() => (StatusCode::SERVICE_UNAVAILABLE, "store retired\n"),
         Readiness::Ready if query.iter().any(|(name, _)| name == "store") && !is_store_available(&admin).await => {
             (StatusCode::SERVICE_UNAVAILABLE, "store unavailable\n")
         }

@@ -133,6 +133,10 @@ impl<'a> Leader<'a> {
     fn result_for_caller(&mut self, replies: &Replies) -> CallResult {
         match (self.original.take(), replies.original) {
             (Some(original), Some(class)) => CallResult::Executed { original, class },
+            // The claim could not be revalidated, which is not the upstream's fault.
+            _ if matches!(replies.reply, Reply::NotExecuted) && self.node.store.is_out_of_service() => {
+                Reply::StoreUnavailable.into()
+            }
             _ => replies.reply.clone().into(),
         }
     }
@@ -151,6 +155,11 @@ impl<'a> Leader<'a> {
     /// Asks for a claim until it is granted or the record provides a reply. Every further round means that
     /// another node has changed the record, and the caller's wait limits their number.
     async fn acquire(&mut self, call: &Call, mut found: Option<Found>) -> Result<Grant<'a>, Replies> {
+        if self.node.store.is_out_of_service() {
+            // The store that replaced this one may have a record of the operation.
+            self.may_have_run = true;
+            return Err(Replies::shared(Reply::StoreUnavailable));
+        }
         if matches!(call.mode, ExecutionMode::Immediate)
             && self.node.store.locks().is_some()
             && Box::pin(lock::is_held_for(&self.node.store, self.id, &call.fingerprint)).await

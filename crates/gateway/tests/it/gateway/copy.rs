@@ -348,3 +348,25 @@ async fn large_copy_uses_bounded_memory_and_survives_a_kill() {
     destination.heartbeat(samples::owner(), HOUR).await.expect("the destination is in service");
     POSTGRES_15.drop_database(&database_name).expect("free the disk space");
 }
+
+#[tokio::test]
+async fn gateway_that_resumes_on_retired_store_is_unavailable() {
+    let (upstream, directory) = (CountingUpstream::start().await, scratch_dir().expect("create directory"));
+    let (from, to) = (postgres_url().await, sqlite_url(&directory, "new.db"));
+    let mut gateway = Gateway::on_store(&from, &upstream.url(), "lease = \"1s\"").await;
+    gateway.process.pause().expect("pause");
+    let source = open(&from, "default").await;
+    let has_no_leases = async || (!source.backend().copy_status().await.expect("status").has_leases).then_some(());
+    wait_until("the lease to expire", has_no_leases).await;
+    stdout_json(&copy(&from, &to));
+    gateway.process.resume().expect("resume");
+
+    let wait_for_readiness = async |status: u16| {
+        wait_until("readiness", async || (gateway.admin_get("/readyz").await.status == status).then_some(())).await;
+    };
+    wait_for_readiness(503).await;
+    assert_problem(&gateway.send(&order("k")).await, 503, "store-unavailable");
+    assert_eq!(upstream.executions("acc-1", "k"), 0);
+    assert!(run(&["copy", "--reactivate", &from]).status.success());
+    wait_for_readiness(200).await;
+}

@@ -10,12 +10,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use oncekey::engine::Settings;
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, State};
+use oncekey_sqlite::{SqliteOptions, SqliteStore};
+use oncekey_store::transfer::{CopyMarker, CopyStage};
 use oncekey_store::{ActionResult, Clock, Resolution, Store};
+use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::store::{Actions as _, Fault, Gate, Op, samples};
 
-use crate::engine::fixture::{Fixture, PAST_LEASE, join, run_until_idle, send, setup, spawn};
+use crate::engine::fixture::{Fixture, PAST_LEASE, join, run_until_idle, send, settings, setup, spawn};
 use crate::engine::upstream::{Behavior, TestHandler, Upstream};
 
 const WITHIN_LEASE: Duration = Duration::from_secs(29);
@@ -84,6 +88,23 @@ async fn failed_revalidation_sends_nothing() {
     fixture.clock.advance(PAST_LEASE);
     gate.open();
     assert_eq!(join(first).await, "not executed");
+    assert_eq!(upstream.runs(), 0);
+}
+
+#[tokio::test]
+async fn retired_store_is_unavailable_and_never_fails_open() {
+    let directory = oncekey_testkit::scratch_dir().expect("create directory");
+    let (fixture, upstream) = (Fixture::new(), Upstream::new());
+    let options = SqliteOptions::new(directory.path().join("old.db"));
+    oncekey_sqlite::migrate(&options).expect("migrate");
+    let store = Arc::new(SqliteStore::open(options, fixture.clock.clone()).expect("open"));
+    let engine = fixture.node_on(store.clone(), Settings { store_timeout: TEST_TIMEOUT, ..settings() }).await;
+    let marker = CopyMarker { stage: CopyStage::Retired, copy_id: 1, peer: "new.db".to_owned() };
+    store.set_copy_marker(Some(&marker)).await.expect("retire");
+    fixture.clock.advance(PAST_LEASE);
+    for call in [upstream.call("first"), upstream.fail_open_call("second")] {
+        assert_eq!(send(&engine, call).await, "store unavailable");
+    }
     assert_eq!(upstream.runs(), 0);
 }
 
