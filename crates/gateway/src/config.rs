@@ -118,10 +118,15 @@ impl Config {
     fn new(layers: Layers, sources: Sources, warnings: Vec<Diagnostic>) -> Result<Self, ConfigError> {
         let mut settings: Settings = layers.top.deserialize();
         let routes = routes::build(&settings, &layers)?;
-        if let StoreUrl::Postgres(options) = &mut settings.store {
+        let url_file = |setting: &str| layers.url_files.get(setting).cloned();
+        settings.redis_lock = settings.redis_lock.map(|options| options.with_url_file(url_file("redis_lock")));
+        if let StoreUrl::Redis(options) = &mut settings.store {
+            **options = options.clone().with_url_file(url_file("store"));
+        } else if let StoreUrl::Postgres(options) = &mut settings.store {
             let url = layers.top.entries["store"].value.as_str().expect("the URL was validated");
             **options = address::postgres_with_credentials(url, &sources.environment)
-                .map_err(|message| layers.diagnostic("store", message))?;
+                .map_err(|message| layers.diagnostic("store", message))?
+                .with_url_file(url_file("store"));
         }
         let mut config = Self { settings, defaults: layers.defaults.deserialize(), routes, warnings, sources, layers };
         if config.sources.purpose == Purpose::Serve {

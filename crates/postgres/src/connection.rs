@@ -21,6 +21,7 @@ use std::time::Duration;
 use oncekey_core::Namespace;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{Mutex, watch};
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
 use tokio_postgres::config::LoadBalanceHosts;
 use tokio_postgres::error::{DbError, Severity};
@@ -110,7 +111,9 @@ impl Server {
     /// the handshake, because the kernel of a hung server still accepts connections.
     async fn connect(&self, short_queries: bool, warned: &Arc<AtomicBool>) -> Result<OpenConnection, PgError> {
         const TIMED_OUT: PgError = PgError::Other("timed out connecting to PostgreSQL");
-        let hosts = &self.options.hosts;
+        let options = self.options.clone();
+        let current = spawn_blocking(move || options.reread_hosts()).await.ok().flatten();
+        let hosts = current.as_ref().unwrap_or(&self.options.hosts);
         let first = self.preferred_host.load(Ordering::Relaxed);
         let mut failure = TIMED_OUT;
         for index in first..first + hosts.len() {

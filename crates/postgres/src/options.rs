@@ -2,6 +2,7 @@
 
 mod url;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,6 +29,10 @@ use tokio_postgres::config::Host;
 pub struct PostgresOptions {
     /// Never empty. The entries differ only in their address.
     pub(crate) hosts: Vec<Config>,
+    /// The arguments from which `hosts` was parsed.
+    url: String,
+    defaults: Vec<(String, String)>,
+    url_file: Option<PathBuf>,
     pub(crate) schema: Schema,
     pub(crate) namespace: Namespace,
     pub(crate) tls: TlsOptions,
@@ -52,7 +57,8 @@ impl PostgresOptions {
     ///
     /// Supports libpq's common parameters, including `sslmode`, `sslrootcert`, `sslcert`, `sslkey`
     /// and `passfile`. With several hosts, the writable one is used, because claims must not read
-    /// from a replica. Reads the password file, if one is needed, with blocking I/O.
+    /// from a replica. Reads the password file, if one is needed, with blocking I/O. The store reads
+    /// it again for each new connection.
     ///
     /// `oncekey_schema=NAME` selects the schema that holds the store. The default is `oncekey`.
     pub fn from_url(url: &str) -> Result<Self, UrlError> {
@@ -66,6 +72,9 @@ impl PostgresOptions {
         hosts.iter_mut().for_each(Self::set_defaults);
         Ok(Self {
             hosts,
+            url: url.to_owned(),
+            defaults: defaults.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect(),
+            url_file: None,
             schema,
             namespace: Namespace::default(),
             tls,
@@ -93,6 +102,26 @@ impl PostgresOptions {
             config.keepalives_interval(Duration::from_secs(5));
             config.keepalives_retries(3);
         }
+    }
+
+    /// Names the file that contains the URL. New connections read it again to get the current credentials.
+    #[must_use]
+    pub fn with_url_file(mut self, path: Option<PathBuf>) -> Self {
+        self.url_file = path;
+        self
+    }
+
+    /// Reads the URL file and the password file again, with blocking I/O. Returns `None` if the URL is
+    /// unreadable or now names another store, which would not have the records.
+    pub(crate) fn reread_hosts(&self) -> Option<Vec<Config>> {
+        // A pipe can be read only once.
+        let file = self.url_file.as_ref().filter(|path| path.is_file());
+        let url = file.map_or_else(|| Ok(self.url.clone()), std::fs::read_to_string).ok()?;
+        let defaults: Vec<_> = self.defaults.iter().map(|(name, value)| (name.as_str(), value.clone())).collect();
+        let new = Self::from_url_with_defaults(url.trim(), &defaults).ok()?;
+        // Without a database name, the user selects the database.
+        let [before, after] = [self, &new].map(|options| options.hosts[0].get_dbname().or(options.hosts[0].get_user()));
+        (before == after && new.redacted_url() == self.redacted_url()).then_some(new.hosts)
     }
 
     /// Binds the store to `namespace`, which isolates it from other services that share the tables.

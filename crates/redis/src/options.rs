@@ -1,6 +1,7 @@
 //! Store options and URL parsing.
 
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -71,6 +72,7 @@ pub struct RedisOptions {
     pub(crate) tls: Option<TlsOptions>,
     pub(crate) credentials: Credentials,
     pub(crate) sentinel_credentials: Credentials,
+    pub(crate) url_file: Option<PathBuf>,
     pub(crate) database: i64,
     pub(crate) keys: Keys,
     pub(crate) clock: Option<Arc<dyn Clock>>,
@@ -137,6 +139,7 @@ impl RedisOptions {
             tls: uses_tls.then(|| TlsOptions { verification: Verification::HostUnlessPinned, ..TlsOptions::default() }),
             credentials: parse_credentials(credentials)?,
             sentinel_credentials: Credentials::default(),
+            url_file: None,
             database,
             keys: Keys::with_buckets("oncekey", Namespace::default(), buckets),
             clock: None,
@@ -244,6 +247,22 @@ impl RedisOptions {
     /// Returns `true` for a cluster, where some keys can be unavailable while others are served.
     pub fn is_cluster(&self) -> bool {
         matches!(self.topology, Topology::Cluster(_))
+    }
+
+    /// Names the file that contains the URL. New connections read it again to get the current credentials.
+    #[must_use]
+    pub fn with_url_file(mut self, path: Option<PathBuf>) -> Self {
+        self.url_file = path;
+        self
+    }
+
+    /// Reads the URL file again. Returns `None` if there is none, or if it is unreadable or now names other servers.
+    pub(crate) async fn reread(&self) -> Option<Self> {
+        let path = self.url_file.clone()?;
+        // A pipe can be read only once.
+        let read = move || path.is_file().then(|| std::fs::read_to_string(&path).ok())?;
+        let url = tokio::task::spawn_blocking(read).await.ok()??;
+        Self::from_url(url.trim()).ok().filter(|new| new.topology == self.topology)
     }
 
     /// Returns the URL without credentials and parameters, for display.

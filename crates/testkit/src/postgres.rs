@@ -118,7 +118,8 @@ impl PostgresServer {
         let data = directory.path().join("data");
         run(Command::new("cp").arg("-a").arg(empty_cluster(release)?).arg(&data))?;
         for (name, content) in files {
-            let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(data.join(name))?;
+            let mut file =
+                fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(data.join(name))?;
             file.write_all(content)?;
             chown_to_server(&data.join(name))?;
         }

@@ -5,6 +5,7 @@
 //! flags overwrite in that order. A route's layer holds only what overrides `[defaults]`.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use oncekey_core::policy::StatusSet;
@@ -167,6 +168,8 @@ pub(crate) struct Layers {
     pub(crate) routes: Vec<RouteSection>,
     /// Whether the file is absent or contains only whitespace.
     pub(crate) file_is_blank: bool,
+    /// The files from which store URLs were read, by setting.
+    pub(crate) url_files: BTreeMap<&'static str, PathBuf>,
 }
 
 /// One `[[route]]` table.
@@ -192,6 +195,7 @@ impl Layers {
             defaults: Layer::built_in(Level::Route),
             routes: vec![route],
             file_is_blank: true,
+            url_files: BTreeMap::new(),
         }
     }
 
@@ -206,6 +210,9 @@ impl Layers {
                 return Err(to_error(format!("{reference} must contain a URL, not another reference")));
             }
             setting.validate(value).map_err(|message| to_error(format!("{reference}: {message}")))?;
+            if let SecretRef::File(path) = reference {
+                self.url_files.insert(setting.name, path);
+            }
         }
         Ok(())
     }

@@ -157,6 +157,8 @@ fn to_config(parameters: &Parameters<'_>) -> Result<Config, UrlError> {
 /// Looks up the password in a file of `HOST:PORT:DATABASE:USER:PASSWORD` lines. The file need not
 /// exist. All hosts receive the same password, so their entries must agree.
 fn read_password(path: &str, parameters: &Parameters<'_>) -> Option<String> {
+    // Like libpq, ignore anything but a regular file.
+    std::fs::metadata(path).ok().filter(std::fs::Metadata::is_file)?;
     let entries: Vec<_> = std::fs::read_to_string(path).ok()?.lines().map(split_password_entry).collect();
     let get = |name: &str| parameters.get(name).map(String::as_str);
     let user = get("user").unwrap_or_default();

@@ -61,7 +61,9 @@ impl Command {
 #[derive(Clone)]
 pub(crate) struct ConnectOptions {
     connector: Connector,
-    credentials: Credentials,
+    source: Arc<RedisOptions>,
+    /// Selects the credentials of the masters or of the sentinels.
+    credentials: fn(&RedisOptions) -> &Credentials,
     database: i64,
     /// The response timeout, after which the connection is dropped.
     pub(crate) timeout: Duration,
@@ -75,7 +77,8 @@ impl ConnectOptions {
     pub(crate) fn for_masters(options: &RedisOptions) -> Result<Self, Error> {
         Ok(Self {
             connector: Connector::new(options.tls.as_ref())?,
-            credentials: options.credentials.clone(),
+            source: Arc::new(options.clone()),
+            credentials: |options| &options.credentials,
             database: options.database,
             timeout: options.timeout,
             connections: usize::try_from(options.connections.max(1)).unwrap_or(1),
@@ -85,7 +88,7 @@ impl ConnectOptions {
     }
 
     pub(crate) fn for_sentinels(options: &RedisOptions) -> Result<Self, Error> {
-        let credentials = options.sentinel_credentials.clone();
+        let credentials: fn(&RedisOptions) -> &Credentials = |options| &options.sentinel_credentials;
         Ok(Self { credentials, database: 0, connections: 1, masters_only: false, ..Self::for_masters(options)? })
     }
 
@@ -93,12 +96,14 @@ impl ConnectOptions {
         Self { masters_only: false, connections: 1, ..self.clone() }
     }
 
-    fn info(&self) -> RedisConnectionInfo {
+    async fn info(&self) -> RedisConnectionInfo {
+        let current = self.source.reread().await;
+        let credentials = (self.credentials)(current.as_ref().unwrap_or(&self.source));
         let mut info = RedisConnectionInfo::default().set_db(self.database).set_skip_set_lib_name();
-        if let Some(user) = &self.credentials.user {
+        if let Some(user) = &credentials.user {
             info = info.set_username(user);
         }
-        if let Some(password) = &self.credentials.password {
+        if let Some(password) = &credentials.password {
             info = info.set_password(password);
         }
         info
@@ -204,11 +209,12 @@ impl Node {
         let stream =
             timeout(connect_timeout, self.options.connector.connect(&self.address)).await.map_err(|_| timed_out())?;
         let stream = stream.map_err(|error| self.unreachable(error))?;
+        let info = self.options.info().await;
         let (sender, connected) = oneshot::channel();
         {
             let mut drivers = self.drivers.lock();
             while drivers.try_join_next().is_some() {}
-            drivers.spawn(drive(self.options.info(), stream, self.options.timeout, sender));
+            drivers.spawn(drive(info, stream, self.options.timeout, sender));
         }
         let connected = timeout(connect_timeout, connected).await.map_err(|_| timed_out())?.map_err(|_| timed_out())?;
         // Only the handshake was sent, so no write can have been applied.
@@ -238,7 +244,7 @@ impl Node {
         let connecting = async {
             let stream =
                 self.options.connector.connect(&self.address).await.map_err(|error| self.unreachable(error))?;
-            let info = self.options.info();
+            let info = self.options.info().await;
             PubSub::new(&info, stream).await.map_err(|error| self.unreachable(error))
         };
         timeout(CONNECT_TIMEOUT, connecting).await.map_err(|_| self.unreachable("connection timed out"))?

@@ -3,13 +3,13 @@
 //! `x-test-gate` holds the upstream's response until the test opens the named gate.
 
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{CountingUpstream, PostgresServer, free_address, wait_until};
+use oncekey_testkit::{CountingUpstream, PostgresServer, Release, free_address, scratch_dir, wait_until};
 use tokio::task::JoinSet;
 
 use super::harness::{Gateway, assert_problem, order};
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, run, stderr, stdout, stdout_json};
 use crate::server;
-use crate::server::{blocking, postgres_url, start_postgres};
+use crate::server::{blocking, postgres_url, start_postgres, start_redis};
 
 const SETTINGS: &str = "[defaults]\nduplicate_wait = \"50s\"\n";
 
@@ -68,6 +68,43 @@ async fn store_outage_fails_closed_and_recovers() {
     assert_eq!(upstream.executions("acc-1", "during"), 1);
     let replay = gateway.send(&order("before")).await;
     assert_eq!((replay.status.as_u16(), replay.is_replay()), (201, true));
+}
+
+#[tokio::test]
+async fn new_connections_use_rotated_password() {
+    const RULES: &str = "host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n";
+    let start = || PostgresServer::start_with(Release::V15, "", &[("pg_hba.conf", RULES.as_bytes())]);
+    let postgres = blocking(start).await.expect("start PostgreSQL");
+    let redis = start_redis("").await;
+    let directory = scratch_dir().expect("create directory");
+    let file = |name: &str| directory.path().join(name).display().to_string();
+    postgres.execute("postgres", "CREATE ROLE app SUPERUSER LOGIN").await.expect("create role");
+    let set_password = async |password: &str| {
+        for (name, text) in [
+            ("postgres", format!("postgres://app:{password}@{}/postgres\n", postgres.address())),
+            ("passfile", format!("*:*:*:app:{password}\n")),
+            ("redis", format!("redis://app:{password}@{}\n", redis.address())),
+        ] {
+            std::fs::write(file(name), text).expect("write file");
+        }
+        let disconnect = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'app'";
+        for sql in [&format!("ALTER ROLE app PASSWORD '{password}'"), disconnect] {
+            postgres.execute("postgres", sql).await.expect(sql);
+        }
+        let user = ["ACL", "SETUSER", "app", "reset", "on", "~*", "&*", "+@all", &format!(">{password}")];
+        redis.command(&user).expect("set password");
+        redis.command(&["CLIENT", "KILL", "USER", "app"]).expect("disconnect");
+    };
+    let upstream = CountingUpstream::start().await;
+    let with_passfile = format!("postgres://app@{}/postgres?passfile={}", postgres.address(), file("passfile"));
+    let stores = [format!("file:{}", file("postgres")), with_passfile, format!("file:{}", file("redis"))];
+    for (index, store) in stores.iter().enumerate() {
+        set_password("old").await;
+        let gateway = Gateway::on_store(store, &upstream.url(), "").await;
+        set_password("new").await;
+        let request = order(&format!("key-{index}"));
+        wait_until(store, async || (gateway.send(&request).await.status == 201).then_some(())).await;
+    }
 }
 
 #[tokio::test]
