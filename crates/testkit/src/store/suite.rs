@@ -64,6 +64,7 @@ macro_rules! suite {
             listing:
                 empty_store_lists_nothing
                 newest_claim_comes_first
+                owner_filter_lists_claims_of_one_node
                 filters_apply
                 state_filter_uses_effective_state
                 pages_are_stable

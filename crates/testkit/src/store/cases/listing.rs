@@ -61,6 +61,16 @@ pub async fn newest_claim_comes_first(fixture: Fixture) {
     assert!(page.records[0].owner_alive && page.records[0].now == fixture.now());
 }
 
+/// A node can list its own running claims.
+pub async fn owner_filter_lists_claims_of_one_node(fixture: Fixture) {
+    let own = fixture.claimed("acc-1", "own").await;
+    fixture.claimed("acc-1", "other").await;
+    let finished = claim_with(&fixture, "finished", |claim| claim.owner = own.owner).await;
+    fixture.finish(&finished, samples::failed()).await;
+    let filter = Filter { state: Some(State::Processing), owner: Some(own.owner), ..Filter::default() };
+    assert_eq!(keys(&fixture, &filter, 10).await, ["own"]);
+}
+
 /// Filters match exactly and can be combined.
 pub async fn filters_apply(fixture: Fixture) {
     fixture.claimed("acc-1", "plain").await;
