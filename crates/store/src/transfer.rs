@@ -10,7 +10,7 @@ use std::str::FromStr;
 use async_trait::async_trait;
 use oncekey_core::Namespace;
 
-use crate::error::StoreError;
+use crate::error::{OutOfServiceError, StoreError};
 
 /// The calls that concern a whole database, with all its namespaces.
 #[async_trait]
@@ -92,7 +92,7 @@ impl CopyMarker {
                  used it, go back with `oncekey copy --reactivate URL` on this store"
             ),
         };
-        Err(StoreError::Misconfigured(message.into()))
+        Err(StoreError::Misconfigured(OutOfServiceError(message).into()))
     }
 }
 
