@@ -71,6 +71,20 @@ async fn store_outage_fails_closed_and_recovers() {
 }
 
 #[tokio::test]
+async fn claim_whose_outcome_was_lost_becomes_unknown() {
+    let (upstream, database) = (CountingUpstream::start().await, server::database().await);
+    let settings = format!("lease = \"6s\"\n{SETTINGS}");
+    let gateway = Gateway::on_store(&POSTGRES_15.url(&database), &upstream.url(), &settings).await;
+    assert_eq!(gateway.send(&order("k")).await.status, 201);
+    // This is the record on a standby that received only the claim.
+    let lose_outcome = "UPDATE oncekey.idempotency_keys SET status = 'processing', completed_at = NULL, \
+        expires_at = NULL, response_status = NULL, response_headers = NULL, response_body = NULL";
+    POSTGRES_15.execute(&database, lose_outcome).await.expect("restore the claim");
+    assert_problem(&gateway.send(&order("k")).await, 504, "outcome-unknown");
+    assert_eq!(upstream.executions("acc-1", "k"), 1);
+}
+
+#[tokio::test]
 async fn new_connections_use_rotated_password() {
     const RULES: &str = "host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n";
     let start = || PostgresServer::start_with(Release::V15, "", &[("pg_hba.conf", RULES.as_bytes())]);
