@@ -363,7 +363,10 @@ async fn gateway_that_resumes_on_retired_store_is_unavailable() {
     let mut gateway = Gateway::on_store(&from, &upstream.url(), "lease = \"1s\"").await;
     gateway.process.pause().expect("pause");
     let source = open(&from, "default").await;
-    let has_no_leases = async || (!source.backend().copy_status().await.expect("status").has_leases).then_some(());
+    let has_no_leases = async || {
+        (!source.backend().transfer().expect("supports copies").copy_status().await.expect("status").has_leases)
+            .then_some(())
+    };
     wait_until("the lease to expire", has_no_leases).await;
     stdout_json(&copy(&from, &to));
     gateway.process.resume().expect("resume");

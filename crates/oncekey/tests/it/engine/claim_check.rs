@@ -9,6 +9,7 @@ use oncekey::engine::Settings;
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, State};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};
+use oncekey_store::transfer::Transfer as _;
 use oncekey_store::transfer::{CopyMarker, CopyStage};
 use oncekey_store::{ActionResult, Clock, Resolution, Store};
 use oncekey_testkit::TEST_TIMEOUT;

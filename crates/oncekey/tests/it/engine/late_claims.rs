@@ -36,7 +36,7 @@ async fn unacknowledged_retry_returns_to_failed() {
     fixture.store.hold_before(Op::Claim).open(); // This call finds the failed record.
     fixture.store.fail_next(Op::Claim, Fault::ReplyLost);
     fixture.store.fail_next(Op::Claim, Fault::NotApplied);
-    fixture.store.fail_next(Op::RecordOutcome, Fault::NotApplied);
+    fixture.store.fail_next(Op::Finish, Fault::NotApplied);
     assert_eq!(send(&engine, upstream.call("k")).await, "store unavailable");
     advance_time(Duration::from_secs(1)).await;
     assert_eq!((upstream.runs(), fixture.state("k").await), (1, EffectiveState::Failed));
