@@ -163,7 +163,7 @@ pub fn end_to_end_trailers(trailers: &HeaderMap) -> HeaderMap {
 /// Removes the upstream's copies of headers that oncekey sets or consumes.
 pub fn strip_reserved(headers: &mut HeaderMap, key_header: &HeaderName) {
     static RESERVED: [HeaderName; 8] = [
-        crate::claim_header::NAME,
+        HeaderName::from_static("oncekey-claim"),
         HeaderName::from_static("idempotent-replayed"),
         HeaderName::from_static("oncekey-problem"),
         HeaderName::from_static("oncekey-problem-json"),
