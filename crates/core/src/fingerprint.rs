@@ -16,6 +16,7 @@ mod encoder;
 mod field;
 mod json;
 mod media_type;
+mod method_field;
 mod multipart;
 mod pairs;
 mod pointer;

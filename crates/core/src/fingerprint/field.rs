@@ -4,7 +4,6 @@ use std::fmt;
 use std::str::FromStr;
 
 use http::header::CONTENT_TYPE;
-use memchr::memmem::find;
 
 use super::canonical::RequestParts;
 use super::media_type::MediaType;
@@ -75,42 +74,12 @@ impl Field {
     }
 }
 
-impl RequestParts<'_> {
-    /// Returns whether a framework might find a `_method` field in the body, which replaces the request's
-    /// method. Parsers differ, so a body that cannot be read with certainty counts.
-    #[expect(clippy::missing_panics_doc, reason = "the pointer is a constant")]
-    pub fn may_have_method_field(&self) -> bool {
-        // Parsers skip a byte order mark, and read `[_method]`, `_method[]` and `.method` as this name.
-        let is_method = |name: &[u8]| {
-            let start = name.iter().position(u8::is_ascii_alphanumeric).filter(|start| *start > 0);
-            let rest = start.and_then(|start| name[start..].strip_prefix(b"method"));
-            rest.is_some_and(|rest| !rest.first().is_some_and(|next| next.is_ascii_alphanumeric() || *next == b'_'))
-        };
-        let Some(body) = self.body.decoded() else { return true };
-        let content_type = self.headers.get(CONTENT_TYPE).map_or(&[][..], |value| value.as_bytes());
-        let contains = |text: &[u8], parts: &[&str]| parts.iter().any(|part| find(text, part.as_bytes()).is_some());
-        let in_form = match MediaType::from_headers(self.headers) {
-            MediaType::Repeated(_) => true,
-            _ if contains(&content_type.to_ascii_lowercase(), &["utf-7", "utf-16", "utf-32", "\\"]) => true,
-            form if form.is("application/x-www-form-urlencoded") => {
-                Pairs::parse(body).iter().any(|(name, _)| is_method(name))
-            }
-            form if form.is_multipart() => {
-                multipart::parse(content_type, body).is_none_or(|parts| parts.iter().any(|part| is_method(part.name)))
-            }
-            _ => false,
-        };
-        in_form
-            || match read_json(self, body, &"/_method".parse().expect("valid pointer")) {
-                Ok(value) => value.is_some(),
-                Err(KeyError::UnreadableBody) => contains(body, &["_method\"", r"\u005", r"\u006", r"\u007", "\0"]),
-                Err(_) => true,
-            }
-    }
-}
-
 /// Accepts any media type, because many webhook handlers parse the body without checking it.
-fn read_json(request: &RequestParts<'_>, body: &[u8], pointer: &Pointer) -> Result<Option<String>, KeyError> {
+pub(super) fn read_json(
+    request: &RequestParts<'_>,
+    body: &[u8],
+    pointer: &Pointer,
+) -> Result<Option<String>, KeyError> {
     const BYTE_ORDER_MARK: &str = "\u{feff}";
     let body = body.strip_prefix(BYTE_ORDER_MARK.as_bytes()).unwrap_or(body);
     let looks_like_json = matches!(body.trim_ascii_start().first(), Some(b'{' | b'['));

@@ -89,11 +89,12 @@ impl Recipe {
         self.with_settings(Settings { headers, ignored_pointers: pointers, ignored_fields: named })
     }
 
-    /// Excludes the query, media type and body, and normalizes the path. This suits webhooks, whose
+    /// Excludes the query, headers and body, and normalizes the path. This suits webhooks, whose
     /// payload may change between deliveries of one event.
     #[must_use]
     pub fn without_payload(self) -> Self {
-        Self { encoding: Encoding::WithoutPayload, ..self }
+        let settings = Settings { headers: Vec::new(), ..self.settings().clone() };
+        Self { encoding: Encoding::WithoutPayload, ..self }.with_settings(settings)
     }
 
     /// Returns `query` as sent, without the ignored parameters.

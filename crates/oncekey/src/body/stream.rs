@@ -40,8 +40,11 @@ impl ResponseStream {
 
 /// Delays the recording of a streamed response until its body is known (protocol rule R7).
 pub(crate) struct StreamCapture {
-    /// Receives the response with its body and its final class, unless the body fails or exceeds a limit.
-    pub(crate) response: oneshot::Receiver<(Arc<RecordedResponse>, ResponseClass)>,
+    /// Receives the response with its body and its final class, or why the body failed. It is closed if the
+    /// body exceeds a limit.
+    pub(crate) response: oneshot::Receiver<Result<(Arc<RecordedResponse>, ResponseClass), String>>,
+    /// Whether only the body shows the outcome, which is therefore unknown if the body fails.
+    pub(crate) decides_outcome: bool,
     /// Dropped when the end of the stream may be delivered.
     pub(crate) recorded: oneshot::Sender<()>,
 }
@@ -120,6 +123,7 @@ pub(crate) fn stream_and_capture(
     body: impl InnerBody,
     limits: CaptureLimits,
     deadline: Instant,
+    decides_outcome: bool,
     to_record: impl FnOnce(Bytes, &HeaderMap) -> (Arc<RecordedResponse>, ResponseClass) + Send + 'static,
 ) -> (ResponseBody, ResponseStream) {
     let (sender, frames) = mpsc::channel(CHANNEL_CAPACITY);
@@ -135,7 +139,7 @@ pub(crate) fn stream_and_capture(
         }
         match end {
             CaptureEnd::Complete(trailers) => {
-                let _ = response_sender.send(to_record(bytes, &trailers));
+                let _ = response_sender.send(Ok(to_record(bytes, &trailers)));
                 body = ResponseBody::whole(Bytes::new()).with_trailers(trailers);
             }
             CaptureEnd::Abandoned(frame) => {
@@ -143,7 +147,8 @@ pub(crate) fn stream_and_capture(
                 prefix.frames.extend(frame);
             }
             CaptureEnd::Failed(error) => {
-                drop((response_sender, bytes));
+                drop(bytes);
+                let _ = response_sender.send(Err(format!("the response was truncated: {error}")));
                 body = failed_body(error);
             }
         }
@@ -153,7 +158,13 @@ pub(crate) fn stream_and_capture(
         pump(sender, prefix, body, deadline).await;
     };
     let client_body = ResponseBody::streaming(ChannelBody { frames, permit: None, ended: false });
-    (client_body, ResponseStream { pump: Box::pin(continuation), capture: Some(StreamCapture { response, recorded }) })
+    (
+        client_body,
+        ResponseStream {
+            pump: Box::pin(continuation),
+            capture: Some(StreamCapture { response, decides_outcome, recorded }),
+        },
+    )
 }
 
 pub(crate) fn failed_body(error: BodyError) -> ResponseBody {

@@ -480,14 +480,19 @@ impl<'a> Leader<'a> {
                 && settlement.outcome.event == Event::Complete
                 && !policy.transactional
             {
-                // The status has shown that the operation completed, so a failure now only loses the body.
+                // Usually the status has shown that the operation completed, so a failure now only loses the body.
                 self.respond_early(&settlement.replies);
-                let captured = supervise(node, deadline, capture.response.map(Ok));
-                if let Ok(Ok((response, class))) = Box::pin(captured).instrument(span).await {
-                    *classified =
-                        Classified { response, class, conclusive: classified.conclusive && class == classified.class };
-                    settlement = settle(policy, granted, Ok(classified));
+                let lost = |reason| Failure::Lost(Cause::ConnectionLost, reason);
+                let captured = capture.response.map(|end| end.ok().transpose().map_err(lost));
+                match Box::pin(supervise(node, deadline, captured)).instrument(span).await {
+                    Ok(Some((response, class))) => {
+                        let conclusive = classified.conclusive && class == classified.class;
+                        *classified = Classified { response, class, conclusive };
+                    }
+                    Err(failure) if capture.decides_outcome => result = Err(failure),
+                    Ok(None) | Err(_) => {}
                 }
+                settlement = settle(policy, granted, result.as_ref());
                 stream_end = Some(capture.recorded);
             }
         }

@@ -8,15 +8,17 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::ops::Range;
 
 use bytes::Bytes;
+use http::header::CONTENT_LENGTH;
 use http::{HeaderMap, HeaderName};
 use oncekey_core::fingerprint::{Body, RequestParts};
+use oncekey_core::policy::ResponseClass;
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{Key, RecordedResponse};
 use parking_lot::Mutex;
 use serde::Deserialize;
-use serde_json::Value;
 use serde_json::value::RawValue;
+use serde_json::{Value, json};
 
 use crate::body::budget::SMALL_BODY_LIMIT;
 use crate::body::is_event_stream;
@@ -24,6 +26,8 @@ use crate::request::BufferedRequest;
 use crate::route::Route;
 
 const SESSION_ID: HeaderName = HeaderName::from_static("mcp-session-id");
+
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// The code of the MCP error that asks the user to visit a URL before the call is repeated.
 const URL_ELICITATION_REQUIRED: i64 = -32042;
@@ -46,7 +50,7 @@ struct Message {
 /// The latest keyed calls in MCP sessions, as hashes of the session and the request's `id`.
 ///
 /// A client that times out cancels its call. The server would then stop the tool halfway or drop its result,
-/// so the cancellation of a keyed call is withheld, like a disconnect (protocol rule E3).
+/// so the cancellation of a keyed call has no effect, like a disconnect (protocol rule E3).
 #[derive(Default)]
 pub(crate) struct SessionCalls {
     hasher: RandomState,
@@ -63,15 +67,19 @@ impl SessionCalls {
         calls.push_front(self.hasher.hash_one((session, id)));
     }
 
-    /// Returns whether the message cancels one of these calls.
-    pub(crate) fn is_cancelled_by(&self, headers: &HeaderMap, body: &[u8]) -> bool {
-        let Some(session) = headers.get(SESSION_ID).filter(|_| body.len() as u64 <= SMALL_BODY_LIMIT) else {
-            return false;
-        };
-        let message: Value = serde_json::from_slice(body).unwrap_or_default();
-        let id = message["params"]["requestId"].to_string();
-        message["method"] == "notifications/cancelled"
-            && self.calls.lock().contains(&self.hasher.hash_one((session, id)))
+    /// If the message cancels one of these calls, makes it name no call. The server still authenticates and
+    /// answers it, so the sender learns nothing.
+    pub(crate) fn void_cancellation(&self, headers: &mut HeaderMap, body: &mut Bytes) {
+        let Some(session) = headers.get(SESSION_ID).filter(|_| body.len() as u64 <= SMALL_BODY_LIMIT) else { return };
+        let mut message: Value = serde_json::from_slice(body).unwrap_or_default();
+        let call = self.hasher.hash_one((session, message["params"]["requestId"].to_string()));
+        if message["method"] == "notifications/cancelled" && self.calls.lock().contains(&call) {
+            message["params"] = json!({"requestId": "oncekey-none"});
+            *body = message.to_string().into();
+            if let Some(length) = headers.get_mut(CONTENT_LENGTH) {
+                *length = body.len().into();
+            }
+        }
     }
 }
 
@@ -85,7 +93,7 @@ pub(crate) fn request_id(request: &BufferedRequest, route: &Route) -> Option<Str
 /// Fails for a batch with a key, because its calls could not be recorded separately.
 pub(crate) fn reject_keyed_batch(request: &RequestParts<'_>, route: &Route, has_key: bool) -> Result<(), Problem> {
     let body = request.body.decoded().unwrap_or_default();
-    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+    let body = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
     let Ok(calls) = serde_json::from_slice::<Vec<&RawValue>>(body) else { return Ok(()) };
     let is_keyed = |call: &&RawValue| {
         let body = &Body::unencoded(call.get().as_bytes());
@@ -100,19 +108,34 @@ pub(crate) fn reject_keyed_batch(request: &RequestParts<'_>, route: &Route, has_
     Ok(())
 }
 
+/// Returns the class of a response whose body shows something else than its status.
+pub(crate) fn class(headers: &HeaderMap, body: &[u8]) -> Option<ResponseClass> {
+    if asks_for_input(headers, body) {
+        return Some(ResponseClass::Released);
+    }
+    lacks_response(headers, body).then_some(ResponseClass::Unknown)
+}
+
 /// Returns whether an MCP server asks for more input, after which the client repeats the call.
-pub(crate) fn asks_for_input(headers: &HeaderMap, body: &[u8]) -> bool {
+fn asks_for_input(headers: &HeaderMap, body: &[u8]) -> bool {
     json_texts(headers, body).any(|(_, json)| {
         let message: Value = serde_json::from_slice(&json).unwrap_or_default();
         message["result"]["resultType"] == "input_required" || message["error"]["code"] == URL_ELICITATION_REQUIRED
     })
 }
 
+/// Returns whether an event stream has ended without a response. The call may have been interrupted, or its
+/// response may follow on another stream.
+fn lacks_response(headers: &HeaderMap, body: &[u8]) -> bool {
+    let is_response = |(start, json): (usize, Vec<u8>)| parse(&json, start).is_some_and(|message| !message.is_request);
+    is_event_stream(headers) && !json_texts(headers, body).any(is_response)
+}
+
 /// Returns the replay for a request with this `id`. It omits the server's own requests, which have been
 /// answered already, and progress notifications, whose token belongs to the first request.
 pub(crate) fn with_id(recorded: &RecordedResponse, id: &str) -> RecordedResponse {
     let RecordedBody::Stored(body) = &recorded.body else { return recorded.clone() };
-    let (mut replay, mut copied, mut has_response) = (Vec::with_capacity(body.len()), 0, false);
+    let (mut replay, mut copied) = (Vec::with_capacity(body.len()), 0);
     for (start, json) in json_texts(&recorded.headers, body) {
         let (replaced, replacement) = match parse(&json, start) {
             Some(message) if !message.is_request => (message.id, id),
@@ -121,13 +144,8 @@ pub(crate) fn with_id(recorded: &RecordedResponse, id: &str) -> RecordedResponse
         };
         replay.extend([&body[copied..replaced.start], replacement.as_bytes()].concat());
         copied = replaced.end;
-        has_response |= !replacement.is_empty();
     }
     replay.extend(&body[copied..]);
-    // A server may end the stream early and send the response on another. The client would wait forever.
-    if !has_response && is_event_stream(&recorded.headers) {
-        return recorded.without_body();
-    }
     RecordedResponse { body: RecordedBody::Stored(Bytes::from(replay)), ..recorded.clone() }
 }
 
@@ -154,7 +172,7 @@ fn json_texts(headers: &HeaderMap, body: &[u8]) -> impl Iterator<Item = (usize, 
     let (mut texts, mut offset) = (vec![(0, Vec::new())], 0);
     for line in body.split_inclusive(|byte| *byte == b'\n') {
         offset += line.len();
-        let data = line.strip_prefix(b"data:").unwrap_or_default();
+        let data = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line).strip_prefix(b"data:").unwrap_or_default();
         let (_, text) = texts.last_mut().expect("there is always a current event");
         text.extend(std::iter::repeat_n(b' ', line.len() - data.len()).chain(data.iter().copied()));
         if matches!(line, b"\n" | b"\r\n") {

@@ -4,7 +4,7 @@
 //! replay never reaches the application.
 
 use bytes::Bytes;
-use http::{HeaderMap, HeaderName, request};
+use http::{HeaderMap, HeaderName, HeaderValue, request};
 use oncekey_core::fingerprint::{METHOD_OVERRIDES, RequestParts};
 use oncekey_core::response::{RecordedBody, retain};
 use oncekey_core::{RecordedResponse, Scope};
@@ -16,11 +16,14 @@ use crate::route::Route;
 /// handler. The query can hold a secret, so it is hashed.
 pub(crate) fn endpoint(head: &request::Parts, route: &Route) -> String {
     let uri = original_uri(head);
-    let hosts = hosts(head).map(|host| host.map(|host| host.as_bytes().escape_ascii().to_string()).unwrap_or_default());
+    let escape = |host: &HeaderValue| host.as_bytes().escape_ascii().to_string();
+    let [host, _] = hosts(head).map(|host| host.as_ref().map(escape).unwrap_or_default());
+    // Applications differ in which line they use.
+    let forwarded: Vec<_> = head.headers.get_all("x-forwarded-host").iter().map(escape).collect();
     let query = route.recipe.retained_query(uri.query().unwrap_or_default());
     let query = if query.is_empty() { query } else { format!("?{}", Scope::digest(query.as_bytes())) };
     // The quotes keep a host from imitating another host and a part of the path.
-    format!("{} {}{query} \"{}\" \"{}\"", head.method, uri.path(), hosts[0], hosts[1])
+    format!("{} {}{query} \"{host}\" \"{}\"", head.method, uri.path(), forwarded.join("\" \""))
 }
 
 /// Returns whether the application might handle the delivery as a request with another method.

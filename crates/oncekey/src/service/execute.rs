@@ -324,6 +324,8 @@ impl ResponseHead {
         let head = self.head.clone();
         let limits = CaptureLimits { max, declared: self.declared_len(), pool: self.memory_pool() };
         let body = trailers::filter_body(body, self.route.key_header.clone());
+        // A JSON-RPC server starts its stream before it runs the method.
+        let decides_outcome = self.route.is_jsonrpc() && !self.has_declared_outcome();
         let to_record = move |bytes, trailers: &HeaderMap| {
             // The record's state follows the class, which was chosen before the trailers arrived. gRPC
             // trailers can contradict it, for example by asking for a retry of a completed operation.
@@ -332,7 +334,7 @@ impl ResponseHead {
             let classified = self.classified(is_consistent.then_some((bytes, trailers)));
             (classified.response, classified.class)
         };
-        let (body, stream) = stream_and_capture(body, limits, deadline, to_record);
+        let (body, stream) = stream_and_capture(body, limits, deadline, decides_outcome, to_record);
         Execution { original: original_response(head, body), classified, stream: Some(stream) }
     }
 
@@ -350,10 +352,9 @@ impl ResponseHead {
     fn classified(&self, content: Option<(Bytes, &HeaderMap)>) -> Classified {
         let (status, headers) = (self.head.status, &self.head.headers);
         let (body, trailers) = content.unzip();
-        let asks_for_input =
-            self.route.is_jsonrpc() && body.as_ref().is_some_and(|body| jsonrpc::asks_for_input(headers, body));
-        let class =
-            if asks_for_input && self.declared.is_none() { ResponseClass::Released } else { self.class(trailers) };
+        let class_in_body =
+            body.as_ref().filter(|_| self.route.is_jsonrpc()).and_then(|body| jsonrpc::class(headers, body));
+        let class = self.declared.or(class_in_body).unwrap_or_else(|| self.class(trailers));
         let body = body.map_or(RecordedBody::NotStored, RecordedBody::Stored);
         let mut response =
             RecordedResponse { trace: self.trace, ..RecordedResponse::new(status, headers, body, self.recording()) };
@@ -364,7 +365,7 @@ impl ResponseHead {
         let by_success =
             |status: StatusCode, _| if status.is_success() { ResponseClass::Completed } else { ResponseClass::Unknown };
         let is_success = grpc::classify(status, headers, trailers, by_success) == ResponseClass::Completed;
-        let conclusive = (is_success && !asks_for_input) || self.has_declared_outcome();
+        let conclusive = (is_success && class_in_body.is_none()) || self.has_declared_outcome();
         Classified { response: Arc::new(response), class, conclusive }
     }
 

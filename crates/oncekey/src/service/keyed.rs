@@ -3,8 +3,7 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
-use http::{HeaderValue, Request, Response, StatusCode, request};
+use http::{HeaderValue, Request, Response, request};
 use oncekey_core::fingerprint::decode_buffer_size;
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::problem::{Code, Problem};
@@ -80,16 +79,10 @@ impl KeyedExchange {
     ) -> Result<Response<ResponseBody>, S::Error> {
         let mut response = match self.read(head, body, head_key).await {
             Ok((request, Some(identity))) => self.run(inner, request, identity).await,
-            Ok((BufferedRequest { head, body, .. }, None))
-                if self.route.is_jsonrpc()
-                    && self.route.layer.session_calls.is_cancelled_by(&head.headers, &body.bytes) =>
-            {
-                self.outcome = OutcomeLabel::NoKey;
-                let mut response = Response::new(ResponseBody::whole(Bytes::new()));
-                *response.status_mut() = StatusCode::ACCEPTED;
-                response
-            }
-            Ok((BufferedRequest { head, body, decode_permit }, None)) => {
+            Ok((BufferedRequest { mut head, mut body, decode_permit }, None)) => {
+                if self.route.is_jsonrpc() {
+                    self.route.layer.session_calls.void_cancellation(&mut head.headers, &mut body.bytes);
+                }
                 self.outcome = OutcomeLabel::NoKey;
                 drop(decode_permit);
                 inner.ready().await?;

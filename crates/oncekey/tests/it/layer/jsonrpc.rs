@@ -1,11 +1,14 @@
 //! The `jsonrpc` profile.
 
+use std::time::Duration;
+
 use http::{Request, Response};
+use http_body_util::{BodyExt as _, StreamBody};
 use oncekey::Route;
 use oncekey_core::problem::Profile;
 use serde_json::{Value, json};
 
-use crate::layer::bodies::{TestBody, full};
+use crate::layer::bodies::{TestBody, from_chunks, full};
 use crate::layer::harness::*;
 
 const JSON: &str = "application/json";
@@ -64,12 +67,8 @@ async fn problems_are_errors_for_the_request() {
     let hung = Setup::with_route(route()).start(Upstream::new(|_| std::future::pending())).await;
     let _first = hung.spawn(call(1, 5));
     run_pending_tasks().await;
-    let without_response = start(200, EVENTS, "id: 1\ndata:\n\n").await;
-    without_response.send(call(1, 5)).await;
-    for (harness, amount, code) in
-        [(&hung, 6, "key-reused"), (&hung, 5, "in-progress"), (&without_response, 5, "response-not-stored")]
-    {
-        let response = harness.send(call(7, amount)).await;
+    for (amount, code) in [(6, "key-reused"), (5, "in-progress")] {
+        let response = hung.send(call(7, amount)).await;
         assert_eq!((response.status().as_u16(), &header_values(&response, "content-type")[..]), (200, &[JSON][..]));
         let message = parse(&response);
         assert_eq!(
@@ -109,15 +108,32 @@ async fn batch_passes_through_unless_it_has_a_key() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_cancellations_of_keyed_calls_are_withheld() {
+async fn only_cancellations_of_keyed_calls_are_voided() {
     let harness = start(200, JSON, "{}").await;
     let send_in = |session: &str, mut request: Request<TestBody>| {
         request.headers_mut().insert("mcp-session-id", session.parse().unwrap());
         harness.send(request)
     };
     send_in("a", call(1, 5)).await;
-    for (session, id, status) in [("a", 1, 202), ("a", 2, 200), ("b", 1, 200)] {
-        let cancellation = send_json(&json!({"method": "notifications/cancelled", "params": {"requestId": id}}));
-        assert_eq!(send_in(session, cancellation).await.status(), status, "{session} {id}");
+    for (session, id, expected) in [("a", 1, json!("oncekey-none")), ("a", 2, json!(2)), ("b", 1, json!(1))] {
+        send_in(session, send_json(&json!({"method": "notifications/cancelled", "params": {"requestId": id}}))).await;
+        let forwarded: Value = serde_json::from_slice(harness.requests.lock().last().unwrap().body()).unwrap();
+        assert_eq!(forwarded["params"]["requestId"], expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn stream_without_a_response_leaves_outcome_unknown() {
+    let bodies: [fn() -> TestBody; 3] = [
+        || full("id: 1\ndata:\n\n"),
+        || from_chunks([Ok(": started\n\n".into()), Err("the server crashed")]),
+        || StreamBody::new(futures_util::stream::pending()).boxed_unsync(),
+    ];
+    for body in bodies {
+        let respond = move || Response::builder().header("Content-Type", EVENTS).body(body()).unwrap();
+        let route = route().policy(|policy| policy.timing.upstream_timeout = Duration::from_secs(30));
+        let harness = Setup::with_route(route).start(Upstream::respond_with(respond)).await;
+        let _first = harness.head(call(1, 5)).await;
+        assert_eq!((problem(&harness.send(call(2, 5)).await), harness.runs()), (Some("outcome-unknown"), 1));
     }
 }

@@ -56,7 +56,14 @@ async fn each_webhook_url_has_separate_keys() {
     for is_replay in [false, true] {
         let mut put = event();
         *put.method_mut() = http::Method::PUT;
-        for request in uris.iter().chain(&others).map(|uri| delivery(uri, "event")).chain([put]) {
+        let forwarded = ["b", "c"].map(|host| {
+            let mut request = event();
+            for line in ["a", host] {
+                request.headers_mut().append("x-forwarded-host", line.parse().unwrap());
+            }
+            request
+        });
+        for request in uris.iter().chain(&others).map(|uri| delivery(uri, "event")).chain([put]).chain(forwarded) {
             let uri = request.uri().clone();
             let response = harness.send(request).await;
             assert_eq!((response.status().as_u16(), replayed(&response)), (201, is_replay), "{uri}");
@@ -138,6 +145,7 @@ async fn stripe_scope_separates_credentials_and_accounts() {
 async fn method_override_cannot_suppress_webhook() {
     let harness = Setup::with_route(webhook()).start(Upstream::counting()).await;
     let (form, json) = (("content-type", "application/x-www-form-urlencoded"), ("content-type", "application/json"));
+    let multipart = ("content-type", "multipart/form-data; boundary=b");
     let nested = format!(r#"{{"a":{}{},"\u005fmethod":"GET"}}"#, "[".repeat(200), "]".repeat(200));
     for ((name, value), body) in [
         (("x-http-method-override", "OPTIONS"), "{}"),
@@ -149,15 +157,23 @@ async fn method_override_cannot_suppress_webhook() {
         (json, r#"{"_method":"GET"}"#),
         (json, nested.leak()),
         (("content-type", "application/json; charset=UTF-7"), r#"{"+AF8-method":"GET"}"#),
-        (("content-type", "multipart/form-data; boundary=b"), "malformed"),
+        (multipart, "Preamble\n--b\nContent-Disposition: form-data; Name = \"_m\\ethod\"\n\nGET\n--b--"),
+        (multipart, "--b\nContent-Disposition: form-data; name*=UTF-8''%5Fmethod\n\nGET\n--b--"),
         (("content-encoding", "gzip"), "malformed"),
     ] {
         let mut forged = delivery("/hooks/a", body);
         forged.headers_mut().insert(name, value.parse().unwrap());
         assert_eq!(problem(&harness.send(forged).await), Some("request-invalid"), "{value}: {body}");
     }
-    let mut genuine = delivery("/hooks/b", "payment_method=card&method=x&_method_id=1&text=_method");
-    genuine.headers_mut().insert(form.0, form.1.parse().unwrap());
-    assert_eq!(harness.send(genuine).await.body(), "run 1");
+    for ((name, value), body) in [
+        (form, "payment_method=card&method=x&_method_id=1&text=_method"),
+        (multipart, "Preamble\n--b\nContent-Disposition: form-data; name=\"method\"\n\n_method\n--b--"),
+        (("content-type", "application/xml; charset=utf-16"), "<\0a\0/\0>\0"),
+        (("content-encoding", "UTF-8"), "{}"),
+    ] {
+        let mut genuine = delivery("/hooks/b", body);
+        genuine.headers_mut().insert(name, value.parse().unwrap());
+        assert_eq!(problem(&harness.send(genuine).await), None, "{value}: {body}");
+    }
     assert_eq!(harness.send(event()).await.body(), "run 2");
 }
