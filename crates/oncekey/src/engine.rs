@@ -38,6 +38,8 @@ mod settings;
 mod settle;
 mod spans;
 mod store_time;
+#[cfg(test)]
+mod tests;
 mod timers;
 mod transactional;
 mod waiters;

@@ -1,0 +1,156 @@
+//! A store with one key. Every write is decided by [`oncekey_store::change`], which calls `transition`.
+//!
+//! The checker must hash its states, so they hold a [`Row`] and build the real record when it is needed.
+
+use std::hash::{Hash, Hasher};
+use std::sync::{Arc, LazyLock};
+
+use http::{HeaderMap, StatusCode};
+use oncekey_core::record::Times;
+use oncekey_core::response::RecordedBody;
+use oncekey_core::{Cause, Event, OwnerId, Record, RecordedResponse, State, Token};
+use oncekey_store::change::{self, ClaimChange, OutcomeChange};
+use oncekey_store::{Claim, RecordSnapshot, RetrySchedule};
+use oncekey_testkit::store::{START, samples};
+
+/// The request that every client sends.
+pub(super) static REQUEST: LazyLock<Claim> =
+    LazyLock::new(|| samples::claim(&samples::identity("acc-1", "k"), samples::owner()));
+
+pub(super) fn token(number: u8) -> Token {
+    Token::from_bytes([number; 16])
+}
+
+/// Hashes a small value that does not implement `Hash` by its `Debug` form.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Hashed<T>(pub(super) T);
+
+impl<T: std::fmt::Debug> Hash for Hashed<T> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        format!("{:?}", self.0).hash(hasher);
+    }
+}
+
+/// A response whose body names the attempt that produced it.
+#[derive(Clone, Copy, Debug, Hash, PartialEq)]
+pub(super) struct Response {
+    pub(super) status: u16,
+    pub(super) body: u8,
+}
+
+impl Response {
+    pub(super) fn of(recorded: &RecordedResponse) -> Self {
+        Self { status: recorded.status.as_u16(), body: recorded.body.stored_bytes().unwrap()[0] }
+    }
+
+    pub(super) fn recorded(self) -> Arc<RecordedResponse> {
+        let (status, body) = (StatusCode::from_u16(self.status).unwrap(), RecordedBody::Stored(vec![self.body].into()));
+        Arc::new(RecordedResponse { status, body, headers: HeaderMap::new(), trailers: HeaderMap::new(), trace: None })
+    }
+}
+
+/// The parts of a stored record that vary.
+#[derive(Clone, Copy, Debug, Hash, PartialEq)]
+pub(super) struct Row {
+    pub(super) state: State,
+    pub(super) token: u8,
+    pub(super) owner: OwnerId,
+    pub(super) attempts: u32,
+    pub(super) cause: Option<Hashed<Cause>>,
+    pub(super) transactional: bool,
+    pub(super) response: Option<Response>,
+    /// Whether a queued request is stored with the record.
+    pub(super) has_request: bool,
+}
+
+impl Row {
+    fn new(record: &Record, response: Option<Response>, has_request: bool) -> Self {
+        let Record { state, owner, attempts, transactional, .. } = *record;
+        let (token, cause) = (record.token.as_bytes()[0], record.cause.map(Hashed));
+        Self { state, token, owner, attempts, cause, transactional, response, has_request }
+    }
+
+    /// Time stands still, so a claim expires only with its owner's lease, and a record never does.
+    pub(super) fn record(self) -> Record {
+        let later = START.after(REQUEST.lifetimes.run);
+        let expires = (self.state != State::Processing).then_some(later);
+        Record {
+            identity: REQUEST.identity.clone(),
+            state: self.state,
+            token: token(self.token),
+            owner: self.owner,
+            fingerprint: REQUEST.fingerprint.clone(),
+            origin: REQUEST.origin.clone(),
+            lifetimes: REQUEST.lifetimes,
+            times: Times { created: START, started: START, ended: None, deadline: later, expires },
+            response_status: self.response.map(|response| response.status),
+            attempts: self.attempts,
+            replays: 0,
+            cause: self.cause.map(|cause| cause.0),
+            transactional: self.transactional,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Default, Hash, PartialEq)]
+pub(super) struct Store {
+    pub(super) row: Option<Row>,
+    /// The lease of each node: the ID of its current process, or `None` if the lease has expired.
+    pub(super) leases: [Option<OwnerId>; 2],
+}
+
+impl Store {
+    pub(super) fn read(&self) -> Option<RecordSnapshot> {
+        let row = self.row?;
+        let (response, owner_alive) = (row.response.map(Response::recorded), self.is_alive(row.owner));
+        Some(RecordSnapshot { record: row.record(), response, owner_alive, now: START })
+    }
+
+    fn is_alive(&self, owner: OwnerId) -> bool {
+        self.leases.contains(&Some(owner))
+    }
+
+    /// Returns the attempt number if the claim is granted.
+    pub(super) fn claim(&mut self, claim: &Claim) -> Option<u32> {
+        let record = self.row.map(Row::record);
+        match change::on_claim(record.as_ref().map(|record| (record, self.is_alive(record.owner))), claim, START) {
+            ClaimChange::Put(record) => {
+                let has_request = claim.request.is_some() || self.row.is_some_and(|row| row.has_request);
+                self.row = Some(Row::new(&record, None, has_request));
+                Some(record.attempts)
+            }
+            ClaimChange::AlreadyGranted { attempt } => Some(attempt),
+            ClaimChange::Exists => None,
+        }
+    }
+
+    /// Returns `false` if the write is fenced.
+    pub(super) fn finish(&mut self, claim: u8, event: Event, response: Option<Response>) -> bool {
+        let Some(row) = self.row else { return false };
+        match change::on_outcome(&row.record(), token(claim), event, response.map(|sent| sent.status), START) {
+            OutcomeChange::Put(record) => {
+                self.row = Some(Row::new(&record, response, row.has_request && record.state == State::Unknown));
+            }
+            OutcomeChange::Delete => self.row = None,
+            OutcomeChange::AlreadyWritten(_) => {}
+            OutcomeChange::Fenced => return false,
+        }
+        true
+    }
+
+    /// Returns `false` if the claim was lost.
+    pub(super) fn requeue(&mut self, claim: u8, attempts: u32) -> bool {
+        let schedule = RetrySchedule { delay: std::time::Duration::ZERO, attempts };
+        let row = self.row.filter(|row| row.has_request);
+        let record = row.and_then(|row| change::on_reschedule(&row.record(), token(claim), schedule, START));
+        record.inspect(|record| self.row = Some(Row::new(record, None, true))).is_some()
+    }
+
+    /// Ends an expired claim. As on PostgreSQL, a queued transaction is left to the workers.
+    pub(super) fn sweep(&mut self) -> Option<()> {
+        let row = self.row?;
+        let record = change::on_claim_expiry(&row.record(), self.is_alive(row.owner), START)?;
+        let is_left = row.has_request && record.state == State::Failed;
+        (!is_left).then(|| self.row = Some(Row::new(&record, None, row.has_request)))
+    }
+}
