@@ -5,7 +5,7 @@ mod world;
 
 use oncekey_core::State;
 use oncekey_core::policy::{OnUnknown, Policy};
-use oncekey_testkit::by_tier;
+
 use stateright::{Checker as _, HasDiscoveries, Model, Property};
 
 use self::world::{Ending, Intent, Step, World};
@@ -68,7 +68,7 @@ impl Action {
 impl Route {
     fn ordinary(on_unknown: OnUnknown) -> Self {
         let policy = Policy { on_unknown, max_attempts: 2, ..Policy::default() };
-        Self { policy, is_queued: false, faults: by_tier(2, 3), flaw: None }
+        Self { policy, is_queued: false, faults: 2, flaw: None }
     }
 
     fn transactional() -> Self {

@@ -28,7 +28,7 @@ use proptest::test_runner::{Config, RngSeed, TestError, TestRunner, contextualiz
 use proptest_state_machine::ReferenceStateMachine as _;
 
 use crate::model::cluster::{Backend, Cluster, Encryption};
-use crate::model::steps::Scenario;
+use crate::model::steps::{Action, Fault, Key, Pick, Scenario, ScheduledFault, Step, Until, Upstream};
 
 const STEPS_PER_SCENARIO: usize = 100;
 
@@ -93,6 +93,29 @@ fn check_redis(seed: u64, encryption: Encryption) {
         oncekey_redis::migrate(options.clone()).await.expect("migrate");
         RedisStore::open(options).await.expect("open store").into()
     });
+}
+
+/// The node never learns that its outcome was written, so it cannot recognize the late copy of its claim.
+#[test]
+fn late_claim_after_an_unconfirmed_outcome_ends() {
+    let key = Key { namespace: 0, scope: "alice", retries_unknown: false };
+    let directory = scratch_dir().expect("create directory");
+    let options = SqliteOptions::new(directory.path().join("oncekey.db"));
+    oncekey_sqlite::migrate(&options).expect("migrate");
+    let backend = Backend::open(async |namespace, clock| {
+        SqliteStore::open(options.clone().with_namespace(namespace), clock).expect("open store").into()
+    });
+    let mut cluster = Cluster::start(&backend, Encryption::Off);
+    for (action, fault) in [
+        (Action::Request, Some(Fault::Overtaken)),
+        (Action::Respond(Pick::Oldest), Some(Fault::ReplyDelayed)),
+        (Action::Purge, None),
+        (Action::Wait(Until::RecordsExpire), None),
+    ] {
+        let fault = fault.map(|fault| ScheduledFault { fault, after_calls: 0 });
+        cluster.run(Step { key, node: 0, action, upstream: Upstream::Created, slow: true, fault });
+    }
+    cluster.finish();
 }
 
 #[test]

@@ -356,8 +356,9 @@ impl Store for Connection {
         Err(StoreError::NotApplied("the model has no gauges".into()))
     }
 
-    async fn list(&self, _: &Filter, _: Option<Cursor>, _: u32) -> Result<Page, StoreError> {
-        Err(StoreError::NotApplied("the model loses no outcomes".into()))
+    async fn list(&self, filter: &Filter, cursor: Option<Cursor>, limit: u32) -> Result<Page, StoreError> {
+        let filter = filter.clone();
+        self.send(None, move |store, _| async move { store.list(&filter, cursor, limit).await }).await
     }
 
     async fn audit_log(&self, _: &AuditFilter, _: Option<Cursor>, _: u32) -> Result<AuditPage, StoreError> {
