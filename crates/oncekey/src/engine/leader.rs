@@ -28,7 +28,7 @@ use super::late_claims::Cleanup;
 use super::lock::LockWait;
 use super::node::Node;
 use super::poller::PollResult;
-use super::settle::{Granted, Settlement, committed_response, settle, settle_fenced};
+use super::settle::{Granted, Settlement, awaits_takeover, committed_response, settle, settle_fenced};
 use super::transactional::{self, MISSING_COMMIT, Report};
 use super::writer::{ClaimError, Claimed, OpenClaim};
 use super::{backoff, lock, random, spans};
@@ -604,6 +604,8 @@ impl<'a> Leader<'a> {
                 Some(true) => return Written::Requeued,
                 // The write may have been applied, and recording a failure would then cancel the operation.
                 None => return Written::Unconfirmed,
+                // A sweep may have marked the record unknown. Another worker then takes it over.
+                Some(false) if awaits_takeover(self.policy, granted, attempts) => return Written::Unconfirmed,
                 // The claim was lost. Writing the outcome shows what happened to the record.
                 Some(false) => {}
             }
