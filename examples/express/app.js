@@ -52,6 +52,7 @@ async function once(scope, request, handler) {
         return reply;
       }
       case "completed":
+        await client.query("SELECT oncekey.confirm()"); // Keeps a failover from undoing what is replayed.
         return { ...record, headers: { ...record.headers, "Idempotent-Replayed": "true" } };
       case "key_reused":
         return json(409, { error: "this key was used for another request" });

@@ -75,6 +75,8 @@ class Attempt:
         self.callbacks: list[Callback] = []
         """The `after_commit` callbacks, once the transaction has committed."""
         self.has_committed = False
+        self.has_standbys = False
+        """Whether the server has synchronous standbys, so that a replay needs `confirm`."""
 
     async def begin(self) -> None:
         """Begins the transaction ahead of the claim."""
@@ -95,6 +97,7 @@ class Attempt:
                 if recipe != identity.recipe:
                     identity = identity._replace(fingerprint=fingerprint(recipe), recipe=recipe)
                     found = await self.store.claim(connection, identity, settings)
+            self.has_standbys = found.has_standbys
             self._start(found.claim, Operation(found.operation_id, identity.scope))
             if found.claim is not None:
                 self.shared.claim_again = partial(self.store.can_claim, connection, identity, settings)
@@ -132,6 +135,15 @@ class Attempt:
             finally:
                 await self._close()
         return True
+
+    async def confirm(self) -> None:
+        """Rolls back, and waits until the synchronous standbys have the record that is about to be replayed."""
+        async with self.shared.lock:
+            # Another connection could lead to a promoted standby, which may not have the record.
+            await self.shared.connection.rollback()
+            await self.shared.connection.begin()
+            await self.store.confirm(self.shared.connection)
+            await self.shared.commit()
 
     async def close(self) -> None:
         """Rolls back unless the attempt has committed. It can be called again, and raises no database error."""

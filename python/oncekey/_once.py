@@ -157,6 +157,8 @@ class Once:
         attempt, database, outcome = self._attempt, self._store.database, "failed"
         try:
             if attempt.claim is None:
+                if attempt.has_standbys:
+                    await self._runtime.run(database, attempt.confirm())
                 outcome = "replayed"
             elif error_type is None:
                 await self._runtime.run(database, attempt.commit(self._record(), is_success=True))

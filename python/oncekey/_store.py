@@ -17,11 +17,13 @@ logger = logging.getLogger("oncekey")
 
 # JSON and UUIDs travel as text, so that the application's own type adapters do not apply to them.
 _CLAIM = (
-    "SELECT result, claim, operation_id::text, status, headers::text, body FROM oncekey.claim("
+    "SELECT result, claim, operation_id::text, status, headers::text, body, "
+    "current_setting('synchronous_standby_names') <> '' FROM oncekey.claim("
     "%s::text, %s::text, %s::bytea, %s::interval, %s::text, %s::text, %s::text, %s::text, %s::text, %s::interval)"
 )
 _COMPLETE = "SELECT oncekey.complete(%s::text, %s::integer, %s::text::jsonb, %s::bytea, true)"
 _RELEASE = "SELECT oncekey.release(%s::text)"
+_CONFIRM = "SELECT oncekey.confirm()"
 _RECIPE = "SELECT oncekey.recipe(%s::text::uuid)"
 _VERSION = "SELECT oncekey.schema_version()"
 _SWEEP = "SELECT oncekey.sweep(%s::integer)"
@@ -76,6 +78,7 @@ class ClaimResult(NamedTuple):
     claim: str | None
     operation_id: str
     response: Response | None
+    has_standbys: bool
 
 
 class Store:
@@ -110,9 +113,10 @@ class Store:
         scope, key, fingerprint, recipe, route, method, path = identity
         labels = route[:_MAX_LABEL_LENGTH], method, path[:_MAX_LABEL_LENGTH]
         arguments = scope, key, fingerprint, settings.ttl, self._namespace, *labels, recipe, settings.idle_timeout
-        result, claim, operation_id, status, headers, body = await self._call(connection, _CLAIM, *arguments)
+        row = await self._call(connection, _CLAIM, *arguments)
+        result, claim, operation_id, status, headers, body, has_standbys = row
         response = None if status is None else Response(status, _decode_headers(headers), bytes(body))
-        return ClaimResult(result, claim, operation_id, response)
+        return ClaimResult(result, claim, operation_id, response, has_standbys)
 
     async def can_claim(self, connection: Connection, identity: Identity, settings: Settings) -> bool:
         return (await self.claim(connection, identity, settings)).result == "claimed"
@@ -128,6 +132,9 @@ class Store:
 
     async def release(self, connection: Connection, claim: str) -> None:
         await self._call(connection, _RELEASE, claim)
+
+    async def confirm(self, connection: Connection) -> None:
+        await self._call(connection, _CONFIRM)
 
     async def maintain(self) -> None:
         """Deletes expired records and refreshes the gauges. Errors are logged."""

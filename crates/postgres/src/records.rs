@@ -14,7 +14,7 @@ pub(crate) mod writer;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use oncekey_core::{OwnerId, RecordId, Timestamp};
+use oncekey_core::{OwnerId, RecordId, State, Timestamp};
 use oncekey_store::RecordSnapshot;
 use tokio_postgres::types::Type;
 
@@ -28,13 +28,17 @@ use crate::types::{PgId, PgTimestamp, micros};
 pub(crate) const MAX_BATCH: usize = 32;
 
 /// Reads records and responses in the order of `ids`. A corrupt record does not fail the others.
+///
+/// A response that an application has committed is returned only once the synchronous standbys have it.
+/// Otherwise a failover could undo the application's writes after a client has seen their success.
 pub(crate) async fn get_with_responses(
     session: &Session,
     ids: &[RecordId],
 ) -> Result<Vec<Result<Option<RecordSnapshot>, PgError>>, PgError> {
     static SELECT: Statement = Statement::new(|| {
         format!(
-            "SELECT {RECORD_COLUMNS}, k.response_headers, k.response_body
+            "SELECT {RECORD_COLUMNS}, k.response_headers, k.response_body,
+                 current_setting('synchronous_standby_names') <> '' AS has_standbys
              FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
              WHERE k.id = ANY ($2)"
         )
@@ -46,7 +50,25 @@ pub(crate) async fn get_with_responses(
     for row in &rows {
         rows_by_id.insert(row::first_id(row)?, row);
     }
-    Ok(ids.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect())
+    let found: Vec<_> =
+        ids.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect();
+    let mut records = found.iter().flatten().flatten().map(|found| &found.record);
+    if records.any(|record| record.transactional && record.state == State::Completed)
+        && rows[0].try_get("has_standbys")?
+    {
+        confirm_replication(session).await?;
+    }
+    Ok(found)
+}
+
+/// Commits a change that has no effect: an expired lease for an owner that does not exist. Once that has
+/// reached the synchronous standbys, so have all earlier commits.
+pub(crate) async fn confirm_replication(session: &Session) -> Result<(), PgError> {
+    const NO_OP_WRITE: &str = "\
+        INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES ('replication test', '-infinity')
+        ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until";
+    let result = session.query(NO_OP_WRITE, &[]).await;
+    if session.take_warning() || result.is_err() { Err(PgError::NotReplicated) } else { Ok(()) }
 }
 
 /// Reads records without their responses, omitting those that are missing or in another namespace.

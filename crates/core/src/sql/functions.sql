@@ -326,6 +326,26 @@ BEGIN
 END
 $$;
 
+-- Makes the transaction's commit wait until every record that it has seen is on the synchronous standbys.
+-- A commit becomes visible without them if its wait is interrupted or the server restarts, and a failover
+-- would then undo an operation whose response was replayed. Returns false if there is nothing to wait for.
+CREATE FUNCTION oncekey.confirm() RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    nobody bytea := uuid_send(gen_random_uuid());
+BEGIN
+    IF current_setting('synchronous_standby_names') = '' THEN
+        RETURN false;
+    ELSIF current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') THEN
+        SET LOCAL synchronous_commit = on;
+    END IF;
+    -- Only a commit with a write waits. This one is a lease that has expired, which the next line removes.
+    INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES (nobody, '-infinity');
+    DELETE FROM oncekey.idempotency_nodes WHERE owner = nobody;
+    RETURN true;
+END
+$$;
+
 -- Deletes up to `batch_size` expired records of any namespace and returns their number.
 CREATE FUNCTION oncekey.sweep(batch_size integer DEFAULT 1000) RETURNS integer
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
@@ -394,6 +414,6 @@ $$;
 REVOKE ALL ON FUNCTION
     oncekey._reject, oncekey._operation_id, oncekey._encode_head, oncekey._decode_headers, oncekey._limit_idle_time,
     oncekey._insert_claim, oncekey._require_outcome, oncekey._claimed_id,
-    oncekey.claim, oncekey.complete, oncekey.complete_text, oncekey.release, oncekey.sweep, oncekey.recipe,
-    oncekey.stats, oncekey.schema_version
+    oncekey.claim, oncekey.complete, oncekey.complete_text, oncekey.release, oncekey.confirm, oncekey.sweep,
+    oncekey.recipe, oncekey.stats, oncekey.schema_version
 FROM PUBLIC;

@@ -26,7 +26,8 @@ use super::error::{BoxError, Error};
 ///             claim.complete(&mut transaction, &Response::new("sent")).await?;
 ///             transaction.commit().await.map_err(|error| Error::Commit(error.into()))?;
 ///         }
-///         ClaimResult::Completed(_) => { /* a redelivery: acknowledge it */ }
+///         // A redelivery. The commit waits until synchronous standbys have the first delivery's writes.
+///         ClaimResult::Completed(_) => transaction.commit().await.map_err(|error| Error::Commit(error.into()))?,
 ///         ClaimResult::InProgress => { /* deliver it again later */ }
 ///         ClaimResult::KeyReused => { /* move it to the dead-letter queue */ }
 ///     }
@@ -104,7 +105,7 @@ impl Operation {
         const CLAIM: &str = "SELECT jsonb_build_array(result, claim, operation_id, status, ARRAY(
                 SELECT jsonb_build_array(header.key, line)
                 FROM jsonb_each(headers) AS header, jsonb_array_elements('[]'::jsonb || header.value) AS line
-            ))::text, body
+            ))::text, CASE WHEN result = 'completed' AND oncekey.confirm() IS NOT NULL THEN body END
             FROM oncekey.claim($1, $2, $3, $4::interval, $5, $6)";
         let ttl = format!("{} milliseconds", self.ttl.as_millis());
         let params = [

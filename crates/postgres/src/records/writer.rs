@@ -24,6 +24,7 @@ use tokio::time::timeout;
 
 use crate::connection::{Server, Session};
 use crate::error::PgError;
+use crate::records;
 use crate::records::changes::{self, Change, ChangeResult, DuplicateRate, Results};
 
 /// Limits on the operations and body bytes in a batch, which bound its latency.
@@ -42,11 +43,6 @@ const BATCH_LOCK_TIMEOUT: Duration = Duration::from_millis(100);
 /// add commits.
 const MAX_URGENT_DELAY: Duration = Duration::from_millis(25);
 const MAX_URGENT_PENDING: usize = 256;
-
-/// Commits a change that has no effect: an expired lease for an owner that does not exist.
-const NO_OP_WRITE: &str = "\
-    INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES ('replication test', '-infinity')
-    ON CONFLICT (owner) DO UPDATE SET alive_until = excluded.alive_until";
 
 /// A submitted operation and the channel for its result.
 struct Job {
@@ -252,17 +248,13 @@ impl WriterTask {
         self.confirm_replication().await
     }
 
-    /// If any commit is unconfirmed, commits a no-op. Once that reaches the synchronous standbys,
-    /// so have all earlier commits.
+    /// Waits for the synchronous standbys if any commit is unconfirmed.
     async fn confirm_replication(&mut self) -> Result<(), PgError> {
         let unconfirmed = self.unconfirmed.load(Ordering::Acquire);
         if unconfirmed == self.confirmed {
             return Ok(());
         }
-        let result = self.session.query(NO_OP_WRITE, &[]).await;
-        if self.session.take_warning() || result.is_err() {
-            return Err(PgError::NotReplicated);
-        }
+        records::confirm_replication(&self.session).await?;
         self.confirmed = unconfirmed;
         Ok(())
     }

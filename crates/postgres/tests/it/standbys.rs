@@ -154,6 +154,26 @@ async fn unreplicated_enqueue_is_not_confirmed_to_another_node() {
     existing_record(Ok(wait_until("the confirmation", async || confirm().await.ok()).await));
 }
 
+/// A failover would undo the application's transaction, so nobody may be told that it has committed.
+#[tokio::test]
+async fn unreplicated_commit_of_an_application_is_not_replayed() {
+    let harness = Harness::start().await;
+    let claims = [claim_for("ordinary"), Claim { transactional: true, ..claim_for("transactional") }];
+    for claim in &claims {
+        granted(&harness.store.claim(claim.clone()).await);
+        harness.store.end(claim, samples::completed("x")).await.expect("complete");
+    }
+    harness.require_standby().await;
+    let [ordinary, transactional] = claims.map(|claim| harness.store.get(claim.identity.id()));
+    assert!(ordinary.await.is_ok());
+    let (result, ()) = tokio::join!(transactional, harness.on_blocked_commit("pg_cancel_backend(pid)"));
+    assert!(result.is_err(), "{result:?}");
+
+    let confirm = harness.server.execute(&harness.database, "SELECT oncekey.confirm()");
+    let (result, ()) = tokio::join!(confirm, harness.on_blocked_commit("pg_terminate_backend(pid)"));
+    assert!(result.is_err());
+}
+
 /// The store writes outcomes on a second connection while its first is blocked, here by the claim for
 /// `other`. A retry on that connection finds the outcome committed, but must not report success,
 /// because no standby has it.
