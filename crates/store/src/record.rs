@@ -54,7 +54,7 @@ pub struct Claim {
 impl Claim {
     /// Returns whether the claim only confirms an earlier enqueue. See [`must_exist`](Self::must_exist).
     pub const fn is_confirmation(&self) -> bool {
-        self.must_exist && self.request.is_some()
+        self.must_exist && self.request.is_some() && self.replaces.is_none()
     }
 }
 

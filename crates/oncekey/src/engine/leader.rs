@@ -15,7 +15,9 @@ use futures_util::FutureExt as _;
 use http::Response;
 use oncekey_core::policy::Policy;
 use oncekey_core::{Cause, Event, OwnerId, RecordId, State};
-use oncekey_store::{Claim, Outcome, RecordSnapshot, RetrySchedule, StoreError, WriteResult, fault};
+use oncekey_store::{
+    Claim, ExpectedRecord, Outcome, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, WriteResult, fault,
+};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{Instrument as _, Span};
@@ -28,7 +30,7 @@ use super::late_claims::Cleanup;
 use super::lock::LockWait;
 use super::node::Node;
 use super::poller::PollResult;
-use super::settle::{Granted, Settlement, awaits_takeover, committed_response, settle, settle_fenced};
+use super::settle::{Granted, Settlement, committed_response, settle, settle_fenced};
 use super::transactional::{self, MISSING_COMMIT, Report};
 use super::writer::{ClaimError, Claimed, OpenClaim};
 use super::{backoff, lock, random, spans};
@@ -51,6 +53,8 @@ pub(super) struct Leader<'a> {
     original: Option<Response<ResponseBody>>,
     /// Whether the leader has seen that the operation may have run. It then never fails open.
     may_have_run: bool,
+    /// For a worker, the request that it reserved.
+    reserved_request: Option<QueuedRequest>,
 }
 
 /// The call that the leader works for.
@@ -105,14 +109,16 @@ enum Written {
 impl<'a> Leader<'a> {
     pub(super) fn new(node: &'a Node, guard: LeaderGuard, policy: &'a Arc<Policy>, caller: Caller) -> Self {
         let (id, may_have_run) = (guard.flight.id, caller.has_followed);
-        Self { node, guard, id, policy, caller, original: None, may_have_run }
+        Self { node, guard, id, policy, caller, original: None, may_have_run, reserved_request: None }
     }
 
-    /// Drives the flight to its end. A worker passes the record that it reserved, and uses the returned
-    /// reply. Must run in a task that callers cannot cancel.
-    pub(super) async fn run(mut self, call: Box<Call>, reserved: Option<Found>) -> Reply {
+    /// Drives the flight to its end. A worker passes the record and the request that it reserved, and uses
+    /// the returned reply. Must run in a task that callers cannot cancel.
+    pub(super) async fn run(mut self, call: Box<Call>, reserved: Option<(Found, QueuedRequest)>) -> Reply {
+        let found;
+        (found, self.reserved_request) = reserved.unzip();
         let mut result = None;
-        let replies = match self.acquire(&call, reserved).await {
+        let replies = match self.acquire(&call, found).await {
             Ok(grant) if self.node.store.locks().is_some() => Box::pin(self.execute_with_lock(grant, call)).await,
             Ok(grant) => self.execute(grant, call).await,
             Err(Replies { reply: Reply::StoreUnavailable, .. }) if self.may_fail_open(&call) => {
@@ -232,8 +238,18 @@ impl<'a> Leader<'a> {
             transactional: self.policy.transactional && request.is_none(),
             request,
         });
+        let restore = self.reserved_request.clone().map(|request| {
+            Arc::new(Claim {
+                token: random::token(),
+                owner: OwnerId::UNASSIGNED,
+                replaces: Some(ExpectedRecord { token: claim.token, state: State::Unknown, expired: false }),
+                transactional: false,
+                request: Some(request),
+                ..Claim::clone(&claim)
+            })
+        });
         let span = spans::claim(&self.caller.span, self.id);
-        let result = node.writer.claim(claim, cleanup).instrument(span.clone()).await;
+        let result = node.writer.claim(claim, cleanup, restore).instrument(span.clone()).await;
         spans::on_claim(&span, &result);
         // A retried record keeps its original fingerprint.
         if matches!(result, Ok(Claimed::Granted(_))) && replaces.is_none_or(|reclaim| reclaim.expected.expired) {
@@ -527,12 +543,12 @@ impl<'a> Leader<'a> {
         let (node, id, policy, granted) = (self.node, self.id, self.policy, report.claim);
         let span = spans::record(&self.caller.span, id, settlement.outcome.event);
         fault::point("before_record").await;
-        let written = timeout(policy.timing.record_timeout, self.write(granted, &settlement, true));
+        let written = timeout(policy.timing.record_timeout, self.write(&claim, &settlement, true));
         let written = written.instrument(span.clone()).await;
         drop(stream_end);
         let written = match written {
             Ok(written) => written,
-            Err(_) => Box::pin(self.write_after_responding(granted, &mut settlement)).instrument(span.clone()).await,
+            Err(_) => Box::pin(self.write_after_responding(&claim, &mut settlement)).instrument(span.clone()).await,
         };
 
         let _entered = span.enter();
@@ -583,8 +599,8 @@ impl<'a> Leader<'a> {
     }
 
     /// Sends a settlement to the store, and retries on errors for up to `record_retry_timeout`.
-    async fn write(&mut self, granted: Granted, settlement: &Settlement, is_first_try: bool) -> Written {
-        let (node, id, token) = (self.node, self.id, granted.token);
+    async fn write(&mut self, claim: &OpenClaim<'_>, settlement: &Settlement, is_first_try: bool) -> Written {
+        let (node, id, token) = (self.node, self.id, claim.token);
         // An application may send its 2xx just before it commits, and ending the claim at once could
         // prevent that commit. Wait for half of the time limit, which leaves the rest for the write.
         if is_first_try && settlement.outcome.event == MISSING_COMMIT {
@@ -595,17 +611,15 @@ impl<'a> Leader<'a> {
             }
         }
         if let Some(attempts) = settlement.requeue {
-            let delay = if attempts < granted.number {
+            let delay = if attempts < claim.number {
                 backoff::after_unreachable()
             } else {
                 backoff::after_attempt(attempts, settlement.sent.as_deref())
             };
-            match Box::pin(node.writer.reschedule(id, token, RetrySchedule { delay, attempts })).await {
+            match Box::pin(node.writer.reschedule(claim, RetrySchedule { delay, attempts })).await {
                 Some(true) => return Written::Requeued,
                 // The write may have been applied, and recording a failure would then cancel the operation.
                 None => return Written::Unconfirmed,
-                // A sweep may have marked the record unknown. Another worker then takes it over.
-                Some(false) if awaits_takeover(self.policy, granted, attempts) => return Written::Unconfirmed,
                 // The claim was lost. Writing the outcome shows what happened to the record.
                 Some(false) => {}
             }
@@ -614,7 +628,7 @@ impl<'a> Leader<'a> {
     }
 
     /// Answers the caller although the store has not confirmed the settlement, and keeps writing it.
-    async fn write_after_responding(&mut self, granted: Granted, settlement: &mut Settlement) -> Written {
+    async fn write_after_responding(&mut self, claim: &OpenClaim<'_>, settlement: &mut Settlement) -> Written {
         if self.policy.transactional {
             tracing::warn!(operation = %self.id, "cannot confirm within record_timeout whether the attempt committed");
             settlement.replies = Replies::private(Reply::StoreUnavailable);
@@ -633,7 +647,7 @@ impl<'a> Leader<'a> {
         settlement.sent = settlement.sent.take().filter(|_| settlement.requeue.is_some());
         let node = self.node;
         let _memory = node.writer.reserve_memory(&mut settlement.outcome);
-        self.write(granted, settlement, false).await
+        self.write(claim, settlement, false).await
     }
 
     /// Queued operations never fail open, because a worker would execute them again.

@@ -155,12 +155,6 @@ pub(super) fn settle_fenced(
     }
 }
 
-/// Returns whether a worker that cannot requeue its operation with `attempts` must write nothing, because
-/// the operation was never sent and a failure would cancel it.
-pub(super) fn awaits_takeover(policy: &Policy, claim: Granted, attempts: u32) -> bool {
-    attempts < claim.number && policy.can_recover(claim.number)
-}
-
 /// Returns the response that the application committed under `claim`.
 pub(super) fn committed_response<'a>(
     policy: &Policy,

@@ -168,7 +168,8 @@ async fn process(node: Arc<Node>, reserved: ReservedOperation, requested_at: Dur
     let caller =
         Caller { sender: None, arrived: Instant::now(), has_waited: false, has_followed: false, span: Span::none() };
     let found = Found { snapshot: Box::new(reserved.snapshot), requested_at };
-    let is_finished = match Leader::new(&node, guard, &policy, caller).run(call, Some(found)).await {
+    let is_finished = match Leader::new(&node, guard, &policy, caller).run(call, Some((found, reserved.request))).await
+    {
         Reply::Unknown { recoverable } => !recoverable,
         Reply::NotExecuted => {
             // Keep the worker busy so that the backlog does not flood an unavailable upstream.

@@ -76,7 +76,8 @@ impl Writer {
     }
 
     /// Requests a claim until the store responds or `store_timeout` elapses. If the claim may have been
-    /// written but is not returned, `cleanup` ends it. That includes dropping this future.
+    /// written but is not returned, `cleanup` ends it. That includes dropping this future. A worker passes
+    /// `restore` for [`requeue`].
     ///
     /// If an acknowledgement is lost, the claim is sent again with the same token, so the store
     /// recognizes it if the first write succeeded.
@@ -87,10 +88,11 @@ impl Writer {
         &self,
         mut claim: Box<Claim>,
         cleanup: Option<Cleanup>,
+        restore: Option<Arc<Claim>>,
     ) -> Result<Claimed<'_>, ClaimError> {
         let (id, token) = (claim.identity.id(), claim.token);
         let deadline = Instant::now() + self.store_timeout;
-        let mut open = OpenClaim { writer: self, id, token, number: 0, cleanup, may_arrive_late: false };
+        let mut open = OpenClaim { writer: self, id, token, number: 0, cleanup, restore, may_arrive_late: false };
         // After one ambiguous failure, a later error does not prove that the claim was not applied.
         let mut is_ambiguous = false;
         let error = loop {
@@ -167,8 +169,9 @@ impl Writer {
 
     /// Requeues an operation, retrying on errors. Returns `Some(false)` if the claim was lost, and
     /// `None` if the store did not confirm the write. The node then keeps trying in the background.
-    pub(super) async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Option<bool> {
-        let rescheduled = retry(id, self.retry_for, || self.store.reschedule(id, token, schedule)).await;
+    pub(super) async fn reschedule(&self, claim: &OpenClaim<'_>, schedule: RetrySchedule) -> Option<bool> {
+        let (id, token, restore) = (claim.id, claim.token, claim.restore.as_deref());
+        let rescheduled = retry(id, self.retry_for, || requeue(&self.store, id, token, schedule, restore)).await;
         if rescheduled.is_none() {
             self.late_claims.watch(LateClaim::abandoned(id, token, Cleanup::Requeue(schedule)));
         }
@@ -190,6 +193,25 @@ impl Writer {
     }
 }
 
+/// Returns an operation that has had no effect to the queue. Returns `false` if the claim was lost.
+///
+/// If the worker's lease has lapsed, a sweep may have marked the record unknown, and its request may be
+/// gone. The claim `restore` then replaces exactly that record with a queued one.
+async fn requeue(
+    store: &StoreHandle,
+    id: RecordId,
+    token: Token,
+    schedule: RetrySchedule,
+    restore: Option<&Claim>,
+) -> Result<bool, StoreError> {
+    let is_requeued = store.reschedule(id, token, schedule).await?;
+    let Some(restore) = restore.filter(|_| !is_requeued) else { return Ok(is_requeued) };
+    match store.claim(restore.clone()).await {
+        Err(error) if error.is_record_missing() => Ok(false),
+        result => Ok(matches!(result?, ClaimResult::Granted { .. })),
+    }
+}
+
 fn is_running_or_completed(found: &RecordSnapshot) -> bool {
     let is_unexpired = found.record.times.expires.is_some_and(|expires| expires > found.now);
     is_running(found) || (found.record.state == State::Completed && is_unexpired)
@@ -203,6 +225,7 @@ pub(super) struct OpenClaim<'a> {
     /// The attempt number, or zero until the claim is granted.
     pub(super) number: u32,
     cleanup: Option<Cleanup>,
+    restore: Option<Arc<Claim>>,
     /// Whether an unacknowledged copy of the claim may still reach the store.
     may_arrive_late: bool,
 }
@@ -237,11 +260,15 @@ impl OpenClaim<'_> {
             tracing::warn!(operation = %id, "too many abandoned claims to release; leaving this one to expire");
             return;
         };
-        let (store, retry_for) = (writer.store.clone(), writer.retry_for);
+        let (store, retry_for, restore) = (writer.store.clone(), writer.retry_for, self.restore.take());
         writer.cleanups.spawn(async move {
             let _permit = permit;
             let _ = timeout(retry_for, pending).await;
-            retry(id, retry_for, || cleanup.apply(&store, id, token)).await;
+            if let Cleanup::Requeue(schedule) = cleanup {
+                retry(id, retry_for, || requeue(&store, id, token, schedule, restore.as_deref())).await;
+            } else {
+                retry(id, retry_for, || cleanup.apply(&store, id, token)).await;
+            }
         });
     }
 }

@@ -11,7 +11,7 @@ use super::{Flaw, Route};
 use crate::engine::NotExecuted;
 use crate::engine::call::{Classified, ExecutionMode, Failure, Replies, Reply};
 use crate::engine::decide::{Decision, DecisionContext, decide, is_running};
-use crate::engine::settle::{Granted, Settlement, awaits_takeover, settle, settle_fenced};
+use crate::engine::settle::{Granted, Settlement, settle, settle_fenced};
 
 /// A claim to be written. A token is the number of its claim.
 #[derive(Clone, Copy, Debug, Default, Hash, PartialEq)]
@@ -178,9 +178,20 @@ impl World {
 
     fn record(&mut self, route: &Route, attempt: Attempt, ending: Ending) -> Step {
         let (granted, settlement) = settle_attempt(route, attempt, ending);
-        if settlement.requeue.is_some_and(|attempts| {
-            self.store.requeue(attempt.token, attempts) || awaits_takeover(&route.policy, granted, attempts)
-        }) {
+        let restore = Intent {
+            token: Some(self.last_token + 1),
+            replaces: Some((attempt.token, State::Unknown)),
+            ..Intent::default()
+        };
+        if settlement.requeue.is_some_and(|attempts| self.store.requeue(attempt.token, attempts)) {
+            return Step::Idle;
+        } else if settlement.requeue.is_some()
+            && self.store.row.is_some()
+            && self
+                .write_claim(route, OwnerId::UNASSIGNED, Intent { cause: attempt.earlier_cause, ..restore })
+                .is_some()
+        {
+            self.last_token += 1;
             return Step::Idle;
         }
         let claim = self.store.row.filter(|_| route.has(Flaw::NoFencing)).map_or(attempt.token, |row| row.token);

@@ -502,11 +502,11 @@ async fn unconfirmed_requeue_does_not_cancel_the_operation() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn operation_of_a_paused_worker_is_taken_over_after_a_sweep() {
+async fn paused_worker_requeues_its_unsent_operation_after_a_sweep() {
     let (fixture, upstream, engine) = setup().await;
     send(&engine, enqueue_call(&upstream, "k")).await;
     let gate = fixture.store.hold_after(Op::Claim);
-    spawn_workers(&engine, &upstream, Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
+    spawn_workers(&engine, &upstream, Policy::default());
     gate.reached().await;
     fixture.clock.advance(settings().lease * 2);
     fixture.store.sweep(oncekey_store::Clock::now(&*fixture.clock), 10).await.unwrap();
