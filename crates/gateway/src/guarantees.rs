@@ -56,9 +56,14 @@ fn transactional_level(store: GuaranteeLevel) -> GuaranteeLevel {
 
 impl GuaranteeMonitor {
     /// Computes and logs the levels. Fails if a route's `min_guarantee` is not met.
-    pub(crate) async fn new(store: StoreHandle, settings: &Settings, routes: &[RouteConfig]) -> Result<Self, Error> {
+    pub(crate) fn new(
+        store: StoreHandle,
+        guarantee: Guarantee,
+        settings: &Settings,
+        routes: &[RouteConfig],
+    ) -> Result<Self, Error> {
         let assumed = settings.assume_guarantee.map(|level| level.value);
-        let guarantee = store.guarantee().await?.assume(assumed);
+        let guarantee = guarantee.assume(assumed);
         let current = watch::Sender::new(guarantee_levels(routes, &guarantee));
         let monitor = Self { store, assumed, inputs: Mutex::new(Inputs { guarantee, routes: Vec::new() }), current };
         monitor.set_routes(routes)?;

@@ -26,6 +26,7 @@ use crate::jwt::{self, JwtVerifier};
 use crate::options::{engine_settings, server_options};
 use crate::process::{Background, SignalAction, Signals, raise_descriptor_limit};
 use crate::service::{Service, ServiceFactory};
+use crate::store_factory::retry_until;
 use crate::{reload, store_factory, systemd};
 
 /// How long to keep retrying the fetch of a new JWT key set.
@@ -140,10 +141,14 @@ impl Node {
         admin: AdminServer,
     ) -> Result<Self, Error> {
         let has_proxy = !routes.is_empty();
-        let store = store_factory::open_for_gateway(settings, keys, has_proxy && settings.auto_migrate).await?;
-        let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), settings, routes).await?);
+        let deadline = Instant::now() + settings.start_timeout.value;
+        let store =
+            store_factory::open_for_gateway(settings, keys, has_proxy && settings.auto_migrate, deadline).await?;
+        let guarantee = retry_until(deadline, || store.guarantee()).await?;
+        let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), guarantee, settings, routes)?);
         let options = engine::Settings { sweeps: has_proxy, ..engine_settings(settings) };
-        let engine = Engine::start(store, Arc::new(SystemClock), options).await?;
+        let engine =
+            retry_until(deadline, || Engine::start(store.clone(), Arc::new(SystemClock), options.clone())).await?;
         let observers = Observers::default();
         admin.enable_api(settings, &engine, &observers, &guarantees, Arc::new(SystemClock), has_proxy);
         admin.background.spawn(Arc::clone(&guarantees).run());
@@ -177,9 +182,9 @@ impl Gateway {
         let node = Node::start(settings, &config.routes, keys, admin).await?;
         let verifier = jwt::verifier(settings, None, &node.admin.background, settings.start_timeout.value).await?;
         let store = node.engine.store();
-        // Operations queued under an earlier configuration also need workers.
+        // Operations queued under an earlier configuration also need workers, and a failed read cannot rule them out.
         let needs_workers =
-            has_async_route(&config) || store.stats().await.is_ok_and(|gauges| gauges.oldest_queued.is_some());
+            has_async_route(&config) || !store.stats().await.is_ok_and(|gauges| gauges.oldest_queued.is_none());
 
         let factory = ServiceFactory::new(node.engine.clone(), settings, node.observers.clone());
         let handler = SharedHandler::new(factory.build(&config, verifier.as_ref(), &tls)?);

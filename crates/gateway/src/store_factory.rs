@@ -16,13 +16,12 @@ use crate::error::Error;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Opens the gateway's store.
-///
-/// An unavailable store is retried until `start_timeout`. A misconfigured store fails immediately.
+/// Opens the gateway's store, retrying until `deadline`.
 pub(crate) async fn open_for_gateway(
     settings: &Settings,
     keys: Option<Arc<Keys>>,
     migrate: bool,
+    deadline: Instant,
 ) -> Result<StoreHandle, Error> {
     if let Some(keys) = &keys {
         tracing::info!(key = %keys.primary_id(), "recorded responses and fingerprints are encrypted");
@@ -30,9 +29,16 @@ pub(crate) async fn open_for_gateway(
     if matches!(settings.store, StoreUrl::Memory) {
         tracing::warn!("store memory: all records are lost when the process exits");
     }
-    let deadline = Instant::now() + settings.start_timeout.value;
+    retry_until(deadline, || open(settings, keys.clone(), migrate)).await
+}
+
+/// Repeats a store call of the startup while the store is unavailable. Any other error fails immediately.
+pub(crate) async fn retry_until<T, F>(deadline: Instant, call: impl Fn() -> F) -> Result<T, Error>
+where
+    F: Future<Output = Result<T, StoreError>>,
+{
     loop {
-        match open(settings, keys.clone(), migrate).await {
+        match call().await {
             Err(error @ (StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_)))
                 if Instant::now() < deadline =>
             {
