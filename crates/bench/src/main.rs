@@ -49,7 +49,7 @@ struct Arguments {
     #[command(subcommand)]
     command: Option<Command>,
     /// The scenarios to run.
-    #[arg(default_values = ["floor", "replay", "latency", "slow-store", "large", "memory"])]
+    #[arg(default_values = ["instructions", "floor", "replay", "latency", "slow-store", "large", "memory"])]
     scenarios: Vec<Scenario>,
     /// Measure this gateway binary instead of building one.
     #[arg(long, value_name = "PATH")]
@@ -73,6 +73,8 @@ struct Arguments {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Scenario {
+    /// Instructions and allocations per request, compared with the floor. Fails on a regression.
+    Instructions,
     /// Throughput, CPU and storage of first executions, compared with the floor and a Node.js library.
     Floor,
     /// Replays and requests without a key, compared with a plain proxy.
@@ -148,6 +150,7 @@ async fn measure(scenario: Scenario, programs: &Programs, arguments: &Arguments)
     let Arguments { quick, rounds, records, minutes, .. } = *arguments;
     let config = if quick { compare::QUICK } else { Config { rounds: rounds.into(), ..compare::FULL } };
     match scenario {
+        Scenario::Instructions => scenarios::instructions::run(&programs.gateway, quick).await,
         Scenario::Floor => scenarios::throughput::floor(programs, config).await,
         Scenario::Replay => scenarios::replay::run(programs, config).await,
         Scenario::Latency => scenarios::latency::run(programs, config).await,

@@ -1,6 +1,7 @@
 //! The scenarios. Each one starts its own servers and returns a report.
 
 pub(crate) mod growth;
+pub(crate) mod instructions;
 pub(crate) mod latency;
 pub(crate) mod memory;
 pub(crate) mod python;

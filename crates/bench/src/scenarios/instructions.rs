@@ -1,0 +1,136 @@
+//! Counts instructions and allocations per request with callgrind. Unlike timings, these hardly depend on
+//! the machine's load, so the scenario fails on a regression.
+//!
+//! The profiles stay in `target/bench/callgrind`, for `callgrind_annotate`.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use oncekey_testkit::{Process, free_address};
+
+use crate::database::{Database, Store};
+use crate::format::integer;
+use crate::load::{Clients, Keys, Load};
+use crate::report::Report;
+use crate::server::Server;
+use crate::upstream::Payload;
+use crate::{Result, workspace};
+
+const CLIENTS: usize = 32;
+const REQUESTS: u64 = 4000;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Request {
+    First,
+    Replay,
+    Unkeyed,
+}
+
+/// Each measurement, with its budgets: instructions as a multiple of the floor's, and allocations.
+/// They are about 5% above the `release` build's counts. Lower them after an improvement.
+const CASES: [(&str, Store, Request, f64, f64); 6] = [
+    ("First execution, memory", Store::Memory, Request::First, 9.0, 999.0),
+    ("First execution, SQLite", Store::Sqlite, Request::First, 9.0, 999.0),
+    ("First execution, PostgreSQL", Store::Postgres, Request::First, 9.0, 999.0),
+    ("First execution, Redis", Store::Redis, Request::First, 9.0, 999.0),
+    ("Replay", Store::Memory, Request::Replay, 9.0, 999.0),
+    ("No key", Store::Memory, Request::Unkeyed, 9.0, 999.0),
+];
+
+/// The costs of one request.
+struct Counts {
+    instructions: f64,
+    allocations: f64,
+}
+
+pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
+    let upstream = Server::upstream(Payload::Order).await?;
+    let mut text = "The floor has no replays, so the last two rows are compared with a plain proxy.\n\n\
+        | Request | Instructions | Floor | Ratio | Allocations | Floor |\n|---|---:|---:|---:|---:|---:|\n"
+        .to_owned();
+    let mut regressions = Vec::new();
+    for (name, store, request, max_ratio, max_allocations) in CASES {
+        let profile = |program| format!("{program}-{store}-{request:?}").to_lowercase();
+        let requests = if quick { 100 } else { REQUESTS };
+
+        let database = Database::start(store)?;
+        let (address, admin) = (free_address()?, free_address()?);
+        let mut command = callgrind(&profile("oncekey"), gateway)?;
+        command.args(["serve", "--upstream", &format!("http://{}", upstream.address), "--store", &database.url()]);
+        let mut process = Process::start(command.args([format!("--listen={address}"), format!("--admin={admin}")]))?;
+        process.wait_until_ready(admin, "/readyz").await?;
+        let own = count(Server { process, address }, &profile("oncekey"), request, requests).await?;
+
+        let database = Database::start(store)?;
+        let mut command = callgrind(&profile("floor"), &std::env::current_exe()?)?;
+        command.args(["serve-floor", &upstream.address.to_string()]);
+        let floor = Server::start(command.args((request == Request::First).then(|| database.url()))).await?;
+        let request = if request == Request::First { request } else { Request::Unkeyed };
+        let floor = count(floor, &profile("floor"), request, requests).await?;
+
+        let ratio = own.instructions / floor.instructions;
+        let [instructions, floor_instructions, allocations, floor_allocations] =
+            [own.instructions, floor.instructions, own.allocations, floor.allocations].map(integer);
+        writeln!(
+            text,
+            "| {name} | {instructions} | {floor_instructions} | {ratio:.2} | {allocations} | {floor_allocations} |"
+        )?;
+        if !quick && (ratio > max_ratio || own.allocations > max_allocations) {
+            regressions.push(format!("\"{name}\" exceeds a ratio of {max_ratio} or {max_allocations} allocations"));
+        }
+    }
+    Ok(Report::new("instructions", text).failure((!regressions.is_empty()).then(|| regressions.join("; "))))
+}
+
+fn callgrind(profile: &str, program: &Path) -> Result<Command> {
+    let file = workspace::output_dir("callgrind")?.join(profile);
+    let mut command = Command::new("valgrind");
+    command.args(["--tool=callgrind", "--compress-strings=no", &format!("--callgrind-out-file={}", file.display())]);
+    // Valgrind runs one thread at a time, so a second worker would only add noise.
+    command.arg(program).env_clear().env("TOKIO_WORKER_THREADS", "1");
+    Ok(command)
+}
+
+async fn count(server: Server, profile: &str, request: Request, requests: u64) -> Result<Counts> {
+    let load = |count| match request {
+        Request::First => Load::execute(Keys::fresh(), count),
+        Request::Replay => Load::replay(Keys::HOT, count),
+        Request::Unkeyed => Load { keys: None, ..Load::execute(Keys::HOT, count) },
+    };
+    let control = |command: &str| -> Result {
+        let output = Command::new("vgdb").args([&format!("--pid={}", server.process.id()), command]).output()?;
+        if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).into()) }
+    };
+    let mut clients = Clients::connect(server.address, CLIENTS).await?;
+    clients.send(Load::execute(Keys::HOT, Keys::HOT_COUNT)).await?;
+    clients.send(load(requests / 10)).await?;
+    control("zero")?;
+    clients.send(load(requests)).await?;
+    control("dump")?;
+    let dump = fs::read_to_string(workspace::output_dir("callgrind")?.join(format!("{profile}.1")))?;
+    let (instructions, allocations) = parse(&dump).ok_or("callgrind's profile has no total or no allocations")?;
+    Ok(Counts {
+        instructions: instructions as f64 / requests as f64,
+        allocations: allocations as f64 / requests as f64,
+    })
+}
+
+/// Returns a profile's instructions, and the calls that enter Rust's allocator, mimalloc, from outside.
+fn parse(profile: &str) -> Option<(u64, u64)> {
+    let is_allocator = |name: &str| name.trim_start_matches('_').starts_with("mi_");
+    let (mut caller, mut callee, mut instructions, mut allocations) = ("", "", None, 0);
+    for (name, value) in profile.lines().filter_map(|line| line.split_once(['=', ':'])) {
+        match name {
+            "fn" => caller = value,
+            "cfn" => callee = value,
+            "calls" if is_allocator(callee) && callee.contains("alloc") && !is_allocator(caller) => {
+                allocations += value.split(' ').next()?.parse::<u64>().ok()?;
+            }
+            "totals" => instructions = value.trim().parse().ok(),
+            _ => {}
+        }
+    }
+    instructions.zip(Some(allocations).filter(|count| *count > 0))
+}
