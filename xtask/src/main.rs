@@ -6,6 +6,7 @@
 #![allow(clippy::print_stdout, reason = "a command prints its result to stdout")]
 
 mod bench;
+mod chaos;
 mod dist;
 mod fuzz;
 mod python;
@@ -27,9 +28,14 @@ Commands:
   tidy                           Check crate dependencies and documentation links
   dist [--check]                 Build the wheels, archive, image and chart; --check also tests them
   dist python                    Build and check only the wheel of the Python package
+  chaos [TOPOLOGY] [OPTIONS]     Inject random faults into some deployments, or all
   fuzz [TARGET] [OPTIONS]        Run one fuzz target, or each in turn
   bench [ARGS]                   Run the benchmarks (see `cargo xtask bench --help`)
   bench publish                  Copy the latest benchmark results into the documentation
+
+Options of `chaos`:
+  --seconds N   Run each topology for N seconds (default: 600)
+  --seed N      Repeat the faults of an earlier run (default: a new seed)
 
 Options of `fuzz`:
   --seconds N   Run each target for N seconds (default: 60)
@@ -60,6 +66,10 @@ fn main() -> ExitCode {
         }
         ["test", args @ ..] => match test::Options::parse(args) {
             Ok(options) => test::run(&options),
+            Err(message) => return usage_error(&message),
+        },
+        ["chaos", args @ ..] => match chaos::Options::parse(args) {
+            Ok(options) => chaos::run(&options),
             Err(message) => return usage_error(&message),
         },
         ["dist"] => dist::build().map(drop),

@@ -184,17 +184,7 @@ fn tests(options: &Options) -> Result {
         command.arg(report_dir.join("server-logs")).arg(nextest);
         command
     };
-    command.args(["nextest", "run", "--profile", profile, "--run-ignored", "all", "--tests"]).args(WORKSPACE);
-    command.args(&options.nextest_args).current_dir(root()).env_remove("NEXTEST_RETRIES");
-    // Starting each test directly, without a helper process, saves time over thousands of short tests.
-    command.env("NEXTEST_DOUBLE_SPAWN", "0");
-    if std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
-        // Most tests spend more time waiting for a server or a timeout than computing.
-        let cores = std::thread::available_parallelism()?.get();
-        let threads = (cores * TESTS_PER_CORE).min(MAX_PARALLEL_TESTS);
-        command.env("NEXTEST_TEST_THREADS", threads.to_string());
-    }
-
+    configure_nextest(&mut command, profile).args(&options.nextest_args);
     workspace::run(&mut command).map_err(|error| {
         let report = fs::read_to_string(report_dir.join("junit.xml")).unwrap_or_default();
         match rerun_commands(&report, options.tier).as_slice() {
@@ -202,6 +192,29 @@ fn tests(options: &Options) -> Result {
             commands => format!("to rerun each failed test:\n{}", commands.join("\n")).into(),
         }
     })
+}
+
+/// Runs tests that need no shared server, with a nextest profile and environment variables.
+pub(crate) fn run_profile(profile: &str, filter: &str, variables: [(&str, String); 2]) -> Result {
+    tools::install_all()?;
+    build()?;
+    workspace::run(
+        configure_nextest(&mut Command::new(tools::nextest()?), profile).args(["-E", filter]).envs(variables),
+    )
+}
+
+fn configure_nextest<'a>(command: &'a mut Command, profile: &str) -> &'a mut Command {
+    command.args(["nextest", "run", "--profile", profile, "--run-ignored", "all", "--tests"]).args(WORKSPACE);
+    command.current_dir(root()).env_remove("NEXTEST_RETRIES");
+    // Starting each test directly, without a helper process, saves time over thousands of short tests.
+    command.env("NEXTEST_DOUBLE_SPAWN", "0");
+    if std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
+        // Most tests spend more time waiting for a server or a timeout than computing.
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let threads = (cores * TESTS_PER_CORE).min(MAX_PARALLEL_TESTS);
+        command.env("NEXTEST_TEST_THREADS", threads.to_string());
+    }
+    command
 }
 
 /// Returns a shell command for each test that failed, crashed or timed out in a JUnit report.

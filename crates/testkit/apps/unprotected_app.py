@@ -2,6 +2,7 @@
 
 from fastapi import FastAPI, Request, Response
 
+import preloaded_app  # noqa: F401
 from database import Db, OrderRow
 from main import Account, lifespan
 from schemas import Order, order_json

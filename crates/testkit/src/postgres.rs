@@ -127,7 +127,7 @@ impl PostgresServer {
         if let Some(disk) = environment.disk() {
             chown_to_server(disk)?;
         }
-        Self::run(release, directory, settings, environment)
+        Self::run(release, directory, &format!("{SETTINGS}{settings}"), environment)
     }
 
     /// Starts a streaming standby called `name` and blocks until it accepts connections. This
@@ -147,6 +147,16 @@ impl PostgresServer {
         Self::run(self.client.release, directory, &settings, Environment::default())
     }
 
+    /// Replaces this stopped server's data with a copy of `primary`, and starts it as a standby. Blocks.
+    pub fn follow(&self, primary: &Self) -> io::Result<()> {
+        let data = self.watchdog.directory().join("data");
+        fs::remove_dir_all(&data)?;
+        let options = ["--write-recovery-conf", "--checkpoint=fast", "--no-sync", "--dbname", &primary.url("postgres")];
+        run(unprivileged(&self.program("pg_basebackup")).args(options).arg("--pgdata").arg(&data))?;
+        self.configure("")?;
+        self.restart()
+    }
+
     /// Starts the cluster in `directory/data`.
     fn run(release: Release, directory: TempDir, settings: &str, environment: Environment) -> io::Result<Self> {
         let watchdog = Watchdog::new(directory, "data/postmaster.pid")?;
@@ -162,7 +172,7 @@ impl PostgresServer {
         let directory = self.watchdog.directory();
         let listen = format!("port = {}\nunix_socket_directories = '{}'\n", self.address().port(), directory.display());
         let mut file = fs::OpenOptions::new().append(true).open(directory.join("data/postgresql.conf"))?;
-        write!(file, "\n{SETTINGS}{listen}{settings}\n")
+        write!(file, "\n{listen}{settings}\n")
     }
 
     /// Returns the path of one of this release's programs, such as `pgbench`.

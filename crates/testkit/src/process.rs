@@ -154,7 +154,8 @@ impl Process {
         usage::cpu_time_with_children(self.id())
     }
 
-    fn signal(&mut self, signal: Signal) -> io::Result<()> {
+    /// Sends a signal. Fails with `NotFound` if the process has exited.
+    pub fn signal(&mut self, signal: Signal) -> io::Result<()> {
         // The PID of a reaped process may have been reused.
         if let Some(status) = self.child.try_wait()? {
             return Err(io::Error::new(io::ErrorKind::NotFound, format!("already exited with {status}")));

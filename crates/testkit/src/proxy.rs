@@ -5,6 +5,7 @@
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -35,8 +36,8 @@ pub struct FaultProxy {
 struct Shared {
     target: SocketAddr,
     mode: watch::Sender<Mode>,
-    /// The mode of the latest cut. A cut affects only connections that already exist.
-    cuts: watch::Sender<CloseMode>,
+    /// The mode of the latest cut, or `None` for a silent one. A cut affects only connections that already exist.
+    cuts: watch::Sender<Option<CloseMode>>,
     up: Counters,
     down: Counters,
     connections: watch::Sender<u32>,
@@ -54,6 +55,7 @@ struct Counters {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mode {
     Forward,
+    Delay(Duration),
     Hold,
     HoldResponses,
     /// Holds the first N connections that the proxy accepted.
@@ -70,7 +72,7 @@ impl FaultProxy {
         let shared = Arc::new(Shared {
             target,
             mode: watch::Sender::new(Mode::Forward),
-            cuts: watch::Sender::new(CloseMode::Fin),
+            cuts: watch::Sender::new(None),
             up: Counters::default(),
             down: Counters::default(),
             connections: watch::Sender::new(0),
@@ -98,7 +100,17 @@ impl FaultProxy {
     /// Closes both sides of every connection counted by [`connections`](Self::connections). New
     /// connections are still accepted.
     pub fn cut(&self, mode: CloseMode) {
-        self.shared.cuts.send_replace(mode);
+        self.shared.cuts.send_replace(Some(mode));
+    }
+
+    /// Keeps the existing connections open forever, without forwarding anything.
+    pub fn silence(&self) {
+        self.shared.cuts.send_replace(None);
+    }
+
+    /// Waits for `delay` before forwarding each piece of data.
+    pub fn delay(&self, delay: Duration) {
+        self.shared.mode.send_replace(Mode::Delay(delay));
     }
 
     /// Silently discards all traffic on existing and new connections.
@@ -168,7 +180,12 @@ impl Shared {
 }
 
 /// Serves one client. Connections are numbered from 1 in the order in which they were accepted.
-async fn connect(mut client: TcpStream, number: u32, shared: Arc<Shared>, mut cuts: watch::Receiver<CloseMode>) {
+async fn connect(
+    mut client: TcpStream,
+    number: u32,
+    shared: Arc<Shared>,
+    mut cuts: watch::Receiver<Option<CloseMode>>,
+) {
     let Ok(mut target) = TcpStream::connect(shared.target).await else {
         // A reset is the closest equivalent of "connection refused" after accepting.
         let _ = client.set_zero_linger();
@@ -179,7 +196,10 @@ async fn connect(mut client: TcpStream, number: u32, shared: Arc<Shared>, mut cu
     }
     let close_mode = tokio::select! {
         result = relay(&mut client, &mut target, number, &shared) => result.is_err().then_some(CloseMode::Rst),
-        Ok(()) = cuts.changed() => Some(*cuts.borrow()),
+        Ok(()) = cuts.changed() => {
+            let Some(mode) = *cuts.borrow() else { return std::future::pending().await };
+            Some(mode)
+        }
     };
     match close_mode {
         // Both sides have already closed.
@@ -250,6 +270,9 @@ async fn relay_one_way(
                 (0, _) => return to.shutdown().await,
                 (_, Mode::Blackhole) => {}
                 (length, _) => {
+                    if let Mode::Delay(delay) = current {
+                        tokio::time::sleep(delay).await;
+                    }
                     to.write_all(&buffer[..length]).await?;
                     counters.bytes.send_modify(|count| *count += length as u64);
                 }

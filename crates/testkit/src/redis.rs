@@ -166,6 +166,25 @@ impl RedisServer {
         block_until(text, || self.command(&["INFO", section]).is_ok_and(|info| info.contains(text)))
     }
 
+    /// Returns whether the server is running as a replica.
+    pub fn is_replica(&self) -> bool {
+        self.command(&["INFO", "replication"]).is_ok_and(|info| info.contains("role:slave"))
+    }
+
+    /// Blocks until this replica has stored everything that `master` has written so far.
+    pub fn wait_until_caught_up(&self, master: &Self) -> io::Result<()> {
+        let offset = |server: &Self| {
+            let info = server.command(&["INFO", "replication"]).ok()?;
+            info.lines().find_map(|line| line.strip_prefix("master_repl_offset:")?.trim().parse::<u64>().ok())
+        };
+        let written = offset(master);
+        self.wait_for("replication", "master_link_status:up")?;
+        master.wait_for("replication", "state=online")?;
+        block_until("the replica", || offset(self) >= written)?;
+        // After a full synchronization, the replica's AOF is stale until it has been rewritten.
+        self.wait_for("persistence", "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
+    }
+
     /// Sends SIGKILL and blocks until the server exits.
     pub fn kill(&self) -> io::Result<()> {
         if let Some(mut child) = self.child.lock().take() {

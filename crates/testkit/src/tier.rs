@@ -13,9 +13,10 @@ pub(crate) fn is_quick() -> bool {
     is_profile("quick")
 }
 
-/// Returns whether the runner captures this process's output and shows it only on failure.
+/// Returns whether the runner captures this process's output and shows it only on failure. Long chaos
+/// runs show theirs in any case.
 pub(crate) fn captures_output() -> bool {
-    std::env::var_os("NEXTEST").is_some()
+    std::env::var_os("NEXTEST").is_some() && !is_profile("chaos")
 }
 
 fn is_profile(name: &str) -> bool {

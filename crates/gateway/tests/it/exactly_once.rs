@@ -2,12 +2,9 @@
 //!
 //! See `docs/guides/exactly-once.md` and `docs/reference/sql.md`.
 
-mod application;
-mod crashes;
+pub(crate) mod application;
 mod dashboard;
 mod examples;
-mod gateway_crashes;
-mod load;
 mod protocol;
 mod sql_records;
 
@@ -16,24 +13,24 @@ use tokio::task::JoinSet;
 use tokio_postgres::NoTls;
 
 /// Builds an order that all examples accept. Its item is named after its key.
-fn order(path: &str, key: &str) -> TestRequest {
+pub(crate) fn order(path: &str, key: &str) -> TestRequest {
     let body = format!(r#"{{"items":[{{"sku":"{key}","qty":2}}],"amount":12.50,"currency":"EUR"}}"#);
     TestRequest::post(path).scope("acc-1").key(key).json(body)
 }
 
 /// A database connection that can keep a transaction open.
-struct Sql {
-    client: tokio_postgres::Client,
+pub(crate) struct Sql {
+    pub(crate) client: tokio_postgres::Client,
     _driver: JoinSet<Result<(), tokio_postgres::Error>>,
 }
 
 impl Sql {
-    async fn connect(url: &str) -> Self {
+    pub(crate) async fn connect(url: &str) -> Self {
         let (client, connection) = tokio_postgres::connect(url, NoTls).await.expect("connect");
         Self { client, _driver: JoinSet::from_iter([connection]) }
     }
 
-    async fn execute(&self, sql: &str) {
+    pub(crate) async fn execute(&self, sql: &str) {
         self.client.batch_execute(sql).await.expect(sql);
     }
 

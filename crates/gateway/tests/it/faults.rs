@@ -1,4 +1,4 @@
-//! Fault injection: killed or paused gateways, client disconnects, full disks and shutdown.
+//! Single faults at exact moments: killed or paused gateways, client disconnects, full disks and shutdown.
 //!
 //! The checker in [`history`] compares client responses, upstream executions and final records.
 //! Negative controls, named `control_*`, run a scenario with an unsafe setting or store, and the
@@ -16,9 +16,7 @@ mod kills;
 mod panics;
 mod pauses;
 mod postgres;
-mod queue;
 mod redis;
 mod redis_lock;
 mod shutdown;
-mod store_disconnects;
 mod unknowns;

@@ -9,6 +9,7 @@
 //! `by_tier(a, b)` is `b` under `cargo xtask test --full`, and `a` otherwise.
 
 mod admin;
+mod chaos;
 mod command;
 mod compatibility;
 mod configuration;

@@ -80,7 +80,7 @@ impl RedisCluster {
             is_serving(node) && (replication.contains("role:master") || replication.contains("master_link_status:up"))
         };
         block_until("the cluster", || {
-            self.nodes.iter().all(is_healthy) && self.nodes.iter().filter(|node| is_replica(node)).count() >= MASTERS
+            self.nodes.iter().all(is_healthy) && self.nodes.iter().filter(|node| node.is_replica()).count() >= MASTERS
         })
     }
 
@@ -98,8 +98,8 @@ impl RedisCluster {
     /// Blocks until a replica replaces the stopped master at `index`.
     pub fn wait_for_failover(&self, index: usize) -> io::Result<()> {
         self.set_node_timeout(SHORT_NODE_TIMEOUT);
-        let replica = &self.nodes[MASTERS + index];
-        block_until("the failover", || !is_replica(replica) && is_serving(replica))?;
+        let replica = &self.nodes[(MASTERS + index) % NODES];
+        block_until("the failover", || !replica.is_replica() && is_serving(replica))?;
         self.set_node_timeout(LONG_NODE_TIMEOUT);
         Ok(())
     }
@@ -137,10 +137,6 @@ fn bus_port(node: &RedisServer) -> io::Result<String> {
 fn known_nodes(node: &RedisServer) -> usize {
     let nodes = node.command(&["CLUSTER", "NODES"]).unwrap_or_default();
     nodes.lines().filter(|line| !line.contains("handshake")).count()
-}
-
-fn is_replica(node: &RedisServer) -> bool {
-    node.command(&["INFO", "replication"]).is_ok_and(|info| info.contains("role:slave"))
 }
 
 fn is_serving(node: &RedisServer) -> bool {

@@ -66,22 +66,35 @@ impl RedisSentinels {
 
     /// Promotes a replica although the master is healthy, and blocks until the first sentinel reports it.
     pub fn switch_over(&self) -> io::Result<()> {
-        let old_master = self.master()?;
+        let old_port = format!("\nport\n{}\n", self.master()?.port());
         block_until("the failover", || {
-            let is_done = self.master().is_ok_and(|master| master != old_master);
-            // The command is refused until a replica is known to be suitable, and during a failover.
-            if !is_done {
+            let Ok(state) = self.sentinels[0].command(&["SENTINEL", "MASTER", "main"]) else { return false };
+            // The command is refused until a replica is known to be suitable. It must not start a second failover.
+            if state.contains(&old_port) && !state.contains("failover_in_progress") {
                 let _ = self.sentinels[0].command(&["SENTINEL", "FAILOVER", "main"]);
             }
-            is_done
+            !state.contains(&old_port)
         })
+    }
+
+    /// Blocks until every sentinel reports `master`.
+    pub fn wait_for_master(&self, master: SocketAddr) -> io::Result<()> {
+        let port = format!("\nport\n{}\n", master.port());
+        let agrees = |sentinel: &RedisServer| {
+            sentinel.command(&["SENTINEL", "MASTER", "main"]).is_ok_and(|state| state.contains(&port))
+        };
+        block_until("the sentinels to agree", || self.sentinels.iter().all(agrees))
     }
 
     /// Blocks until the sentinels replace the stopped `old_master`.
     pub fn wait_for_failover(&self, old_master: SocketAddr) -> io::Result<()> {
-        for sentinel in &self.sentinels {
-            sentinel.command(&["SENTINEL", "SET", "main", "down-after-milliseconds", &SHORT_DOWN_AFTER.to_string()])?;
-        }
-        block_until("the failover", || self.master().is_ok_and(|master| master != old_master))
+        self.set_down_after(SHORT_DOWN_AFTER)?;
+        block_until("the failover", || self.master().is_ok_and(|master| master != old_master))?;
+        self.set_down_after(LONG_DOWN_AFTER)
+    }
+
+    fn set_down_after(&self, milliseconds: u32) -> io::Result<()> {
+        let command = ["SENTINEL", "SET", "main", "down-after-milliseconds", &milliseconds.to_string()];
+        self.sentinels.iter().try_for_each(|sentinel| sentinel.command(&command).map(drop))
     }
 }

@@ -18,7 +18,7 @@ const GUNICORN: &str = "-m gunicorn --preload --no-control-socket";
 const UVICORN_WORKER: &str = "--worker-class uvicorn.workers.UvicornWorker";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Example {
+pub(crate) enum Example {
     /// One process, started with `python main.py`.
     FastApi,
     /// A uvicorn worker under gunicorn.
@@ -39,17 +39,17 @@ impl Example {
         format!("{EXAMPLES}/{name}")
     }
 
-    pub(super) fn read(self, file: &str) -> String {
+    pub(crate) fn read(self, file: &str) -> String {
         std::fs::read_to_string(format!("{}/{file}", self.directory())).expect(file)
     }
 
     /// Returns the SQL expression for the first item's name in a row of `orders`.
-    pub(super) fn sku(self) -> &'static str {
+    pub(crate) fn sku(self) -> &'static str {
         if self == Self::Django { "items #>> '{0,sku}'" } else { "content::json #>> '{items,0,sku}'" }
     }
 
     /// Prepares an empty database as the example's README says. The FastAPI example does that itself.
-    pub(super) async fn migrate(self, database: &str) {
+    pub(crate) async fn migrate(self, database: &str) {
         match self {
             Self::Django => {
                 for arguments in ["manage.py makemigrations --check", "manage.py migrate"] {
@@ -69,11 +69,15 @@ impl Example {
     }
 
     pub(super) async fn start_at(self, address: SocketAddr, database: &str, variables: &[(&str, &str)]) -> Application {
+        Application::start(&mut self.command(address, database, variables), address).await
+    }
+
+    pub(crate) fn command(self, address: SocketAddr, database: &str, variables: &[(&str, &str)]) -> Command {
         let mut command = match self {
             Self::FastApi => python("main.py"),
-            Self::FastApiInWorker => python(&format!("{GUNICORN} {UVICORN_WORKER} --bind {address} main:app")),
-            Self::UnprotectedFastApi => {
-                let mut command = python(&format!("{GUNICORN} {UVICORN_WORKER} --bind {address} unprotected_app:app"));
+            Self::FastApiInWorker | Self::UnprotectedFastApi => {
+                let module = if self == Self::FastApiInWorker { "preloaded_app" } else { "unprotected_app" };
+                let mut command = python(&format!("{GUNICORN} {UVICORN_WORKER} --bind {address} {module}:app"));
                 command.args(["--pythonpath", TEST_APPS]);
                 command
             }
@@ -85,7 +89,8 @@ impl Example {
             }
         };
         command.current_dir(self.directory()).env("PORT", address.port().to_string()).envs(variables.iter().copied());
-        Application::start(&mut command, address, database).await
+        command.env("DATABASE_URL", database);
+        command
     }
 }
 
@@ -112,20 +117,15 @@ impl Application {
     pub(super) async fn with_mistakes(database: &str) -> Self {
         let address = free_address().expect("allocate port");
         let mut command = python(&format!("-m uvicorn mistakes_app:app --port {}", address.port()));
-        Self::start(command.current_dir(TEST_APPS), address, database).await
-    }
-
-    async fn start(command: &mut Command, address: SocketAddr, database: &str) -> Self {
-        let process = Process::start(command.env("DATABASE_URL", database)).expect("start the application");
-        let application = Self { process, address };
-        application.wait_until_serving().await;
-        application
+        Self::start(command.current_dir(TEST_APPS).env("DATABASE_URL", database), address).await
     }
 
     /// Waits for any response. An open port is not enough, because gunicorn listens before its worker has started.
-    pub(super) async fn wait_until_serving(&self) {
-        let client = Client::new(self.address);
+    async fn start(command: &mut Command, address: SocketAddr) -> Self {
+        let application = Self { process: Process::start(command).expect("start the application"), address };
+        let client = Client::new(address);
         wait_until("the application to respond", async || client.call(&TestRequest::get("/")).await.ok()).await;
+        application
     }
 }
 

@@ -29,7 +29,7 @@ async fn run_round(history: &History, clients: &[Client], key: &str, delay_ms: &
 }
 
 /// Starts gateways on the fixture's store and runs rounds of concurrent duplicate requests.
-pub(super) async fn run_rounds(fixture: &Fixture, workload: Workload) -> Result<Stats, String> {
+async fn run_rounds(fixture: &Fixture, workload: Workload) -> Result<Stats, String> {
     // The fixture's one-second lease could expire under this load and cause `outcome-unknown`
     // responses.
     let builder = fixture.gateway().set("lease", "30s");

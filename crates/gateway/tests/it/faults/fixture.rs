@@ -11,8 +11,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use oncekey_testkit::{
-    Client, CountingUpstream, Options, PostgresServer, Process, TEST_TIMEOUT, TempDir, TestRequest, TestResponse,
-    free_address, scratch_dir, wait_until,
+    Client, CountingUpstream, Options, Process, TEST_TIMEOUT, TempDir, TestRequest, TestResponse, free_address,
+    scratch_dir, wait_until,
 };
 use rustix::process::Signal;
 use serde_json::Value;
@@ -52,12 +52,6 @@ impl Fixture {
             upstream,
             http_version,
         }
-    }
-
-    /// Creates a fixture on a new database, reached at `address` through a proxy.
-    pub(super) async fn on_postgres_at(address: SocketAddr) -> Self {
-        let database = crate::server::database().await;
-        Self::on_store(PostgresServer::url_at(address, &database)).await
     }
 
     pub(super) async fn on_postgres() -> Self {
@@ -190,15 +184,7 @@ impl GatewayBuilder {
 
     /// Starts a gateway and waits until it is ready.
     pub(super) async fn start(&self) -> Gateway {
-        self.start_at(allocate_address(), allocate_address()).await
-    }
-
-    /// Starts a gateway on the addresses of one that has exited.
-    pub(super) async fn restart(&self, previous: &Gateway) -> Gateway {
-        self.start_at(previous.address, previous.admin).await
-    }
-
-    async fn start_at(&self, address: SocketAddr, admin: SocketAddr) -> Gateway {
+        let (address, admin) = (allocate_address(), allocate_address());
         let mut process = Process::start(&mut self.command(address, admin)).expect("start oncekey");
         process.wait_until_ready(admin, "/readyz").await.expect("start gateway");
         Gateway { process, address, admin }

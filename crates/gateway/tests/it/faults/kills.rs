@@ -1,17 +1,16 @@
-//! SIGKILL at each step of an execution and at arbitrary times. Every key is then retried on a new
-//! process until its response is final.
+//! SIGKILL at each step of an execution. Every key is then retried on a new process
+//! until its response is final.
 //!
 //! Each round kills one gateway while it handles a batch of keys.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use oncekey_testkit::{Http2Client, by_tier};
 
 use super::fixture::{Fixture, Gateway, Records};
-use super::history::{SCOPE, Stats, assert_caught, assert_eventually_duplicates};
+use super::history::{SCOPE, Stats, assert_caught};
 
 /// Returns the rounds per kill point on SQLite. `2 * KEYS` rounds interrupt each key with both
 /// sequential and concurrent requests. `by_tier` picks the larger number under
@@ -26,8 +25,6 @@ const CONCURRENT_ROUNDS: usize = 12;
 /// Keys per round. Each is sent twice concurrently.
 const KEYS: usize = 4;
 
-const KEYS_UNDER_LOAD: usize = 16;
-
 /// When the gateway is killed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum KillPoint {
@@ -35,15 +32,13 @@ enum KillPoint {
     At(&'static str),
     /// While the upstream is processing the request.
     AfterSend,
-    /// At an arbitrary time under load.
-    UnderLoad,
 }
 
 impl KillPoint {
     /// Returns the interrupted operation's state and execution count after all retries.
     fn expected_outcome(self) -> (&'static str, u32) {
         match self {
-            Self::At("before_claim" | "before_reply") | Self::UnderLoad => ("completed", 1),
+            Self::At("before_claim" | "before_reply") => ("completed", 1),
             Self::At("after_claim") => ("unknown", 0),
             Self::At(_) | Self::AfterSend => ("unknown", 1),
         }
@@ -53,7 +48,6 @@ impl KillPoint {
 /// One batch of requests interrupted by a kill.
 struct Round {
     point: KillPoint,
-    number: usize,
     keys: Vec<String>,
     /// Index of the interrupted operation, in arrival order.
     interrupted: usize,
@@ -66,15 +60,13 @@ struct Round {
 
 impl Round {
     /// The round's `number` selects the variation: rounds 0 and 1 interrupt the first key, 2 and 3 the
-    /// second, and so on. Odd rounds are sequential, except under load.
+    /// second, and so on. Odd rounds are sequential.
     fn new(point: KillPoint, number: usize, fixture: Fixture) -> Self {
-        let count = if point == KillPoint::UnderLoad { KEYS_UNDER_LOAD } else { KEYS };
         Self {
             point,
-            number,
-            keys: (0..count).map(|key| format!("{number}-{key}")).collect(),
-            interrupted: number / 2 % count,
-            sequential: number % 2 == 1 && point != KillPoint::UnderLoad,
+            keys: (0..KEYS).map(|key| format!("{number}-{key}")).collect(),
+            interrupted: number / 2 % KEYS,
+            sequential: number % 2 == 1,
             http2: false,
             fixture,
         }
@@ -120,7 +112,6 @@ impl Round {
             let script: &[_] = match self.point {
                 KillPoint::AfterSend if index == self.interrupted || !self.sequential => &[("x-test-gate", "never")],
                 KillPoint::AfterSend | KillPoint::At(_) => &[],
-                KillPoint::UnderLoad => &[("x-test-delay-ms", "3")],
             };
             async move { tokio::join!(send(key, script), send(key, script)) }
         };
@@ -138,12 +129,6 @@ impl Round {
         match self.point {
             KillPoint::At(_) => return gateway.wait_for_kill().await,
             KillPoint::AfterSend => self.fixture.upstream.wait_for_requests(arrival).await,
-            KillPoint::UnderLoad => {
-                self.fixture.upstream.wait_for_requests(arrival).await;
-                // Vary the delay by round to hit different steps. Multiplying by a prime scatters the
-                // delays between 0 and 4 ms.
-                tokio::time::sleep(Duration::from_micros(self.number as u64 * 7919 % 4000)).await;
-            }
         }
         gateway.process.kill9().await.expect("SIGKILL");
     }
@@ -235,20 +220,10 @@ async fn kill_before_reply_lets_retry_replay() {
     assert!(total(&rounds, |stats| stats.no_response) >= round_count(), "{rounds:?}");
 }
 
-#[tokio::test]
-async fn kill_under_load_causes_no_duplicates() {
-    run_sqlite_rounds(KillPoint::UnderLoad).await;
-}
-
 /// Concurrent requests share one connection to the upstream here.
 #[tokio::test]
 async fn kill_over_http2_causes_no_duplicates() {
-    run_rounds(
-        &[KillPoint::AfterSend, KillPoint::UnderLoad, KillPoint::At("before_record")],
-        by_tier(4, 6),
-        run_http2_round,
-    )
-    .await;
+    run_rounds(&[KillPoint::AfterSend, KillPoint::At("before_record")], by_tier(4, 6), run_http2_round).await;
 }
 
 #[tokio::test]
@@ -259,11 +234,7 @@ async fn control_executing_expired_claim_over_http2() {
 #[tokio::test]
 async fn control_executing_expired_claim() {
     let cases = [(KillPoint::AfterSend, 0), (KillPoint::AfterSend, 1), (KillPoint::At("before_record"), 0)];
-    let (results, ()) = tokio::join!(
-        join_all(cases.map(|(point, number)| run_round(point, number, "retry"))),
-        assert_eventually_duplicates(async || run_round(KillPoint::UnderLoad, 0, "retry").await),
-    );
-    for result in results {
+    for result in join_all(cases.map(|(point, number)| run_round(point, number, "retry"))).await {
         assert_caught(result, "executed 2 times");
     }
 }
@@ -281,8 +252,7 @@ async fn control_executing_expired_claim_on_postgres() {
 /// Runs every kill point, calling `fixture` for a fresh store in each round.
 pub(super) async fn assert_survives_kills(rounds: usize, fixture: impl AsyncFn() -> Fixture) {
     let names = ["before_claim", "after_claim", "before_record", "before_reply"];
-    let points: Vec<_> =
-        names.map(KillPoint::At).into_iter().chain([KillPoint::AfterSend, KillPoint::UnderLoad]).collect();
+    let points: Vec<_> = names.map(KillPoint::At).into_iter().chain([KillPoint::AfterSend]).collect();
     let round = async |point, number, on_unknown| Round::new(point, number, fixture().await).run(on_unknown).await;
     for stats in run_rounds(&points, rounds, round).await {
         assert_eq!((stats.completed + stats.unknown, stats.unavailable), (stats.keys, 0), "{stats:?}");

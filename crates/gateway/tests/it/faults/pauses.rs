@@ -119,13 +119,9 @@ async fn resumed_owner_does_not_send_after_peer_executed() {
     assert_eq!((stats.executions, stats.completed), (1, 1));
 }
 
-async fn retry_during_pause(point: &str) -> Result<Stats, String> {
-    retry_during_pause_on(Fixture::new().await, point).await
-}
-
 /// Pauses the owner at `point` and retries on the peer, which reports an unknown outcome.
-pub(super) async fn retry_during_pause_on(fixture: Fixture, point: &str) -> Result<Stats, String> {
-    let (scenario, mut owner) = Scenario::start(fixture, Some(point)).await;
+async fn retry_during_pause(point: &str) -> Result<Stats, String> {
+    let (scenario, mut owner) = Scenario::with_pause_at(point).await;
     let response = scenario.while_paused(&mut owner, async {
         scenario.retry_on_peer(Some("outcome-unknown")).await;
     });

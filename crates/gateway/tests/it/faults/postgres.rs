@@ -8,6 +8,5 @@ mod cuts;
 mod full_disk;
 mod load;
 mod privileges;
-mod processes;
 mod stalls;
 mod termination;

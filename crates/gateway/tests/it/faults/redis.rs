@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use oncekey_testkit::{FaultProxy, RedisServer, by_tier};
 
 use super::concurrency::{Workload, assert_executes_once};
@@ -39,23 +38,8 @@ async fn kill_on_redis_causes_no_duplicates() {
 }
 
 #[tokio::test]
-async fn kill_on_valkey_causes_no_duplicates() {
-    assert_survives_kills(by_tier(2, 3), || Fixture::on_redis(RedisVariant::Valkey)).await;
-}
-
-#[tokio::test]
-async fn kill_on_sentinel_causes_no_duplicates() {
-    assert_survives_kills(by_tier(2, 3), || Fixture::on_redis(RedisVariant::Sentinels)).await;
-}
-
-#[tokio::test]
-async fn kill_on_cluster_causes_no_duplicates() {
-    assert_survives_kills(by_tier(2, 3), || Fixture::on_redis(RedisVariant::Cluster)).await;
-}
-
-#[tokio::test]
 async fn control_executing_expired_claim() {
-    join_all(VARIANTS.map(async |variant| assert_reexecution_caught(Fixture::on_redis(variant).await).await)).await;
+    assert_reexecution_caught(Fixture::on_redis(RedisVariant::Redis).await).await;
 }
 
 /// A master and a replica connected through a proxy that can drop replication traffic.

@@ -7,12 +7,10 @@
 use std::io;
 use std::sync::Arc;
 
-use oncekey_testkit::{RedisCluster, RedisRelease, RedisServer, by_tier};
-use tokio::task::spawn_blocking;
+use oncekey_testkit::{RedisServer, by_tier};
 
-use super::concurrency::{Workload, assert_executes_once, run_rounds};
+use super::concurrency::{Workload, assert_executes_once};
 use super::fixture::Fixture;
-use super::kills::assert_survives_kills;
 use super::redis::{flush, restart};
 use crate::server::{RedisVariant, blocking, start_postgres, start_redis};
 
@@ -40,37 +38,6 @@ async fn store_deduplicates_with_one_client_per_gateway() {
         let fixture = Fixture::on_locked_postgres(variant).await;
         assert_executes_once(&fixture, workload).await;
     }
-}
-
-#[tokio::test]
-async fn kill_causes_no_duplicates() {
-    for variant in variants() {
-        assert_survives_kills(2, || Fixture::on_locked_postgres(variant)).await;
-    }
-}
-
-#[tokio::test]
-async fn cluster_failover_and_resharding_cause_no_duplicates() {
-    const KEYS: usize = 60;
-    let cluster = spawn_blocking(|| RedisCluster::start(RedisRelease::Redis7, ""));
-    let cluster = Arc::new(cluster.await.expect("join task").expect("start cluster"));
-    let fixture = Fixture::on_postgres().await.with_redis_lock(cluster.url());
-    let fault = spawn_blocking({
-        let cluster = Arc::clone(&cluster);
-        move || -> io::Result<()> {
-            // Move three arbitrary hash slots from node 0 to node 1, then make node 2 fail over.
-            for slot in [100, 200, 300] {
-                cluster.move_slot(slot, 0, 1)?;
-            }
-            cluster.nodes[2].kill()?;
-            cluster.wait_for_failover(2)
-        }
-    });
-    let workload = Workload { gateways: 2, clients: 64, rounds: KEYS };
-    let (stats, fault_result) = tokio::join!(run_rounds(&fixture, workload), fault);
-    fault_result.expect("join task").expect("inject fault");
-    let stats = stats.expect("history should be consistent");
-    assert_eq!((stats.completed, stats.replays), (KEYS, KEYS * workload.clients));
 }
 
 /// Injects a Redis fault during execution and retries. Returns the execution count.

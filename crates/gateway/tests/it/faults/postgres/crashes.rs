@@ -1,4 +1,4 @@
-//! Server crashes under load (`pg_ctl restart -m immediate`). Acknowledged writes survive unless
+//! Server crashes during execution (`pg_ctl restart -m immediate`). Acknowledged writes survive unless
 //! `synchronous_commit` is off.
 //!
 //! Every key is retried after the restart. The `control_*` test turns `synchronous_commit` off, to show
@@ -7,21 +7,13 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use oncekey_testkit::{PostgresServer, by_tier};
+use oncekey_testkit::PostgresServer;
 
-use super::load;
 use crate::command::{EXIT_USAGE, assert_failure};
 use crate::faults::fixture::Fixture;
 use crate::faults::history::{Stats, assert_eventually_duplicates};
 use crate::gateway::harness::serve_to_exit;
 use crate::server::{blocking, start_postgres};
-
-/// `by_tier` picks the larger number under `cargo xtask test --full`.
-fn crash_count() -> u32 {
-    by_tier(2, 4)
-}
-
-const EXECUTIONS_PER_CRASH: u32 = 40;
 
 /// Starts a server with `fsync` on and additional settings.
 async fn start_server(settings: &'static str) -> Arc<PostgresServer> {
@@ -35,27 +27,6 @@ async fn crash(server: &Arc<PostgresServer>) {
 
 async fn new_fixture(server: &PostgresServer) -> Fixture {
     Fixture::on_store(server.url(&server.database().await.expect("create database"))).await
-}
-
-#[tokio::test]
-async fn crashes_under_load_preserve_outcomes() {
-    let server = start_server("").await;
-    let fixture = new_fixture(&server).await;
-    // `lease` and `record_timeout` outlast a restart. Otherwise, a claim could expire or a response
-    // could be sent unrecorded, and a correct gateway could fail the check.
-    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m").set("min_guarantee", "at_most_once");
-    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
-    let crashes = async {
-        for _ in 0..crash_count() {
-            fixture.upstream.wait_for_requests(fixture.upstream.total() + EXECUTIONS_PER_CRASH).await;
-            crash(&server).await;
-        }
-    };
-    let keys = load::run_during(&fixture, &[gateway_a.address, gateway_b.address], crashes).await;
-    load::retry(&fixture, &[&gateway_a, &gateway_b], &keys).await.expect("retries should get a final response");
-    let stats = fixture.check(&fixture.records()).expect("history should be consistent");
-    assert_eq!(stats.executions as usize, stats.keys);
-    stats.all_completed().expect("all operations should complete");
 }
 
 /// Acknowledges commits before flushing and delays the flush as long as possible.

@@ -1,53 +1,22 @@
-//! Connections are closed by `pg_terminate_backend`, as in a failover: repeatedly under load, and
-//! just before a claim or outcome commits.
+//! Connections are closed by `pg_terminate_backend`, as in a failover: just before a claim
+//! or outcome commits.
 //!
 //! The gateway must retry the interrupted write, so that each key executes once and its outcome is
 //! recorded.
 
 use futures_util::future::join_all;
 use oncekey_testkit::shared::POSTGRES_15;
-use oncekey_testkit::{by_tier, wait_until};
+use oncekey_testkit::wait_until;
 
-use super::load;
 use crate::faults::fixture::Fixture;
 use crate::faults::history::Stats;
 use crate::server::database;
-
-/// `by_tier` picks the larger number under `cargo xtask test --full`.
-fn round_count() -> u32 {
-    by_tier(8, 24)
-}
-
-const EXECUTIONS_PER_ROUND: u32 = 10;
-
-/// Terminates all other connections to the database. Fails if there are none.
-const TERMINATE_ALL: &str = "DO $$ BEGIN IF (SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity \
-    WHERE datname = current_database() AND pid <> pg_backend_pid()) = 0 THEN RAISE 'no connections'; END IF; END $$";
 
 /// Returns a fixture and its database name.
 async fn new_fixture() -> (Fixture, String) {
     let database = database().await;
     let fixture = Fixture::on_store(POSTGRES_15.url(&database)).await;
     (fixture, database)
-}
-
-#[tokio::test]
-async fn repeated_termination_preserves_outcomes() {
-    let (fixture, database) = new_fixture().await;
-    // Both settings outlast a reconnect, so no claim expires and no response is sent unrecorded.
-    let builder = fixture.gateway().set("lease", "1m").set("record_timeout", "1m");
-    let (gateway_a, gateway_b) = (builder.start().await, builder.start().await);
-    let terminate = async {
-        for _ in 0..round_count() {
-            fixture.upstream.wait_for_requests(fixture.upstream.total() + EXECUTIONS_PER_ROUND).await;
-            POSTGRES_15.execute(&database, TERMINATE_ALL).await.expect("terminate connections");
-        }
-    };
-    let keys = load::run_during(&fixture, &[gateway_a.address, gateway_b.address], terminate).await;
-    load::retry(&fixture, &[&gateway_a, &gateway_b], &keys).await.expect("retries should get a final response");
-    let stats = fixture.check(&fixture.records()).expect("history should be consistent");
-    assert_eq!(stats.executions as usize, stats.keys);
-    stats.all_completed().expect("all operations should complete");
 }
 
 /// Locks the table, terminates the first blocked writer and unlocks. The pattern excludes background

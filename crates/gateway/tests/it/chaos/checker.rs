@@ -1,0 +1,152 @@
+//! Holds a history to the guarantee level that was reported at the time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Write as _};
+use std::time::Duration;
+
+use oncekey_core::GuaranteeLevel::{self, AtMostOnce, ExactlyOnce};
+
+use super::history::{Event, History, Log, Seen};
+use super::nodes::{Ledger, RECORD_TIMEOUT};
+
+/// The number of violations that a report describes.
+const MAX_DESCRIBED: usize = 3;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Check {
+    OneExecution,
+    /// All responses are the one that the ledger's execution produced.
+    EqualReplays,
+    AcceptedOperationRuns,
+    /// Every operation ends with a response or, below `exactly_once`, with an unknown outcome.
+    NoKeyIsBlocked,
+    NodesRecover,
+}
+
+impl Check {
+    pub(super) const ALL: [Self; 5] =
+        [Self::OneExecution, Self::EqualReplays, Self::AcceptedOperationRuns, Self::NoKeyIsBlocked, Self::NodesRecover];
+}
+
+pub(super) struct Report {
+    pub(super) seed: u64,
+    /// The checks that failed, each time with the evidence.
+    pub(super) violations: Vec<(Check, String)>,
+    pub(super) summary: String,
+    pub(super) faults: Vec<(Duration, String)>,
+}
+
+/// `blocked` are the keys whose records are still `processing`.
+pub(super) fn check(
+    history: &History,
+    ledger: &Ledger,
+    promise: GuaranteeLevel,
+    slow_nodes: &[String],
+    blocked: &[String],
+) -> Report {
+    let log = history.log();
+    let mut violations: Vec<_> = slow_nodes.iter().map(|node| (Check::NodesRecover, node.clone())).collect();
+    let (mut unknown, mut excused) = (0, 0);
+    for (key, events) in &log.keys {
+        let key = key.to_string();
+        let executions = ledger.get(&key).map_or(&[][..], Vec::as_slice);
+        let operation = Operation::new(&log, events, promise);
+        let mut failed = operation.failed_checks(executions, blocked.contains(&key));
+        // The lower levels allow a failover to lose a record, but never to block its key.
+        if operation.met_failover && operation.level < AtMostOnce {
+            excused += usize::from(!failed.is_empty());
+            failed.retain(|check| *check == Check::NoKeyIsBlocked);
+        }
+        unknown += usize::from(events.last().is_some_and(|event| event.seen == Seen::Unknown));
+        violations.extend(failed.into_iter().map(|check| {
+            let heading = format!("{key}, held to {}, has the executions {executions:?}", operation.level);
+            (check, events.iter().fold(heading, |text, event| format!("{text}\n  {event}")))
+        }));
+    }
+    // A gateway that never executed anything would pass the other checks.
+    if unknown > log.keys.len() / 2 {
+        violations.push((Check::NoKeyIsBlocked, "most outcomes are unknown".to_owned()));
+    }
+    let mut summary =
+        format!("{:.0?}, {} faults, {} failovers, ", history.now(), log.faults.len(), log.failovers.len());
+    let (keys, recovery) = (log.keys.len(), log.slowest_recovery);
+    let _ = write!(
+        summary,
+        "{keys} keys, {unknown} unknown, {excused} lost as the level allows, recovery in {recovery:.1?}"
+    );
+    Report { seed: 0, violations, summary, faults: log.faults.clone() }
+}
+
+/// The requests for one key.
+struct Operation<'a> {
+    events: &'a [Event],
+    /// The highest level reported until the first final response.
+    level: GuaranteeLevel,
+    /// Whether a failover may have lost one of the operation's writes.
+    met_failover: bool,
+}
+
+impl<'a> Operation<'a> {
+    fn new(log: &Log, events: &'a [Event], promise: GuaranteeLevel) -> Self {
+        let start = events.iter().map(|event| event.time.start).min().unwrap_or_default();
+        let end = events.iter().find(|event| event.seen.is_final()).map_or(Duration::MAX, |event| event.time.end);
+        let levels = events.iter().filter(|event| event.time.start <= end).filter_map(|event| event.level);
+        let met_failover = log.failovers.iter().any(|failover| failover.start <= end && start <= failover.end);
+        Self { events, level: levels.fold(promise, Ord::max), met_failover }
+    }
+
+    fn failed_checks(&self, executions: &[String], is_processing: bool) -> BTreeSet<Check> {
+        let saw = |expected: fn(&Seen) -> bool| self.events.iter().any(|event| expected(&event.seen));
+        let has_ended = self.events.last().is_some_and(|event| event.seen.is_final()) && !is_processing;
+        let was_lost = saw(|seen| matches!(seen, Seen::Polled(status) if status == "missing" || status == "failed"));
+        let is_wrongly_unknown = self.level == ExactlyOnce && saw(|seen| *seen == Seen::Unknown);
+        let is_answered = has_ended && !is_wrongly_unknown && !saw(|seen| matches!(seen, Seen::Unexpected(_)));
+        let passed = BTreeMap::from([
+            (Check::OneExecution, executions.len() <= 1),
+            (Check::EqualReplays, self.has_equal_replays(executions)),
+            (Check::AcceptedOperationRuns, !was_lost),
+            (Check::NoKeyIsBlocked, is_answered),
+        ]);
+        passed.into_iter().filter(|(_, passed)| !passed).map(|(check, _)| check).collect()
+    }
+
+    fn has_equal_replays(&self, executions: &[String]) -> bool {
+        let created = self.events.iter().filter_map(|event| match &event.seen {
+            Seen::Created { order, is_replay } => Some((event, order, *is_replay)),
+            _ => None,
+        });
+        let Some((first, order, _)) = created.clone().next() else { return true };
+        let originals: Vec<_> = created.clone().filter(|(_, _, is_replay)| !is_replay).collect();
+        // An outcome is recorded before its response is sent, unless that takes too long. It is not
+        // replicated first.
+        let may_be_unrecorded = self.met_failover
+            || originals.iter().any(|(event, _, _)| event.time.end >= event.time.start + RECORD_TIMEOUT);
+        let became_unknown =
+            self.events.iter().any(|event| event.seen == Seen::Unknown && event.time.start > first.time.end);
+        created.clone().all(|(_, other, _)| other == order)
+            && originals.len() <= 1
+            && executions.contains(&order.id)
+            && (may_be_unrecorded || !became_unknown)
+    }
+}
+
+impl Report {
+    /// Asserts that a negative control has failed these checks.
+    pub(super) fn assert_caught(&self, checks: &[Check]) {
+        for check in checks {
+            assert!(self.violations.iter().any(|(failed, _)| failed == check), "{check:?} passed: {self}");
+        }
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "seed {}: {}, {} violations", self.seed, self.summary, self.violations.len())?;
+        if self.violations.is_empty() {
+            return Ok(());
+        }
+        self.faults.iter().try_for_each(|(time, fault)| write!(f, "\n{time:.3?} {fault}"))?;
+        let mut described = self.violations.iter().take(MAX_DESCRIBED);
+        described.try_for_each(|(check, evidence)| write!(f, "\n\n{check:?} failed: {evidence}"))
+    }
+}
