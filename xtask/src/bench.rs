@@ -1,31 +1,34 @@
 //! Runs the benchmarks and publishes their results.
 
 use std::fs;
-use std::path::Path;
+use std::path::PathBuf;
 use std::process::Command;
 
 use crate::{Result, tools, workspace};
 
-/// The pages that contain generated sections.
-const PAGES: [&str; 2] = ["docs/benchmarks.md", "docs/operations/sizing.md"];
-const CHARTS: &str = "docs/images/benchmarks";
+/// The page that contains the generated sections.
+const PAGE: &str = "docs/benchmarks.md";
 
 /// Builds and runs `oncekey-bench`, which finds the gateway in its own directory.
 pub(crate) fn run(args: &[&str]) -> Result {
     if !args.contains(&"--help") && !args.contains(&"-h") {
-        tools::install_for_benchmarks(args.contains(&"python"))?;
+        tools::install_servers()?;
+        tools::install_python_apps()?;
     }
+    workspace::run(Command::new(build(needs_gateway(args))?).args(args))
+}
+
+/// Builds `oncekey-bench` and returns its path.
+pub(crate) fn build(with_gateway: bool) -> Result<PathBuf> {
     let mut build = workspace::cargo();
     build.args(["build", "--release", "--package", "oncekey-bench"]);
     // One invocation compiles the shared dependencies only once. It enables no test-only feature,
     // because `oncekey-bench` depends on none of the gateway's crates.
-    if needs_gateway(args) {
+    if with_gateway {
         build.args(["--package", "oncekey-gateway"]);
     }
     workspace::run(&mut build)?;
-    let metadata = workspace::metadata()?;
-    let target = metadata["target_directory"].as_str().ok_or("Cargo did not report its target directory")?;
-    workspace::run(Command::new(Path::new(target).join("release/oncekey-bench")).args(args))
+    Ok(workspace::target_dir()?.join("release/oncekey-bench"))
 }
 
 /// The `python` scenario uses no gateway, and building one takes minutes.
@@ -34,31 +37,18 @@ fn needs_gateway(args: &[&str]) -> bool {
     scenarios != [&"python"] && !args.iter().any(|arg| arg.starts_with("--gateway"))
 }
 
-/// Copies the saved sections and charts into the documentation.
+/// Copies the saved results into the documentation.
 ///
 /// The file `NAME.md` replaces the text between `<!-- begin NAME -->` and `<!-- end NAME -->`.
 pub(crate) fn publish() -> Result {
-    let root = workspace::root();
-    fs::create_dir_all(root.join(CHARTS))?;
-    let results = fs::read_dir(root.join("target/bench/results"));
+    let page = workspace::root().join(PAGE);
+    let results = fs::read_dir(workspace::root().join("target/bench/results"));
     for entry in results.map_err(|error| format!("cannot read the results ({error}); run `cargo xtask bench`"))? {
         let path = entry?.path();
-        match path.file_name().and_then(|name| name.to_str()?.rsplit_once('.')) {
-            Some((name, "svg")) => {
-                let chart = format!("{CHARTS}/{name}.svg");
-                fs::copy(&path, root.join(&chart))?;
-                println!("updated {chart}");
-            }
-            Some((name, "md")) => {
-                let section = fs::read_to_string(&path)?;
-                for page in PAGES {
-                    if let Some(text) = replace_section(&fs::read_to_string(root.join(page))?, name, &section) {
-                        fs::write(root.join(page), text)?;
-                        println!("updated {name} in {page}");
-                    }
-                }
-            }
-            _ => {}
+        let name = path.file_stem().unwrap_or_default().to_string_lossy();
+        if let Some(text) = replace_section(&fs::read_to_string(&page)?, &name, &fs::read_to_string(&path)?) {
+            fs::write(&page, text)?;
+            println!("updated {name} in {PAGE}");
         }
     }
     Ok(())

@@ -1,12 +1,13 @@
 //! `cargo xtask dist`: builds the release packages for this machine's architecture.
 //!
-//! maturin compiles the binary once, into the wheel `oncekey-cli`. The archive and the image contain a
+//! maturin compiles the binary into the wheel `oncekey-cli`. The archive and the image contain a
 //! copy of that binary. Nothing is uploaded.
 
 mod archive;
 mod image;
 mod licenses;
 mod manifests;
+mod pgo;
 mod python;
 mod smoke_test;
 
@@ -42,8 +43,7 @@ pub(crate) fn build() -> Result<Packages> {
 
     // The wheel's metadata can only refer to license files next to `pyproject.toml`.
     fs::write(root().join(licenses::THIRD_PARTY_FILE), licenses::third_party_notices("oncekey-gateway")?)?;
-    let cli_wheel = build_wheel(&maturin, root(), "oncekey_cli", &output)?;
-    let binary = extract_binary(&cli_wheel)?;
+    let (cli_wheel, binary) = pgo::build(&maturin, &output)?;
     let archive = archive::build(&binary, &output)?;
     let image = image::build(&binary, &output)?;
     fs::remove_file(root().join(licenses::THIRD_PARTY_FILE))?;
@@ -58,6 +58,15 @@ pub(crate) fn build() -> Result<Packages> {
         println!("  {name} ({} kB)", output.join(&name).metadata()?.len().div_ceil(1000));
     }
     Ok(Packages { cli_wheel, python_wheel, archive, image })
+}
+
+/// Builds only the binary that the packages contain, replacing the contents of `target/packages`. Prints its path.
+pub(crate) fn build_binary() -> Result {
+    let (_, binary) = pgo::build(&tools::install_maturin()?, &scratch_dir("binary")?)?;
+    let path = empty_dir(root().join("target/packages"))?.join("oncekey");
+    copy(&binary, &path)?;
+    println!("{}", path.display());
+    Ok(())
 }
 
 /// Builds and checks only the Python package, replacing the contents of `target/packages`.
@@ -86,10 +95,15 @@ pub(crate) fn check(packages: &Packages) -> Result {
 }
 
 /// Builds the `pyproject.toml` in the directory `project`. `name` is the first part of the wheel's file name.
-fn build_wheel(venv: &Path, project: &Path, name: &str, output: &Path) -> Result<PathBuf> {
+fn build_wheel(venv: &Path, project: &Path, name: &str, output: &Path, rustflags: &[String]) -> Result<PathBuf> {
     let mut maturin = Command::new(venv.join("bin/maturin"));
     maturin.current_dir(project).env("CARGO_ZIGBUILD_PYTHON_PATH", venv.join("bin/python"));
-    run(maturin.args(["build", "--zig", "--compatibility", WHEEL_PLATFORM, "--out"]).arg(output))?;
+    if !rustflags.is_empty() {
+        maturin.env("CARGO_ENCODED_RUSTFLAGS", rustflags.join("\x1f"));
+    }
+    // With an explicit target, the flags do not apply to build scripts and macros.
+    maturin.args(["build", "--target", &host_target()?]);
+    run(maturin.args(["--zig", "--compatibility", WHEEL_PLATFORM, "--out"]).arg(output))?;
     let mut wheels = file_names(output)?;
     wheels.retain(|file| file.starts_with(&format!("{name}-{VERSION}-")) && file.rsplit('.').next() == Some("whl"));
     match wheels.as_slice() {

@@ -26,6 +26,7 @@ Commands:
   setup                          Install the servers and tools that the tests need
   tidy                           Check crate dependencies and documentation links
   dist [--check]                 Build the wheels, archive, image and chart; --check also tests them
+  dist binary                    Build only the optimized binary of those packages, and print its path
   dist python                    Build and check only the wheel of the Python package
   fuzz [TARGET] [OPTIONS]        Run one fuzz target, or each in turn
   bench [ARGS]                   Run the benchmarks (see `cargo xtask bench --help`)
@@ -64,6 +65,7 @@ fn main() -> ExitCode {
         },
         ["dist"] => dist::build().map(drop),
         ["dist", "--check"] => dist::build().and_then(|packages| dist::check(&packages)),
+        ["dist", "binary"] => dist::build_binary(),
         ["dist", "python"] => dist::build_python_package(),
         ["fuzz", args @ ..] => match fuzz::Options::parse(args) {
             Ok(options) => fuzz::run(&options),

@@ -58,8 +58,7 @@ const SYSTEM_PACKAGES: [SystemPackage; 9] = [
     SystemPackage { name: "util-linux", probe: &["setpriv", "--version"] },
 ];
 
-const PACKAGING_PACKAGES: [SystemPackage; 6] = [
-    PYTHON,
+const PACKAGING_PACKAGES: [SystemPackage; 5] = [
     SystemPackage { name: "buildah", probe: &["buildah", "--version"] },
     SystemPackage { name: "ca-certificates", probe: &["test", "-d", "/usr/share/ca-certificates/mozilla"] },
     SystemPackage { name: "curl", probe: &["curl", "--version"] },
@@ -83,30 +82,27 @@ pub(crate) fn install_all() -> Result {
     conda_install("caddy", "caddy=2.11.2")?;
     conda_install("curl", "curl=8.23.0")?;
     install_python_apps()?;
-    let node = install_node()?;
-    let node_apps = install_node_packages(&node, "node-apps", APPS)?;
+    let node = conda_install("node", "nodejs=22")?;
+    let node_apps = install_node_apps(&node)?;
     install_browser(&node, &node_apps)
-}
-
-/// Installs the servers and the Node.js baseline. Only the `python` benchmark needs Python.
-pub(crate) fn install_for_benchmarks(needs_python: bool) -> Result {
-    install_servers()?;
-    if needs_python {
-        install_python_apps()?;
-    }
-    install_node_packages(&install_node()?, "bench-peer", "crates/bench/apps/peer").map(drop)
 }
 
 /// Installs the tools that build and check the packages. Returns the Python environment with maturin.
 pub(crate) fn install_for_packaging() -> Result<PathBuf> {
     apt_install(&PACKAGING_PACKAGES)?;
+    install_maturin()
+}
+
+/// Returns the Python environment with maturin, installing it if necessary.
+pub(crate) fn install_maturin() -> Result<PathBuf> {
+    apt_install(&[PYTHON])?;
     install_once("maturin", (python_version()?, MATURIN), |directory| {
         run(create_venv(Path::new("python3"), directory)?.args(MATURIN))
     })
 }
 
 /// Installs PostgreSQL, Redis and Valkey.
-fn install_servers() -> Result {
+pub(crate) fn install_servers() -> Result {
     SERVERS.iter().try_for_each(|(name, spec)| conda_install(name, spec).map(drop))
 }
 
@@ -148,14 +144,10 @@ pub(crate) fn install_manifest_validators() -> Result<PathBuf> {
     install_once("kubernetes-validate", (spec, package), |directory| run(create_venv(&python, directory)?.arg(package)))
 }
 
-fn install_node() -> Result<PathBuf> {
-    conda_install("node", "nodejs=22")
-}
-
-/// Installs the packages that are locked in a directory of the workspace, as the tool `name`.
-fn install_node_packages(node: &Path, name: &str, apps: &str) -> Result<PathBuf> {
-    let apps = root().join(apps);
-    install_once(name, fs::read(apps.join("package-lock.json"))?, |directory| {
+/// Installs the npm packages of the test applications.
+fn install_node_apps(node: &Path) -> Result<PathBuf> {
+    let apps = root().join(APPS);
+    install_once("node-apps", fs::read(apps.join("package-lock.json"))?, |directory| {
         fs::create_dir(directory)?;
         for file in ["package.json", "package-lock.json"] {
             fs::copy(apps.join(file), directory.join(file))?;

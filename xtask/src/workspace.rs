@@ -1,7 +1,7 @@
 //! Workspace paths, and helpers for running commands.
 
 use std::ffi::OsStr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use crate::Result;
@@ -21,6 +21,11 @@ pub(crate) fn cargo() -> Command {
 /// Returns the output of `cargo metadata` for the workspace members.
 pub(crate) fn metadata() -> Result<serde_json::Value> {
     Ok(serde_json::from_str(&read(cargo().args(["metadata", "--no-deps", "--format-version", "1"]))?)?)
+}
+
+/// Returns the directory that Cargo builds in.
+pub(crate) fn target_dir() -> Result<PathBuf> {
+    Ok(metadata()?["target_directory"].as_str().ok_or("Cargo did not report its target directory")?.into())
 }
 
 /// Prints a command and runs it in this terminal. Fails if the command fails.

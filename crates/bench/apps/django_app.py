@@ -1,11 +1,10 @@
 """A Django view on psycopg, under `ATOMIC_REQUESTS`. Each thread keeps one connection. See `orders.py`."""
 
-import hashlib
 import json
 
 from django.conf import settings
 from django.core.wsgi import get_wsgi_application
-from django.db import connection, models
+from django.db import models
 from django.http import HttpResponse, JsonResponse
 from django.urls import path
 from psycopg.conninfo import conninfo_to_dict
@@ -20,7 +19,7 @@ settings.configure(
     ALLOWED_HOSTS=["*"],
     MIDDLEWARE=[
         "django.middleware.common.CommonMiddleware",
-        *(["oncekey.django.IdempotencyMiddleware"] if orders.USES_PACKAGE else []),
+        *(["oncekey.django.IdempotencyMiddleware"] if orders.KEYS == "oncekey" else []),
     ],
     DATABASES={
         "default": {
@@ -62,24 +61,5 @@ def create_order(request):
     )
 
 
-CLAIM, RECORD, FIND = (statement.replace("{}", "%s") for statement in (orders.CLAIM, orders.RECORD, orders.FIND))
-
-
-def create_order_with_own_keys(request):
-    identity = [current_account(request), request.headers["Idempotency-Key"]]
-    request_hash = hashlib.sha256(request.body).digest()
-    with connection.cursor() as cursor:
-        cursor.execute(CLAIM, [*identity, request_hash])
-        if cursor.fetchone():
-            response = create_order(request)
-            cursor.execute(RECORD, [response.status_code, response["Location"], response.content, *identity])
-            return response
-        cursor.execute(FIND, identity)
-        recorded_hash, status, location, body = cursor.fetchone()
-    if recorded_hash != request_hash:
-        return HttpResponse(status=409)
-    return HttpResponse(body, status=status, headers=orders.replay_headers(location))
-
-
-view = idempotent(scope=current_account)(create_order) if orders.USES_PACKAGE else create_order_with_own_keys
+view = idempotent(scope=current_account)(create_order) if orders.KEYS == "oncekey" else create_order
 urlpatterns = [path("orders", view), path("health", lambda request: HttpResponse())]

@@ -137,9 +137,9 @@ impl Series {
         }
     }
 
-    /// Returns the median of [`throughput_ratios`](Self::throughput_ratios).
-    pub(crate) fn throughput_ratio(&self, baseline: &Self) -> f64 {
-        self.throughput_ratios(baseline).median
+    /// Subtracts a field of `baseline` from this target's, round by round, and returns the median.
+    pub(crate) fn median_difference(&self, baseline: &Self, field: fn(&Sample) -> f64) -> f64 {
+        Spread::of(self.0.iter().zip(&baseline.0).map(|(own, other)| field(own) - field(other))).median
     }
 
     /// Divides this target's throughput by that of `baseline`, round by round.

@@ -1,4 +1,4 @@
-//! Formats numbers for tables and charts.
+//! Formats numbers for tables.
 
 /// Formats a non-negative number as an integer with thousands separators. NaN becomes an empty cell.
 pub(crate) fn integer(value: f64) -> String {

@@ -6,10 +6,8 @@
 #![allow(clippy::print_stdout, reason = "results are printed to stdout")]
 #![allow(clippy::cast_precision_loss, reason = "counts, sizes and microseconds are far below 2^52")]
 
-mod chart;
 mod compare;
 mod database;
-mod delay;
 mod floor;
 mod format;
 mod load;
@@ -17,6 +15,7 @@ mod report;
 mod scenarios;
 mod server;
 mod target;
+mod train;
 mod upstream;
 mod workspace;
 
@@ -40,7 +39,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 type Error = Box<dyn std::error::Error + Send + Sync>;
 type Result<T = ()> = std::result::Result<T, Error>;
 
-/// Runs benchmarks and writes their tables and charts to target/bench/results.
+/// Runs benchmarks and writes their tables to target/bench/results.
 ///
 /// `cargo xtask bench publish` copies the latest results into the documentation.
 #[derive(Debug, Parser)]
@@ -49,7 +48,7 @@ struct Arguments {
     #[command(subcommand)]
     command: Option<Command>,
     /// The scenarios to run.
-    #[arg(default_values = ["floor", "replay", "latency", "slow-store", "large", "memory"])]
+    #[arg(default_values = ["latency", "floor", "replay", "memory", "python"])]
     scenarios: Vec<Scenario>,
     /// Measure this gateway binary instead of building one.
     #[arg(long, value_name = "PATH")]
@@ -60,40 +59,31 @@ struct Arguments {
     /// How many times each target is measured.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
     rounds: u16,
-    /// The largest table size for `growth`.
-    #[arg(long, default_value_t = 1_000_000)]
-    records: u64,
     /// The duration of `soak`.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..))]
     minutes: u32,
     /// Run each scenario briefly to check that it works. The results are not meaningful.
-    #[arg(long, conflicts_with_all = ["rounds", "records", "minutes"])]
+    #[arg(long, conflicts_with_all = ["rounds", "minutes"])]
     quick: bool,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Scenario {
-    /// Throughput, CPU and storage of first executions, compared with the floor and a Node.js library.
+    /// Throughput, CPU and storage of first executions, compared with the floor.
     Floor,
     /// Replays and requests without a key, compared with a plain proxy.
     Replay,
-    /// Latency at half of capacity.
+    /// The latency, CPU and storage that the gateway and the Python package add at an ordinary load.
     Latency,
-    /// First executions with 2 ms added to each round trip to the store.
-    SlowStore,
-    /// First executions with 20 kB responses.
-    Large,
     /// Memory use when idle and with 10,000 concurrent clients.
     Memory,
-    /// FastAPI and Django with the Python package, compared with the same applications storing their own keys.
+    /// FastAPI with the Python package, compared with other libraries.
     Python,
-    /// First executions, replays and sweeps as a PostgreSQL database grows.
-    Growth,
     /// Checks that memory use and store size stay flat under a steady load.
     Soak,
 }
 
-/// Servers that a scenario starts as child processes.
+/// Servers that a scenario starts as child processes, and a step of `cargo xtask dist`.
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Run the floor. Without a store, it is a plain proxy.
@@ -101,6 +91,9 @@ enum Command {
     ServeFloor { upstream: SocketAddr, store: Option<String> },
     #[command(hide = true)]
     ServeUpstream { payload: Payload },
+    /// Run the training workload against an instrumented gateway.
+    #[command(hide = true)]
+    Train { gateway: PathBuf },
 }
 
 fn main() -> ExitCode {
@@ -117,6 +110,7 @@ fn run(arguments: &Arguments) -> Result {
             block_on(Builder::new_multi_thread(), floor::run(*upstream, store.as_deref()))
         }
         Some(Command::ServeUpstream { payload }) => block_on(Builder::new_multi_thread(), upstream::run(*payload)),
+        Some(Command::Train { gateway }) => block_on(Builder::new_current_thread(), train::run(gateway)),
         None => run_scenarios(arguments),
     }
 }
@@ -145,18 +139,14 @@ fn run_scenarios(arguments: &Arguments) -> Result {
 }
 
 async fn measure(scenario: Scenario, programs: &Programs, arguments: &Arguments) -> Result<Report> {
-    let Arguments { quick, rounds, records, minutes, .. } = *arguments;
+    let Arguments { quick, rounds, minutes, .. } = *arguments;
     let config = if quick { compare::QUICK } else { Config { rounds: rounds.into(), ..compare::FULL } };
     match scenario {
         Scenario::Floor => scenarios::throughput::floor(programs, config).await,
         Scenario::Replay => scenarios::replay::run(programs, config).await,
-        Scenario::Latency => scenarios::latency::run(programs, config).await,
-        Scenario::SlowStore => scenarios::throughput::slow_store(programs, config).await,
-        Scenario::Large => scenarios::throughput::large(programs, config).await,
+        Scenario::Latency => scenarios::latency::run(&programs.gateway, config).await,
         Scenario::Memory => scenarios::memory::run(&programs.gateway, quick).await,
         Scenario::Python => scenarios::python::run(config).await,
-        Scenario::Growth if quick => scenarios::growth::run(&programs.gateway, 500, 5000).await,
-        Scenario::Growth => scenarios::growth::run(&programs.gateway, 10_000, records).await,
         Scenario::Soak if quick => scenarios::soak::run(&programs.gateway, Duration::from_secs(15)).await,
         Scenario::Soak => scenarios::soak::run(&programs.gateway, Duration::from_mins(minutes.into())).await,
     }

@@ -1,10 +1,8 @@
 //! The scenarios. Each one starts its own servers and returns a report.
 
-pub(crate) mod growth;
 pub(crate) mod latency;
 pub(crate) mod memory;
 pub(crate) mod python;
 pub(crate) mod replay;
-mod sizing;
 pub(crate) mod soak;
 pub(crate) mod throughput;

@@ -5,11 +5,10 @@ use std::path::Path;
 use std::process::Command;
 
 use clap::ValueEnum as _;
-use oncekey_testkit::{Client, Process, TestRequest, free_address, tool_directory};
+use oncekey_testkit::{Process, free_address};
 
-use crate::load::{Keys, Load};
-use crate::upstream::{ORDER, Payload, READY};
-use crate::{Result, workspace};
+use crate::Result;
+use crate::upstream::{Payload, READY};
 
 /// A running HTTP server. Killed on drop.
 pub(crate) struct Server {
@@ -36,26 +35,6 @@ impl Server {
     pub(crate) async fn floor(upstream: SocketAddr, store: Option<&str>) -> Result<Self> {
         let mut command = Command::new(std::env::current_exe()?);
         Self::start(command.args(["serve-floor", &upstream.to_string()]).args(store)).await
-    }
-
-    /// Starts the Node.js application that uses `@node-idempotency`, and checks that it deduplicates.
-    pub(crate) async fn peer(redis_url: &str) -> Result<Self> {
-        // This many requests also warm up the JavaScript compiler.
-        const KEYS: u64 = 3000;
-        const CLIENTS: usize = 32;
-        let mut command = Command::new(tool_directory("node")?.join("bin/node"));
-        command.env("NODE_PATH", tool_directory("bench-peer")?.join("node_modules"));
-        command.arg(workspace::root().join("crates/bench/apps/peer/server.js")).args([redis_url, ORDER]);
-        let peer = Self::start(&mut command).await?;
-
-        let keys = Keys::fresh();
-        Load::execute(keys, KEYS).send(peer.address, CLIENTS).await?;
-        Load::replay(keys, KEYS).send(peer.address, CLIENTS).await?;
-        let executions = Client::new(peer.address).call(&TestRequest::get("/executions")).await?.json();
-        if executions != KEYS {
-            return Err(format!("the Node.js application executed {KEYS} operations {executions} times").into());
-        }
-        Ok(peer)
     }
 
     /// Starts the gateway with default settings, except for those in `env`.

@@ -2,12 +2,15 @@
 
 use std::fmt;
 use std::path::PathBuf;
-use std::time::Duration;
 
-use crate::compare::{Config, Sample, Workload};
-use crate::database::{Database, Store};
+use crate::Result;
+use crate::compare::{Comparison, Config, Workload};
+use crate::database::{Database, Store, Usage};
+use crate::load::{Keys, Load};
 use crate::server::Server;
-use crate::{Result, delay};
+
+/// The number of requests that a store receives before its initial size is measured.
+const INITIAL_REQUESTS: u64 = 200;
 
 /// The gateway binaries to measure.
 pub(crate) struct Programs {
@@ -22,8 +25,6 @@ pub(crate) enum Program {
     Oncekey,
     /// The gateway binary given with `--baseline`.
     Baseline,
-    /// The Node.js application, which needs no upstream and works only with Redis.
-    Peer,
 }
 
 impl fmt::Display for Program {
@@ -32,7 +33,6 @@ impl fmt::Display for Program {
             Self::Floor => "floor",
             Self::Oncekey => "oncekey",
             Self::Baseline => "baseline",
-            Self::Peer => "@node-idempotency",
         })
     }
 }
@@ -42,16 +42,6 @@ impl fmt::Display for Program {
 pub(crate) struct Setup {
     pub(crate) store: Store,
     pub(crate) program: Program,
-}
-
-impl Setup {
-    pub(crate) const PEER: Self = Program::Peer.on(Store::Redis);
-
-    /// Returns every combination of the stores and the programs. The peer is included only for Redis.
-    pub(crate) fn combinations(stores: &[Store], programs: &[Program]) -> Vec<Self> {
-        let all = stores.iter().flat_map(|&store| programs.iter().map(move |program| program.on(store)));
-        all.filter(|&setup| setup.program != Program::Peer || setup == Self::PEER).collect()
-    }
 }
 
 impl Program {
@@ -70,38 +60,70 @@ pub(crate) struct Target {
     // The server is declared first so that it stops before its database.
     pub(crate) server: Server,
     pub(crate) database: Database,
+    /// Holds the keys of an application that does not keep them in its database. It is not measured.
+    pub(crate) _key_store: Database,
 }
 
 impl Target {
-    pub(crate) async fn measure(&self, config: Config, workload: Workload) -> Result<Sample> {
-        config.measure_with_database(&self.server, &self.database, workload).await
+    pub(crate) fn new(server: Server, database: Database) -> Self {
+        Self { server, database, _key_store: Database::Memory }
     }
 }
 
 impl Programs {
-    /// Starts a target for each setup, skipping the baseline if there is none. `store_delay` is added
-    /// to each round trip to a database server.
+    /// Starts each program on each store, skipping the baseline if there is none.
     pub(crate) async fn start(
         &self,
-        setups: &[Setup],
+        stores: &[Store],
+        programs: &[Program],
         upstream: &Server,
-        store_delay: Option<Duration>,
     ) -> Result<Vec<(Setup, Target)>> {
         let mut targets = Vec::new();
-        for &setup in setups.iter().filter(|setup| setup.program != Program::Baseline || self.baseline.is_some()) {
-            let database = Database::start(setup.store)?;
-            let mut url = database.url();
-            if let Some((address, delay)) = database.address().zip(store_delay) {
-                url = url.replace(&address.to_string(), &delay::start(address, delay)?.to_string());
-            }
-            let server = match (setup.program, &self.baseline) {
-                (Program::Floor, _) => Server::floor(upstream.address, Some(&url)).await?,
-                (Program::Peer, _) => Server::peer(&url).await?,
-                (Program::Baseline, Some(baseline)) => Server::gateway(baseline, upstream.address, &url, &[]).await?,
-                _ => Server::gateway(&self.gateway, upstream.address, &url, &[]).await?,
+        for setup in stores.iter().flat_map(|&store| programs.iter().map(move |program| program.on(store))) {
+            let gateway = match (setup.program, &self.baseline) {
+                (Program::Floor, _) => None,
+                (Program::Oncekey, _) => Some(&self.gateway),
+                (Program::Baseline, Some(baseline)) => Some(baseline),
+                (Program::Baseline, None) => continue,
             };
-            targets.push((setup, Target { server, database }));
+            let database = Database::start(setup.store)?;
+            let server = match gateway {
+                Some(gateway) => Server::gateway(gateway, upstream.address, &database.url(), &[]).await?,
+                None => Server::floor(upstream.address, Some(&database.url())).await?,
+            };
+            targets.push((setup, Target::new(server, database)));
         }
         Ok(targets)
+    }
+}
+
+/// The results of first executions on several targets, which are identified by names of type `N`.
+pub(crate) struct Executions<N> {
+    pub(crate) comparison: Comparison<N>,
+    /// The growth of each target's database per request.
+    usage: Vec<(N, Usage)>,
+}
+
+impl<N: Copy + fmt::Display + PartialEq> Executions<N> {
+    pub(crate) async fn measure(config: Config, targets: &[(N, Target)], workload: Workload) -> Result<Self> {
+        let mut usage = Vec::new();
+        for (name, target) in targets {
+            // A store allocates some space only once, which must not count as the size of records.
+            Load::execute(Keys::fresh(), INITIAL_REQUESTS).send(target.server.address, config.clients).await?;
+            usage.push((*name, target.database.usage().await?));
+        }
+        let comparison = Comparison::run(config, targets, async |config, target| {
+            config.measure_with_database(&target.server, &target.database, workload).await
+        })
+        .await?;
+        for ((name, target), (_, usage)) in targets.iter().zip(&mut usage) {
+            *usage = target.database.usage().await?.per_request(*usage, comparison.get(*name).median().requests);
+        }
+        Ok(Self { comparison, usage })
+    }
+
+    pub(crate) fn usage(&self, name: N) -> Usage {
+        let (_, usage) = self.usage.iter().find(|(other, _)| *other == name).expect("the target was measured");
+        *usage
     }
 }

@@ -22,7 +22,7 @@ const REQUIRED_FILES: [&str; 6] = [
 pub(super) fn build(maturin: &Path, output: &Path) -> Result<PathBuf> {
     let directory = root().join("python");
     fs::write(directory.join(THIRD_PARTY_FILE), licenses::third_party_notices("oncekey-python")?)?;
-    let wheel = build_wheel(maturin, &directory, "oncekey", output);
+    let wheel = build_wheel(maturin, &directory, "oncekey", output, &[]);
     fs::remove_file(directory.join(THIRD_PARTY_FILE))?;
     wheel
 }

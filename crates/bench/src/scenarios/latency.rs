@@ -1,50 +1,75 @@
-//! Measures the latency of first executions at half of capacity. Requests follow a fixed schedule
-//! instead of waiting for earlier responses.
+//! Measures what oncekey adds to a first execution at an ordinary load.
 //!
-//! The floor, a minimal gateway, receives the same rate as oncekey on the same store, so their latencies
-//! are comparable. The peer, a Node.js library, receives half of its own capacity.
+//! The gateway is compared with calling the upstream directly, and the Python package with the same
+//! application without keys. Requests follow a fixed schedule instead of waiting for earlier responses.
 
 use std::fmt::Write as _;
+use std::path::Path;
 
-use crate::compare::{Comparison, Config, Sample, Workload};
-use crate::database::Store;
+use super::python::{self, DJANGO, FASTAPI};
+use crate::Result;
+use crate::compare::{Config, Sample, Workload};
+use crate::database::{Database, Store};
 use crate::format::integer;
 use crate::report::Report;
 use crate::server::Server;
-use crate::target::Program::{Floor, Oncekey, Peer};
-use crate::target::{Programs, Setup};
+use crate::target::{Executions, Target};
 use crate::upstream::Payload;
-use crate::{Result, chart};
 
-pub(crate) async fn run(programs: &Programs, config: Config) -> Result<Report> {
+/// Requests per second.
+const RATE: f64 = 200.0;
+const CLIENTS: usize = 16;
+
+const UPSTREAM: &str = "Upstream";
+const GATEWAYS: [(&str, Store); 4] = [
+    ("Gateway, memory", Store::Memory),
+    ("Gateway, SQLite", Store::Sqlite),
+    ("Gateway, PostgreSQL", Store::Postgres),
+    ("Gateway, Redis", Store::Redis),
+];
+/// The name with the package, the name without it, and the application.
+const APPLICATIONS: [(&str, &str, &str); 2] =
+    [("Package, FastAPI", "FastAPI", FASTAPI), ("Package, Django", "Django", DJANGO)];
+
+pub(crate) async fn run(gateway: &Path, config: Config) -> Result<Report> {
+    let package = python::build_package()?;
     let upstream = Server::upstream(Payload::Order).await?;
-    // Each floor follows the gateway whose rate it shares.
-    let setups = Setup::combinations(&Store::ALL, &[Oncekey, Floor, Peer]);
-    let mut targets = Vec::new();
-    let mut rate = 0.0;
-    for (setup, target) in programs.start(&setups, &upstream, None).await? {
-        // The floor is also run at capacity, so that it has as many open connections as the gateway.
-        let capacity = target.measure(config, Workload::FirstExecution).await?.per_second;
-        if setup.program != Floor {
-            rate = capacity / 2.0;
-        }
-        targets.push((setup, (target, rate)));
+    let address = upstream.address;
+    let mut targets = vec![(UPSTREAM, Target::new(upstream, Database::Memory))];
+    let mut rows = Vec::new();
+    for (name, store) in GATEWAYS {
+        let database = Database::start(store)?;
+        targets.push((name, Target::new(Server::gateway(gateway, address, &database.url(), &[]).await?, database)));
+        rows.push((name, UPSTREAM));
     }
-    let comparison = Comparison::run(config, &targets, async |config, (target, rate)| {
-        target.measure(config, Workload::AtRate(*rate)).await
-    })
-    .await?;
+    for (name, unprotected, application) in APPLICATIONS {
+        targets.push((unprotected, python::start(application, "none", &package).await?));
+        targets.push((name, python::start(application, "oncekey", &package).await?));
+        rows.push((name, unprotected));
+    }
+    let config = Config { clients: CLIENTS, ..config };
+    let results = Executions::measure(config, &targets, Workload::AtRate(RATE)).await?;
 
     let mut text = format!(
-        "{}\n\n| Target | Scheduled requests/s | Completed requests/s | p50 ms | p99 ms |\n|---|---:|---:|---:|---:|\n",
-        comparison.method(),
+        "{RATE} requests/s, {}\n\n\
+         | Added by | p50 ms | p99 ms | CPU ms | Database CPU ms | Bytes per record | Log bytes |\n\
+         |---|---:|---:|---:|---:|---:|---:|\n",
+        results.comparison.method(),
     );
-    for (setup, (_, rate)) in &targets {
-        let Sample { per_second, p50, p99, .. } = comparison.get(*setup).median();
-        let [scheduled, completed] = [*rate, per_second].map(integer);
-        let _ = writeln!(text, "| {setup} | {scheduled} | {completed} | {:.2} | {:.2} |", p50 / 1e3, p99 / 1e3);
+    for (name, unprotected) in rows {
+        let [with, without] = [name, unprotected].map(|name| results.comparison.get(name));
+        let added = |field: fn(&Sample) -> f64| with.median_difference(without, field) / 1e3;
+        let (p50, p99, database_cpu) = (added(|s| s.p50), added(|s| s.p99), added(|s| s.database_cpu));
+        let (mut cpu, mut usage) = (with.median().cpu / 1e3, results.usage(name));
+        // All of a gateway's work is added, but an application also has its own.
+        if unprotected != UPSTREAM {
+            cpu = added(|s| s.cpu);
+            usage.size -= results.usage(unprotected).size;
+            usage.log -= results.usage(unprotected).log;
+        }
+        let database_cpu = if usage.log.is_nan() { String::new() } else { format!("{database_cpu:.2}") };
+        let [size, log] = [usage.size, usage.log].map(integer);
+        writeln!(text, "| {name} | {p50:.2} | {p99:.2} | {cpu:.2} | {database_cpu} | {size} | {log} |")?;
     }
-    let p99 = comparison.series.iter().map(|(setup, series)| (*setup, series.median().p99 / 1e3));
-    let chart = chart::bars("p99 latency at half of capacity (lower is better)", "Milliseconds", p99)?;
-    Ok(Report::new("latency", text).chart("latency", chart))
+    Ok(Report::new("latency", text))
 }

@@ -1,102 +1,61 @@
-//! Compares applications that use the Python package with the same applications storing their own keys.
-//!
-//! `apps/orders.py` describes the two variants. The latter is the baseline, labeled "own table".
+//! Compares the Python package with other ways to protect the same FastAPI application.
 
-use std::fmt::{self, Write as _};
+use std::fmt::Write as _;
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use oncekey_testkit::{Process, free_address, python};
+use oncekey_testkit::{Client, Process, free_address, python};
 
-use crate::compare::{self, Comparison, Config, Sample, Workload};
+use crate::compare::{Config, Workload};
 use crate::database::{Database, Store};
 use crate::format::integer;
 use crate::report::Report;
 use crate::server::Server;
-use crate::target::Target;
+use crate::target::{Executions, Target};
 use crate::{Result, workspace};
 
 const CLIENTS: usize = 32;
 
-struct Application {
-    name: &'static str,
-    /// The arguments of `python -m`, which end with the start of the address.
-    command: &'static str,
-    health_path: &'static str,
-    /// The goal for first requests, as a share of the baseline's throughput.
-    goal: &'static str,
-}
+/// The arguments of `python -m`, which end with the start of the address.
+pub(super) const FASTAPI: &str = "uvicorn fastapi_app:app --no-access-log --port=";
+pub(super) const DJANGO: &str = "gunicorn django_app:app --threads=10 --no-control-socket --bind=127.0.0.1:";
 
-const APPLICATIONS: [Application; 3] = [
-    Application {
-        name: "FastAPI, asyncpg",
-        command: "uvicorn asyncpg_app:app --no-access-log --port=",
-        health_path: "/docs",
-        goal: "≥ 85%",
-    },
-    Application {
-        name: "FastAPI, SQLAlchemy",
-        command: "uvicorn sqlalchemy_app:app --no-access-log --port=",
-        health_path: "/docs",
-        goal: "",
-    },
-    Application {
-        name: "Django",
-        command: "gunicorn django_app:app --threads=10 --no-control-socket --bind=127.0.0.1:",
-        health_path: "/health",
-        goal: "",
-    },
+const UNPROTECTED: &str = "Unprotected";
+
+/// Each row of the report, and its value of `KEYS` (see `apps/orders.py`).
+const VARIANTS: [(&str, &str); 5] = [
+    (UNPROTECTED, "none"),
+    ("Own table", "own"),
+    ("oncekey", "oncekey"),
+    ("fastapi-idempotency", "fastapi-idempotency"),
+    ("idemgate", "idemgate"),
 ];
 
-/// The values of `KEYS`, for the baseline and for the package.
-const VARIANTS: [&str; 2] = ["own", "oncekey"];
-
-const WORKLOADS: [(&str, Workload); 2] = [("first", Workload::FirstExecution), ("replay", Workload::HotReplay)];
-
-/// Identifies a target.
-#[derive(Clone, Copy, PartialEq)]
-struct Name {
-    application: &'static str,
-    variant: &'static str,
-    requests: &'static str,
-}
-
-impl fmt::Display for Name {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}, {}, {}", self.application, self.variant, self.requests)
-    }
-}
-
 pub(crate) async fn run(config: Config) -> Result<Report> {
-    let config = Config { clients: CLIENTS, cold_keys: 0, ..config };
     let package = build_package()?;
-    let mut running = Vec::new();
-    for application in &APPLICATIONS {
-        for variant in VARIANTS {
-            let target = application.start(variant, &package).await?;
-            compare::preload(&target.server, &config).await?;
-            running.push((application.name, variant, target));
-        }
-    }
-
-    // Each variant is measured right after its baseline.
     let mut targets = Vec::new();
-    for (requests, workload) in WORKLOADS {
-        for &(application, variant, ref target) in &running {
-            targets.push((Name { application, variant, requests }, (target, workload)));
-        }
+    for (name, keys) in VARIANTS {
+        targets.push((name, start(FASTAPI, keys, &package).await?));
     }
-    let comparison =
-        Comparison::run(config, &targets, async |config, &(target, workload)| target.measure(config, workload).await);
-    Ok(report(&comparison.await?))
+    let config = Config { clients: CLIENTS, duration: config.duration / 2, ..config };
+    let comparison = Executions::measure(config, &targets, Workload::FirstExecution).await?.comparison;
+
+    let mut text =
+        format!("{}\n\n| Protection | Requests/s | Share of unprotected |\n|---|---:|---:|\n", comparison.method());
+    for (name, series) in &comparison.series {
+        let share = series.throughput_ratios(comparison.get(UNPROTECTED));
+        let share = if *name == UNPROTECTED { String::new() } else { share.to_string() };
+        writeln!(text, "| {name} | {} | {share} |", integer(series.median().per_second))?;
+    }
+    Ok(Report::new("python", text))
 }
 
 /// Returns a directory with the package's sources and an extension module built with this program's profile.
 ///
 /// The module in `python/oncekey` belongs to the tests, and is a debug build.
-fn build_package() -> Result<PathBuf> {
+pub(super) fn build_package() -> Result<PathBuf> {
     const EXTENSION: &str = "_core.abi3.so";
     let library = workspace::build(&["--package", "oncekey-python"])?.join("lib_core.so");
     fs::remove_dir_all(workspace::output_dir("python")?)?;
@@ -111,43 +70,24 @@ fn build_package() -> Result<PathBuf> {
     workspace::output_dir("python")
 }
 
-impl Application {
-    async fn start(&self, variant: &str, package: &Path) -> Result<Target> {
-        let (database, address) = (Database::start(Store::Postgres)?, free_address()?);
-        let mut command = Command::new(python()?);
-        command.args(["-B", "-m"]).args(format!("{}{}", self.command, address.port()).split(' '));
-        command.current_dir(workspace::root().join("crates/bench/apps"));
-        command.env("PYTHONPATH", package).env("DATABASE_URL", database.url()).env("KEYS", variant);
-        let mut process = Process::start(&mut command)?;
-        process.wait_until_ready(address, self.health_path).await?;
-        Ok(Target { server: Server { process, address }, database })
-    }
-}
+/// Starts an application with its own databases, and checks that it replays a retry if it has keys.
+pub(super) async fn start(application: &str, keys: &str, package: &Path) -> Result<Target> {
+    const ORDER: &str = r#"{"items":[],"amount":1,"currency":"EUR"}"#;
+    let (database, address) = (Database::start(Store::Postgres)?, free_address()?);
+    let key_store = Database::start(if keys == "idemgate" { Store::Redis } else { Store::Memory })?;
+    let mut command = Command::new(python()?);
+    command.args(["-B", "-m"]).args(format!("{application}{}", address.port()).split(' '));
+    command.current_dir(workspace::root().join("crates/bench/apps"));
+    command.env("PYTHONPATH", package).env("DATABASE_URL", database.url()).env("KEYS", keys);
+    command.envs(key_store.address().map(|address| ("REDIS_URL", format!("redis://{address}"))));
+    let mut process = Process::start(&mut command)?;
+    process.wait_until_ready(address, "/health").await?;
 
-fn report(comparison: &Comparison<Name>) -> Report {
-    let mut text = format!(
-        "{}\n\n\
-         | Application | Requests | Own table, requests/s | oncekey, requests/s | Ratio (range) | Goal \
-         | Python CPU µs | PostgreSQL CPU µs |\n\
-         |---|---|---:|---:|---:|---:|---:|---:|\n",
-        comparison.method(),
-    );
-    for (requests, workload) in WORKLOADS {
-        for Application { name: application, goal, .. } in APPLICATIONS {
-            let [baseline, package] = VARIANTS.map(|variant| comparison.get(Name { application, variant, requests }));
-            let both = |field: fn(Sample) -> f64, separator| {
-                [baseline, package].map(|series| integer(field(series.median()))).join(separator)
-            };
-            let _ = writeln!(
-                text,
-                "| {application} | {requests} | {} | {} | {} | {} | {} |",
-                both(|sample| sample.per_second, " | "),
-                package.throughput_ratios(baseline),
-                if matches!(workload, Workload::FirstExecution) { goal } else { "" },
-                both(|sample| sample.cpu, " → "),
-                both(|sample| sample.database_cpu, " → "),
-            );
-        }
+    let client = Client::new(address);
+    let send = || client.post("/orders", "acc-1", "check", ORDER);
+    let (first, retry) = (send().await?, send().await?);
+    if retry.status != 201 || (first.body == retry.body) == (keys == "none") {
+        return Err(format!("KEYS={keys} answered {first:?}, then {retry:?}: {:#?}", process.stderr().all()).into());
     }
-    Report::new("python", text)
+    Ok(Target { server: Server { process, address }, database, _key_store: key_store })
 }

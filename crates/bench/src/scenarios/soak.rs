@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
+use crate::Result;
 use crate::database::{Database, Store};
 use crate::format::{bytes, integer};
 use crate::load::{Clients, Keys, Load};
@@ -20,7 +21,6 @@ use crate::report::Report;
 use crate::server::Server;
 use crate::target::Target;
 use crate::upstream::Payload;
-use crate::{Result, chart};
 
 const CLIENTS: usize = 50;
 const BURST_SIZE: u64 = 50;
@@ -42,11 +42,6 @@ impl History {
     fn mean(&self, period: &Range<f64>, duration: Duration) -> f64 {
         let points = self.0.iter().filter(|(time, _)| period.contains(&time.div_duration_f64(duration)));
         points.clone().map(|(_, size)| size).sum::<f64>() / points.count() as f64
-    }
-
-    /// Returns the points in minutes and megabytes.
-    fn chart_points(&self) -> Vec<(f64, f64)> {
-        self.0.iter().map(|(time, size)| (time.as_secs_f64() / 60.0, size / 1e6)).collect()
     }
 }
 
@@ -72,7 +67,7 @@ pub(crate) async fn run(gateway: &Path, duration: Duration) -> Result<Report> {
         let server = Server::gateway(gateway, upstream.address, &database.url(), &settings).await?;
         let clients = Clients::connect(server.address, CLIENTS).await?;
         let (resident_memory, store_size) = Default::default();
-        subjects.push(Subject { store, target: Target { server, database }, clients, resident_memory, store_size });
+        subjects.push(Subject { store, target: Target::new(server, database), clients, resident_memory, store_size });
     }
 
     let start = Instant::now();
@@ -98,7 +93,7 @@ pub(crate) async fn run(gateway: &Path, duration: Duration) -> Result<Report> {
         duration.as_secs_f64() / 60.0,
         ttl.as_secs(),
     );
-    report(&subjects, duration, &method)
+    Ok(report(&subjects, duration, &method))
 }
 
 impl Subject {
@@ -114,16 +109,14 @@ impl Subject {
     }
 }
 
-fn report(subjects: &[Subject], duration: Duration, method: &str) -> Result<Report> {
+fn report(subjects: &[Subject], duration: Duration, method: &str) -> Report {
     let mut text = format!(
         "{method}\n\n| Store | Quantity | After warm-up | Second half | Change | Flat |\n|---|---|---:|---:|---:|---|\n"
     );
     let mut failure = None;
-    let (mut memory_lines, mut size_lines) = (Vec::new(), Vec::new());
     for Subject { store, resident_memory, store_size, .. } in subjects {
-        let quantities =
-            [("Gateway memory", resident_memory, &mut memory_lines), ("Store size", store_size, &mut size_lines)];
-        for (quantity, history, lines) in quantities.into_iter().filter(|(_, history, _)| !history.0.is_empty()) {
+        let quantities = [("Gateway memory", resident_memory), ("Store size", store_size)];
+        for (quantity, history) in quantities.into_iter().filter(|(_, history)| !history.0.is_empty()) {
             let (before, after) = (history.mean(&AFTER_WARM_UP, duration), history.mean(&SECOND_HALF, duration));
             let change = after / before - 1.0;
             let is_flat = change <= TOLERANCE;
@@ -133,11 +126,7 @@ fn report(subjects: &[Subject], duration: Duration, method: &str) -> Result<Repo
             let (before, after, verdict) = (bytes(before), bytes(after), if is_flat { "yes" } else { "**no**" });
             let _ =
                 writeln!(text, "| {store} | {quantity} | {before} | {after} | {:+.1}% | {verdict} |", change * 100.0);
-            lines.push((*store, history.chart_points()));
         }
     }
-    let report = Report::new("soak", text)
-        .chart("soak-memory", chart::sizes_over_time("Resident memory of the gateway", &memory_lines)?)
-        .chart("soak-store", chart::sizes_over_time("Size of the store", &size_lines)?);
-    Ok(report.failure(failure))
+    Report::new("soak", text).failure(failure)
 }
