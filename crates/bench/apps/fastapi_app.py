@@ -63,7 +63,9 @@ async def lifespan(app):
             case "fastapi-idempotency":
                 url = f"{orders.DATABASE_URL}?minsize={POOL_SIZE}&maxsize={POOL_SIZE}"
                 models = {"models": [TortoiseStore.__module__]}
-                await stack.enter_async_context(RegisterTortoise(app, db_url=url, modules=models, generate_schemas=True))
+                await stack.enter_async_context(
+                    RegisterTortoise(app, db_url=url, modules=models, generate_schemas=True)
+                )
             case "idemgate":
                 app.state.idempotency_store = RedisAcquirer(Redis.from_url(os.environ["REDIS_URL"]))
         yield {"pool": pool}

@@ -19,8 +19,9 @@ use crate::{Result, workspace};
 const CLIENTS: usize = 32;
 
 /// The arguments of `python -m`, which end with the start of the address.
-pub(super) const FASTAPI: &str = "uvicorn fastapi_app:app --no-access-log --port=";
-pub(super) const DJANGO: &str = "gunicorn django_app:app --threads=10 --no-control-socket --bind=127.0.0.1:";
+pub(super) const FASTAPI: &str = "uvicorn fastapi_app:app --no-access-log --timeout-keep-alive=60 --port=";
+pub(super) const DJANGO: &str =
+    "gunicorn django_app:app --threads=10 --keep-alive=60 --no-control-socket --bind=127.0.0.1:";
 
 const UNPROTECTED: &str = "Unprotected";
 
