@@ -71,6 +71,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: ./.github/actions/setup
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
@@ -86,8 +87,6 @@ jobs:
           cp target/linux/wheel/*.dist-info/licenses/LICENSE-* python
       - name: Build, install and import the wheel
         run: |
-          rustup toolchain install stable --profile minimal --no-self-update
-          rustup default stable
           python -m pip install maturin==1.17.0
           (cd python && maturin build --out ../target/packages)
           python -m pip install --only-binary :all: target/packages/*.whl

@@ -3,10 +3,14 @@ description: Installs Rust and allows user namespaces. `cargo xtask` installs th
 runs:
   using: composite
   steps:
+    # A fixed version keeps new lints from failing an unchanged commit. It is also the `rust-version` in Cargo.toml.
     - shell: bash
+      env:
+        RUST_VERSION: 1.95.0
       run: |
-        rustup toolchain install stable --profile minimal --component clippy,rustfmt --no-self-update
-        rustup default stable
+        rustup toolchain install "$RUST_VERSION" --profile minimal --component clippy,rustfmt --no-self-update
+        rustup default "$RUST_VERSION"
     # The full-disk tests and buildah need user namespaces, which Ubuntu restricts.
-    - shell: bash
+    - if: runner.os == 'Linux'
+      shell: bash
       run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
