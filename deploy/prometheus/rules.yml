@@ -79,7 +79,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: oncekey alerts that use thresholds cannot fire because parameters.yml is not loaded.
-          runbook: docs/runbooks/OncekeyParametersMissing.md
+          runbook: docs/operations/runbooks.md#oncekeyparametersmissing
 
       - alert: OncekeyKeyReusedJump
         expr: >-
@@ -90,7 +90,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Key reuse on {{ $labels.route }} is unusually high: {{ $value | humanize }} requests were rejected in the last hour."
-          runbook: docs/runbooks/OncekeyKeyReusedJump.md
+          runbook: docs/operations/runbooks.md#oncekeykeyreusedjump
 
       - alert: OncekeyProcessingTooOld
         expr: >-
@@ -99,7 +99,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "An operation has been executing for {{ $value | humanizeDuration }}."
-          runbook: docs/runbooks/OncekeyProcessingTooOld.md
+          runbook: docs/operations/runbooks.md#oncekeyprocessingtooold
 
       - alert: OncekeyQueueDelayed
         expr: >-
@@ -108,7 +108,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A queued operation has been waiting for {{ $value | humanizeDuration }}."
-          runbook: docs/runbooks/OncekeyQueueDelayed.md
+          runbook: docs/operations/runbooks.md#oncekeyqueuedelayed
 
       - alert: OncekeyUnknownOutcomes
         expr: oncekey:records:max{state="unknown"} > scalar(oncekey:alert_parameter{name="unknown_records"})
@@ -116,7 +116,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Unknown outcomes that need to be resolved: {{ $value | humanize }}."
-          runbook: docs/runbooks/OncekeyUnknownOutcomes.md
+          runbook: docs/operations/runbooks.md#oncekeyunknownoutcomes
 
       - alert: OncekeyStoreErrors
         expr: >-
@@ -125,7 +125,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} store calls failed in the last five minutes."
-          runbook: docs/runbooks/OncekeyStoreErrors.md
+          runbook: docs/operations/runbooks.md#oncekeystoreerrors
 
       - alert: OncekeyStoreDown
         expr: oncekey_store_up == 0
@@ -133,7 +133,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot reach the store. Keyed requests are rejected or forwarded without protection."
-          runbook: docs/runbooks/OncekeyStoreDown.md
+          runbook: docs/operations/runbooks.md#oncekeystoredown
 
       # Clears after 24 hours, when the lower level becomes the baseline.
       - alert: OncekeyGuaranteeDegraded
@@ -142,7 +142,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The guarantee level has decreased in the last 24 hours.
-          runbook: docs/runbooks/OncekeyGuaranteeDegraded.md
+          runbook: docs/operations/runbooks.md#oncekeyguaranteedegraded
 
       - alert: OncekeySweepLag
         expr: max by (job) (oncekey_sweep_lag_seconds) > scalar(oncekey:alert_parameter{name="sweep_lag_seconds"})
@@ -150,7 +150,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A record that expired {{ $value | humanizeDuration }} ago has not been deleted."
-          runbook: docs/runbooks/OncekeySweepLag.md
+          runbook: docs/operations/runbooks.md#oncekeysweeplag
 
       - alert: OncekeyStoreGrowth
         expr: >-
@@ -161,7 +161,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The store has grown to {{ $value | humanize1024 }}B within a day."
-          runbook: docs/runbooks/OncekeyStoreGrowth.md
+          runbook: docs/operations/runbooks.md#oncekeystoregrowth
 
       - alert: OncekeyFencedWrites
         expr: >-
@@ -169,14 +169,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Late outcomes rejected in the last 15 minutes: {{ $value | humanize }}."
-          runbook: docs/runbooks/OncekeyFencedWrites.md
+          runbook: docs/operations/runbooks.md#oncekeyfencedwrites
 
       - alert: OncekeyIntegrationErrors
         expr: sum by (job) (increase(oncekey_integration_errors_total[15m])) > 0
         labels: {severity: critical}
         annotations:
           summary: "Success responses without a commit in the last 15 minutes: {{ $value | humanize }}."
-          runbook: docs/runbooks/OncekeyIntegrationErrors.md
+          runbook: docs/operations/runbooks.md#oncekeyintegrationerrors
 
       - alert: OncekeyRepeatedFailures
         expr: >-
@@ -185,7 +185,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Failed retries on transactional routes in the last 15 minutes: {{ $value | humanize }}. They may have written duplicates."
-          runbook: docs/runbooks/OncekeyRepeatedFailures.md
+          runbook: docs/operations/runbooks.md#oncekeyrepeatedfailures
 
       - alert: OncekeyManyInProgress
         expr: >-
@@ -195,7 +195,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of keyed requests to {{ $labels.route }} receive an in-progress response."
-          runbook: docs/runbooks/OncekeyManyInProgress.md
+          runbook: docs/operations/runbooks.md#oncekeymanyinprogress
 
       - alert: OncekeyReloadFailed
         expr: oncekey_config_last_reload_successful == 0
@@ -203,7 +203,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} failed to reload and is still using its previous configuration."
-          runbook: docs/runbooks/OncekeyReloadFailed.md
+          runbook: docs/operations/runbooks.md#oncekeyreloadfailed
 
       - alert: OncekeyUnprotectedRequests
         expr: >-
@@ -212,4 +212,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanize }} requests to {{ $labels.route }} were forwarded without protection in the last five minutes."
-          runbook: docs/runbooks/OncekeyUnprotectedRequests.md
+          runbook: docs/operations/runbooks.md#oncekeyunprotectedrequests

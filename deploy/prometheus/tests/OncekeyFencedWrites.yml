@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
               summary: "Late outcomes rejected in the last 15 minutes: 1."
-              runbook: docs/runbooks/OncekeyFencedWrites.md
+              runbook: docs/operations/runbooks.md#oncekeyfencedwrites
       - eval_time: 40m
         alertname: OncekeyFencedWrites
         exp_alerts: []

@@ -20,7 +20,7 @@ tests:
           - exp_labels: {severity: critical, job: oncekey}
             exp_annotations:
               summary: "The guarantee level has decreased in the last 24 hours."
-              runbook: docs/runbooks/OncekeyGuaranteeDegraded.md
+              runbook: docs/operations/runbooks.md#oncekeyguaranteedegraded
       - eval_time: 26h
         alertname: OncekeyGuaranteeDegraded
         exp_alerts: []

@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: critical, job: oncekey}
             exp_annotations:
               summary: "Success responses without a commit in the last 15 minutes: 1."
-              runbook: docs/runbooks/OncekeyIntegrationErrors.md
+              runbook: docs/operations/runbooks.md#oncekeyintegrationerrors
       - eval_time: 40m
         alertname: OncekeyIntegrationErrors
         exp_alerts: []

@@ -17,7 +17,7 @@ tests:
           - exp_labels: {severity: warning, job: oncekey, route: /orders}
             exp_annotations:
               summary: "Key reuse on /orders is unusually high: 120 requests were rejected in the last hour."
-              runbook: docs/runbooks/OncekeyKeyReusedJump.md
+              runbook: docs/operations/runbooks.md#oncekeykeyreusedjump
   - name: ignores a steady rate
     interval: 5m
     input_series:
@@ -51,4 +51,4 @@ tests:
           - exp_labels: {severity: warning, job: oncekey, route: /orders}
             exp_annotations:
               summary: "Key reuse on /orders is unusually high: 120 requests were rejected in the last hour."
-              runbook: docs/runbooks/OncekeyKeyReusedJump.md
+              runbook: docs/operations/runbooks.md#oncekeykeyreusedjump

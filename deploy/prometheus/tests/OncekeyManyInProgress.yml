@@ -20,7 +20,7 @@ tests:
           - exp_labels: {severity: warning, job: oncekey, route: /orders}
             exp_annotations:
               summary: "50% of keyed requests to /orders receive an in-progress response."
-              runbook: docs/runbooks/OncekeyManyInProgress.md
+              runbook: docs/operations/runbooks.md#oncekeymanyinprogress
   - name: ignores 10% of requests
     interval: 1m
     input_series:

@@ -14,4 +14,4 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "oncekey alerts that use thresholds cannot fire because parameters.yml is not loaded."
-              runbook: docs/runbooks/OncekeyParametersMissing.md
+              runbook: docs/operations/runbooks.md#oncekeyparametersmissing

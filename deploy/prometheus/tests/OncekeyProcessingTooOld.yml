@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
               summary: "An operation has been executing for 7m 0s."
-              runbook: docs/runbooks/OncekeyProcessingTooOld.md
+              runbook: docs/operations/runbooks.md#oncekeyprocessingtooold
   - name: ignores short operations
     interval: 1m
     input_series:

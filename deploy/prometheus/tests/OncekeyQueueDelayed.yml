@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
               summary: "A queued operation has been waiting for 12m 0s."
-              runbook: docs/runbooks/OncekeyQueueDelayed.md
+              runbook: docs/operations/runbooks.md#oncekeyqueuedelayed
   - name: ignores short queue delays
     interval: 1m
     input_series:

@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: warning, job: oncekey, instance: "a:9464"}
             exp_annotations:
               summary: "a:9464 failed to reload and is still using its previous configuration."
-              runbook: docs/runbooks/OncekeyReloadFailed.md
+              runbook: docs/operations/runbooks.md#oncekeyreloadfailed
       - eval_time: 17m
         alertname: OncekeyReloadFailed
         exp_alerts: []

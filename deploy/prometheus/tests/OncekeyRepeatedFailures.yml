@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
               summary: "Failed retries on transactional routes in the last 15 minutes: 7. They may have written duplicates."
-              runbook: docs/runbooks/OncekeyRepeatedFailures.md
+              runbook: docs/operations/runbooks.md#oncekeyrepeatedfailures
       - eval_time: 40m
         alertname: OncekeyRepeatedFailures
         exp_alerts: []

@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: critical, job: oncekey, instance: "a:9464"}
             exp_annotations:
               summary: "a:9464 cannot reach the store. Keyed requests are rejected or forwarded without protection."
-              runbook: docs/runbooks/OncekeyStoreDown.md
+              runbook: docs/operations/runbooks.md#oncekeystoredown
   - name: stays inactive while the store is available
     interval: 1m
     input_series:

@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
               summary: "15 store calls failed in the last five minutes."
-              runbook: docs/runbooks/OncekeyStoreErrors.md
+              runbook: docs/operations/runbooks.md#oncekeystoreerrors
   - name: ignores occasional errors
     interval: 1m
     input_series:

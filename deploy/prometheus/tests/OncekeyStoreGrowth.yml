@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
               summary: "The store has grown to 3.725GiB within a day."
-              runbook: docs/runbooks/OncekeyStoreGrowth.md
+              runbook: docs/operations/runbooks.md#oncekeystoregrowth
   - name: ignores slow growth and small stores
     interval: 5m
     input_series:

@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: warning, job: oncekey}
             exp_annotations:
               summary: "A record that expired 25m 0s ago has not been deleted."
-              runbook: docs/runbooks/OncekeySweepLag.md
+              runbook: docs/operations/runbooks.md#oncekeysweeplag
   - name: stays inactive with regular sweeps
     interval: 1m
     input_series:

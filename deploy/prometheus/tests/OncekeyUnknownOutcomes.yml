@@ -18,7 +18,7 @@ tests:
           - exp_labels: {severity: critical, job: oncekey, state: unknown}
             exp_annotations:
               summary: "Unknown outcomes that need to be resolved: 2."
-              runbook: docs/runbooks/OncekeyUnknownOutcomes.md
+              runbook: docs/operations/runbooks.md#oncekeyunknownoutcomes
   - name: stays inactive without unknown records
     interval: 1m
     input_series:

@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: critical, job: oncekey, route: /orders}
             exp_annotations:
               summary: "30 requests to /orders were forwarded without protection in the last five minutes."
-              runbook: docs/runbooks/OncekeyUnprotectedRequests.md
+              runbook: docs/operations/runbooks.md#oncekeyunprotectedrequests
   - name: ignores requests that match no route
     interval: 1m
     input_series:

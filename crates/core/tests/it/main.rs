@@ -12,7 +12,7 @@ mod key;
 mod key_sources;
 mod multipart;
 mod problem;
-mod problem_pages;
+mod problem_page;
 mod recovery;
 mod response;
 mod scope;

@@ -72,25 +72,20 @@ fn control_unreachable_threshold_fails_alert_test() {
 fn every_alert_has_runbook_and_tests() {
     let rules = read_file("deploy/prometheus/rules.yml");
     let healthy = read_file("deploy/prometheus/tests/healthy.yml");
-    let index = read_file("docs/runbooks/README.md");
+    let runbooks = read_file("docs/operations/runbooks.md");
     let alerts = alerts();
     assert_eq!(alerts.len(), 16);
     for alert in &alerts {
-        let page = read_file(&format!("docs/runbooks/{alert}.md"));
-        assert!(page.starts_with(&format!("# `{alert}`: ")), "{alert}");
-        for part in ["## Diagnosis\n", "## Resolution\n"] {
-            assert!(page.contains(part), "{alert}: {part}");
-        }
-        assert!(index.contains(&format!("[`{alert}`]({alert}.md)")), "{alert} is listed");
-        assert!(rules.contains(&format!("runbook: docs/runbooks/{alert}.md")), "{alert} links to its runbook");
+        let link = format!("runbook: docs/operations/runbooks.md#{}\n", alert.to_lowercase());
+        assert!(rules.contains(&link), "{alert} links to its runbook");
         let tests = read_file(&format!("deploy/prometheus/tests/{alert}.yml"));
         let expectation = format!("alertname: {alert}\n        exp_alerts:");
         assert!(tests.contains(&format!("{expectation}\n          - exp_labels:")), "{alert} fires");
         assert!(healthy.contains(&format!("{expectation} []")), "{alert} does not fire when healthy");
     }
-    // The one extra file is `README.md` among the runbooks, and `healthy.yml` among the tests.
-    let runbooks = std::fs::read_dir(repo_path("docs/runbooks")).expect("list runbooks").count();
-    assert_eq!(runbooks, alerts.len() + 1, "every runbook has an alert");
+    let sections = BTreeSet::from_iter(values_after(&runbooks, "## "));
+    assert_eq!(sections, alerts.iter().map(String::as_str).collect(), "each alert has one runbook");
+    // The one extra file is `healthy.yml`.
     let tests = std::fs::read_dir(repo_path("deploy/prometheus/tests")).expect("list rule tests").count();
     assert_eq!(tests, alerts.len() + 1, "every rule test has an alert");
 }
