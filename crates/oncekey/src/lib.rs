@@ -151,19 +151,8 @@ pub mod sqlite;
 /// Compiles the examples in the user guide.
 #[cfg(all(doctest, feature = "axum", feature = "sqlite", feature = "sqlx"))]
 mod guide {
+    #[doc = include_str!("../../../README.md")]
+    mod readme {}
     #[doc = include_str!("../../../docs/library/README.md")]
-    mod overview {}
-    #[doc = include_str!("../../../docs/library/routes.md")]
-    mod routes {}
-    #[cfg(feature = "encryption")]
-    #[doc = include_str!("../../../docs/library/stores.md")]
-    mod stores {}
-    #[doc = include_str!("../../../docs/library/transactions.md")]
-    mod transactions {}
-    #[doc = include_str!("../../../docs/library/async.md")]
-    mod async_routes {}
-    #[doc = include_str!("../../../docs/library/grpc.md")]
-    mod grpc {}
-    #[doc = include_str!("../../../docs/library/consumers.md")]
-    mod consumers {}
+    mod library {}
 }

@@ -29,22 +29,27 @@ pub(crate) fn run_with_env(arguments: &[&str], environment: &[(&str, &str)]) -> 
 
 /// Returns the first code block in `language` after a heading of `docs/PAGE`.
 pub(crate) fn guide_block(page: &str, heading: &str, language: &str) -> String {
-    let page = std::fs::read_to_string(format!("{}/../../docs/{page}", env!("CARGO_MANIFEST_DIR"))).expect(page);
+    let page = oncekey_testkit::docs::read(&format!("docs/{page}"));
     let (_, section) = page.split_once(&format!("# {heading}\n")).expect(heading);
     let (_, block) = section.split_once(&format!("```{language}\n")).expect(language);
     let (code, _) = block.split_once("```").expect("closing fence");
     code.to_owned()
 }
 
-/// Runs the shell commands after a heading of `docs/PAGE`, asserts that all succeed and returns their output.
+/// Runs the shell commands after a heading of `docs/PAGE` with [`run_script`].
 pub(crate) fn run_guide(page: &str, heading: &str, variables: &[(&str, &str)]) -> String {
+    run_script(&guide_block(page, heading, "sh"), variables)
+}
+
+/// Runs shell commands, asserts that all succeed and returns their output.
+pub(crate) fn run_script(script: &str, variables: &[(&str, &str)]) -> String {
     let binaries = env!("CARGO_BIN_EXE_oncekey").trim_end_matches("oncekey");
     let tools = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target/test-tools");
     let mut shell = Command::new("/bin/sh");
     shell.env_clear().envs(variables.iter().copied());
     shell.env("PATH", format!("{binaries}:{tools}/postgres-15/bin:{tools}/redis-7/bin:/usr/bin:/bin"));
-    let output = shell.arg("-euc").arg(guide_block(page, heading, "sh")).output().expect("run shell");
-    assert!(output.status.success(), "{heading}: {}", stderr(&output));
+    let output = shell.arg("-euc").arg(script).output().expect("run shell");
+    assert!(output.status.success(), "{script}: {}", stderr(&output));
     stdout(&output).to_owned()
 }
 

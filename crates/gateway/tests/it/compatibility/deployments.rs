@@ -17,24 +17,28 @@ async fn start_node(script: &str, listen: &str) -> Process {
 }
 
 /// Like [`start_node`], on a free port. Also returns the server's URL.
-async fn start_node_on_port(script: &str) -> (Process, String) {
+pub(super) async fn start_node_on_port(script: &str) -> (Process, String) {
     let address = free_address().expect("allocate port");
     (start_node(script, &format!("{}, '127.0.0.1'", address.port())).await, format!("http://{address}"))
 }
 
 /// Runs a guide's authentication endpoint, which accepts tokens of the form `USER.SERIAL`.
-async fn start_auth(guide: &str, heading: &str) -> (Process, String) {
+async fn start_auth(heading: &str) -> (Process, String) {
     const PRELUDE: &str = "
         const app = require('express')(), server = app;
         const findAccount = (token) => token?.includes('.') && { id: token.split('.')[0] };
         const findTenant = (host) => ({ id: host.split('.')[0], findUser: findAccount });";
-    start_node_on_port(&format!("{PRELUDE}\n{}", example(guide, heading, "js"))).await
+    start_node_on_port(&format!("{PRELUDE}\n{}", example("scopes", heading, "js"))).await
+}
+
+fn auth_settings(url: &str) -> String {
+    example("scopes", "Forward authentication", "toml").replace("http://auth.internal", url)
 }
 
 #[tokio::test]
 async fn replays_and_polls_are_authenticated_and_survive_token_refresh() {
-    let (mut auth, url) = start_auth("forward-auth", "Add an endpoint").await;
-    let settings = example("forward-auth", "Configure the gateway", "toml").replace("http://auth.internal", &url);
+    let (mut auth, url) = start_auth("Forward authentication").await;
+    let settings = auth_settings(&url);
     let (upstream, gateway) = setup(&format!("{settings}async = 'allowed'\n")).await;
     let send_with_token = |request: TestRequest, token| gateway.send(&request.header("authorization", token));
 
@@ -69,9 +73,8 @@ async fn replays_and_polls_are_authenticated_and_survive_token_refresh() {
 
 #[tokio::test]
 async fn tenants_with_equal_user_ids_do_not_share_keys() {
-    let heading = "Tenants identified by host name";
-    let (_auth, url) = start_auth("scopes", heading).await;
-    let (_upstream, gateway) = setup(&example("scopes", heading, "toml").replace("http://auth.internal", &url)).await;
+    let (_auth, url) = start_auth("Tenants identified by host name").await;
+    let (_upstream, gateway) = setup(&auth_settings(&url)).await;
     // The tenant is the first label of `Host`. The client's `X-Forwarded-Host` must be ignored.
     for (host, is_replay) in [("acme.shop.example", false), ("globex.shop.example", false), ("acme.example", true)] {
         let request = order("k").header("host", host).header("x-forwarded-host", "acme.shop.example");
@@ -82,16 +85,14 @@ async fn tenants_with_equal_user_ids_do_not_share_keys() {
 
 #[tokio::test]
 async fn shared_gateway_balances_across_running_replicas() {
-    let (_auth, url) = start_auth("forward-auth", "Add an endpoint").await;
     let (second, third) = (CountingUpstream::start().await, CountingUpstream::start().await);
     let settings = example("deployment", "Shared gateways", "toml")
-        .replace("http://auth.internal", &url)
         .replace("10.0.0.1:3000", &free_address().unwrap().to_string())
         .replace("http://10.0.0.2:3000", &second.url())
         .replace("http://10.0.0.3:3000", &third.url());
     let gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &settings).await;
     for number in 0..12 {
-        assert_eq!(gateway.send(&order(&number.to_string()).header("authorization", "ann.1")).await.status, 201);
+        assert_eq!(gateway.send(&order(&number.to_string())).await.status, 201);
     }
     assert!(second.total() > 0 && third.total() > 0);
     assert_eq!(second.total() + third.total(), 12);

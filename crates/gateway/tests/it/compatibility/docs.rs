@@ -1,8 +1,6 @@
 //! Reads examples from the guides and checks the generated tables.
 
-fn read(path: &str) -> String {
-    std::fs::read_to_string(format!("{}/../../{path}", env!("CARGO_MANIFEST_DIR"))).expect(path)
-}
+use oncekey_testkit::docs::read;
 
 /// Returns the first code block in `language` after a heading of `docs/guides/GUIDE.md`.
 pub(super) fn example(guide: &str, heading: &str, language: &str) -> String {

@@ -79,14 +79,14 @@ async fn graphql_mutations_execute_once_and_queries_pass_through() {
     let (application, address) = (Application::new(Framework::Express), free_address().unwrap());
     let _replica = application.start_replica(address).await;
     let post = || TestRequest::post("/graphql").scope("acc-1");
-    for (heading, mutation) in [("Key in a header", post().key("k")), ("Key in the variables", post())] {
-        let gateway = Gateway::start(&format!("http://{address}"), &example("graphql", heading, "toml")).await;
-        let mutation = mutation.json(example("graphql", "Key in the variables", "json"));
+    for (settings, mutation) in [(String::new(), post().key("k")), (example("keys", "GraphQL", "toml"), post())] {
+        let gateway = Gateway::start(&format!("http://{address}"), &settings).await;
+        let mutation = mutation.json(example("keys", "GraphQL", "json"));
         let first = gateway.send(&mutation).await.json();
         assert!(first["data"]["createOrder"]["id"].is_string(), "{first}");
-        assert_eq!(gateway.send(&mutation).await.json(), first, "{heading}");
+        assert_eq!(gateway.send(&mutation).await.json(), first, "{settings}");
         let query = post().json(r#"{"query":"{ latest }"}"#);
-        assert_ne!(gateway.send(&query).await.body, gateway.send(&query).await.body, "{heading}");
+        assert_ne!(gateway.send(&query).await.body, gateway.send(&query).await.body, "{settings}");
     }
     assert_eq!((application.executions("mutation"), application.executions("query")), (2, 4));
 }
@@ -104,8 +104,8 @@ async fn status_lists_decide_what_a_retry_does() {
         ("Login redirects", "302", 201, 201),
         ("Login redirects", "303", 303, 409),
         ("Decide for each response", "400", 201, 201),
-        ("Gateway errors", "500", 201, 409),
-        ("Gateway errors", "502", 504, 409),
+        ("Server errors", "500", 201, 409),
+        ("Server errors", "502", 504, 409),
     ] {
         gateway.reload(&example("status-codes", heading, "toml")).await;
         for (body, expected) in [("1", same_body_status), ("2", other_body_status)] {

@@ -20,7 +20,7 @@ async fn back_up_and_restore(kind: &str, store: &str, prepare: impl FnOnce(&Path
     let directory = scratch_dir().expect("create directory");
     let file = directory.path().join("backup");
     let backup_variable = ("BACKUP", file.to_str().expect("UTF-8 path"));
-    let without_workers = guide_block(GUIDE, "Start without workers", "toml") + ROUTE;
+    let without_workers = guide_block(GUIDE, "Cancel operations that already ran", "toml") + ROUTE;
     let queued = |key| order(key).header("prefer", "respond-async");
     let upstream = CountingUpstream::start().await;
 

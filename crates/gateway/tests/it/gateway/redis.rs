@@ -7,7 +7,7 @@
 use oncekey_testkit::CountingUpstream;
 
 use super::harness::{Gateway, order, serve_to_exit};
-use crate::command::{EXIT_USAGE, assert_failure, oncekey, stderr};
+use crate::command::{EXIT_USAGE, assert_failure, oncekey, run_guide, stderr};
 use crate::server::{blocking, start_redis};
 
 const REQUIRED: &str = "[defaults]\nmin_guarantee = \"at_most_once_until_failover\"\n";
@@ -79,7 +79,8 @@ async fn check_reports_permissions_and_durability() {
         let output = blocking(run).await.expect("run oncekey");
         String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
     };
-    let report = check(server.url()).await;
+    run_guide("guides/redis.md", "Permissions", &[("REDIS_URL", &server.url())]);
+    let report = check(server.url().replace("redis://", "redis://oncekey:PASSWORD@")).await;
     assert!(report.contains("the user has all required permissions"), "{report}");
     assert!(report.contains("`appendonly` is no"), "{report}");
     server
