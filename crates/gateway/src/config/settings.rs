@@ -1,6 +1,5 @@
-//! The settings with their types and ranges. The defaults are in `defaults.toml`, and
-//! `docs/configuration.md` describes what each setting does. The dot in a name such as `admin.listen`
-//! is an underscore here.
+//! The settings with their types and ranges. Their defaults and descriptions are in `defaults.toml`.
+//! The dot in a name such as `admin.listen` is an underscore here.
 //!
 //! `DurationIn<MIN, MAX>`, `SizeIn<MIN, MAX>` and `CountIn<MIN, MAX>` accept an inclusive range.
 //! Durations are in milliseconds and sizes in bytes. `OneOf<T>` accepts the words in the `Keyword`

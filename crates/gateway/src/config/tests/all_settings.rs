@@ -4,7 +4,7 @@
 //! in. The tests learn a setting's range from its error message, which ends with text such as
 //! `; allowed: a duration from 1s to 1h`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use toml::Value;
 
@@ -42,12 +42,6 @@ pub(super) fn limits(setting: &Setting) -> Option<[String; 2]> {
 pub(super) fn keywords(setting: &Setting) -> Option<Vec<String>> {
     let allowed = allowed_values(setting);
     (!allowed.replace(", ", "").contains([' ', ':'])).then(|| allowed.split(", ").map(str::to_owned).collect())
-}
-
-/// Returns the table rows of the configuration reference by setting name, without the name column.
-pub(super) fn reference_rows() -> BTreeMap<&'static str, &'static str> {
-    let reference = include_str!("../../../../../docs/configuration.md");
-    reference.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | ")).collect()
 }
 
 pub(super) fn to_value(text: &str) -> Value {
@@ -141,24 +135,5 @@ fn every_numeric_setting_changes_the_config() {
         let Some([_, max]) = limits(setting) else { continue };
         let line = format!("{} = {}", setting.level.qualify(setting.name), to_value(&max));
         assert_ne!(load(&line), unchanged, "{line}");
-    }
-}
-
-#[test]
-fn reference_lists_every_setting_with_its_default_and_range() {
-    let rows = reference_rows();
-    // Reversed, so that a name at two levels maps to its top-level entry, which has the default.
-    let settings: BTreeMap<_, _> = SETTINGS.iter().rev().map(|setting| (setting.name, setting)).collect();
-    assert_eq!(rows.keys().collect::<Vec<_>>(), settings.keys().collect::<Vec<_>>());
-    for (name, setting) in settings {
-        // The columns after the name are the default and the allowed values.
-        let cells: Vec<_> = rows[name].split(" | ").map(|cell| cell.replace('`', "")).collect();
-        let default = if setting.has_default { setting.example.to_string() } else { "unset".to_owned() };
-        assert_eq!(cells[0], default, "default of {name}");
-        if let Some([min, max]) = limits(setting) {
-            assert_eq!(cells[1].trim_start_matches("whole seconds from "), format!("{min} to {max}"), "{name}");
-        } else if let Some(keywords) = keywords(setting) {
-            assert_eq!(cells[1], keywords.join(", "), "{name}");
-        }
     }
 }

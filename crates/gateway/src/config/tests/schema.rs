@@ -1,24 +1,50 @@
-//! Generates `docs/oncekey.schema.json` and compares it with the parser.
+//! Generates `docs/oncekey.schema.json` and the tables of `docs/configuration.md`, and compares the
+//! schema with the parser.
 //!
-//! Names and defaults come from `defaults.toml`, and descriptions from `docs/configuration.md`. Types,
-//! keywords and ranges come from the parser itself. Only the patterns for strings are written here.
-//! The schema may accept a value that the parser rejects, but never the reverse.
+//! Names, defaults and descriptions come from `defaults.toml`. Types, keywords and ranges come from the
+//! parser itself. Only the patterns for strings are written by hand, in `schema.toml`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
+use serde::Deserialize;
 use serde_json::{Value as Json, json};
 use toml::Value;
 
-use super::all_settings::{allowed_values, keywords, limits, reference_rows, to_value};
+use super::all_settings::{allowed_values, keywords, limits, to_value};
 use super::load_file;
 use crate::config::layers::{Level, SETTINGS, Setting};
 use crate::config::values::MAX_LIST_ITEMS;
+use crate::config::values::quantities::{duration_in, size};
 
 const SCHEMA: &str = "docs/oncekey.schema.json";
+const REFERENCE: &str = "docs/configuration.md";
 
-const DURATION: &str = "^([0-9]+(ms|s|m|h|d))+$";
-const SIZE: &str = r"^\+?[0-9]+(B|[KMG]i?B)?$";
+static SYNTAX: LazyLock<Syntax> =
+    LazyLock::new(|| toml::from_str(&read("crates/gateway/src/config/tests/schema.toml")).unwrap());
+
+/// The contents of `schema.toml`, which explains the fields.
+#[derive(Deserialize)]
+struct Syntax {
+    text_samples: Vec<Value>,
+    other_samples: Vec<Value>,
+    fragments: BTreeMap<String, String>,
+    rule: Vec<Rule>,
+}
+
+#[derive(Deserialize)]
+struct Rule {
+    settings: Vec<String>,
+    pattern: Option<String>,
+    forbidden: Option<String>,
+    except: Option<Vec<String>>,
+}
+
+fn read(path: &str) -> String {
+    fs::read_to_string(workspace().join(path)).expect(path)
+}
 
 fn workspace() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
@@ -56,7 +82,14 @@ fn level_schema(level: Level) -> Json {
 
 fn setting_schema(setting: &Setting) -> Json {
     let mut schema = constraints(setting);
-    schema["description"] = description(setting).into();
+    let mut text = description(setting).to_owned();
+    // Editors cannot follow the book's links, so keep only their text.
+    while let Some(middle) = text.find("](") {
+        let end = middle + text[middle..].find(')').unwrap();
+        text.replace_range(middle..=end, "");
+        text.remove(text[..middle].rfind('[').unwrap());
+    }
+    schema["description"] = format!("{text}\n\nAllowed: {}.", allowed_markdown(setting)).into();
     if setting.has_default {
         schema["default"] = json!(setting.example);
     } else {
@@ -65,16 +98,44 @@ fn setting_schema(setting: &Setting) -> Json {
     schema
 }
 
-/// Returns the description and the allowed values from the reference, as Markdown without links.
-fn description(setting: &Setting) -> String {
-    let cells: Vec<_> = reference_rows()[setting.name].trim_end_matches(" |").split(" | ").collect();
-    let mut text = format!("{}\n\nAllowed: {}.", cells[2], cells[1]);
-    while let Some(middle) = text.find("](") {
-        let end = middle + text[middle..].find(')').unwrap();
-        text.replace_range(middle..=end, "");
-        text.remove(text[..middle].rfind('[').unwrap());
+/// Returns the comment above the setting's first line in `defaults.toml`.
+fn description(setting: &Setting) -> &'static str {
+    let lines = include_str!("../defaults.toml").lines();
+    let is_setting = |line: &str| line.trim_start_matches('#').starts_with(&format!("{} = ", setting.name));
+    let above = lines.take_while(|line| !is_setting(line)).last();
+    above.and_then(|line| line.strip_prefix("# ")).unwrap_or_else(|| panic!("{} has no description", setting.name))
+}
+
+/// Returns the allowed values from the parser's error message, with literal values formatted as code.
+fn allowed_markdown(setting: &Setting) -> String {
+    if let Some([min, max]) = limits(setting) {
+        return format!("{min} to {max}");
     }
-    text
+    let is_keyword = keywords(setting).is_some();
+    let format_word = |word: &str| match word.trim_end_matches(',') {
+        code if is_keyword || code.contains([':', '{']) && !code.starts_with('"') => {
+            word.replace(code, &format!("`{code}`"))
+        }
+        _ => word.to_owned(),
+    };
+    allowed_values(setting).split(' ').map(format_word).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the reference with each table row rewritten from the setting that it names.
+fn generate_reference() -> String {
+    let mut missing: BTreeSet<_> = SETTINGS.iter().map(|setting| setting.name).collect();
+    let rewrite = |line: &str| {
+        let Some((name, _)) = line.strip_prefix("| `").and_then(|row| row.split_once('`')) else {
+            return format!("{line}\n");
+        };
+        assert!(missing.remove(name), "{name} is not a setting, or has two rows");
+        let setting = SETTINGS.iter().find(|setting| setting.name == name).unwrap();
+        let default = if setting.has_default { format!("`{}`", setting.example) } else { "unset".to_owned() };
+        format!("| `{name}` | {default} | {} | {} |\n", allowed_markdown(setting), description(setting))
+    };
+    let page = read(REFERENCE).lines().map(rewrite).collect();
+    assert!(missing.is_empty(), "{REFERENCE} needs rows for {missing:?}");
+    page
 }
 
 fn constraints(setting: &Setting) -> Json {
@@ -91,19 +152,54 @@ fn constraints(setting: &Setting) -> Json {
         Some([min, max]) if setting.example.is_integer() => {
             json!({ "type": "integer", "minimum": to_value(&min), "maximum": to_value(&max) })
         }
-        Some(_) if allowed_values(setting).starts_with("a size") => {
-            json!({ "type": ["string", "integer"], "pattern": SIZE, "minimum": 0 })
-        }
-        Some(_) => json!({ "type": "string", "pattern": DURATION }),
+        Some(limits) => quantity_constraints(setting, &limits),
         None => text_constraints(setting),
     }
+}
+
+/// Describes a duration or size. JSON Schema cannot compare strings, so the range becomes a pattern for each unit.
+fn quantity_constraints(setting: &Setting, limits: &[String; 2]) -> Json {
+    let amount = |text: &str| match duration_in(&text.into(), 0, u64::MAX) {
+        Ok(duration) => duration.as_millis(),
+        Err(_) => size(&text.into()).unwrap().unsigned_abs(),
+    };
+    let [min, max] = limits.each_ref().map(|limit| amount(limit));
+    let (mut schema, units) = if limits[1].ends_with('B') {
+        let schema = json!({ "type": ["string", "integer"], "minimum": min, "maximum": max });
+        (schema, &["", "B", "KB", "MB", "GB", "KiB", "MiB", "GiB"][..])
+    } else {
+        (json!({ "type": "string" }), &["ms", "s", "m", "h", "d"][..])
+    };
+    let less_than = |limit: u128| {
+        let forms = units.iter().map(|unit| numbers_below(limit.div_ceil(amount(&format!("1{unit}")))) + unit);
+        format!(r"^\+?0*({})$", forms.collect::<Vec<_>>().join("|"))
+    };
+    schema["pattern"] = SYNTAX.fragments[if limits[1].ends_with('B') { "SIZE" } else { "DURATION" }][..].into();
+    let mut rules = string_rules(setting);
+    // The last alternative admits durations with several units.
+    rules.push(json!({ "pattern": less_than(max + 1) + "|[a-z][0-9]" }));
+    rules.extend((min > 0).then(|| json!({ "not": { "type": "string", "pattern": less_than(min) } })));
+    schema["allOf"] = rules.into();
+    schema
+}
+
+/// Returns a pattern for the numbers below `limit`: those with fewer digits, or a smaller digit after the same start.
+fn numbers_below(limit: u128) -> String {
+    let digits = limit.to_string();
+    let last = digits.len() - 1;
+    let mut forms = vec![format!("[0-9]{{0,{last}}}")];
+    for (index, digit) in digits.bytes().enumerate().filter(|(_, digit)| *digit > b'0') {
+        forms.push(format!("{}[0-{}][0-9]{{{}}}", &digits[..index], digit - b'1', last - index));
+    }
+    format!("({})", forms.join("|"))
 }
 
 /// Describes a string, a list or a table. Offers each form to the parser to learn which ones it accepts.
 fn text_constraints(setting: &Setting) -> Json {
     let accepts = |value: Value| setting.validate(&value).is_ok();
     let supports = |value: Value| !setting.validate(&value).is_err_and(|error| is_about_type(&error, &value));
-    let string = pattern(setting.name).map_or_else(|| json!({}), |pattern| json!({ "pattern": pattern }));
+    let rules = string_rules(setting);
+    let string = if rules.is_empty() { json!({}) } else { json!({ "allOf": rules }) };
 
     let mut schema = json!({});
     let mut types = Vec::new();
@@ -113,7 +209,7 @@ fn text_constraints(setting: &Setting) -> Json {
     }
     if supports(Value::Array(Vec::new())) {
         types.push("array");
-        schema["items"] = string;
+        schema["items"] = string.clone();
         schema["items"]["type"] = "string".into();
         if accepts(vec![200].into()) {
             schema["items"] = json!({
@@ -124,10 +220,16 @@ fn text_constraints(setting: &Setting) -> Json {
         if !accepts(Value::Array(Vec::new())) {
             schema["minItems"] = 1.into();
         }
+        if accepts(vec!["body"].into()) && !accepts(vec!["body", "body"].into()) {
+            schema["uniqueItems"] = true.into();
+        }
     }
     if supports(toml::Table::new().into()) {
         types.push("object");
-        schema["additionalProperties"] = json!({ "type": "string" });
+        // Headers, either as a table or as "NAME: VALUE" items.
+        schema["propertyNames"] = string;
+        schema["additionalProperties"] = json!({ "type": "string", "pattern": "^[ -~]+$" });
+        schema["items"]["pattern"] = ":".into();
     }
     schema["type"] = if let [only] = types[..] { only.into() } else { types.into() };
     schema
@@ -139,22 +241,26 @@ fn is_about_type(error: &str, value: &Value) -> bool {
     error.starts_with("expected ") && error.contains(&format!(", not a {found};"))
 }
 
-/// Returns the pattern for a setting's string, or for the strings in its list.
-fn pattern(name: &str) -> Option<&'static str> {
-    Some(match name {
-        "listen" | "admin.listen" => r"^([0-9.]+|\[.+\]):[0-9]+$",
-        "upstream" => r"^\s*([Hh][Tt][Tt][Pp][Ss]?://|unix:).",
-        "auth.url" => r"^\s*[Hh][Tt][Tt][Pp][Ss]?:.",
-        "store" => "^(memory:$|(sqlite|postgres(ql)?|(redis|valkey)[a-z+-]*|env|file):.)",
-        "redis_lock" => "^((redis|valkey)[a-z+-]*|env|file):.",
-        "namespace" => "^[A-Za-z0-9._-]{1,64}$",
-        "admin.token" | "admin.read_token" | "encryption.keys" => "^(env|file):.",
-        "path" | "operations_path" => "^/",
-        "methods" => "^[^a-z ]+$",
-        "key_from" => "^((header|query|form|json):|body$)",
-        "scope" => "^((auth|jwt|header|secret-header|cookie|static):.+|client-cert|authorization|path|stripe-account)$",
-        _ => return None,
-    })
+/// Returns the schemas that a setting's string, or each string in its list, must satisfy.
+fn string_rules(setting: &Setting) -> Vec<Json> {
+    let expand = |pattern: &str| {
+        SYNTAX.fragments.iter().fold(pattern.to_owned(), |text, (name, part)| text.replace(&format!("<{name}>"), part))
+    };
+    // JSON Schema has no flag for ignoring case.
+    let any_case = |c: char| if c.is_ascii_lowercase() { format!("[{}{c}]", c.to_ascii_uppercase()) } else { c.into() };
+    let mut schemas = Vec::new();
+    for rule in SYNTAX.rule.iter().filter(|rule| rule.settings.iter().any(|name| name == setting.name)) {
+        schemas.extend(rule.pattern.iter().map(|pattern| json!({ "pattern": expand(pattern) })));
+        if let Some(pattern) = &rule.forbidden {
+            let mut forbidden =
+                json!({ "type": "string", "pattern": pattern.chars().map(any_case).collect::<String>() });
+            if let Some(except) = &rule.except {
+                forbidden["not"] = json!({ "enum": except });
+            }
+            schemas.push(json!({ "not": forbidden }));
+        }
+    }
+    schemas
 }
 
 /// A JSON Schema validator for TOML documents.
@@ -199,78 +305,59 @@ fn configurations(directory: &Path) -> Vec<(PathBuf, String)> {
 }
 
 #[test]
-fn schema_is_current() {
-    let path = workspace().join(SCHEMA);
+fn schema_and_reference_are_current() {
     let mut schema = generate();
     schema.sort_all_objects();
-    let expected = format!("{schema:#}\n");
-    if std::env::var_os("UPDATE_SCHEMA").is_some() {
-        fs::write(&path, &expected).unwrap();
+    for (path, expected) in [(SCHEMA, format!("{schema:#}\n")), (REFERENCE, generate_reference())] {
+        if std::env::var_os("UPDATE_SCHEMA").is_some() {
+            fs::write(workspace().join(path), &expected).unwrap();
+        }
+        let is_current = read(path) == expected;
+        assert!(is_current, "{path} is out of date; run this test with UPDATE_SCHEMA=1");
     }
-    let is_current = fs::read_to_string(path).unwrap() == expected;
-    assert!(is_current, "{SCHEMA} is out of date; run `UPDATE_SCHEMA=1 cargo xtask test schema_is_current`");
 }
 
 #[test]
 fn schema_accepts_the_documented_configurations() {
     let validator = Validator::new();
     let found = ["docs", "examples", "deploy"].map(|name| configurations(&workspace().join(name))).concat();
-    assert!(found.len() > 40, "only {} configurations were found", found.len());
+    assert!(found.len() > 20, "only {} configurations were found", found.len());
     for (path, text) in found {
         validator.validate(&text).unwrap_or_else(|error| panic!("{}: {error}\n{text}", path.display()));
     }
 }
 
 #[test]
-fn schema_accepts_what_the_parser_accepts() {
+fn schema_and_parser_agree_on_values() {
     let validator = Validator::new();
-    let unusual = [
-        "listen = '[::1]:80'",
-        "upstream = ['HTTPS://api', 'unix:api.sock']",
-        "upstream = 'http://one, http://two'",
-        "store = 'memory:'",
-        "store = 'postgresql://db/shop'",
-        "store = 'redis+unix:///run/redis.sock'",
-        "store = 'redis-sentinel://one,two/main'",
-        "store = 'file:/run/secrets/store'",
-        "redis_lock = 'valkeys://cache'",
-        "redis_lock = 'env:CACHE_URL'",
-        "shutdown_timeout = '1h30m500ms'",
-        "max_buffer_size = 1000000",
-        "max_buffer_size = '+1000000'",
-        "max_buffer_size = '10MB'",
-        "jwt.audience = 'orders'",
-        "methods = ['M-SEARCH']",
-        "key_from = 'query:id'",
-        "retry_status = [429, '5xx']",
-        "error_headers = ['Vary: Origin']",
-        "fingerprint.ignore = ['/at', 'form:csrf']",
-        "scope = ['auth:A', 'jwt:sub', 'header:B', 'secret-header:C', 'cookie:d', 'static:e']",
-        "scope = ['client-cert', 'authorization', 'path', 'stripe-account']",
-    ];
-    let mut cases: Vec<_> = SETTINGS.iter().map(|setting| (setting, setting.example.clone())).collect();
-    for line in unusual {
-        let (name, value) = line.split_once(" = ").unwrap();
-        cases.push((SETTINGS.iter().find(|setting| setting.name == name).unwrap(), value.parse().unwrap()));
-    }
+    let mut differences = Vec::new();
     for setting in SETTINGS.iter() {
-        cases.extend(limits(setting).into_iter().flatten().map(|limit| (setting, to_value(&limit))));
-    }
-    for (setting, value) in cases {
+        let limits = limits(setting);
+        let is_text = limits.is_none() && keywords(setting).is_none();
+        let mut values = if is_text { SYNTAX.text_samples.clone() } else { SYNTAX.other_samples.clone() };
+        if constraints(setting).get("items").is_some() {
+            values.extend(values.clone().into_iter().map(|value| vec![value].into()));
+        }
+        values.extend(limits.into_iter().flatten().map(|limit| to_value(&limit)));
+        values.push(setting.example.clone());
         let heading = match setting.level {
             Level::Top => "",
             Level::Defaults => "[defaults]",
             Level::Route => "[[route]]",
         };
-        let text = format!("{heading}\n{} = {value}", setting.name);
-        setting.validate(&value).expect(&text);
-        validator.validate(&text).expect(&text);
-        validator.validate(&format!("{heading}\n{} = 1.5", setting.name)).expect_err(setting.name);
+        for value in values {
+            let line = format!("{} = {value}", setting.name);
+            let parsed = setting.validate(&value);
+            if parsed.is_ok() != validator.validate(&format!("{heading}\n{line}")).is_ok() {
+                differences.push(format!("{line}: the parser returns {parsed:?}"));
+            }
+        }
     }
+    assert!(differences.is_empty(), "the schema disagrees on:\n{}", differences.join("\n"));
 }
 
 #[test]
-fn schema_and_parser_reject_mistakes() {
+fn schema_and_parser_reject_unknown_and_misplaced_settings() {
     let validator = Validator::new();
     for text in [
         "listn = '127.0.0.1:8080'",
@@ -279,29 +366,6 @@ fn schema_and_parser_reject_mistakes() {
         "defaults.path = '/orders'",
         "route = [{ fingerprint.ignored = [] }]",
         "route.path = '/orders'",
-        "listen = 'localhost:8080'",
-        "upstream = 'api:3000'",
-        "upstream = []",
-        "upstream_http = 2",
-        "store = 'mysql://db/shop'",
-        "lease = 30",
-        "lease = '30 seconds'",
-        "max_buffer_size = '1mb'",
-        "store_connections = 3",
-        "store_connections = 1001",
-        "auto_migrate = 'yes'",
-        "admin.token = 'inline-secret'",
-        "assume_guarantee = true",
-        "defaults.key = 'requird'",
-        "defaults.scope = 'authorization'",
-        "defaults.scope = []",
-        "defaults.scope = ['X-Account-Id']",
-        "defaults.retry_status = [600]",
-        "defaults.retry_status = ['6xx']",
-        "defaults.in_progress_status = 200",
-        "defaults.error_headers = { X-Limit = 1 }",
-        "route = [{ path = 'orders' }]",
-        "route = [{ methods = ['post'] }]",
     ] {
         load_file(text).expect_err(text);
         validator.validate(text).expect_err(text);

@@ -70,7 +70,7 @@ pub(crate) fn is_same_quantity(first: &Value, second: &Value) -> bool {
     first == second && first != (None, None)
 }
 
-fn size(value: &Value) -> Result<i128, String> {
+pub(crate) fn size(value: &Value) -> Result<i128, String> {
     match value {
         Value::Integer(bytes) => Ok((*bytes).into()),
         Value::String(text) => Ok(parse_size(text)?.into()),
@@ -83,7 +83,7 @@ fn in_range<T: TryFrom<i128> + PartialOrd>(number: i128, min: T, max: T) -> Resu
     valid.ok_or_else(|| format!("{number} is out of range"))
 }
 
-pub(super) fn duration_in(value: &Value, min_millis: u64, max_millis: u64) -> Result<Duration, String> {
+pub(crate) fn duration_in(value: &Value, min_millis: u64, max_millis: u64) -> Result<Duration, String> {
     let range = Duration::from_millis(min_millis)..=Duration::from_millis(max_millis);
     match value {
         Value::String(text) => match parse_duration(text)? {
