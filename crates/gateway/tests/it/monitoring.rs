@@ -83,7 +83,7 @@ fn every_alert_has_runbook_and_tests() {
         assert!(tests.contains(&format!("{expectation}\n          - exp_labels:")), "{alert} fires");
         assert!(healthy.contains(&format!("{expectation} []")), "{alert} does not fire when healthy");
     }
-    let sections = BTreeSet::from_iter(values_after(&runbooks, "## "));
+    let sections: BTreeSet<_> = values_after(&runbooks, "## ").into_iter().collect();
     assert_eq!(sections, alerts.iter().map(String::as_str).collect(), "each alert has one runbook");
     // The one extra file is `healthy.yml`.
     let tests = std::fs::read_dir(repo_path("deploy/prometheus/tests")).expect("list rule tests").count();
