@@ -12,7 +12,6 @@ pub(crate) mod direct;
 pub(crate) mod prepared;
 pub(crate) mod tls;
 
-use std::borrow::Cow;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -89,9 +88,10 @@ impl Server {
         &self.options.namespace
     }
 
-    /// Adapts a statement to the store's schema.
-    pub(crate) fn qualify<'a>(&self, sql: &'a str) -> Cow<'a, str> {
-        self.options.schema.qualify(sql)
+    /// Adapts a statement to the store's schema. The comment keeps Pgpool-II from sending a read to a
+    /// standby, where a claim that has been taken over could still look valid.
+    pub(crate) fn qualify(&self, sql: &str) -> String {
+        format!("/*NO LOAD BALANCE*/ {}", self.options.schema.qualify(sql))
     }
 
     pub(crate) fn tasks(&self) -> &TaskTracker {
