@@ -46,17 +46,21 @@ const CHROMIUM: SystemPackage = SystemPackage { name: "chromium", probe: &["chro
 
 const PROMTOOL: SystemPackage = SystemPackage { name: "prometheus", probe: &["promtool", "--version"] };
 
-const SYSTEM_PACKAGES: [SystemPackage; 9] = [
+const SYSTEM_PACKAGES: [SystemPackage; 10] = [
     PYTHON,
     SystemPackage { name: "curl", probe: &["curl", "--version"] },
     SystemPackage { name: "faketime", probe: &["faketime", "--version"] },
     SystemPackage { name: "openssl", probe: &["openssl", "version"] },
     SystemPackage { name: "nghttp2-client", probe: &["h2load", "--version"] },
     SystemPackage { name: "pgbouncer", probe: &["/usr/sbin/pgbouncer", "--version"] },
+    SystemPackage { name: "pgpool2", probe: &["/usr/sbin/pgpool", "--version"] },
     PROMTOOL,
     SystemPackage { name: "sqlite3", probe: &["sqlite3", "--version"] },
     SystemPackage { name: "util-linux", probe: &["setpriv", "--version"] },
 ];
+
+/// Packages that start a service of the same name when they are installed. The tests run their own instances.
+const SERVICES: [&str; 2] = ["pgbouncer", "pgpool2"];
 
 const PACKAGING_PACKAGES: [SystemPackage; 6] = [
     PYTHON,
@@ -81,6 +85,7 @@ pub(crate) fn install_all() -> Result {
     install_servers()?;
     conda_install("nginx", "nginx=1.31.1")?;
     conda_install("caddy", "caddy=2.11.2")?;
+    conda_install("traefik", "traefik=3.7.1")?;
     conda_install("curl", "curl=8.23.0")?;
     install_python_apps()?;
     let node = install_node()?;
@@ -194,13 +199,14 @@ fn apt_install(packages: &[SystemPackage]) -> Result {
             format!("apt-get or sudo is unavailable; install these packages manually: {}", missing.join(" ")).into()
         );
     }
-    let apt_get = || {
-        let mut command = Command::new(if is_root() { "env" } else { "sudo" });
-        command.args(["DEBIAN_FRONTEND=noninteractive", "apt-get", "--quiet"]);
-        command
-    };
-    run(apt_get().arg("update"))?;
-    run(apt_get().args(["install", "--yes", "--no-install-recommends"]).args(missing))?;
+    let as_root = || Command::new(if is_root() { "env" } else { "sudo" });
+    let apt_get = ["DEBIAN_FRONTEND=noninteractive", "apt-get", "--quiet"];
+    run(as_root().args(apt_get).arg("update"))?;
+    run(as_root().args(apt_get).args(["install", "--yes", "--no-install-recommends"]).args(&missing))?;
+    let has_systemd = Path::new("/run/systemd/system").exists();
+    for service in SERVICES.into_iter().filter(|service| has_systemd && missing.contains(service)) {
+        run(as_root().args(["systemctl", "disable", "--now", service]))?;
+    }
     match packages.iter().find(|package| !succeeds(package.probe)) {
         Some(package) => Err(format!("installed {}, but `{}` fails", package.name, package.probe.join(" ")).into()),
         None => Ok(()),

@@ -2,24 +2,24 @@
 //!
 //! - [`CountingUpstream`]: counts executions per scope and key. Request headers script its responses.
 //! - [`FaultProxy`]: a TCP proxy that closes connections, or drops or holds traffic.
-//! - [`Caddy`]: a real reverse proxy.
 //! - [`Process`]: a child process with captured output, signals and resource usage.
 //! - [`Client`], [`Http2Client`]: clients for valid requests.
 //! - [`RawClient`], [`FrameClient`]: clients that send arbitrary bytes or HTTP/2 frames.
 //! - `tls` (feature): a test certificate authority and a TLS-terminating proxy.
 //! - [`PythonUpstream`], [`NodeUpstream`]: FastAPI and Express applications.
 //! - [`PythonHttp2Upstream`], [`NodeHttp2Upstream`]: the same API over HTTP/2.
-//! - [`PostgresServer`], [`Pooler`]: PostgreSQL 15 and 18, and PgBouncer.
+//! - [`PostgresServer`], [`Pooler`]: PostgreSQL 15 and 18, PgBouncer and Pgpool-II.
 //! - [`RedisServer`], [`RedisSentinels`], [`RedisCluster`]: Redis 7.0 and Valkey 9.
 //! - `store` (feature): the store conformance suite and store faults.
+//! - [`docs`]: the code samples of the documentation.
 //! - [`shared`]: the PostgreSQL and Redis servers that all tests of a run share.
 //!
 //! Servers listen on an ephemeral loopback port and stop when dropped. Waits fail after
 //! [`TEST_TIMEOUT`]. Assertions about oncekey's behavior belong in the tests, not in this crate.
 
 mod apps;
-mod caddy;
 mod client;
+pub mod docs;
 pub mod frames;
 mod http2;
 mod loopback;
@@ -42,7 +42,6 @@ mod watchdog;
 use std::time::Duration;
 
 pub use apps::{AppUpstream, NodeHttp2Upstream, NodeUpstream, PythonHttp2Upstream, PythonUpstream, run_python};
-pub use caddy::Caddy;
 pub use client::{Client, TestRequest, TestResponse};
 pub use frames::FrameClient;
 pub use http2::{Http2Client, collect_response};

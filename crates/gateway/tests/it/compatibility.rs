@@ -5,12 +5,15 @@ mod applications;
 mod clients;
 mod deployments;
 mod docs;
+mod forms;
 mod guides;
 mod matrix;
 mod mcp;
+pub(crate) mod proxies;
 mod restarts;
 mod sdk_errors;
 mod vendors;
+mod walkthroughs;
 
 /// The directory of the applications and client drivers.
 const PROGRAMS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility");

@@ -1,4 +1,4 @@
-//! PgBouncer in transaction mode, where each transaction may use a different server connection.
+//! PgBouncer, which may run each transaction on another connection, and Pgpool-II, which sends reads to a standby.
 
 use std::fs;
 use std::io;
@@ -10,9 +10,10 @@ use super::{Postgres, PostgresServer, chown_to_server, run, unprivileged};
 use crate::watchdog::Watchdog;
 use crate::{block_until, free_address};
 
-const PROGRAM: &str = "/usr/sbin/pgbouncer";
+const PGBOUNCER: &str = "/usr/sbin/pgbouncer";
+const PGPOOL: &str = "/usr/sbin/pgpool";
 
-/// A running PgBouncer. It stops when this value is dropped or the process exits.
+/// A running pooler. It stops when this value is dropped or the process exits.
 #[derive(Debug)]
 pub struct Pooler {
     address: SocketAddr,
@@ -20,40 +21,59 @@ pub struct Pooler {
 }
 
 impl Pooler {
-    /// Starts PgBouncer for all databases of a server, without support for prepared statements.
-    /// Blocks until it listens.
+    /// Starts PgBouncer in transaction mode for all databases of a server, without support for prepared
+    /// statements. Blocks until it listens.
     pub fn start(server: &Postgres) -> io::Result<Self> {
         Self::start_with(server, 10)
     }
 
     /// Like [`start`](Self::start), with a pool size of `connections` per database.
     pub fn start_with(server: &Postgres, connections: u32) -> io::Result<Self> {
-        let directory = crate::scratch_dir()?;
-        chown_to_server(directory.path())?;
-        let address = free_address()?;
-        let target = server.address();
-        let path = directory.path().to_owned();
-        let path = path.display();
+        Self::pgbouncer(server, &format!("pool_mode = transaction\ndefault_pool_size = {connections}\n"))
+    }
+
+    /// Like [`start`](Self::start), with these pool settings.
+    pub fn pgbouncer(server: &Postgres, settings: &str) -> io::Result<Self> {
+        let (address, watchdog) = (free_address()?, watch_new_directory()?);
+        let (path, target) = (watchdog.directory().display(), server.address().port());
         let mut configuration = format!(
-            "[databases]\n* = host={} port={}\n[pgbouncer]\nlisten_addr = {}\nlisten_port = {}\nunix_socket_dir =\n\
-             auth_type = trust\nauth_file = {path}/users.txt\npool_mode = transaction\nserver_idle_timeout = 5\n\
-             max_client_conn = 1000\ndefault_pool_size = {connections}\nlogfile = {path}/log\npidfile = {path}/pid\n",
-            target.ip(),
-            target.port(),
+            "[databases]\n* = host=127.0.0.1 port={target}\n[pgbouncer]\nlisten_addr = {}\nlisten_port = {}\n\
+             unix_socket_dir =\nauth_type = trust\nauth_file = {path}/users.txt\nserver_idle_timeout = 5\n\
+             max_client_conn = 1000\nlogfile = {path}/log\npidfile = {path}/pid\n{settings}",
             address.ip(),
             address.port(),
         );
         if tracks_prepared_statements()? {
             configuration.push_str("max_prepared_statements = 0\n");
         }
-        for (name, content) in [("users.txt", "\"postgres\" \"\"\n"), ("pgbouncer.ini", &configuration)] {
-            fs::write(directory.path().join(name), content)?;
-            chown_to_server(&directory.path().join(name))?;
-        }
-        let ini = directory.path().join("pgbouncer.ini");
-        let watchdog = Watchdog::new(directory, "pid")?;
-        run(unprivileged(Path::new(PROGRAM)).args(["-d", "-q"]).arg(ini))?;
+        write(&watchdog, "users.txt", "\"postgres\" \"\"\n")?;
+        let file = write(&watchdog, "pgbouncer.ini", &configuration)?;
+        run(unprivileged(Path::new(PGBOUNCER)).args(["-d", "-q"]).arg(file))?;
         block_until("PgBouncer to listen", || TcpStream::connect(address).is_ok())?;
+        Ok(Self { address, watchdog })
+    }
+
+    /// Starts Pgpool-II with `settings`. Every statement that it balances goes to the standby. Blocks until it listens.
+    pub fn pgpool(primary: &Postgres, standby: &Postgres, settings: &str) -> io::Result<Self> {
+        let (address, watchdog) = (free_address()?, watch_new_directory()?);
+        let path = watchdog.directory().display();
+        // Version 4.4 renamed `socket_dir`. Unknown settings are ignored.
+        let configuration = format!(
+            "listen_addresses = '{}'\nport = {}\npcp_listen_addresses = ''\nsr_check_user = 'postgres'\n\
+             backend_hostname0 = '127.0.0.1'\nbackend_port0 = {}\nbackend_weight0 = 0\n\
+             backend_hostname1 = '127.0.0.1'\nbackend_port1 = {}\nbackend_weight1 = 1\n\
+             socket_dir = '{path}'\nunix_socket_directories = '{path}'\npcp_socket_dir = '{path}'\n\
+             logdir = '{path}'\npid_file_name = '{path}/pid'\n{settings}",
+            address.ip(),
+            address.port(),
+            primary.address().port(),
+            standby.address().port(),
+        );
+        let file = write(&watchdog, "pgpool.conf", &configuration)?;
+        // As a daemon, it would discard its log.
+        let script = format!("{PGPOOL} --dont-detach --config-file \"$0\" > {path}/log 2>&1 &");
+        run(unprivileged(Path::new("sh")).args(["-c", &script]).arg(file))?;
+        block_until("Pgpool-II to listen", || TcpStream::connect(address).is_ok())?;
         Ok(Self { address, watchdog })
     }
 
@@ -72,9 +92,22 @@ impl Pooler {
     }
 }
 
+fn watch_new_directory() -> io::Result<Watchdog> {
+    let directory = crate::scratch_dir()?;
+    chown_to_server(directory.path())?;
+    Watchdog::new(directory, "pid")
+}
+
+/// Writes a file in the pooler's directory and returns its path.
+fn write(watchdog: &Watchdog, name: &str, content: &str) -> io::Result<PathBuf> {
+    let path = watchdog.directory().join(name);
+    fs::write(&path, content)?;
+    chown_to_server(&path).map(|()| path)
+}
+
 /// Returns whether PgBouncer is 1.21 or newer. Older versions reject `max_prepared_statements`.
 fn tracks_prepared_statements() -> io::Result<bool> {
-    let output = Command::new(PROGRAM).arg("--version").output()?;
+    let output = Command::new(PGBOUNCER).arg("--version").output()?;
     let output = String::from_utf8_lossy(&output.stdout);
     let version = output.split_whitespace().nth(1).unwrap_or_default();
     let components: Vec<u32> = version.split('.').map_while(|part| part.parse().ok()).collect();

@@ -1,4 +1,4 @@
-//! The servers around the gateway: applications, an authentication service and nginx.
+//! The servers around the gateway: applications and an authentication service.
 //!
 //! Every application creates an order with a random ID and logs the execution. The start of the key
 //! selects other behavior: `slow` waits for [`Application::finish`], `invalid` gets 422, and
@@ -13,10 +13,8 @@ use axum::Router;
 use axum::response::{Html, IntoResponse};
 use axum::routing::get;
 use http::{HeaderMap, StatusCode};
-use oncekey_testkit::{
-    Process, TEST_TIMEOUT, TempDir, free_address, node, python, scratch_dir, tool_directory, wait_until,
-};
-use tokio::net::{TcpListener, TcpStream};
+use oncekey_testkit::{Process, TEST_TIMEOUT, TempDir, node, python, scratch_dir, wait_until};
+use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 use super::PROGRAMS;
@@ -148,33 +146,5 @@ impl AuthService {
         let target = self.requests.load(Ordering::Relaxed) + count;
         let has_arrived = move || self.requests.load(Ordering::Relaxed) >= target;
         async move { wait_until("the client's requests", async || has_arrived().then_some(())).await }
-    }
-}
-
-/// nginx in front of a gateway, killed on drop.
-pub(super) struct Nginx {
-    pub(super) address: SocketAddr,
-    _process: Process,
-    _directory: TempDir,
-}
-
-impl Nginx {
-    pub(super) async fn start(gateway: SocketAddr) -> Self {
-        let address = free_address().expect("allocate port");
-        let site = format!("server {{ listen {address}; location / {{ proxy_pass http://{gateway}; }} }}");
-        // Relative paths keep nginx's temporary files in the scratch directory.
-        let paths =
-            ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|name| format!("{name}_temp_path {name};"));
-        let http = format!("http {{ access_log off; {} {site} }}", paths.concat());
-        let directory = scratch_dir().expect("create directory");
-        // The default group does not exist on Debian. nginx ignores `user` unless it runs as root.
-        let config = format!("user root; daemon off; master_process off; pid nginx.pid; events {{}} {http}");
-        std::fs::write(directory.path().join("nginx.conf"), config).expect("write file");
-
-        let mut command = Command::new(tool_directory("nginx").expect("nginx is installed").join("sbin/nginx"));
-        command.args(["-e", "stderr", "-c", "nginx.conf", "-p"]).arg(directory.path());
-        let process = Process::start(&mut command).expect("start nginx");
-        wait_until("nginx", async || TcpStream::connect(address).await.ok()).await;
-        Self { address, _process: process, _directory: directory }
     }
 }

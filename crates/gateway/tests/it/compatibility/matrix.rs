@@ -11,9 +11,10 @@ use std::net::SocketAddr;
 use futures_util::future::join_all;
 use oncekey_testkit::{Process, TEST_TIMEOUT, by_tier, free_address};
 
-use super::applications::{Application, AuthService, Framework, LocalServer, Nginx, stop};
+use super::applications::{Application, AuthService, Framework, LocalServer, stop};
 use super::clients::{AXIOS, CURL, Driver, FETCH, Library, Order, REQUESTS, STRIPE_NODE, STRIPE_PYTHON, YOOKASSA};
 use super::docs;
+use super::proxies::{Proxy, Software};
 use crate::gateway::harness::{Gateway, UPSTREAM_FROM_SETTINGS};
 
 /// How the clients report `key-reused`.
@@ -110,7 +111,7 @@ fn reference_lists_the_pinned_versions() {
     let software = clients.chain(Framework::ALL.map(Framework::name_and_packages)).chain([
         Framework::Mcp.name_and_packages(),
         ("Vendor SDKs", &["pypi:openai", "pypi:anthropic", "pypi:google-auth", "pypi:boto3"]),
-        ("Proxies", &["conda:nginx", "conda:caddy"]),
+        ("Proxies", &["conda:nginx", "conda:caddy", "conda:traefik"]),
     ]);
     let rows = software.map(|(name, packages)| {
         vec![name.to_owned(), packages.iter().copied().map(docs::pinned).collect::<Vec<_>>().join(", ")]
@@ -152,7 +153,7 @@ struct Deployment<'a> {
     /// The origins that `[cors]` allows.
     pages: [LocalServer; 2],
     url: String,
-    _nginx: Option<Nginx>,
+    _nginx: Option<Proxy>,
     gateway: Gateway,
     /// The gateway's settings without `upstream`.
     settings: String,
@@ -175,7 +176,10 @@ impl<'a> Deployment<'a> {
         let file = format!("upstream = ['http://{old}', 'http://{new}']\n{settings}");
         let gateway =
             Gateway::start_with_env(&[("ONCEKEY_SCOPE", "auth:X-Account-Id")], UPSTREAM_FROM_SETTINGS, &file).await;
-        let nginx = if ingress == Ingress::Nginx { Some(Nginx::start(gateway.address).await) } else { None };
+        let nginx = match ingress {
+            Ingress::Nginx => Some(Proxy::for_server(Software::Nginx, gateway.address).await),
+            Ingress::Direct => None,
+        };
         let url = format!("http://{}", nginx.as_ref().map_or(gateway.address, |nginx| nginx.address));
         let application = Application::new(framework);
         Self {

@@ -1,8 +1,7 @@
 //! Go's HTTP client resends a request that has `Idempotency-Key` and no body if a reused connection drops.
 
-use oncekey_testkit::Caddy;
-
 use super::*;
+use crate::compatibility::proxies::{Proxy, Software};
 use crate::gateway::harness::keyed;
 
 #[tokio::test]
@@ -10,7 +9,7 @@ async fn caddy_does_not_resend_a_request_without_a_body() {
     // `always` is the negative control.
     for (mode, executions) in [("auto", 1), ("never", 1), ("always", 2)] {
         let upstream = CountingUpstream::start().await;
-        let caddy = Caddy::start(upstream.address()).await.expect("start Caddy");
+        let caddy = Proxy::for_server(Software::Caddy, upstream.address()).await;
         let gateway = Gateway::start(&caddy.url(), &format!("upstream_key_header = '{mode}'\n")).await;
         // This leaves Caddy with an idle connection.
         assert_eq!(gateway.send(&order("first")).await.status, 201);
