@@ -9,6 +9,8 @@ mod explain;
 mod logging;
 mod manual;
 mod operator;
+#[cfg(test)]
+mod tests;
 mod verify;
 
 use std::process::ExitCode;

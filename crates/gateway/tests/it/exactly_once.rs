@@ -3,6 +3,7 @@
 //! See `docs/guides/exactly-once.md` and `docs/reference/sql.md`.
 
 mod application;
+mod blocked_keys;
 mod crashes;
 mod dashboard;
 mod examples;

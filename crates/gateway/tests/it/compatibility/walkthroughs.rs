@@ -1,0 +1,77 @@
+//! Follows the guides step by step, as a reader would.
+
+use oncekey_testkit::{docs, scratch_dir};
+
+use super::deployments::start_node_on_port;
+use super::docs::example;
+use crate::command::{guide_block, run, run_script, stdout, stdout_json};
+use crate::gateway::harness::{Gateway, assert_problem, order, setup};
+use crate::server::start_postgres;
+
+#[tokio::test]
+async fn postgres_setup_leads_to_exactly_once() {
+    let server = start_postgres("fsync = on").await;
+    let url = |role: &str| format!("postgres://{role}@{}/shop", server.address());
+    server.execute("postgres", "CREATE DATABASE shop").await.unwrap();
+    server.execute("shop", "CREATE ROLE shop LOGIN; CREATE SCHEMA shop AUTHORIZATION shop").await.unwrap();
+    server.execute("shop", "SET ROLE shop; CREATE TABLE shop.orders (id serial)").await.unwrap();
+    let (_application, upstream) = start_node_on_port(&format!(
+        "const express = require('express'), server = express(), pool = new (require('pg').Pool)({{connectionString: {:?}}});
+         const insertOrder = async (client) => (await client.query('INSERT INTO orders DEFAULT VALUES RETURNING id')).rows[0];
+         server.post('/orders', async (req, res) => {{ const client = await pool.connect(); {} }});",
+        url("shop"),
+        example("exactly-once", "Call the function", "js")
+    ))
+    .await;
+
+    // The first block creates the gateway's role. All others need the tables that the gateway creates.
+    let mut blocks = docs::samples().into_iter().filter(|sample| sample.is_in_guide() && sample.language == "sql");
+    server.execute("shop", &blocks.next().unwrap().code).await.unwrap();
+    let settings = example("protect-an-api", "Write the configuration", "toml");
+    let mut gateway = Gateway::on_store(&url("oncekey"), &upstream, &settings).await;
+    for block in blocks {
+        let role = if block.page.ends_with("exactly-once.md") { "oncekey" } else { "postgres" };
+        server
+            .execute("shop", &format!("SET ROLE {role}; {}", block.code))
+            .await
+            .unwrap_or_else(|error| panic!("{block:?}: {error}"));
+    }
+    let check = gateway.run_cli(&["check", "--config", gateway.config_file(), "--upstream", &upstream]);
+    assert!(check.status.success(), "{}", stdout(&check));
+
+    gateway.reload(&example("exactly-once", "Configure the route", "toml")).await;
+    for is_replay in [false, true] {
+        let response = gateway.send(&order("k")).await;
+        assert_eq!((response.is_replay(), &response.body[..]), (is_replay, &br#"{"id":1}"#[..]));
+    }
+}
+
+#[tokio::test]
+async fn unknown_outcomes_are_resolved() {
+    const GUIDE: &str = "operations/unknown-outcomes.md";
+    let (_upstream, gateway) = setup("").await;
+    let directory = scratch_dir().unwrap();
+    std::fs::write(directory.path().join("response.json"), guide_block(GUIDE, "If it took effect", "json")).unwrap();
+    let store = format!("sqlite:{}", gateway.store_file().display());
+    for (key, resolution, is_replay) in [("a", "If it took effect", true), ("b", "If it had no effect", false)] {
+        let lost = gateway.send(&order(key).header("x-test-cut", "rst")).await;
+        assert_problem(&lost, 504, "outcome-unknown");
+        let script = ["1. Find the record", resolution].map(|heading| guide_block(GUIDE, heading, "sh")).concat();
+        let script = script.replace("/etc/oncekey/oncekey.toml", gateway.config_file());
+        let variables = [("ONCEKEY_STORE", &*store), ("ID", lost.header("oncekey-operation-id").unwrap())];
+        let output = run_script(&format!("cd {}\n{script}", directory.path().display()), &variables);
+        assert!(output.contains("connection lost"), "{output}");
+        let retry = gateway.send(&order(key)).await;
+        assert_eq!((retry.status.as_u16(), retry.is_replay()), (201, is_replay));
+    }
+}
+
+#[tokio::test]
+async fn request_file_verifies_a_gateway() {
+    let (_upstream, gateway) = setup("").await;
+    let file = gateway.file.with_file_name("order.http");
+    std::fs::write(&file, example("verify", "Verify an API", "http")).unwrap();
+    let url = format!("http://{}", gateway.address);
+    let verify = move || run(&["verify", &url, "--json", "--request", file.to_str().unwrap()]);
+    assert_eq!(stdout_json(&tokio::task::spawn_blocking(verify).await.unwrap())["checks"][0]["status"], "pass");
+}
