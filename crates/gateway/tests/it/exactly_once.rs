@@ -3,6 +3,7 @@
 //! See `docs/guides/exactly-once.md` and `docs/reference/sql.md`.
 
 pub(crate) mod application;
+mod blocked_keys;
 mod dashboard;
 mod examples;
 mod protocol;
