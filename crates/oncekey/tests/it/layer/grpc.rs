@@ -6,15 +6,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use oncekey::engine::Attempt;
 use oncekey::{Oncekey, Route};
 use oncekey_core::State;
 use oncekey_store::{MemoryStore, Store};
+use tokio::net::TcpListener;
 use tokio::sync::Notify;
 use tonic::metadata::{BinaryMetadataValue, MetadataMap};
+use tonic::transport::server::TcpIncoming;
+use tonic::transport::{Endpoint, Server};
 use tonic::{Code, Request, Response, Status};
 
-use self::shop::{Client, Handler, Order, Receipt, Shop};
-use crate::layer::harness::{account_scope, id};
+use self::shop::{Client, Handler, Order, Receipt, Shop, keyed, problem};
+use crate::layer::harness::{account_scope, id, spawn};
 
 struct Harness {
     client: Client,
@@ -35,13 +39,22 @@ impl Harness {
             .build()
             .await
             .unwrap();
-        let shop = Shop::new(handler);
-        let client = shop.clone().serve(oncekey.layer()).await;
+        let shop = Shop::new(Arc::new(move |number, request| {
+            let has = |name| request.metadata().contains_key(name);
+            assert_eq!(request.extensions().get::<Attempt>().is_some(), has("idempotency-key"));
+            assert!(!has("grpc-timeout"), "the client deadline must not be forwarded");
+            handler(number, request)
+        }));
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let endpoint = Endpoint::new(format!("http://{}", listener.local_addr().unwrap())).unwrap();
+        let server = Server::builder().layer(oncekey.layer()).add_service(shop.clone());
+        spawn(async move { server.serve_with_incoming(TcpIncoming::from(listener)).await.unwrap() });
+        let client = Client(endpoint.connect().await.unwrap());
         Self { client, shop, store, oncekey }
     }
 
     async fn place(&self, key: &str, sku: &str) -> Result<Response<Receipt>, Status> {
-        self.client.clone().place(keyed(key, sku)).await
+        self.client.place(keyed(key, sku)).await
     }
 
     async fn state(&self, key: &str) -> Option<State> {
@@ -49,15 +62,8 @@ impl Harness {
     }
 }
 
-fn keyed(key: &str, sku: &str) -> Request<Order> {
-    let mut request = Request::new(Order { sku: sku.to_owned(), amount: 3 });
-    request.metadata_mut().insert("idempotency-key", key.parse().unwrap());
-    request.metadata_mut().insert("x-account-id", "acc-1".parse().unwrap());
-    request
-}
-
 fn counting_handler() -> Handler {
-    Arc::new(|number, order| async move { Ok(Response::new(Receipt { number, sku: order.sku })) }.boxed())
+    Arc::new(|number, order| async move { Ok(Response::new(Receipt { number, sku: order.into_inner().sku })) }.boxed())
 }
 
 fn failing_handler(status: impl Fn() -> Status + Send + Sync + 'static) -> Handler {
@@ -66,10 +72,6 @@ fn failing_handler(status: impl Fn() -> Status + Send + Sync + 'static) -> Handl
 
 fn replayed(metadata: &MetadataMap) -> bool {
     metadata.contains_key("idempotent-replayed")
-}
-
-fn problem(status: &Status) -> Option<&str> {
-    status.metadata().get("oncekey-problem").map(|code| code.to_str().unwrap())
 }
 
 #[tokio::test]
@@ -90,8 +92,8 @@ async fn call_executes_once_and_replays() {
 async fn keyless_call_passes_through() {
     let harness = Harness::new(counting_handler()).await;
     for number in 1..3 {
-        let request = Request::new(Order { sku: "tea".to_owned(), amount: 1 });
-        let response = harness.client.clone().place(request).await.unwrap();
+        let request = Request::new(Order { sku: "tea".to_owned() });
+        let response = harness.client.place(request).await.unwrap();
         assert_eq!(
             (response.get_ref().number, response.metadata().contains_key("oncekey-operation-id")),
             (number, false)
@@ -134,7 +136,7 @@ async fn trailer_status_is_classified_and_replayed() {
         (Code::Aborted, Some(State::Completed), 1),
     ] {
         let harness = Harness::new(counting_handler()).await;
-        harness.shop.fail_after_message(Status::new(code, "failed after the message"));
+        Status::new(code, "failed after the message").add_header(&mut harness.shop.trailers.lock()).unwrap();
         for _ in 0..2 {
             let response = harness.place("k", "tea").await.unwrap_err();
             assert_eq!((response.code(), response.message()), (code, "failed after the message"));
@@ -193,7 +195,7 @@ async fn problems_become_statuses_with_metadata() {
         (scopeless, Code::InvalidArgument, "scope-missing"),
         (keyless, Code::InvalidArgument, "key-missing"),
     ] {
-        let response = harness.client.clone().place(request).await.unwrap_err();
+        let response = harness.client.place(request).await.unwrap_err();
         assert_eq!((response.code(), problem(&response)), (code, Some(name)));
         let json = response.metadata().get("oncekey-problem-json").unwrap().to_str().unwrap();
         let json: serde_json::Value = serde_json::from_str(json).unwrap();
@@ -210,7 +212,7 @@ async fn call_stays_in_progress_after_client_deadline() {
         let gate = Arc::clone(&upstream_gate);
         async move {
             gate.notified().await;
-            Ok(Response::new(Receipt { number, sku: order.sku }))
+            Ok(Response::new(Receipt { number, sku: order.into_inner().sku }))
         }
         .boxed()
     }))
@@ -219,7 +221,7 @@ async fn call_stays_in_progress_after_client_deadline() {
     while harness.shop.runs() < 1 {
         let mut request = keyed("k", "tea");
         request.set_timeout(Duration::from_millis(50));
-        assert!(harness.client.clone().place(request).await.is_err(), "the client deadline should expire");
+        assert!(harness.client.place(request).await.is_err(), "the client deadline should expire");
     }
     let duplicate = harness.place("k", "tea").await.unwrap_err();
     assert_eq!((duplicate.code(), problem(&duplicate)), (Code::Unavailable, Some("in-progress")));
@@ -240,14 +242,14 @@ async fn call_stays_in_progress_after_client_deadline() {
 #[tokio::test]
 async fn keyed_streaming_request_is_rejected() {
     let harness = Harness::new(counting_handler()).await;
-    let order = Order { sku: "tea".to_owned(), amount: 3 };
+    let order = Order { sku: "tea".to_owned() };
     let request = |orders: Vec<Order>| keyed("k", "").map(|_| futures_util::stream::iter(orders));
-    let response = harness.client.clone().stream(request(vec![order.clone(), order.clone()])).await.unwrap_err();
+    let response = harness.client.stream(request(vec![order.clone(), order.clone()])).await.unwrap_err();
     assert_eq!((response.code(), problem(&response)), (Code::InvalidArgument, Some("request-invalid")));
     assert!(response.message().contains("cannot stream its request"), "{}", response.message());
     assert_eq!((harness.shop.runs(), harness.state("k").await), (0, None));
     assert_eq!(
-        harness.client.clone().stream(request(vec![order])).await.unwrap().get_ref().number,
+        harness.client.stream(request(vec![order])).await.unwrap().get_ref().number,
         1,
         "a single message counts as a unary call"
     );

@@ -1,71 +1,96 @@
 //! gRPC through the gateway, with and without TLS. Keyed unary calls execute once and replay with
 //! their trailers. Streams without a key pass through.
 
+#[path = "../../../../../oncekey/tests/it/layer/grpc/shop.rs"]
 mod shop;
 
+use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use oncekey_testkit::tls::TlsProxy;
+use futures_util::{FutureExt, StreamExt};
+use hyper_util::rt::TokioIo;
+use oncekey_testkit::tls::{TestConnector, TlsProxy};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Notify;
 use tokio::task::JoinSet;
-use tonic::{Code, Request, Status};
+use tonic::transport::server::TcpIncoming;
+use tonic::transport::{Endpoint, Server};
+use tonic::{Code, Request, Response, Status};
 
-use self::shop::{Client, Order, Shop};
+use self::shop::{Client, Order, Receipt, Shop, keyed, problem};
 use crate::gateway::harness::{Gateway, UPSTREAM_FROM_SETTINGS};
 use crate::gateway::tls::{TestCa, TlsFixture};
 
 const ROUTES: &str = "[[route]]\npath = \"/shop.Orders/Place\"\nmethods = [\"POST\"]\nkey = \"optional\"\n";
 
-fn keyed(key: &str, sku: &str) -> Request<Order> {
-    let mut request = Request::new(Order { sku: sku.to_owned() });
-    request.metadata_mut().insert("idempotency-key", key.parse().expect("ASCII"));
-    request.metadata_mut().insert("x-account-id", "acc-1".parse().expect("ASCII"));
-    request
-}
-
-fn problem(status: &Status) -> Option<&str> {
-    status.metadata().get("oncekey-problem").and_then(|code| code.to_str().ok())
-}
-
 /// A gRPC server and client connected through a gateway.
 struct Fixture {
     shop: Shop,
+    gate: Arc<Notify>,
     gateway: Gateway,
     client: Client,
-    _server: JoinSet<()>,
+    _server: JoinSet<Result<(), tonic::transport::Error>>,
     _tls_proxy: Option<TlsProxy>,
 }
 
 impl Fixture {
-    async fn plain() -> Self {
-        let shop = Shop::default();
-        let (address, server) = shop.clone().serve().await;
-        let settings = format!("upstream = \"http://{address}\"\nupstream_http = \"2\"\n{ROUTES}");
-        let gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &settings).await;
-        let client = Client::connect(gateway.address, None).await;
-        Self { shop, gateway, client, _server: server, _tls_proxy: None }
-    }
+    /// With `certs`, both sides of the gateway use TLS.
+    async fn start(certs: Option<&TlsFixture>) -> Self {
+        let gate = Arc::new(Notify::new());
+        let shop_gate = Arc::clone(&gate);
+        let shop = Shop::new(Arc::new(move |number, order| place(number, order, Arc::clone(&shop_gate)).boxed()));
+        shop.trailers.lock().insert("x-sum", 42.into());
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("bind loopback port");
+        let address = listener.local_addr().expect("local address");
+        let serve = Server::builder().add_service(shop.clone()).serve_with_incoming(TcpIncoming::from(listener));
+        let server = JoinSet::from_iter([serve]);
 
-    async fn with_tls(certs: &TlsFixture) -> Self {
-        let shop = Shop::default();
-        let mut config = TestCa::server_config(&certs.authority.issue(&["localhost"]), None);
-        config.alpn_protocols = vec![b"h2".to_vec()];
-        let (address, server) = shop.clone().serve().await;
-        let tls_proxy = TlsProxy::start(address, config).await;
-        let tls = [certs.upstream_settings(), certs.listener_settings()].concat();
-        let gateway =
-            Gateway::start(UPSTREAM_FROM_SETTINGS, &format!("upstream = \"{}\"\n{tls}{ROUTES}", tls_proxy.local_url()))
-                .await;
-        let client = Client::connect(gateway.address, Some(certs.connector())).await;
-        Self { shop, gateway, client, _server: server, _tls_proxy: Some(tls_proxy) }
+        let (settings, tls_proxy) = if let Some(certs) = certs {
+            let mut config = TestCa::server_config(&certs.authority.issue(&["localhost"]), None);
+            config.alpn_protocols = vec![b"h2".to_vec()];
+            let proxy = TlsProxy::start(address, config).await;
+            let tls = [certs.upstream_settings(), certs.listener_settings()].concat();
+            (format!("upstream = \"{}\"\n{tls}", proxy.local_url()), Some(proxy))
+        } else {
+            (format!("upstream = \"http://{address}\"\nupstream_http = \"2\"\n"), None)
+        };
+        let gateway = Gateway::start(UPSTREAM_FROM_SETTINGS, &format!("{settings}{ROUTES}")).await;
+        let client = connect(gateway.address, certs.map(TlsFixture::connector)).await;
+        Self { shop, gate, gateway, client, _server: server, _tls_proxy: tls_proxy }
     }
+}
+
+/// The SKU `none` is not found, and `wait` blocks until `gate` is notified.
+async fn place(number: u32, order: Request<Order>, gate: Arc<Notify>) -> Result<Response<Receipt>, Status> {
+    let Order { sku } = order.into_inner();
+    match &*sku {
+        "none" => return Err(Status::not_found("no such thing: 100%")),
+        "wait" => gate.notified().await,
+        _ => {}
+    }
+    Ok(Response::new(Receipt { number, sku }))
+}
+
+async fn connect(address: SocketAddr, tls: Option<TestConnector>) -> Client {
+    let endpoint = Endpoint::new(format!("http://{address}")).expect("valid URL");
+    let Some(tls) = tls else { return Client(endpoint.connect().await.expect("connect")) };
+    let connector = tower::service_fn(move |_: http::Uri| {
+        let tls = tls.clone().with_alpn(&[b"h2"]);
+        async move {
+            let stream = TcpStream::connect(address).await?;
+            stream.set_nodelay(true)?;
+            tls.connect(stream).await.map(TokioIo::new)
+        }
+    });
+    let endpoint = endpoint.origin(format!("https://{address}").parse().expect("valid URL"));
+    Client(endpoint.connect_with_connector(connector).await.expect("connect"))
 }
 
 #[tokio::test]
 async fn unary_call_is_replayed_with_trailers() {
-    let certs = TlsFixture::new();
-    for fixture in [Fixture::plain().await, Fixture::with_tls(&certs).await] {
-        let Fixture { shop, gateway, mut client, _server, _tls_proxy } = fixture;
+    for certs in [None, Some(&TlsFixture::new())] {
+        let Fixture { shop, gate, gateway, client, _server, _tls_proxy } = Fixture::start(certs).await;
         let (first, replay) = (client.place(keyed("k", "tea")).await, client.place(keyed("k", "tea")).await);
         for (response, replayed) in [(first, false), (replay, true)] {
             let response = response.expect("place order");
@@ -85,27 +110,26 @@ async fn unary_call_is_replayed_with_trailers() {
 
         // A client deadline does not cancel execution. Repeat, because it may expire before a busy
         // gateway reads the request.
-        while shop.executions() < 3 {
+        while shop.runs() < 3 {
             let mut late = keyed("late", "wait");
             late.set_timeout(Duration::from_millis(50));
             client.place(late).await.expect_err("call should time out");
         }
-        shop.open_gate();
+        gate.notify_one();
         let response = client.place(keyed("late", "wait")).await.expect("call should succeed");
         assert!(response.metadata().contains_key("idempotent-replayed"));
-        assert_eq!(shop.executions(), 3);
+        assert_eq!(shop.runs(), 3);
         gateway.stop().await;
     }
 }
 
 #[tokio::test]
 async fn bidirectional_stream_passes_through() {
-    let certs = TlsFixture::new();
-    for fixture in [Fixture::plain().await, Fixture::with_tls(&certs).await] {
-        let Fixture { gateway, mut client, _server, _tls_proxy, .. } = fixture;
+    for certs in [None, Some(&TlsFixture::new())] {
+        let Fixture { gateway, client, _server, _tls_proxy, .. } = Fixture::start(certs).await;
         let (orders, mut receiver) = tokio::sync::mpsc::unbounded_channel();
         let stream = futures_util::stream::poll_fn(move |cx| receiver.poll_recv(cx));
-        let mut placed = client.place_all(stream.boxed()).await.expect("stream").into_inner();
+        let mut placed = client.place_all(stream).await.expect("stream").into_inner();
         for sku in ["tea", "coffee"] {
             orders.send(Order { sku: sku.to_owned() }).expect("send order");
             // Each response must arrive before the next order is sent.

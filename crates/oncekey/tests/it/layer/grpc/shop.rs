@@ -1,4 +1,7 @@
-//! A handwritten gRPC service and client for `shop.Orders/Place`.
+//! A handwritten gRPC service and client with two methods: `shop.Orders/Place` (unary) and
+//! `shop.Orders/PlaceAll` (streaming). The gateway's tests also include this file.
+
+#![allow(dead_code, reason = "each crate that includes this file uses only a part of it")]
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -6,29 +9,22 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
-use futures_util::{FutureExt, Stream};
+use futures_util::{FutureExt, Stream, TryStreamExt};
+use http::HeaderMap;
 use http_body::Frame;
 use http_body_util::BodyExt;
-use oncekey::IdempotencyLayer;
-use oncekey::engine::Attempt;
 use parking_lot::Mutex;
-use tokio::net::TcpListener;
 use tonic::body::Body;
 use tonic::server::NamedService;
-use tonic::transport::server::TcpIncoming;
-use tonic::transport::{Channel, Endpoint, Server};
-use tonic::{Request, Response, Status};
+use tonic::transport::Channel;
+use tonic::{Request, Response, Status, Streaming};
 use tonic_prost::ProstCodec;
-use tower::Service;
-
-use crate::layer::harness::spawn;
+use tower::{Service, service_fn};
 
 #[derive(Clone, PartialEq, prost::Message)]
 pub(crate) struct Order {
     #[prost(string, tag = "1")]
     pub(crate) sku: String,
-    #[prost(uint32, tag = "2")]
-    pub(crate) amount: u32,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -39,47 +35,25 @@ pub(crate) struct Receipt {
     pub(crate) sku: String,
 }
 
-/// Receives the call number, starting at 1.
+/// Handles `Place`. Receives the call number, starting at 1.
 pub(crate) type Handler =
-    Arc<dyn Fn(u32, Order) -> BoxFuture<'static, Result<Response<Receipt>, Status>> + Send + Sync>;
+    Arc<dyn Fn(u32, Request<Order>) -> BoxFuture<'static, Result<Response<Receipt>, Status>> + Send + Sync>;
 
 #[derive(Clone)]
 pub(crate) struct Shop {
     handler: Handler,
     runs: Arc<AtomicU32>,
-    trailer_status: Arc<Mutex<Option<Status>>>,
+    /// Added to the trailers of every response, replacing those of the same name.
+    pub(crate) trailers: Arc<Mutex<HeaderMap>>,
 }
 
 impl Shop {
     pub(crate) fn new(handler: Handler) -> Self {
-        Self { handler, runs: Arc::default(), trailer_status: Arc::default() }
+        Self { handler, runs: Arc::default(), trailers: Arc::default() }
     }
 
     pub(crate) fn runs(&self) -> u32 {
         self.runs.load(Ordering::SeqCst)
-    }
-
-    fn place(&self, request: Request<Order>) -> BoxFuture<'static, Result<Response<Receipt>, Status>> {
-        let keyed = request.metadata().contains_key("idempotency-key");
-        let attempt = request.extensions().get::<Attempt>();
-        assert_eq!(attempt.is_some(), keyed, "only keyed calls have an attempt");
-        assert!(attempt.is_none_or(|attempt| attempt.number >= 1));
-        let number = self.runs.fetch_add(1, Ordering::SeqCst) + 1;
-        (self.handler)(number, request.into_inner())
-    }
-
-    /// Overrides the status in the trailers of every response.
-    pub(crate) fn fail_after_message(&self, status: Status) {
-        *self.trailer_status.lock() = Some(status);
-    }
-
-    /// Starts the server on a free port and returns a connected client.
-    pub(crate) async fn serve(self, layer: IdempotencyLayer) -> Client {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = listener.local_addr().unwrap();
-        let server = Server::builder().layer(layer).add_service(self);
-        spawn(async move { server.serve_with_incoming(TcpIncoming::from(listener)).await.unwrap() });
-        Client(Endpoint::new(format!("http://{address}")).unwrap().connect().await.unwrap())
     }
 }
 
@@ -97,43 +71,71 @@ impl Service<http::Request<Body>> for Shop {
     }
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
-        assert_eq!(request.uri().path(), "/shop.Orders/Place");
-        assert!(!request.headers().contains_key("grpc-timeout"), "the client deadline must not be forwarded");
-        let shop = self.clone();
+        let Self { handler, runs, trailers } = self.clone();
+        let place = service_fn(move |request| handler(runs.fetch_add(1, Ordering::SeqCst) + 1, request));
+        let place_all = service_fn(|request| std::future::ready(Ok(place_all(request))));
+        let add_trailers = move |mut frame: Frame<bytes::Bytes>| {
+            if let Some(sent) = frame.trailers_mut() {
+                sent.extend(trailers.lock().clone());
+            }
+            frame
+        };
         async move {
-            let trailer_status = shop.trailer_status.lock().clone();
-            let place = tower::service_fn(move |request| shop.place(request));
-            let response = tonic::server::Grpc::new(ProstCodec::default()).unary(place, request).await;
-            Ok(match trailer_status {
-                Some(status) => response.map(|body| with_trailer_status(body, &status)),
-                None => response,
-            })
+            let mut grpc = tonic::server::Grpc::new(ProstCodec::default());
+            let response = match request.uri().path() {
+                "/shop.Orders/Place" => grpc.unary(place, request).await,
+                _ => grpc.streaming(place_all, request).await,
+            };
+            Ok(response.map(|body| Body::new(body.map_frame(add_trailers))))
         }
         .boxed()
     }
 }
 
-fn with_trailer_status(body: Body, status: &Status) -> Body {
-    let mut trailers = http::HeaderMap::new();
-    status.add_header(&mut trailers).unwrap();
-    Body::new(body.map_frame(move |frame| if frame.is_data() { frame } else { Frame::trailers(trailers.clone()) }))
+fn place_all(request: Request<Streaming<Order>>) -> Response<impl Stream<Item = Result<Receipt, Status>>> {
+    Response::new(request.into_inner().map_ok(|order| Receipt { number: 0, sku: order.sku }))
 }
 
 #[derive(Clone)]
-pub(crate) struct Client(Channel);
+pub(crate) struct Client(pub(crate) Channel);
 
 impl Client {
-    pub(crate) async fn place(&mut self, request: Request<Order>) -> Result<Response<Receipt>, Status> {
+    pub(crate) async fn place(&self, request: Request<Order>) -> Result<Response<Receipt>, Status> {
         self.stream(request.map(|order| futures_util::stream::iter([order]))).await
     }
 
-    pub(crate) async fn stream<S>(&mut self, request: Request<S>) -> Result<Response<Receipt>, Status>
+    /// Calls the unary method with any number of messages.
+    pub(crate) async fn stream<S>(&self, request: Request<S>) -> Result<Response<Receipt>, Status>
     where
         S: Stream<Item = Order> + Send + 'static,
     {
-        let mut client = tonic::client::Grpc::new(self.0.clone());
-        client.ready().await.map_err(|error| Status::unknown(error.to_string()))?;
-        let path = http::uri::PathAndQuery::from_static("/shop.Orders/Place");
-        client.client_streaming(request, path, ProstCodec::default()).await
+        let path = "/shop.Orders/Place".parse().expect("valid path");
+        self.ready().await.client_streaming(request, path, ProstCodec::default()).await
     }
+
+    pub(crate) async fn place_all<S>(&self, orders: S) -> Result<Response<Streaming<Receipt>>, Status>
+    where
+        S: Stream<Item = Order> + Send + 'static,
+    {
+        let path = "/shop.Orders/PlaceAll".parse().expect("valid path");
+        self.ready().await.streaming(Request::new(orders), path, ProstCodec::default()).await
+    }
+
+    async fn ready(&self) -> tonic::client::Grpc<Channel> {
+        let mut client = tonic::client::Grpc::new(self.0.clone());
+        client.ready().await.expect("the channel should become ready");
+        client
+    }
+}
+
+/// Builds a call for account `acc-1`.
+pub(crate) fn keyed(key: &str, sku: &str) -> Request<Order> {
+    let mut request = Request::new(Order { sku: sku.to_owned() });
+    request.metadata_mut().insert("idempotency-key", key.parse().expect("ASCII"));
+    request.metadata_mut().insert("x-account-id", "acc-1".parse().expect("ASCII"));
+    request
+}
+
+pub(crate) fn problem(status: &Status) -> Option<&str> {
+    status.metadata().get("oncekey-problem").and_then(|code| code.to_str().ok())
 }
