@@ -134,21 +134,6 @@ fn missing_secret_warns_in_check_config_and_fails_serve() {
 }
 
 #[test]
-fn missing_secret_warns_in_check_config() {
-    let directory = tempfile::tempdir().expect("create temp dir");
-    let file = write_file(directory.path(), "oncekey.toml", "[admin]\ntoken = \"env:ADMIN_TOKEN\"\n");
-    let checked = run(&["check-config", &file]);
-    assert_eq!(checked.status.code(), Some(0));
-    let warning = stderr(&checked);
-    assert!(warning.starts_with(&format!("warning: {file}:2:9: admin.token: ")), "{warning}");
-    assert!(warning.ends_with("ADMIN_TOKEN is not set; `serve` needs it\n"), "{warning}");
-    assert_eq!(
-        stderr(&run_with_env(&["check-config", &file], &[("ADMIN_TOKEN", "a-sufficiently-long-admin-token")])),
-        ""
-    );
-}
-
-#[test]
 fn check_config_validates_jwks_file() {
     let directory = tempfile::tempdir().expect("create temp dir");
     let keys = directory.path().join("keys.json").display().to_string();

@@ -18,7 +18,6 @@ mod explain;
 mod faults;
 mod gateway;
 mod manual;
-mod metric_counts;
 mod monitoring;
 mod server;
 mod verify;

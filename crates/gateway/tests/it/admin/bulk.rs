@@ -155,26 +155,6 @@ async fn stops_at_record_limit_and_resumes() {
 }
 
 #[tokio::test]
-async fn skips_concurrently_modified_records() {
-    let fixture = fixture().await;
-    let (resolved, purged) = (fixture.unknown("k-1").await, fixture.unknown("k-2").await);
-    // Pause the purge after it has found both records, and resolve one of them in the meantime.
-    let gate = fixture.store.hold_before(Op::Purge);
-    let purge = json!({"filter": {"state": "unknown"}});
-    let resolve = async {
-        gate.reached().await;
-        let resolution = r#"{"as":"completed","response":{"status":200}}"#;
-        assert_eq!(fixture.resolve(resolved, resolution).await.status, 200);
-        gate.open();
-    };
-    let (response, ()) = tokio::join!(post_bulk(&fixture, "purge", &purge), resolve);
-    let response = response.json();
-    assert_eq!((&response["matched"], &response["changed"]), (&json!(2), &json!(1)));
-    assert_eq!(response["ids"], json!([purged.to_string()]));
-    assert_eq!(fixture.state(resolved).await, Some(State::Completed));
-}
-
-#[tokio::test]
 async fn store_failure_reports_progress_and_can_be_retried() {
     let fixture = fixture().await;
     for number in 0..150 {

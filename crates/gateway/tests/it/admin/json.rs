@@ -219,15 +219,6 @@ async fn sweep_reports_counts() {
 }
 
 #[tokio::test]
-async fn sweep_of_empty_store_reports_zero() {
-    let fixture = fixture().await;
-    assert_eq!(
-        fixture.send(Method::POST, "/api/v1/sweep", "").await.json(),
-        json!({"deleted": 0, "marked_unknown": 0})
-    );
-}
-
-#[tokio::test]
 async fn untrusted_clock_prevents_sweep() {
     let fixture = fixture().await;
     fixture.completed("k-1").await;

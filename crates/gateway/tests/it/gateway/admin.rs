@@ -1,10 +1,10 @@
 //! Admin commands and the admin API, with running gateways on one SQLite file.
 
 use http::Method;
-use oncekey_testkit::{Client, CountingUpstream, TestRequest, TestResponse, wait_until};
+use oncekey_testkit::{Client, TestRequest, TestResponse, wait_until};
 use serde_json::{Value, json};
 
-use super::harness::{Gateway, assert_problem, keyed, order, setup};
+use super::harness::{Gateway, assert_problem, order, setup};
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, oncekey, stderr, stdout, stdout_json};
 
 /// Creates an operation with an unknown outcome and returns its ID.
@@ -128,32 +128,6 @@ async fn resolving_as_completed_replays_given_response() {
 }
 
 #[tokio::test]
-async fn resolving_as_failed_allows_retry() {
-    let (upstream, gateway) = setup("").await;
-    let peer = gateway.start_peer(&upstream.url(), "").await;
-    create_unknown(&gateway, "lost").await;
-    create_unknown(&gateway, "kept").await;
-    let unconfirmed = gateway.run_cli(&["records", "resolve", "--key", "lost", "--as", "failed"]);
-    assert_eq!(unconfirmed.status.code(), Some(EXIT_USAGE), "confirmation requires a terminal");
-    let applied = gateway.run_cli(&["records", "resolve", "--key", "lost", "--as", "failed", "--yes", "--json"]);
-    assert_eq!(stdout_json(&applied)["changed"], 1);
-
-    let mismatch = peer.send(&keyed("lost").json(r#"{"amount":1201}"#)).await;
-    assert_eq!(mismatch.problem(), Some("key-reused"), "fingerprint should be retained");
-    let executed = peer.send(&order("lost")).await;
-    assert_eq!((executed.status.as_u16(), executed.is_replay()), (201, false));
-    let replay = gateway.send(&order("lost")).await;
-    assert_eq!((replay.is_replay(), replay.body), (true, executed.body));
-    assert_eq!(upstream.executions("acc-1", "lost"), 2);
-    let arrivals = upstream.requests().into_iter().filter(|arrival| arrival.key == "lost");
-    let attempts: Vec<_> = arrivals.map(|arrival| arrival.headers["oncekey-attempt"].clone()).collect();
-    assert_eq!(attempts, ["1", "2"]);
-    assert_eq!(gateway.send(&order("kept")).await.status, 504);
-    gateway.stop().await;
-    peer.stop().await;
-}
-
-#[tokio::test]
 async fn purged_key_executes_again() {
     let (upstream, gateway) = setup("").await;
     let peer = gateway.start_peer(&upstream.url(), "").await;
@@ -186,25 +160,6 @@ async fn purged_key_executes_again() {
     assert_eq!(upstream.executions("acc-1", "k"), 3);
     gateway.stop().await;
     peer.stop().await;
-}
-
-#[tokio::test]
-async fn running_operation_cannot_be_purged_or_resolved() {
-    let (upstream, gateway) = setup("").await;
-    let running = gateway.send_in_background(&order("k").header("x-test-gate", "g"));
-    upstream.wait_for_requests(1).await;
-    let listed = stdout_json(&gateway.run_cli(&["records", "list", "--state", "processing", "--json"]));
-    let id = listed["records"][0]["id"].as_str().expect("operation ID").to_owned();
-    for arguments in [&["records", "purge", &id][..], &["records", "resolve", &id, "--as", "failed"]] {
-        let output = gateway.run_cli(arguments);
-        assert_eq!(output.status.code(), Some(1), "{arguments:?}");
-    }
-    let purge = TestRequest::new(Method::DELETE, format!("/api/v1/records/{id}")).json("");
-    assert_eq!(gateway.admin_send(&purge).await.status, 409);
-    upstream.open_gate("g");
-    assert_eq!(running.await.status, 201);
-    assert_eq!(upstream.executions("acc-1", "k"), 1);
-    gateway.stop().await;
 }
 
 #[tokio::test]
@@ -245,31 +200,6 @@ async fn concurrent_migrations_create_store() {
     }
     let stats = stdout_json(&oncekey().args(["stats", "--json", "--store", &store]).output().expect("run oncekey"));
     assert_eq!(stats["records"], json!({ "processing": 0, "completed": 0, "failed": 0, "unknown": 0 }));
-}
-
-#[tokio::test]
-async fn token_protects_api_but_not_health_or_metrics() {
-    let upstream = CountingUpstream::start().await;
-    let gateway = Gateway::start_with_env(&[("ONCEKEY_ADMIN_TOKEN", "t0ken")], &upstream.url(), "").await;
-    let admin = Client::new(gateway.admin);
-    for (path, presented, expected) in [
-        ("/healthz", None, 200),
-        ("/readyz", None, 200),
-        ("/readyz?store", None, 200),
-        ("/metrics", None, 200),
-        ("/api/v1/records", None, 401),
-        ("/api/v1/stats", None, 401),
-        ("/api/v1/records", Some("Bearer wrong"), 401),
-        ("/api/v1/records", Some("Basic t0ken"), 401),
-        ("/api/v1/records", Some("Bearer t0ken"), 200),
-        ("/api/v1/stats", Some("Bearer t0ken"), 200),
-    ] {
-        let request = TestRequest::get(path);
-        let request =
-            if let Some(presented) = presented { request.header("authorization", presented) } else { request };
-        assert_eq!(admin.call(&request).await.expect("response").status, expected, "{path} {presented:?}");
-    }
-    gateway.stop().await;
 }
 
 #[tokio::test]

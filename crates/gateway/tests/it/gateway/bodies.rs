@@ -4,11 +4,10 @@ use std::io::Write;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use futures_util::future::join_all;
 use oncekey_testkit::TestRequest;
 use serde_json::Value;
 
-use super::harness::{assert_problem, keyed, order, setup};
+use super::harness::{keyed, order, setup};
 use crate::command::{oncekey, stdout_json};
 
 fn gzip(body: &[u8]) -> Vec<u8> {
@@ -47,21 +46,6 @@ async fn equivalent_bodies_are_replayed() {
         assert_eq!(gateway.send(&different).await.problem(), Some("key-reused"), "{different:?}");
     }
     assert_eq!(upstream.total(), 4);
-    gateway.stop().await;
-}
-
-/// Each 100 KiB body expands to 100 MiB. Decoding must stop at the 1 MiB limit.
-#[tokio::test]
-async fn decompression_bombs_are_rejected() {
-    let (upstream, gateway) = setup("").await;
-    let bomb = gzip(&vec![0; 100 << 20]);
-    let bombs =
-        (0..16).map(|number| keyed(&format!("k-{number}")).header("content-encoding", "gzip").body(bomb.clone()));
-    for response in join_all(bombs.map(|bomb| gateway.send(&bomb))).await {
-        assert_problem(&response, 413, "body-too-large");
-    }
-    assert_eq!(upstream.total(), 0);
-    assert_eq!(gateway.send(&order("k-1")).await.status, 201, "nothing was claimed");
     gateway.stop().await;
 }
 

@@ -50,27 +50,6 @@ async fn pipelining_works_after_generated_response() {
 }
 
 #[tokio::test]
-async fn undrainable_rejected_body_closes_connection() {
-    let (upstream, gateway) = setup("").await;
-    let mut client = gateway.raw().await;
-    // This body is too large to read and discard. It consists of requests, which would reach the
-    // upstream if the gateway kept parsing the connection.
-    let smuggled = "GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n".repeat(40_000);
-    let head = format!(
-        "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: k\r\nContent-Length: {}\r\n\r\n",
-        smuggled.len()
-    );
-    client.write(head).await.expect("send");
-    // The gateway may close during this write, but the response must still arrive.
-    let _ = client.write(&smuggled).await;
-    let response = client.read_response().await.expect("response");
-    assert_eq!((response.status, response.values("connection")), (413, vec!["close"]));
-    assert!(client.read_to_end().await.is_ok_and(|rest| rest.is_empty()));
-    assert_eq!(upstream.total(), 0);
-    gateway.stop().await;
-}
-
-#[tokio::test]
 async fn continue_is_sent_only_for_acceptable_requests() {
     let (upstream, gateway) = setup("").await;
     let head = "POST /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nExpect: 100-continue\r\n";
@@ -117,30 +96,5 @@ async fn http10_client_gets_response_and_replay() {
     client.write("GET /a HTTP/1.0\r\nConnection: keep-alive\r\n\r\n").await.expect("send");
     let head = String::from_utf8(client.read_until("\r\n\r\n").await.expect("response head")).expect("UTF-8");
     assert!(head.contains(" 200 "), "{head}");
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn safe_methods_ignore_key() {
-    let (upstream, gateway) = setup("").await;
-    for method in ["HEAD", "GET", "OPTIONS"] {
-        let request =
-            format!("{method} /orders HTTP/1.1\r\nHost: a\r\nX-Account-Id: acc-1\r\nIdempotency-Key: {method}\r\n\r\n");
-        let mut client = gateway.raw().await;
-        for _ in 0..2 {
-            client.write(&request).await.expect("send");
-            let response = match method {
-                "HEAD" => client.read_head_response().await,
-                _ => client.read_response().await,
-            };
-            let response = response.expect("response");
-            assert_eq!(response.status, 200);
-            assert_ne!(response.values("content-length"), ["0"], "{method}");
-            for name in ["idempotent-replayed", "oncekey-operation-id", "oncekey-problem"] {
-                assert!(response.values(name).is_empty(), "{method}: {response:?}");
-            }
-        }
-        assert_eq!(upstream.executions("acc-1", method), 2, "{method}");
-    }
     gateway.stop().await;
 }

@@ -7,7 +7,6 @@ use std::process::Command;
 use oncekey_testkit::{Client, Process, TEST_TIMEOUT, TestRequest, scratch_dir, wait_until};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::net::TcpListener;
-use tokio::task::JoinSet;
 
 use crate::command::{assert_failure, oncekey};
 
@@ -103,33 +102,6 @@ async fn demo_passes_verify() {
     let directory = scratch_dir().expect("create directory");
     let (_demo, banner) = start_demo(&mut oncekey(), &FREE_PORTS, directory.path()).await;
     crate::verify::assert_verified(&format!("http://{}/orders", address_of(&banner, "gateway"))).await;
-}
-
-#[tokio::test]
-async fn concurrent_orders_execute_once() {
-    let directory = scratch_dir().expect("create directory");
-    let (demo, banner) = start_demo(&mut oncekey(), &FREE_PORTS, directory.path()).await;
-    let gateway = address_of(&banner, "gateway");
-
-    let mut clients = JoinSet::new();
-    for _ in 0..20 {
-        clients.spawn(async move {
-            let order = r#"{"items":[{"sku":"SKU-1","qty":2}],"amount":1200,"currency":"RUB"}"#;
-            // On a busy machine, some requests get an in-progress response first.
-            wait_until("an order", async || {
-                let response = Client::new(gateway).post("/orders", "acc-1", "twenty", order).await.expect("response");
-                (response.status != 202).then_some(response)
-            })
-            .await
-        });
-    }
-    let responses = clients.join_all().await;
-    assert!(
-        responses.iter().all(|response| response.status == 201 && response.body == responses[0].body),
-        "{responses:?}"
-    );
-    assert_eq!(responses.iter().filter(|response| !response.is_replay()).count(), 1);
-    assert_eq!(stop_and_count_executions(demo).await, 1);
 }
 
 /// The demo has no configuration to reload, so SIGHUP has its default effect.

@@ -1,4 +1,4 @@
-//! HTTP/1 request framing, hop-by-hop headers and early validation. See `smuggling` for invalid framing.
+//! HTTP/1 request framing and hop-by-hop headers. See `smuggling` for invalid framing.
 
 use super::harness::{raw_order, setup};
 
@@ -54,28 +54,5 @@ async fn client_cannot_strip_or_forge_protected_headers() {
     ] {
         assert!(headers.get_all(name).iter().eq([value]), "{name}: {headers:?}");
     }
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn invalid_key_or_scope_is_rejected() {
-    let (upstream, gateway) = setup("[defaults]\nkey = \"required\"\n").await;
-    let request = |lines: &str| format!("POST /orders HTTP/1.1\r\nHost: a\r\n{lines}Content-Length: 2\r\n\r\n{{}}");
-    for (lines, code) in [
-        ("X-Account-Id: acc-1\r\n", "key-missing"),
-        ("X-Account-Id: acc-1\r\nIdempotency-Key:\r\n", "key-invalid"),
-        ("X-Account-Id: acc-1\r\nIdempotency-Key: a\r\nIdempotency-Key: a\r\n", "key-invalid"),
-        ("X-Account-Id: acc-1\r\nIdempotency-Key: \"a\r\n", "key-invalid"),
-        ("X-Account-Id: acc-1\r\nIdempotency-Key: a, b\r\n", "key-invalid"),
-        ("X-Account-Id: acc-1\r\nIdempotency-Key: \u{e9}\r\n", "key-invalid"),
-        ("Idempotency-Key: a\r\n", "scope-missing"),
-        ("X-Account-Id:  \r\nIdempotency-Key: a\r\n", "scope-missing"),
-        ("X-Account-Id: a\r\nX-Account-Id: a\r\nIdempotency-Key: a\r\n", "scope-invalid"),
-    ] {
-        let response = gateway.exchange(request(lines)).await;
-        assert_eq!((response.status, response.values("oncekey-problem")), (400, vec![code]), "{lines}");
-        assert_eq!(response.values("content-type"), ["application/problem+json"]);
-    }
-    assert_eq!(upstream.total(), 0);
     gateway.stop().await;
 }

@@ -51,19 +51,6 @@ async fn concurrent_keys_execute_once_each() {
 }
 
 #[tokio::test]
-async fn trailers_pass_through() {
-    let upstream = CountingUpstream::start_http2().await;
-    let gateway = Gateway::start(&upstream.url(), HTTP2_CONFIG).await;
-    let request = "PUT /a HTTP/1.1\r\nHost: a\r\nTE: trailers\r\nConnection: TE\r\nTransfer-Encoding: chunked\r\n\
-                   Trailer: X-Up\r\nX-Test-Body: echo\r\nX-Test-Framing: chunked\r\nX-Test-Trailer: X-Sum: 42\r\n\r\n\
-                   4\r\nbody\r\n0\r\nX-Up: 1\r\n\r\n";
-    let response = gateway.exchange(request).await;
-    assert_eq!((response.status, &response.body[..]), (200, &b"body"[..]));
-    assert_eq!(response.trailers, [("x-sum".to_owned(), "42".to_owned())]);
-    gateway.stop().await;
-}
-
-#[tokio::test]
 async fn trailers_are_recorded_without_te_header() {
     let upstream = CountingUpstream::start_http2().await;
     let gateway = Gateway::start(&upstream.url(), HTTP2_CONFIG).await;

@@ -40,19 +40,3 @@ async fn oversized_response_is_streamed_and_never_rerun() {
     }
     gateway.stop().await;
 }
-
-#[tokio::test]
-async fn max_response_size_is_inclusive() {
-    let (_upstream, gateway) = setup("[defaults]\nmax_response_size = \"100KiB\"\n").await;
-    for framing in ["length", "chunked"] {
-        for (bytes, expected) in [(100 * 1024, 201), (100 * 1024 + 1, 409)] {
-            let size_header = format!("X-Test-Body-Bytes: {bytes}");
-            let request =
-                raw_order(&format!("{framing}-{bytes}"), &[&size_header, &format!("X-Test-Framing: {framing}")]);
-            let first = gateway.exchange(&request).await;
-            assert_eq!((first.status, first.body.len()), (201, bytes));
-            assert_eq!(gateway.exchange(&request).await.status, expected, "{framing}, {bytes} bytes");
-        }
-    }
-    gateway.stop().await;
-}

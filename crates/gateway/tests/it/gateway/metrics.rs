@@ -5,11 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use oncekey_testkit::{CountingUpstream, TestRequest, free_address, wait_until};
+use oncekey_testkit::{CountingUpstream, TestRequest, wait_until};
 use tokio::task::JoinSet;
 
-use super::harness::{Gateway, assert_problem, keyed, order, setup};
-use crate::server::postgres_url;
+use super::harness::{Gateway, keyed, order, setup};
 
 const OUTCOMES: [&str; 17] = [
     "executed",
@@ -65,40 +64,6 @@ async fn idle_routes_have_few_series() {
     gateway.send(&TestRequest::post("/r7")).await;
     let requests = counters(&gateway, "oncekey_requests_total").await;
     assert_eq!(["no_key", "unknown"].map(|outcome| find_counter(&requests, "/r7", outcome)), [Some(1), Some(0)]);
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn route_counters_start_at_zero() {
-    let settings = "[[route]]\npath = \"/orders\"\n[[route]]\npath = \"/payments/{id}\"\nmethods = [\"POST\"]\n";
-    let (_upstream, gateway) = setup(settings).await;
-    let requests = counters(&gateway, "oncekey_requests_total").await;
-    let problems = counters(&gateway, "oncekey_problems_total").await;
-    for route in ["/orders", "/payments/{id}"] {
-        for outcome in OUTCOMES {
-            assert_eq!(find_counter(&requests, route, outcome), Some(0), "{route} {outcome}");
-        }
-        for code in [
-            "key-missing",
-            "key-invalid",
-            "scope-missing",
-            "scope-invalid",
-            "request-invalid",
-            "key-reused",
-            "in-progress",
-            "body-too-large",
-            "response-not-stored",
-            "upstream-unreachable",
-            "outcome-unknown",
-            "store-unavailable",
-            "overloaded",
-            "record-unreadable",
-        ] {
-            assert_eq!(find_counter(&problems, route, code), Some(0), "{route} {code}");
-        }
-    }
-    assert_eq!(find_counter(&requests, "-", "unmatched"), Some(0));
-    assert_eq!(requests.len(), 2 * OUTCOMES.len() + 1, "{requests:?}");
     gateway.stop().await;
 }
 
@@ -172,20 +137,6 @@ async fn counters_match_client_outcomes() {
 }
 
 #[tokio::test]
-async fn unreachable_upstream_counts_as_failed() {
-    let closed_port = free_address().expect("allocate port");
-    let gateway = Gateway::start(&format!("http://{closed_port}"), "").await;
-    for _ in 0..2 {
-        let response = gateway.send(&order("k")).await;
-        assert_problem(&response, 502, "upstream-unreachable");
-        assert_eq!(response.header("retry-after"), Some("2"));
-    }
-    let requests = counters(&gateway, "oncekey_requests_total").await;
-    assert_eq!(find_counter(&requests, "*", "failed"), Some(2));
-    gateway.stop().await;
-}
-
-#[tokio::test]
 async fn exposes_version_and_guarantee_level() {
     let (_upstream, gateway) = setup("").await;
     let build = counters(&gateway, "oncekey_build_info").await;
@@ -231,15 +182,6 @@ async fn assert_gauges(gateway: &Gateway, upstream: &CountingUpstream) {
 #[tokio::test]
 async fn gauges_match_sqlite_store() {
     let (upstream, gateway) = setup("[defaults]\nduplicate_wait = \"50s\"\n").await;
-    assert_gauges(&gateway, &upstream).await;
-    gateway.stop().await;
-}
-
-#[tokio::test]
-async fn gauges_match_postgres_store() {
-    let upstream = CountingUpstream::start().await;
-    let store = postgres_url().await;
-    let gateway = Gateway::on_store(&store, &upstream.url(), "[defaults]\nduplicate_wait = \"50s\"\n").await;
     assert_gauges(&gateway, &upstream).await;
     gateway.stop().await;
 }

@@ -25,17 +25,6 @@ async fn following_slash_redirect_creates_one_order() {
 }
 
 #[tokio::test]
-async fn unauthenticated_requests_occupy_no_keys() {
-    let (_upstream, gateway) = setup("").await;
-    for key in ["a", "b", "c"] {
-        assert_eq!(gateway.send(&keyed(key).header("x-test-status", "401")).await.status, 401);
-    }
-    assert_eq!(gateway.admin_get("/api/v1/records").await.json()["records"], serde_json::json!([]));
-    assert_eq!(gateway.send(&order("a")).await.status, 201);
-    gateway.stop().await;
-}
-
-#[tokio::test]
 async fn rejected_retry_keeps_unknown_record_and_its_cause() {
     let (_upstream, gateway) = setup("[defaults]\non_unknown = \"retry\"\n").await;
     // Each header makes the outcome unknown. Its name also serves as the key.

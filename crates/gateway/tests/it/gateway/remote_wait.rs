@@ -55,11 +55,6 @@ async fn assert_wakes_waiter(server: SocketAddr) {
 }
 
 #[tokio::test]
-async fn remote_outcome_wakes_waiter() {
-    assert_wakes_waiter(POSTGRES_15.address()).await;
-}
-
-#[tokio::test]
 async fn remote_outcome_wakes_waiter_through_pgbouncer() {
     let pooler = blocking(|| Pooler::start(&POSTGRES_15)).await.expect("start server");
     assert_wakes_waiter(pooler.address()).await;

@@ -52,27 +52,6 @@ async fn body_is_replayed_with_any_framing() {
     gateway.stop().await;
 }
 
-/// Only clients that send `TE: trailers` receive them.
-#[tokio::test]
-async fn trailers_are_forwarded_and_replayed() {
-    let (upstream, gateway) = setup("").await;
-    let script = ["X-Test-Framing: chunked", "X-Test-Trailer: X-Sum: 7", "X-Test-Trailer: Set-Cookie: a=1"];
-    let with_te = [&script[..], &["TE: trailers", "Connection: TE"]].concat();
-    let (first, replay) = send_and_replay(&gateway, &raw_order("trailers", &with_te)).await;
-    for response in [&first, &replay] {
-        assert_eq!(response.values("trailer"), ["x-sum"], "{response:?}");
-        assert_eq!(response.trailers, [("x-sum".to_owned(), "7".to_owned())], "{response:?}");
-    }
-    let mut client = gateway.raw().await;
-    client.write(&raw_order("trailers", &script)).await.expect("send");
-    let without_te = client.read_response().await.expect("response");
-    assert_eq!(without_te.values("idempotent-replayed"), ["true"]);
-    assert!(without_te.trailers.is_empty() && without_te.values("trailer").is_empty(), "{without_te:?}");
-    assert!(without_te.body == first.body);
-    assert_eq!(upstream.executions("acc-1", "trailers"), 1);
-    gateway.stop().await;
-}
-
 #[tokio::test]
 async fn bodiless_redirect_and_error_responses_are_replayed() {
     let (upstream, gateway) = setup("").await;

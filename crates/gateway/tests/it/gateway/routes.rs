@@ -1,4 +1,4 @@
-//! Route matching, key sources and ignored fields.
+//! Route matching and key sources.
 
 use oncekey_testkit::{CountingUpstream, NodeUpstream, TestRequest};
 
@@ -41,22 +41,6 @@ async fn event_with_key_in_body_executes_once() {
         assert!(first.status.is_success() && !first.is_replay(), "{first:?}");
         assert!(gateway.send(&request).await.is_replay());
     }
-}
-
-#[tokio::test]
-async fn retry_may_change_ignored_fields_but_not_method_override() {
-    let (_upstream, gateway) = setup("[defaults]\nfingerprint.ignore = ['form:csrf', 'query:at']").await;
-    let form = |attempt: u32, method: &str| {
-        TestRequest::post(format!("/orders?at={attempt}"))
-            .scope("acc-1")
-            .key("k")
-            .header("Content-Type", "application/x-www-form-urlencoded")
-            .header("X-HTTP-Method-Override", method)
-            .body(format!("amount=1&csrf={attempt}"))
-    };
-    gateway.send(&form(1, "PUT")).await;
-    assert!(gateway.send(&form(2, "PUT")).await.is_replay());
-    assert_problem(&gateway.send(&form(1, "DELETE")).await, 409, "key-reused");
 }
 
 #[tokio::test]

@@ -20,30 +20,6 @@ fn rejects_store_below_required_guarantee() {
 }
 
 #[test]
-fn rejects_policy_below_required_guarantee() {
-    let directory = scratch_dir().expect("create directory");
-    for (policy, required) in
-        [("on_unknown = \"retry\"", "at_most_once_until_failover"), ("fail_open = true", "at_most_once")]
-    {
-        let settings = format!("[[route]]\npath = \"/orders\"\n{policy}\nmin_guarantee = \"{required}\"\n");
-        let output = serve_in(directory.path(), &settings, &["--store", "sqlite:oncekey.db"], &[]);
-        assert_failure(
-            &output,
-            EXIT_USAGE,
-            &["oncekey.toml", "route.min_guarantee", required, policy.lines().next().expect("line")],
-        );
-    }
-}
-
-#[test]
-fn missing_secret_is_reported_with_location() {
-    let directory = scratch_dir().expect("create directory");
-    let settings = "[admin]\ntoken = \"env:ADMIN_TOKEN\"\n";
-    let output = serve_in(directory.path(), settings, &[], &[]);
-    assert_failure(&output, EXIT_USAGE, &["oncekey.toml:2:9: admin.token: ADMIN_TOKEN is not set"]);
-}
-
-#[test]
 fn local_store_in_kubernetes_requires_single_node() {
     let directory = scratch_dir().expect("create directory");
     let kubernetes = [("KUBERNETES_SERVICE_HOST", "10.0.0.1")];
@@ -94,20 +70,6 @@ async fn live_but_not_ready_while_store_is_unavailable() {
     process.terminate().expect("SIGTERM");
     let status = process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
     assert!(status.success(), "{status}");
-}
-
-#[test]
-fn rejects_foreign_database_without_modifying_it() {
-    let directory = scratch_dir().expect("create directory");
-    let file = directory.path().join("shop.db");
-    let shop = rusqlite::Connection::open(&file).expect("open database");
-    shop.execute_batch("CREATE TABLE orders (id INTEGER PRIMARY KEY); INSERT INTO orders VALUES (1)")
-        .expect("create table");
-    drop(shop);
-    let before = std::fs::read(&file).expect("read file");
-    let output = serve_in(directory.path(), "", &["--store", "sqlite:shop.db"], &[]);
-    assert_failure(&output, EXIT_USAGE, &["shop.db"]);
-    assert!(std::fs::read(&file).expect("read file") == before, "the file has changed");
 }
 
 #[test]

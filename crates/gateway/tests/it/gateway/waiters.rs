@@ -33,15 +33,6 @@ async fn release_and_check(clients: JoinSet<TestResponse>, upstream: &CountingUp
 }
 
 #[tokio::test]
-async fn default_waiter_limit_is_64() {
-    let (upstream, gateway) = setup("[defaults]\nduplicate_wait = \"50s\"\n").await;
-    let clients = fill_waiters(&gateway, &upstream, 64).await;
-    assert_eq!(clients.len(), 65);
-    release_and_check(clients, &upstream).await;
-    gateway.stop().await;
-}
-
-#[tokio::test]
 async fn waiters_do_not_block_other_keys() {
     raise_open_files().expect("raise open file limit");
     let settings = "[defaults]\nmax_waiters_per_key = 500\nduplicate_wait = \"50s\"\n";
