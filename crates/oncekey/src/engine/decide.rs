@@ -125,8 +125,7 @@ pub(super) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
 }
 
 #[cfg(test)]
-mod tests {
-
+pub(super) mod tests {
     use oncekey_core::policy::OnUnknown;
     use oncekey_core::record::Times;
     use oncekey_core::{Fingerprint, OwnerId, Record, State};
@@ -154,7 +153,7 @@ mod tests {
         RetryPolicy,
     }
 
-    fn snapshot(state: State) -> RecordSnapshot {
+    pub(crate) fn snapshot(state: State) -> RecordSnapshot {
         let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
         let deadline = START.after(claim.lifetimes.run);
         let record = Record {

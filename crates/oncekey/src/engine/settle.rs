@@ -180,8 +180,10 @@ mod tests {
     use http::{HeaderMap, StatusCode};
     use oncekey_core::policy::OnUnknown;
     use oncekey_core::response::RecordedBody;
+    use oncekey_testkit::store::samples;
 
     use super::super::attempt::NotExecuted;
+    use super::super::decide::tests::snapshot;
     use super::*;
 
     /// A deviation from the base case: the first attempt of a client's call, with default settings.
@@ -194,13 +196,17 @@ mod tests {
         ErrorInBody,
         /// The second attempt, under `on_unknown = "retry"`, after the first lost its owner.
         Takeover,
+        /// The record that a fenced write finds has this attempt's token, instead of a successor's.
+        SameToken,
+        OtherRequest,
+        OtherBody,
+        Encrypted,
     }
 
     const NOT_SENT: u16 = 0;
     const TIMEOUT: u16 = 1;
 
-    /// Describes the write, what the leader's call gets, and what its followers get.
-    fn describe(status: u16, given: &[Given]) -> String {
+    fn attempt(status: u16, given: &[Given]) -> (Policy, Granted, Settlement) {
         let is_takeover = given.contains(&Given::Takeover);
         let policy = Policy {
             transactional: given.contains(&Given::Transactional),
@@ -223,27 +229,31 @@ mod tests {
                 conclusive: status.is_success() && !given.contains(&Given::ErrorInBody),
             }),
         };
-        let Settlement { outcome, requeue, replies, .. } = settle(&policy, claim, result.as_ref());
-        if let Some(attempts) = requeue {
-            return format!("requeue after {attempts}");
-        }
+        let settlement = settle(&policy, claim, result.as_ref());
+        (policy, claim, settlement)
+    }
+
+    /// Describes what the leader's call gets, and what its followers get.
+    fn describe(replies: Replies) -> String {
         let reply = match replies.reply {
+            Reply::Replayed { retryable: true, .. } => "failure".to_owned(),
             Reply::Replayed { .. } => "replay".to_owned(),
             Reply::Unknown { recoverable } => (if recoverable { "recoverable" } else { "unknown" }).to_owned(),
             other => format!("{other:?}"),
         };
         let leader = if replies.original.is_some() { "original" } else { &reply };
-        format!("{:?}; {leader}; {}", outcome.event, if replies.is_shared { &reply } else { "start again" })
+        format!("{leader}; {}", if replies.is_shared { &reply } else { "start again" })
     }
 
     #[test]
     fn settlement_table() {
         use Given::*;
 
+        // The text is the write, followed by the replies.
         let table: &[(u16, &[Given], &str)] = &[
             (201, &[], "Complete; original; replay"),
             (500, &[], "Complete; original; replay"),
-            (429, &[], "Fail; original; replay"),
+            (429, &[], "Fail; original; failure"),
             (401, &[], "Release; original; start again"),
             (502, &[], "MarkUnknown(Status(502)); original; unknown"),
             (TIMEOUT, &[], "MarkUnknown(Timeout); unknown; unknown"),
@@ -256,20 +266,21 @@ mod tests {
             (NOT_SENT, &[Takeover, LastAttempt], "Revert(OwnerLost); recoverable; recoverable"),
             // A worker repeats only what is known to have had no effect.
             (429, &[Queued], "requeue after 1"),
-            (429, &[Queued, LastAttempt], "Fail; original; replay"),
+            (429, &[Queued, LastAttempt], "Fail; original; failure"),
             (NOT_SENT, &[Queued, LastAttempt], "requeue after 4"),
             (401, &[Queued], "Fail; original; start again"),
+            (308, &[Queued], "Fail; original; start again"),
             (401, &[Queued, Takeover], "MarkUnknown(OwnerLost); original; unknown"),
             (429, &[Queued, Takeover], "MarkUnknown(OwnerLost); original; recoverable"),
             (TIMEOUT, &[Queued], "MarkUnknown(Timeout); unknown; unknown"),
             // A transaction that has not committed has had no effect.
             (201, &[Transactional], "MarkUnknown(NotCommitted); unknown; unknown"),
             (201, &[Transactional, Takeover], "MarkUnknown(NotCommitted); unknown; unknown"),
-            (200, &[Transactional, ErrorInBody], "Fail; original; replay"),
+            (200, &[Transactional, ErrorInBody], "Fail; original; failure"),
             (422, &[Transactional], "Complete; original; replay"),
             (401, &[Transactional], "Release; original; start again"),
-            (500, &[Transactional], "Fail; original; replay"),
-            (502, &[Transactional], "Fail; original; replay"),
+            (500, &[Transactional], "Fail; original; failure"),
+            (502, &[Transactional], "Fail; original; failure"),
             (TIMEOUT, &[Transactional], "Fail; NotCommitted; NotCommitted"),
             (TIMEOUT, &[Transactional, Takeover], "MarkUnknown(OwnerLost); recoverable; recoverable"),
             (TIMEOUT, &[Transactional, Queued], "requeue after 1"),
@@ -277,7 +288,65 @@ mod tests {
             (500, &[Transactional, Queued, Takeover, LastAttempt], "MarkUnknown(OwnerLost); original; unknown"),
         ];
         for (status, given, expected) in table {
-            assert_eq!(describe(*status, given), *expected, "{status} {given:?}");
+            let (.., Settlement { outcome, requeue, replies, .. }) = attempt(*status, given);
+            let actual = match requeue {
+                Some(attempts) => format!("requeue after {attempts}"),
+                None => format!("{:?}; {}", outcome.event, describe(replies)),
+            };
+            assert_eq!(actual, *expected, "{status} {given:?}");
+        }
+    }
+
+    #[test]
+    fn fenced_settlement_table() {
+        use Given::*;
+        use State::*;
+
+        // The state is that of the record which rejected the write. Its response has the status 201.
+        let table: &[(u16, &[Given], State, &str)] = &[
+            (201, &[], Completed, "replay; replay"),
+            (201, &[], Failed, "failure; failure"),
+            (201, &[], Unknown, "unknown; unknown"),
+            (201, &[], Processing, "InProgress; InProgress"),
+            (201, &[Encrypted], Completed, "Unreadable; Unreadable"),
+            (201, &[OtherRequest], Completed, "original; start again"),
+            (201, &[SameToken], Completed, "original; start again"),
+            (401, &[], Completed, "original; start again"),
+            // A client of a transactional route gets a final response only if it is the committed one.
+            (201, &[Transactional, SameToken], Completed, "original; replay"),
+            (201, &[Transactional, SameToken, OtherBody], Completed, "replay; replay"),
+            (500, &[Transactional, SameToken], Completed, "replay; replay"),
+            (201, &[Transactional, SameToken], Failed, "unknown; start again"),
+            (201, &[Transactional], Completed, "replay; replay"),
+            (422, &[Transactional], Processing, "NotCommitted; start again"),
+            (500, &[Transactional], Failed, "original; start again"),
+        ];
+        for &(status, given, state, expected) in table {
+            let (policy, claim, settlement) = attempt(status, given);
+            let mut found = snapshot(state);
+            let fingerprint = found.record.fingerprint.clone();
+            found.response = attempt(201, &[]).2.sent;
+            for given in given {
+                match given {
+                    SameToken => found.record.token = claim.token,
+                    OtherRequest => found.record.fingerprint = samples::other_fingerprint(),
+                    OtherBody => found.response = Some(samples::response("other")),
+                    Encrypted => found.record.fingerprint = Fingerprint::encrypted(b"ciphertext"),
+                    _ => {}
+                }
+            }
+            let replies = settle_fenced(&policy, claim, settlement, &fingerprint, Some(&found));
+            assert_eq!(describe(replies), expected, "{status} {given:?} {state}");
+        }
+    }
+
+    #[test]
+    fn only_unsent_recoverable_operation_awaits_takeover() {
+        for (given, attempts, expected) in
+            [(Given::Takeover, 1, true), (Given::Takeover, 2, false), (Given::Queued, 0, false)]
+        {
+            let (policy, claim, _) = attempt(NOT_SENT, &[given]);
+            assert_eq!(awaits_takeover(&policy, claim, attempts), expected, "{given:?} {attempts}");
         }
     }
 }

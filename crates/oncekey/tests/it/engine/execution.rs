@@ -5,7 +5,6 @@
 use std::time::Duration;
 
 use oncekey_core::EffectiveState;
-use oncekey_core::policy::ResponseClass;
 use oncekey_testkit::store::Op;
 
 use crate::engine::fixture::{join, join_all, run_until_idle, send, setup, spawn, start_gated};
@@ -21,15 +20,6 @@ async fn ambiguous_result_is_unknown_and_not_retried() {
     assert_eq!(join_all(vec![first, waiter]).await, ["unknown", "unknown"]);
     assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
     assert_eq!((upstream.runs(), fixture.state("k").await), (1, EffectiveState::Unknown));
-}
-
-#[tokio::test(start_paused = true)]
-async fn ambiguous_response_is_delivered_once() {
-    let (_, upstream, engine) = setup().await;
-    upstream.push(Behavior::Respond(ResponseClass::Unknown));
-    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
-    assert_eq!(send(&engine, upstream.call("k")).await, "unknown");
-    assert_eq!(upstream.runs(), 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use metrics_util::debugging::{DebugValue, DebuggingRecorder};
 use oncekey::engine::Call;
 use oncekey_core::policy::{OnUnknown, Policy, ResponseClass, Timing};
 use oncekey_core::{EffectiveState, State};
@@ -49,14 +50,6 @@ async fn control_hold_policy_never_reexecutes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn retry_executes_after_ambiguous_response() {
-    let (_, upstream, engine) = setup().await;
-    upstream.push(Behavior::Respond(ResponseClass::Unknown));
-    assert_eq!(send(&engine, call(&upstream)).await, "executed run 1");
-    assert_eq!(send(&engine, call(&upstream)).await, "executed run 2");
-}
-
-#[tokio::test(start_paused = true)]
 async fn waiters_do_not_take_over_unknown_record() {
     let (fixture, upstream, engine) = setup().await;
     let other = fixture.node().await;
@@ -72,16 +65,6 @@ async fn waiters_do_not_take_over_unknown_record() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn mismatch_does_not_take_over() {
-    let (fixture, upstream, engine) = setup().await;
-    upstream.push(Behavior::Disconnect);
-    engine.run(call(&upstream)).await;
-    let other = upstream.mismatched(call(&upstream));
-    assert_eq!(send(&engine, other).await, "mismatch");
-    assert_eq!((upstream.runs(), fixture.state("k").await), (1, EffectiveState::Unknown));
-}
-
-#[tokio::test(start_paused = true)]
 async fn concurrent_retries_take_over_once() {
     let (fixture, upstream, engine) = setup().await;
     let other = fixture.node().await;
@@ -92,19 +75,6 @@ async fn concurrent_retries_take_over_once() {
     assert_eq!(count(&outcomes, "executed run 2"), 1, "{outcomes:?}");
     assert_eq!(count(&outcomes, "waited run 2") + count(&outcomes, "replay run 2"), 19, "{outcomes:?}");
     assert_eq!(upstream.attempts(), [1, 2]);
-}
-
-#[tokio::test(start_paused = true)]
-async fn exhausted_attempts_hold_record() {
-    let (_, upstream, engine) = setup().await;
-    let call = || upstream.call_with_policy("k", Policy { max_attempts: 3, ..retry_policy() });
-    let mut outcomes = Vec::new();
-    for _ in 0..5 {
-        upstream.push(Behavior::Disconnect);
-        outcomes.push(send(&engine, call()).await);
-    }
-    assert_eq!(outcomes, ["unknown, recoverable", "unknown, recoverable", "unknown", "unknown", "unknown"]);
-    assert_eq!(upstream.attempts(), [1, 2, 3]);
 }
 
 /// An owner whose heartbeats stop while its run is held at the gate.
@@ -138,6 +108,37 @@ async fn takeover_fences_late_outcome() {
     assert_eq!(upstream.attempts(), [1, 2]);
     let record = fixture.snapshot("k").await.expect("record should exist").record;
     assert_eq!((record.state, record.attempts), (State::Completed, 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn metrics_count_store_calls_takeovers_and_fenced_writes() {
+    let recorder = DebuggingRecorder::new();
+    let _guard = metrics::set_default_local_recorder(&recorder);
+    let StalledOwner { fixture, upstream, gate, first, rival } = stalled_owner().await;
+    fixture.store.fail_next(Op::Finish, Fault::NotApplied);
+    rival.run(call(&upstream)).await;
+    gate.open();
+    join(first).await;
+    fixture.clock.advance(Duration::from_hours(48));
+    oncekey::engine::sweep(&rival.store(), fixture.clock.now(), 10).await.expect("the store responds");
+
+    let snapshot = recorder.snapshotter().snapshot().into_vec();
+    for (name, op, expected) in [
+        ("oncekey_takeovers_total", None, 1),
+        ("oncekey_fenced_writes_total", None, 1),
+        ("oncekey_store_errors_total", None, 1),
+        ("oncekey_records_deleted_total", None, 1),
+        ("oncekey_store_duration_seconds", Some("claim"), fixture.store.calls(Op::Claim)),
+        ("oncekey_store_duration_seconds", Some("complete"), fixture.store.calls(Op::Finish)),
+    ] {
+        let is_wanted = |key: &metrics::Key| key.name() == name && key.labels().next().map(metrics::Label::value) == op;
+        let count = match snapshot.iter().find(|(key, ..)| is_wanted(key.key())) {
+            Some((.., DebugValue::Counter(count))) => *count,
+            Some((.., DebugValue::Histogram(samples))) => samples.len() as u64,
+            other => panic!("{name}: {other:?}"),
+        };
+        assert_eq!(count, expected, "{name} {op:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

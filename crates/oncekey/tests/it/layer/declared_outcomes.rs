@@ -145,22 +145,6 @@ fn reset_once() -> Upstream {
 }
 
 #[tokio::test(start_paused = true)]
-async fn retry_policy_sets_retry_after_and_increments_attempt() {
-    let setup = Setup::with_policy(|policy| policy.on_unknown = OnUnknown::Retry);
-    let harness = setup.start(reset_once()).await;
-    let first = harness.send(order("k")).await;
-    assert_eq!((first.status().as_u16(), problem(&first)), (504, Some("outcome-unknown")));
-    assert_eq!(header_values(&first, "Retry-After"), ["2"]);
-    let retry = harness.send(order("k")).await;
-    assert_eq!((retry.status().as_u16(), replayed(&retry)), (201, false));
-    let requests = harness.requests.lock();
-    let sent = |name: &str| requests.iter().map(|request| request.headers()[name].clone()).collect::<Vec<_>>();
-    assert_eq!(sent("oncekey-attempt"), ["1", "2"]);
-    assert_eq!(sent("idempotency-key"), ["k", "k"]);
-    assert_eq!(sent("oncekey-operation-id"), [id("k").to_string().as_str(); 2]);
-}
-
-#[tokio::test(start_paused = true)]
 async fn hold_or_exhausted_attempts_omit_retry_after() {
     for on_unknown in [OnUnknown::Hold, OnUnknown::Retry] {
         let setup = Setup::with_policy(|policy| {

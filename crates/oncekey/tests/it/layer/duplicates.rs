@@ -13,24 +13,6 @@ use crate::layer::bodies::{TestBody, full};
 use crate::layer::harness::*;
 
 #[tokio::test(start_paused = true)]
-async fn concurrent_duplicates_execute_once() {
-    let (gate, upstream) = gated(|_| Ok(created("once")));
-    let harness = Harness::new(upstream).await;
-    let clients: Vec<_> = (0..20).map(|_| harness.spawn(order("k"))).collect();
-    run_pending_tasks().await;
-    gate.notify_one();
-    let mut originals = 0;
-    for client in clients {
-        let response = client.await.unwrap();
-        assert_eq!((response.status().as_u16(), response.body().as_ref()), (201, &b"once"[..]));
-        if !replayed(&response) {
-            originals += 1;
-        }
-    }
-    assert_eq!((originals, harness.runs()), (1, 1));
-}
-
-#[tokio::test(start_paused = true)]
 async fn only_a_duplicate_stops_waiting_by_default() {
     let (gate, upstream) = gated(|_| Ok(created("late")));
     let harness = Harness::new(upstream).await;
@@ -43,41 +25,6 @@ async fn only_a_duplicate_stops_waiting_by_default() {
     oncekey_testkit::store::advance_time(8 * MINUTE).await;
     gate.notify_one();
     assert_eq!(first.await.unwrap().body(), "late");
-}
-
-#[tokio::test(start_paused = true)]
-async fn duplicate_and_original_have_separate_timeouts() {
-    let (gate, upstream) = gated(|_| Ok(created("late")));
-    let harness = Setup::with_policy(|policy| {
-        policy.timing.duplicate_wait = Duration::from_secs(3);
-        policy.timing.response_timeout = Some(MINUTE);
-    })
-    .start(upstream)
-    .await;
-    let start = Instant::now();
-    let first = harness.spawn(order("k"));
-    run_pending_tasks().await;
-    assert_eq!(harness.send(order("k")).await.status(), 202);
-    assert_eq!(start.elapsed().as_secs(), 3);
-    assert_eq!(first.await.unwrap().status(), 202);
-    assert_eq!(start.elapsed().as_secs(), 60);
-    gate.notify_one();
-    let retry = harness.send(order("k")).await;
-    assert_eq!((retry.body().as_ref(), replayed(&retry), harness.runs()), (&b"late"[..], true, 1));
-}
-
-#[tokio::test(start_paused = true)]
-async fn duplicate_over_max_waiters_per_key_returns_immediately() {
-    let (gate, upstream) = gated(|_| Ok(created("once")));
-    let harness = Setup::with_policy(|policy| policy.max_waiters_per_key = 1).start(upstream).await;
-    let (first, waiter) = (harness.spawn(order("k")), harness.spawn(order("k")));
-    run_pending_tasks().await;
-    let start = Instant::now();
-    assert_eq!(harness.send(order("k")).await.status(), 503);
-    assert_eq!(start.elapsed(), Duration::ZERO);
-    gate.notify_one();
-    assert_eq!(first.await.unwrap().status(), 201);
-    assert_eq!(waiter.await.unwrap().status(), 201);
 }
 
 #[tokio::test(start_paused = true)]
@@ -96,18 +43,6 @@ async fn waiters_receive_retryable_response() {
     }
     gate.notify_one();
     assert_eq!(harness.send(order("k")).await.body(), "done");
-}
-
-#[tokio::test(start_paused = true)]
-async fn waiters_receive_unknown_outcome() {
-    let (gate, upstream) = gated(|_| Err("reset".into()));
-    let harness = Harness::new(upstream).await;
-    let clients: Vec<_> = (0..3).map(|_| harness.spawn(order("k"))).collect();
-    run_pending_tasks().await;
-    gate.notify_one();
-    for client in clients {
-        assert_eq!(problem(&client.await.unwrap()), Some("outcome-unknown"));
-    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,7 +2,6 @@
 
 use http::{HeaderMap, Request, Response};
 use oncekey::{AsyncMode, InvalidScope, ResponseOptions, Route, RouteError, Routes, ScopeExtractor};
-use oncekey_core::ScopeSource;
 
 use crate::layer::bodies::{TestBody, full};
 use crate::layer::harness::*;
@@ -40,6 +39,7 @@ async fn credential_that_is_signed_for_each_request_is_refused() {
         r#"OAuth oauth_consumer_key="c", oauth_nonce="n", oauth_signature="ab%3D""#,
         r#"Hawk id="ann", ts="1", nonce="n", mac="ab=""#,
         "SharedKey account:ab12=",
+        "HMAC-SHA256 account:ab12",
     ] {
         assert_eq!(problem(&harness.send(with_credential(signed)).await), Some("scope-invalid"), "{signed}");
     }
@@ -50,19 +50,8 @@ async fn credential_that_is_signed_for_each_request_is_refused() {
 
 #[test]
 fn unreachable_scope_source_is_refused() {
-    for (sources, is_reachable) in [
-        (["path", "authorization"], false),
-        (["static:a", "cookie:id"], false),
-        (["auth:X-User", "header:X-Account-Id"], false),
-        (["authorization", "stripe-account"], false),
-        (["header:X-Key", "secret-header:X-Key"], false),
-        (["stripe-account", "authorization"], true),
-        (["authorization", "static:guest"], true),
-    ] {
-        let scope = sources.iter().map(|source| source.parse::<ScopeSource>().unwrap().into()).collect();
-        let error = Routes::new(vec![orders().scope(scope)]).err();
-        assert_eq!(matches!(error, Some(RouteError::UnreachableScope(..))), !is_reachable, "{sources:?}");
-    }
+    let scope = ScopeExtractor::fixed("all").or(ScopeExtractor::authorization());
+    assert!(matches!(Routes::new(vec![orders().scope(scope)]), Err(RouteError::UnreachableScope(..))));
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use http::Request;
-use oncekey::Route;
+use oncekey::{Inspection, Route, Routes};
+use oncekey_core::Namespace;
 
 use crate::layer::bodies::{TestBody, from_chunks, full, gzip};
 use crate::layer::harness::*;
@@ -72,4 +73,14 @@ async fn shadow_mode_reads_key_from_body() {
         assert_eq!(harness.take_request_counts(), orders_counts([(outcome, 1)]));
     }
     assert_eq!(harness.runs(), 4);
+}
+
+#[test]
+fn inspected_body_may_be_as_large_as_the_limit() {
+    let routes = Routes::new(vec![keyed_by("body").max_request_size(2)]).unwrap();
+    let (head, _) = event("").into_parts();
+    for (body, is_keyed) in [("12", true), ("123", false)] {
+        let inspection = routes.inspect(&head, body.as_bytes(), &Namespace::default());
+        assert_eq!(matches!(inspection, Inspection::Keyed(..)), is_keyed, "{inspection:?}");
+    }
 }

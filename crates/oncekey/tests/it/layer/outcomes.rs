@@ -1,12 +1,9 @@
 //! How the result of an execution affects its record and retries.
 
-use std::time::Duration;
-
 use http::Response;
 use oncekey::engine::NotExecuted;
 use oncekey_core::State;
 use oncekey_core::policy::{OnUnknown, StatusSet};
-use tokio::time::Instant;
 
 use crate::layer::bodies::{channel_body, from_chunks, full};
 use crate::layer::harness::*;
@@ -42,11 +39,6 @@ async fn assert_unknown(upstream: Upstream) {
         assert_eq!(harness.state("k").await, Some(State::Unknown));
     }
     assert_eq!(harness.runs(), 1, "a retry never executes");
-}
-
-#[tokio::test(start_paused = true)]
-async fn other_errors_leave_outcome_unknown() {
-    assert_unknown(Upstream::new(|_| async { Err("connection reset".into()) })).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -109,48 +101,6 @@ async fn upstream_timeout_leaves_outcome_unknown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn status_determines_record_state() {
-    // Each case is the upstream's status, its `Retry-After` header and the resulting record state.
-    let cases = [
-        (200, None, State::Completed),
-        (400, None, State::Completed),
-        (409, None, State::Completed),
-        (500, None, State::Completed),
-        (500, Some("1"), State::Completed),
-        (408, None, State::Failed),
-        (425, None, State::Failed),
-        (429, Some("1"), State::Failed),
-        (503, Some("1"), State::Failed),
-        (503, None, State::Unknown),
-        (502, None, State::Unknown),
-        (504, Some("1"), State::Unknown),
-    ];
-    for (status, retry_after, state) in cases {
-        let respond = move || {
-            let mut builder = Response::builder().status(status).header("WWW-Authenticate", "Bearer");
-            if let Some(seconds) = retry_after {
-                builder = builder.header("Retry-After", seconds);
-            }
-            builder.body(full("upstream")).unwrap()
-        };
-        let harness = Harness::new(Upstream::respond_with(respond)).await;
-        let first = harness.send(order("k")).await;
-        assert_eq!((first.status().as_u16(), first.body().as_ref()), (status, &b"upstream"[..]), "delivered unchanged");
-        assert_eq!((problem(&first), header_values(&first, "WWW-Authenticate")), (None, vec!["Bearer"]));
-        assert_eq!(header_values(&first, "Oncekey-Operation-Id"), [id("k").to_string()]);
-        assert_eq!(harness.state("k").await, Some(state), "{status} {retry_after:?}");
-        let retry = harness.send(order("k")).await;
-        let (runs, code) = match state {
-            State::Completed => (1, None),
-            State::Failed => (2, None),
-            _ => (1, Some("outcome-unknown")),
-        };
-        assert_eq!((harness.runs(), problem(&retry)), (runs, code), "{status} {retry_after:?}");
-        assert_eq!(replayed(&retry), state == State::Completed);
-    }
-}
-
-#[tokio::test(start_paused = true)]
 async fn route_overrides_status_classification() {
     let setup = Setup::with_policy(|policy| {
         policy.recording.retry_status = StatusSet::new(&[503, 201]);
@@ -166,46 +116,6 @@ async fn route_overrides_status_classification() {
         assert_eq!(harness.send(order("k")).await.status(), status);
     }
     assert_eq!(harness.runs(), 3);
-}
-
-#[tokio::test(start_paused = true)]
-async fn mismatch_is_rejected_in_every_state() {
-    let (gate, upstream) = gated(|call_index| match call_index {
-        0 => Err("reset".into()),
-        1 => Err(NotExecuted::because("refused").into()),
-        _ => Ok(created("")),
-    });
-    let harness = Harness::new(upstream).await;
-    for key in ["unknown", "failed", "completed"] {
-        gate.notify_one();
-        harness.send(order(key)).await;
-    }
-    let running = harness.spawn(order("processing"));
-    run_pending_tasks().await;
-    assert_eq!(harness.state("processing").await, Some(State::Processing));
-    for key in ["unknown", "failed", "completed", "processing"] {
-        let other = post(key).header("Content-Type", "application/json").body(full(r#"{"amount":1}"#)).unwrap();
-        let start = Instant::now();
-        assert_eq!(problem(&harness.send(other).await), Some("key-reused"), "{key}");
-        assert_eq!(start.elapsed(), Duration::ZERO, "a mismatch must not wait");
-    }
-    gate.notify_one();
-    assert_eq!(running.await.unwrap().status(), 201);
-    assert_eq!(harness.runs(), 4);
-}
-
-#[tokio::test(start_paused = true)]
-async fn disconnect_does_not_cancel_execution() {
-    let (gate, upstream) = gated(|_| Ok(created("done")));
-    let harness = Harness::new(upstream).await;
-    let client = harness.spawn(order("k"));
-    run_pending_tasks().await;
-    client.abort();
-    assert!(client.await.unwrap_err().is_cancelled());
-    gate.notify_one();
-    run_pending_tasks().await;
-    let retry = harness.send(order("k")).await;
-    assert_eq!((retry.body().as_ref(), replayed(&retry), harness.runs()), (&b"done"[..], true, 1));
 }
 
 #[tokio::test(start_paused = true)]

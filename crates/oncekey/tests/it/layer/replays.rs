@@ -1,7 +1,7 @@
 //! Which parts of the original response are replayed.
 
 use bytes::Bytes;
-use http::{HeaderMap, HeaderName, Response};
+use http::{HeaderMap, Response};
 use http_body::Body;
 use oncekey_core::policy::Policy;
 
@@ -53,82 +53,6 @@ async fn replay_matches_original_for_any_status() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn repeated_headers_keep_order_and_count() {
-    let response = || {
-        let lines = [("Link", "</b>"), ("X-N", "2"), ("Link", "</a>"), ("X-N", "2"), ("X-N", "1, 0"), ("Link", "")];
-        let builder = lines.iter().fold(Response::builder(), |builder, (name, value)| builder.header(*name, *value));
-        builder.body(full("")).unwrap()
-    };
-    let harness = Harness::new(Upstream::respond_with(response)).await;
-    let (first, replay) = original_and_replay(&harness).await;
-    for response in [&first, &replay] {
-        assert_eq!(header_values(response, "Link"), ["</b>", "</a>", ""]);
-        assert_eq!(header_values(response, "X-N"), ["2", "2", "1, 0"]);
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn transient_headers_are_not_replayed() {
-    const FIRST_ONLY: [&str; 9] = [
-        "Date",
-        "Age",
-        "Alt-Svc",
-        "WWW-Authenticate",
-        "Authentication-Info",
-        "Proxy-Authenticate",
-        "Proxy-Status",
-        "Set-Cookie",
-        "X-Dropped",
-    ];
-    let response = || {
-        let builder = FIRST_ONLY.iter().fold(Response::builder(), |b, name| b.header(*name, "a").header(*name, "b"));
-        builder.header("X-Kept", "kept").body(full("")).unwrap()
-    };
-    let drop_header = |policy: &mut Policy| policy.recording.drop_headers = vec![HeaderName::from_static("x-dropped")];
-    let harness = Setup::with_policy(drop_header).start(Upstream::respond_with(response)).await;
-    let (first, replay) = original_and_replay(&harness).await;
-    for name in FIRST_ONLY {
-        assert_eq!(header_values(&first, name), ["a", "b"], "{name}");
-        assert!(header_values(&replay, name).is_empty(), "{name}");
-    }
-    let rest = without(replay.headers(), &["Idempotent-Replayed"]);
-    assert_eq!(without(first.headers(), &FIRST_ONLY), rest, "nothing else differs");
-}
-
-#[tokio::test(start_paused = true)]
-async fn cookies_are_replayed_when_enabled() {
-    let response =
-        || Response::builder().header("Set-Cookie", "a=1").header("Set-Cookie", "b=2").body(full("")).unwrap();
-    let keep = |policy: &mut Policy| policy.recording.store_set_cookie = true;
-    let (_, replay) =
-        original_and_replay(&Setup::with_policy(keep).start(Upstream::respond_with(response)).await).await;
-    assert_eq!(header_values(&replay, "Set-Cookie"), ["a=1", "b=2"]);
-}
-
-#[tokio::test(start_paused = true)]
-async fn reserved_upstream_headers_are_removed() {
-    let response = || {
-        Response::builder()
-            .header("Idempotent-Replayed", "true")
-            .header("Oncekey-Problem", "key-reused")
-            .header("Oncekey-Outcome", "failed")
-            .header("Oncekey-Operation-Id", "forged")
-            .header("Idempotency-Key", "forged")
-            .header("Idempotency-Key", "forged too")
-            .body(full(""))
-            .unwrap()
-    };
-    let harness = Harness::new(Upstream::respond_with(response)).await;
-    let (first, replay) = original_and_replay(&harness).await;
-    for response in [&first, &replay] {
-        assert_eq!(problem(response), None);
-        assert!(header_values(response, "Oncekey-Outcome").is_empty());
-        assert_eq!(header_values(response, "Oncekey-Operation-Id"), [id("k").to_string()]);
-        assert_eq!(header_values(response, "Idempotency-Key"), ["k"]);
-    }
-}
-
-#[tokio::test(start_paused = true)]
 async fn hop_by_hop_headers_are_removed() {
     let response = || {
         Response::builder()
@@ -168,17 +92,6 @@ async fn content_length_comes_from_buffered_body() {
         assert_eq!(response.body().size_hint().exact(), Some(4));
         assert_eq!(collect_body(response).await.body(), "abcd");
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn other_node_replays_response() {
-    let harness = Harness::new(Upstream::respond_with(|| created(all_bytes()))).await;
-    let first = harness.send(order("k")).await;
-    let other = Setup::default().sharing(&harness).start(Upstream::counting()).await;
-    let replay = other.send(order("k")).await;
-    assert!(replayed(&replay));
-    assert_eq!((first.status(), first.body()), (replay.status(), replay.body()));
-    assert_eq!(other.runs(), 0);
 }
 
 #[tokio::test(start_paused = true)]

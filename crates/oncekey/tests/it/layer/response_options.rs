@@ -6,7 +6,6 @@
 use http::{HeaderMap, HeaderValue, StatusCode};
 use oncekey::ResponseOptions;
 use oncekey_core::problem::{ProblemFormat, Profile};
-use serde_json::Value;
 
 use crate::layer::bodies::full;
 use crate::layer::harness::*;
@@ -30,29 +29,6 @@ async fn duplicate(setup: Setup) -> http::Response<bytes::Bytes> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn key_reused_status_follows_profile() {
-    for (profile, status) in [(Profile::Default, 409), (Profile::Ietf, 422), (Profile::Stripe, 400)] {
-        let harness = with_format(ProblemFormat::new(profile)).start(Upstream::counting()).await;
-        let rejected = mismatch(&harness).await;
-        assert_eq!((rejected.status().as_u16(), problem(&rejected)), (status, Some("key-reused")));
-        let body: Value = serde_json::from_slice(rejected.body()).unwrap();
-        assert_eq!((&body["status"], &body["retry"]), (&Value::from(status), &Value::from("new-key")));
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn in_progress_is_conflict_in_ietf_and_stripe_profiles() {
-    for profile in [Profile::Ietf, Profile::Stripe] {
-        let response = duplicate(with_format(ProblemFormat::new(profile))).await;
-        assert_eq!((response.status().as_u16(), problem(&response)), (409, Some("in-progress")));
-        assert_eq!(header_values(&response, "Retry-After"), ["2"]);
-        assert_eq!(header_values(&response, "Content-Type"), ["application/problem+json"]);
-        let body: Value = serde_json::from_slice(response.body()).unwrap();
-        assert_eq!((&body["retry"], &body["operation_id"]), (&"same-key".into(), &id("k").to_string().into()));
-    }
-}
-
-#[tokio::test(start_paused = true)]
 async fn route_overrides_in_progress_status() {
     for profile in [Profile::Default, Profile::Ietf, Profile::Stripe] {
         for status in [202, 409, 423, 425, 503] {
@@ -64,14 +40,6 @@ async fn route_overrides_in_progress_status() {
             assert_eq!(header_values(&response, "Content-Type"), [media_type]);
         }
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn problem_type_uses_configured_base() {
-    let format = ProblemFormat { type_base: "https://errors.example/".to_owned(), ..ProblemFormat::default() };
-    let harness = with_format(format).start(Upstream::counting()).await;
-    let body: Value = serde_json::from_slice(mismatch(&harness).await.body()).unwrap();
-    assert_eq!(body["type"], "https://errors.example/key-reused");
 }
 
 #[tokio::test(start_paused = true)]

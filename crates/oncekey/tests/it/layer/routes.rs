@@ -171,3 +171,14 @@ async fn list_of_method_overrides_does_not_bypass_route() {
     }
     assert_eq!(harness.runs(), 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_keyed_writes_count_as_unmatched_keys() {
+    for (request, count) in [(post("k"), 1), (post("k").method("GET"), 0), (Request::post("/"), 0)] {
+        let harness = Harness::new(Upstream::counting()).await;
+        harness.send(request.uri("/other").body(full("")).unwrap()).await;
+        let mut metrics = harness.metrics.snapshot().into_vec().into_iter();
+        let (.., value) = metrics.find(|(key, ..)| key.key().name() == "oncekey_unmatched_keys_total").unwrap();
+        assert_eq!(value, metrics_util::debugging::DebugValue::Counter(count));
+    }
+}

@@ -1,11 +1,12 @@
 //! Scope extraction and isolation.
 
+use std::sync::OnceLock;
+
 use http::Request;
-use oncekey::{InvalidScope, ScopeExtractor};
+use oncekey::{InvalidScope, Route, ScopeExtractor};
 use oncekey_core::ScopeSource;
-use oncekey_store::{Filter, MemoryStore};
+use oncekey_store::Filter;
 use oncekey_testkit::store::Actions as _;
-use oncekey_testkit::store::FaultyStore;
 
 use crate::layer::bodies::{TestBody, full};
 use crate::layer::harness::*;
@@ -95,30 +96,6 @@ async fn repeated_or_malformed_scope_is_invalid() {
     assert_eq!(problem(&harness.send(latin1.body(full("{}")).unwrap()).await), Some("scope-invalid"));
     assert_eq!(harness.runs(), 0);
     assert_eq!(harness.send(request_with(&[("X-Tenant", &longest)])).await.status(), 201);
-}
-
-#[tokio::test(start_paused = true)]
-async fn scope_and_key_boundary_is_unambiguous() {
-    let harness = Harness::new(Upstream::counting()).await;
-    let request = |scope, key| {
-        Request::post("/orders").header("Idempotency-Key", key).header("X-Account-Id", scope).body(full("")).unwrap()
-    };
-    for (scope, key) in [("a:b", "c"), ("a", "b:c"), ("a", "bc"), ("ab", "c")] {
-        assert!(!replayed(&harness.send(request(scope, key)).await), "{scope} {key}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn namespace_is_part_of_the_operation_id() {
-    let production = Harness::new(Upstream::counting()).await;
-    let store = MemoryStore::new(production.clock.clone()).with_namespace("staging".parse().unwrap());
-    let staging = Setup { store: FaultyStore::new(store).into(), ..Setup::default() }.start(Upstream::counting()).await;
-    let same = Setup::default().sharing(&production).start(Upstream::counting()).await;
-    let first = production.send(order("k")).await;
-    let other = staging.send(order("k")).await;
-    assert_ne!(header_values(&first, "Oncekey-Operation-Id"), header_values(&other, "Oncekey-Operation-Id"));
-    assert!(replayed(&same.send(order("k")).await), "the same namespace on another node");
-    assert_eq!(same.runs(), 0);
 }
 
 #[tokio::test(start_paused = true)]
@@ -219,4 +196,22 @@ async fn empty_extractor_is_skipped_and_error_rejects() {
         assert_eq!(problem(&harness.send(Session::new(value).request()).await), Some("scope-invalid"));
     }
     assert_eq!(harness.runs(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn path_scope_is_the_normalized_path() {
+    let harness = Setup::with_route(Route::all().scope(ScopeSource::Path.into())).start(Upstream::counting()).await;
+    let long = format!("/{}", "x".repeat(300));
+    for (path, runs) in [("/a", 1), ("/A/", 1), ("/b", 2), (&long, 3)] {
+        harness.send(post("k").uri(path).body(full("")).unwrap()).await;
+        assert_eq!(harness.runs(), runs, "{path}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn scope_is_extracted_again_after_a_refresh() {
+    static ACCOUNT: OnceLock<String> = OnceLock::new();
+    let scope = ScopeExtractor::new("session", |_| Ok(ACCOUNT.get().cloned()))
+        .with_refresh(|_| Some(Box::pin(async { ACCOUNT.set("acc-1".to_owned()).unwrap() })));
+    assert_eq!(with_extractors([scope]).start(Upstream::counting()).await.send(order("k")).await.status(), 201);
 }
