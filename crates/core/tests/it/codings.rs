@@ -218,6 +218,12 @@ fn rejects_decompression_bombs() {
     assert_eq!(decode("zstd", &zstd_bomb(), MAX_BODY), Err(BodyTooLargeError));
 }
 
+#[test]
+fn brotli_window_is_not_allocated_beyond_the_limit() {
+    // The first bytes only announce a block of 16 MiB.
+    assert_eq!(decode("br", &unhex(BROTLI_BOMB)[..6], MAX_BODY), Err(BodyTooLargeError));
+}
+
 /// Returns an unterminated zstd frame that expands to about 24 GiB (RFC 8878, section 3.1.1).
 fn zstd_bomb() -> Vec<u8> {
     // The magic number, no declared size, and a 1 GiB window.

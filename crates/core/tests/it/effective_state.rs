@@ -9,8 +9,8 @@ use http::StatusCode;
 use oncekey_core::policy::{RecordingPolicy, ResponseClass, StatusSet, Timing};
 use oncekey_core::record::{Lifetimes, Origin, Times};
 use oncekey_core::{
-    EffectiveState, Fingerprint, Identity, Key, Namespace, OwnerId, Recipe, Record, Scope, State, Timestamp, Token,
-    effective_state,
+    Cause, EffectiveState, Fingerprint, Identity, Key, Namespace, OwnerId, Recipe, Record, Scope, State, Timestamp,
+    Token, effective_state,
 };
 use proptest::prelude::*;
 
@@ -58,6 +58,30 @@ fn claim_requires_live_owner_and_future_deadline() {
     assert_eq!(state_at(State::Processing, None, DEADLINE - 1, true), EffectiveState::Processing);
     assert_eq!(state_at(State::Processing, None, DEADLINE, true), EffectiveState::Unknown);
     assert_eq!(state_at(State::Processing, None, 0, false), EffectiveState::Unknown);
+}
+
+#[test]
+fn claim_without_live_owner_is_uncertain_unless_queued_or_transactional() {
+    let (lost, earlier) = (Some(Cause::OwnerLost), Some(Cause::Timeout));
+    let (owner, nobody) = (OwnerId::from_bytes([2; 16]), OwnerId::UNASSIGNED);
+    for (owner, transactional, cause, expected) in [
+        (owner, false, None, (EffectiveState::Unknown, lost)),
+        (owner, true, None, (EffectiveState::Abandoned, None)),
+        (owner, true, earlier, (EffectiveState::Unknown, earlier)),
+        (nobody, false, None, (EffectiveState::Queued, None)),
+    ] {
+        let record = Record { owner, cause, transactional, ..record(State::Processing, None) };
+        let state = |owner_alive| effective_state(&record, Timestamp::from_micros(0), owner_alive, true);
+        assert_eq!((state(false), record.uncertainty()), expected);
+        assert_ne!(state(true), EffectiveState::Abandoned);
+    }
+}
+
+#[test]
+fn state_names_are_stable() {
+    for (state, name) in State::ALL.into_iter().zip(["processing", "completed", "failed", "unknown"]) {
+        assert_eq!((state.to_string(), name.parse()), (name.to_owned(), Ok(state)));
+    }
 }
 
 #[test]

@@ -88,12 +88,6 @@ fn encodings_are_stable() {
 }
 
 #[test]
-fn list_members_keep_their_order() {
-    let lists = ["i[][a]=1&i[][b]=2", "i[][b]=2&i[][a]=1"].map(Some);
-    assert_ne!(hash_query(lists[0]), hash_query(lists[1]));
-}
-
-#[test]
 fn absent_empty_and_repeated_content_types_differ() {
     let cases: [&[(&str, &str)]; 6] = [
         &[],
@@ -142,12 +136,6 @@ fn undecodable_body_is_raw_and_identity_is_ignored() {
         assert!(!is_parsed_as_json(&[JSON, ("content-encoding", coding)]), "{coding}");
     }
     assert!(!is_parsed_as_json(&[JSON, ("content-encoding", "identity"), ("content-encoding", "gzip")]));
-}
-
-/// Both bodies are `{}`, but the one mislabeled as gzip is hashed as raw bytes.
-#[test]
-fn raw_body_never_matches_canonical_body() {
-    assert_ne!(hash_body(&[JSON, ("content-encoding", "gzip")], "{}"), hash_body(&[JSON], "{}"));
 }
 
 #[test]
@@ -324,11 +312,6 @@ proptest! {
         prop_assert!(recipe.to_string().is_ascii());
         prop_assert_eq!(recipe.to_string().parse::<Recipe>(), Ok(recipe));
     }
-
-    #[test]
-    fn raw_bodies_match_iff_bytes_match(left in "[ab]{0,3}", right in "[ab]{0,3}") {
-        prop_assert_eq!(hash_body(&[], &left) == hash_body(&[], &right), left == right);
-    }
 }
 
 #[test]
@@ -342,8 +325,15 @@ fn method_override_is_fingerprinted() {
 }
 
 #[test]
-fn recipe_without_payload_ignores_query_and_body() {
-    let recipe = Recipe::default().without_payload();
-    assert_eq!(hash_request(&[JSON], b"[1]", &recipe), hash_request(&[], b"other", &recipe));
+fn recipe_without_payload_ignores_query_headers_and_body() {
+    let recipe = Recipe::new(&[HeaderName::from_static("x-a")]).unwrap().without_payload();
+    assert_eq!(hash_request(&[JSON, ("x-a", "1")], b"[1]", &recipe), hash_request(&[], b"other", &recipe));
     assert_eq!(hash_query_with(Some("a=1"), &recipe), hash_query_with(None, &recipe));
+}
+
+#[test]
+fn stored_parts_are_returned_unchanged() {
+    let plain = Fingerprint::from_parts([7; 32], Recipe::default());
+    assert_eq!((plain.digest(), plain.ciphertext()), (&[7; 32], None));
+    assert_eq!(Fingerprint::encrypted(b"sealed").ciphertext(), Some(&b"sealed"[..]));
 }

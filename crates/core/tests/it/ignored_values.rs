@@ -166,6 +166,7 @@ fn ignores_form_fields_and_query_parameters() {
     let query = |query| hash_query_with(Some(query), &recipe);
     assert_eq!(query("at=1&a=1"), query("a=1"));
     assert_ne!(query("csrf=1"), query("csrf=2"));
+    assert_eq!(recipe.retained_query("b=%32&%61t=1&a=1"), "b=%32&a=1");
 
     let multipart = |name: &str, value: &str| {
         let body = format!("--b\r\nContent-Disposition: form-data; name={name}\r\n\r\n{value}\r\n--b--");

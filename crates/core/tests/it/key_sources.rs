@@ -2,7 +2,7 @@
 
 use http::Method;
 use oncekey_core::fingerprint::{Body, RequestParts};
-use oncekey_core::{Key, KeyError, KeyFormat, KeySource};
+use oncekey_core::{Key, KeyError, KeyFormat, KeySource, Scope};
 
 use crate::fingerprint::{JSON, MAX_BODY};
 use crate::headers;
@@ -68,6 +68,16 @@ fn unreadable_body_is_not_treated_as_keyless() {
 }
 
 #[test]
+fn key_may_be_nested_128_levels_deep() {
+    for (open, close) in [("[", "]"), (r#"{"0":"#, "}")] {
+        for (depth, expected) in [(128, Ok(Some("1"))), (129, Err(KeyError::UnreadableBody))] {
+            let body = format!("{}1{}", open.repeat(depth), close.repeat(depth));
+            check(&format!("json:{}", "/0".repeat(depth)), &[JSON], &body, expected);
+        }
+    }
+}
+
+#[test]
 fn query_and_form_values_are_decoded() {
     check("query:id", &[], "", Ok(Some("a,b")));
     check("query:x", &[], "", Err(KeyError::Repeated));
@@ -75,6 +85,8 @@ fn query_and_form_values_are_decoded() {
     check("form:id", &form, "a=1&id=%41", Ok(Some("A")));
     check("form:id", &form, "a=1", Ok(None));
     check("form:id", &form, "id=1&id=1", Err(KeyError::Repeated));
+    check("form:id", &[form[0], JSON], "id=1", Err(KeyError::UnreadableBody));
+    check("form:id", &[JSON], "id=1", Ok(None));
     let multipart = [("content-type", "multipart/form-data; boundary=b")];
     check("form:id", &multipart, "--b\r\nContent-Disposition: form-data; name=id\r\n\r\nA\r\n--b--", Ok(Some("A")));
     check("form:id", &multipart, "--b\n", Err(KeyError::UnreadableBody));
@@ -94,4 +106,27 @@ fn composite_keys_are_unambiguous_and_complete() {
     assert!(
         read(&sources, &[], r#"{"id":1}"#).unwrap_err().contains("header:X-Event: this part of the key is missing")
     );
+}
+
+#[test]
+fn body_source_is_the_digest_of_the_body() {
+    check("body", &[], "event", Ok(Some(&Scope::digest(b"event"))));
+    check("body", &[], "", Ok(None));
+}
+
+#[test]
+fn sources_say_which_part_of_the_request_they_need() {
+    for (text, header, is_in_body) in
+        [("header:X-A", Some("x-a"), false), ("query:a", None, false), ("form:a", None, true), ("body", None, true)]
+    {
+        let source: KeySource = text.parse().unwrap();
+        assert_eq!(
+            (source.header().map(http::HeaderName::as_str), source.is_in_body()),
+            (header, is_in_body),
+            "{text}"
+        );
+    }
+    for invalid in ["id", "form:", "query:", "header:"] {
+        assert!(invalid.parse::<KeySource>().is_err(), "{invalid}");
+    }
 }

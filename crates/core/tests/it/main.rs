@@ -10,6 +10,7 @@ mod forms;
 mod ignored_values;
 mod key;
 mod key_sources;
+mod method_field;
 mod multipart;
 mod problem;
 mod problem_pages;

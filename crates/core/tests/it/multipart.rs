@@ -33,6 +33,7 @@ fn parses_valid_multipart() {
         "--b--",
         &part_with_headers("Content-Disposition: form-data; name=a"),
         &part_with_headers("content-disposition:FORM-DATA;name=\"\""),
+        &part_with_headers("Content-Disposition:\tform-data; name=\"\\\\\""),
         &part_with_headers("Content-Disposition: form-data; name=\"a\\\"b\" ; filename=c;"),
         &part_with_headers("Content-Type: text/plain\r\nContent-Length: 1\r\nContent-Disposition: form-data; name=a"),
         &part_with_headers(
@@ -69,6 +70,7 @@ fn nonconforming_multipart_is_raw() {
         &part_with_headers("Content-Disposition: form-data; name="),
         &part_with_headers("Content-Disposition: form-data; name=a b"),
         &part_with_headers("Content-Disposition: form-data; name=a; name=b"),
+        &part_with_headers("Content-Disposition: form-data; name=a; b c=d"),
         &part_with_headers("Content-Disposition: form-data, name=a"),
         &part_with_headers("Content-Disposition: form-data; name=a; name*=''b"),
         &part_with_headers("Content-Disposition: form-data; name*0=b; name=a"),

@@ -1,6 +1,6 @@
 //! Scopes and their sources.
 
-use oncekey_core::{Scope, ScopeError, ScopeSource, ScopeSourceError};
+use oncekey_core::{Scope, ScopeError, ScopeSource, ScopeSourceError, normalize_path, unreachable_source};
 
 fn source(text: &str) -> Result<String, ScopeSourceError> {
     text.parse::<ScopeSource>().map(|source| source.to_string())
@@ -27,13 +27,6 @@ fn header_source_name_is_normalized() {
 fn static_source_name_omits_value() {
     assert_eq!("static:a:b".parse(), Ok(ScopeSource::Static("a:b".into())));
     assert_eq!(source("static:a:b").as_deref(), Ok("static"));
-    assert_eq!(source("authorization").as_deref(), Ok("authorization"));
-}
-
-#[test]
-fn cookie_name_keeps_case() {
-    assert_eq!(source("cookie:Sid").as_deref(), Ok("cookie:Sid"));
-    assert_eq!(source("cookie:__Host-sid").as_deref(), Ok("cookie:__Host-sid"));
 }
 
 #[test]
@@ -82,4 +75,38 @@ fn equality_includes_source() {
 fn credential_digest_is_sha256() {
     assert_eq!(Scope::digest(b"Bearer abc"), "c355dce96c1612880d11940ffdd9014d386c253e0c3652a6cd06a7226f7bd2b6");
     assert_ne!(Scope::digest(b"Bearer abc"), Scope::digest(b"Bearer abd"));
+}
+
+#[test]
+fn source_names_round_trip() {
+    for name in ["authorization", "path", "stripe-account", "secret-header:X-A", "auth:X-A", "cookie:__Host-Sid"] {
+        assert_eq!(source(name).as_deref(), Ok(name));
+    }
+}
+
+#[test]
+fn source_is_unreachable_if_an_earlier_one_always_decides() {
+    for (sources, is_reachable) in [
+        (["path", "authorization"], false),
+        (["static", "cookie:id"], false),
+        (["auth:X-User", "header:X-Account-Id"], false),
+        (["cookie:id", "cookie:id"], false),
+        (["authorization", "stripe-account"], false),
+        (["header:X-Key", "secret-header:X-Key"], false),
+        (["stripe-account", "authorization"], true),
+        (["authorization", "static"], true),
+    ] {
+        let expected = (!is_reachable).then(|| format!("`{}` is never reached", sources[1]));
+        let explanation = unreachable_source(&sources);
+        assert_eq!(explanation.as_deref().and_then(|text| text.split(',').next()), expected.as_deref(), "{sources:?}");
+    }
+}
+
+/// The normalized path is part of a scope, so a change would let retries execute again.
+#[test]
+fn spellings_of_a_path_have_one_normalized_form() {
+    for path in ["/a/b", "/A/b", "/a/%62", "/a/b;x", "/a//b/", "/a/./b", "/a/c/../b", "/../a%2Fb", "a/b"] {
+        assert_eq!(normalize_path(path), "/a/b", "{path}");
+    }
+    assert!(matches!(normalize_path("/a/b"), std::borrow::Cow::Borrowed(_)));
 }

@@ -176,6 +176,7 @@ fn depth_limit_counts_arrays_and_objects() {
     };
     assert_canonical(&nested(128), &nested(128));
     assert_raw(&nested(129));
+    assert_raw(&format!("[{}]", nested(128)));
 }
 
 /// These inputs would overflow the stack without a depth limit, or take minutes with a quadratic parser.
