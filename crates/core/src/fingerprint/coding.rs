@@ -173,3 +173,15 @@ impl LimitedBuffer {
         self.max - self.bytes.len()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn buffer_doubles_when_full_but_never_exceeds_the_limit() {
+        let mut buffer = super::LimitedBuffer::new(30);
+        for (length, capacity) in [(10, 10), (5, 20), (5, 20), (5, 30)] {
+            buffer.push(&vec![0; length]).unwrap();
+            assert_eq!(buffer.bytes.capacity(), capacity);
+        }
+    }
+}

@@ -100,6 +100,17 @@ fn accepts_raw_deflate() {
 }
 
 #[test]
+fn body_that_is_both_zlib_and_raw_deflate_is_read_as_zlib() {
+    // As raw deflate, the header starts a stored block, and these five bytes start a last one.
+    let mut plain = vec![0; 0xfefe];
+    plain[255..260].copy_from_slice(b"\x01\xfe\xfd\x01\x02");
+    let checksum = *encode("deflate", &plain).last_chunk::<4>().unwrap();
+    let sent = [b"\x78\x01\x01\xfe\xfe\x01\x01", &plain[..], &checksum].concat();
+    let body = Body::decode(&headers(&coding_headers("deflate")), &sent, MAX_BODY).unwrap();
+    assert!(body.decoded() == Some(&plain));
+}
+
+#[test]
 fn decodes_stacked_codings() {
     let plain = sample_json();
     let twice = encode("br", &encode("gzip", plain.as_bytes()));
@@ -206,6 +217,7 @@ fn decoded_size_limit_is_exact() {
         assert_eq!(decode(coding, &sent, 299_999), Err(BodyTooLargeError), "{coding}");
         assert_eq!(decode(coding, &sent, 0), Err(BodyTooLargeError), "{coding}");
         assert_eq!(decode(coding, &encode(coding, b""), 0), Ok(()), "{coding}");
+        assert_eq!(decode(coding, &encode(coding, b"x"), 1), Ok(()), "{coding}");
     }
 }
 
@@ -220,8 +232,8 @@ fn rejects_decompression_bombs() {
 
 #[test]
 fn brotli_window_is_not_allocated_beyond_the_limit() {
-    // The first bytes only announce a block of 16 MiB.
-    assert_eq!(decode("br", &unhex(BROTLI_BOMB)[..6], MAX_BODY), Err(BodyTooLargeError));
+    // The header announces an uncompressed block of 16 MiB, of which only one byte follows.
+    assert_eq!(decode("br", b"\xcf\xff\xff\xffx", MAX_BODY), Err(BodyTooLargeError));
 }
 
 /// Returns an unterminated zstd frame that expands to about 24 GiB (RFC 8878, section 3.1.1).

@@ -88,6 +88,11 @@ fn encodings_are_stable() {
 }
 
 #[test]
+fn trailing_slash_is_removed_except_from_the_root() {
+    assert_eq!(["/a/", "/a", "/"].map(oncekey_core::without_trailing_slash), ["/a", "/a", "/"]);
+}
+
+#[test]
 fn absent_empty_and_repeated_content_types_differ() {
     let cases: [&[(&str, &str)]; 6] = [
         &[],
@@ -333,7 +338,8 @@ fn recipe_without_payload_ignores_query_headers_and_body() {
 
 #[test]
 fn stored_parts_are_returned_unchanged() {
-    let plain = Fingerprint::from_parts([7; 32], Recipe::default());
-    assert_eq!((plain.digest(), plain.ciphertext()), (&[7; 32], None));
+    let recipe = Recipe::default().without_payload();
+    let plain = Fingerprint::from_parts([7; 32], recipe.clone());
+    assert_eq!((plain.digest(), plain.recipe(), plain.ciphertext()), (&[7; 32], &recipe, None));
     assert_eq!(Fingerprint::encrypted(b"sealed").ciphertext(), Some(&b"sealed"[..]));
 }

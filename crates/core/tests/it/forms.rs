@@ -31,6 +31,7 @@ fn forms_are_normalized_like_queries() {
 fn pair_order_matters_within_lists() {
     assert_ne!(hash_form("i[][sku]=A&i[][qty]=1&i[][sku]=B"), hash_form("i[][sku]=A&i[][sku]=B&i[][qty]=1"));
     assert_ne!(hash_form("i%5B%5d%5bsku%5d=A&i[][qty]=1"), hash_form("i[][qty]=1&i[][sku]=A"));
+    assert_ne!(hash_form("items[][b]=1&items[][a]=2"), hash_form("items[][a]=2&items[][b]=1"));
     assert_ne!(hash_form("o[][i][][a]=1&o[][b]=2"), hash_form("o[][b]=2&o[][i][][a]=1"));
     assert_eq!(hash_form("b=2&i[][sku]=A&a=1&i[][qty]=1"), hash_form("i[][sku]=A&i[][qty]=1&a=1&b=2"));
     assert_eq!(hash_form("m[b]=2&m[a]=1&l[]=1"), hash_form("l[]=1&m[a]=1&m[b]=2"));

@@ -100,6 +100,7 @@ fn distinct_identities_have_distinct_ids() {
         identity("n", "header:X-B", "a:b", "c"),
         identity("n", "header:X-Aa", ":b", "c"),
     ];
+    assert_eq!(identities[0].with_namespace(identities[3].namespace().clone()), identities[3]);
     for (index, one) in identities.iter().enumerate() {
         assert_eq!(one.id(), identities[index].clone().id());
         for other in &identities[..index] {

@@ -51,7 +51,7 @@ fn json_strings_and_integers_are_read_exactly() {
 
 #[test]
 fn missing_member_yields_no_key() {
-    for body in ["", "{}", "[]", "1", r#"{"a":null}"#] {
+    for body in ["", "{}", "[]", "1", r#"{"a":null}"#, r#"{"a":"x"}"#] {
         check("json:/a/id", &[JSON], body, Ok(None));
     }
     check("json:/id", &[], "plain text", Ok(None));

@@ -27,6 +27,8 @@ fn finds_every_field_that_a_lenient_parser_would() {
         (&[MULTIPART], "Preamble\n--b\nContent-Disposition: form-data; Name = \"_m\\ethod\"\n\nGET\n--b--", true),
         (&[MULTIPART], "--b\nContent-Disposition: form-data; name*=UTF-8''%5Fmethod\n\nGET\n--b--", true),
         (&[MULTIPART], "Preamble\n--b\nContent-Disposition: form-data; name=\"method\"\n\n_method\n--b--", false),
+        (&[MULTIPART], "--b\nContent-Disposition: form-data; name=_method\n\nGET\n--b--", true),
+        (&[MULTIPART], "--b\nContent-Disposition: form-data; name*=''a; filename=_method\n\nGET\n--b--", false),
         (&[("content-type", "text/plain")], "; name=_method", false),
         (&[("content-type", "application/xml; charset=utf-16")], "<\0a\0/\0>\0", false),
         (&[("content-encoding", "gzip")], "malformed", true),

@@ -120,7 +120,7 @@ fn router_redirect_keeps_host_query_and_normalized_path() {
     ] {
         assert!(is_from_router(same), "{same}");
     }
-    for other_path in ["/v1/orders/7", "7", "//v1/orders", "https://api", "/a//b/v1/orders"] {
+    for other_path in ["/v1/orders/7", "7", "//v1/orders", "https://api", "/a//api/v1/orders"] {
         assert!(!is_from_router(&format!("{other_path}?a=b+c")), "{other_path}");
     }
     for other_host in ["https://psp", "//api:8443", "http://api@psp", "https://api.psp"] {

@@ -140,6 +140,7 @@ pub(super) mod tests {
         Expired,
         Encrypted,
         NoResponse,
+        Unauthorized,
         Queued,
         OwnerDead,
         Transactional,
@@ -186,6 +187,9 @@ pub(super) mod tests {
                 Given::Expired => found.record.times.expires = Some(START),
                 Given::Encrypted => found.record.fingerprint = Fingerprint::encrypted(b"ciphertext"),
                 Given::NoResponse => found.response = None,
+                Given::Unauthorized => {
+                    Arc::make_mut(found.response.as_mut().unwrap()).status = http::StatusCode::UNAUTHORIZED;
+                }
                 Given::Queued => found.record.owner = OwnerId::UNASSIGNED,
                 Given::OwnerDead => found.owner_alive = false,
                 Given::Transactional => found.record.transactional = true,
@@ -236,6 +240,7 @@ pub(super) mod tests {
             (Failed, &[], "retry"),
             (Failed, &[Waited], "share failure"),
             (Failed, &[Waited, NoResponse], "retry"),
+            (Failed, &[Waited, Unauthorized], "retry"),
             (Processing, &[], "wait"),
             (Processing, &[RetryPolicy], "wait"),
             (Processing, &[Enqueue], "accepted"),

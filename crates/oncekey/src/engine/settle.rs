@@ -289,6 +289,7 @@ mod tests {
         ];
         for (status, given, expected) in table {
             let (.., Settlement { outcome, requeue, replies, .. }) = attempt(*status, given);
+            assert_eq!(replies.original == Some(ResponseClass::Completed), outcome.event == Event::Complete);
             let actual = match requeue {
                 Some(attempts) => format!("requeue after {attempts}"),
                 None => format!("{:?}; {}", outcome.event, describe(replies)),

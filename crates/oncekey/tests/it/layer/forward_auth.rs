@@ -83,6 +83,7 @@ async fn unauthenticated_request_neither_replays_nor_executes() {
             let response = harness.send(with_token(post(key), token)).await;
             assert_eq!((response.status().as_u16(), problem(&response)), (status, code), "{token}");
             assert_eq!(response.body() == "from the service", code.is_none());
+            assert_eq!(String::from_utf8_lossy(response.body()).contains(r#""retry":"same-key""#), code.is_some());
             assert_eq!(response.headers()["idempotency-key"], key);
         }
     }
