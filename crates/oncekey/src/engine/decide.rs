@@ -125,8 +125,7 @@ pub(super) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
 }
 
 #[cfg(test)]
-mod tests {
-
+pub(super) mod tests {
     use oncekey_core::policy::OnUnknown;
     use oncekey_core::record::Times;
     use oncekey_core::{Fingerprint, OwnerId, Record, State};
@@ -141,6 +140,7 @@ mod tests {
         Expired,
         Encrypted,
         NoResponse,
+        Unauthorized,
         Queued,
         OwnerDead,
         Transactional,
@@ -154,7 +154,7 @@ mod tests {
         RetryPolicy,
     }
 
-    fn snapshot(state: State) -> RecordSnapshot {
+    pub(crate) fn snapshot(state: State) -> RecordSnapshot {
         let claim = samples::claim(&samples::identity("acc-1", "k"), samples::owner());
         let deadline = START.after(claim.lifetimes.run);
         let record = Record {
@@ -187,6 +187,9 @@ mod tests {
                 Given::Expired => found.record.times.expires = Some(START),
                 Given::Encrypted => found.record.fingerprint = Fingerprint::encrypted(b"ciphertext"),
                 Given::NoResponse => found.response = None,
+                Given::Unauthorized => {
+                    Arc::make_mut(found.response.as_mut().unwrap()).status = http::StatusCode::UNAUTHORIZED;
+                }
                 Given::Queued => found.record.owner = OwnerId::UNASSIGNED,
                 Given::OwnerDead => found.owner_alive = false,
                 Given::Transactional => found.record.transactional = true,
@@ -237,6 +240,7 @@ mod tests {
             (Failed, &[], "retry"),
             (Failed, &[Waited], "share failure"),
             (Failed, &[Waited, NoResponse], "retry"),
+            (Failed, &[Waited, Unauthorized], "retry"),
             (Processing, &[], "wait"),
             (Processing, &[RetryPolicy], "wait"),
             (Processing, &[Enqueue], "accepted"),
