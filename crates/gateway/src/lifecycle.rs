@@ -147,8 +147,7 @@ impl Node {
         let guarantee = retry_until(deadline, || store.guarantee()).await?;
         let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), guarantee, settings, routes)?);
         let options = engine::Settings { sweeps: has_proxy, ..engine_settings(settings) };
-        let engine =
-            retry_until(deadline, || Engine::start(store.clone(), Arc::new(SystemClock), options.clone())).await?;
+        let engine = retry_until(deadline, || Engine::start(store.clone(), Arc::new(SystemClock), options)).await?;
         let observers = Observers::default();
         admin.enable_api(settings, &engine, &observers, &guarantees, Arc::new(SystemClock), has_proxy);
         admin.background.spawn(Arc::clone(&guarantees).run());

@@ -80,7 +80,7 @@ pub(super) fn check(
 /// The requests for one key.
 struct Operation<'a> {
     events: &'a [Event],
-    /// The highest level reported until the first final response.
+    /// The highest level reported until the operation ended.
     level: GuaranteeLevel,
     /// Whether a failover may have lost one of the operation's writes.
     met_failover: bool,
@@ -89,7 +89,10 @@ struct Operation<'a> {
 impl<'a> Operation<'a> {
     fn new(log: &Log, events: &'a [Event], promise: GuaranteeLevel) -> Self {
         let start = events.iter().map(|event| event.time.start).min().unwrap_or_default();
-        let end = events.iter().find(|event| event.seen.is_final()).map_or(Duration::MAX, |event| event.time.end);
+        // An unknown outcome can still change, so a response counts first.
+        let created = events.iter().find(|event| matches!(event.seen, Seen::Created { .. }));
+        let ended = created.or_else(|| events.iter().find(|event| event.seen.is_final()));
+        let end = ended.map_or(Duration::MAX, |event| event.time.end);
         let levels = events.iter().filter(|event| event.time.start <= end).filter_map(|event| event.level);
         let met_failover = log.failovers.iter().any(|failover| failover.start <= end && start <= failover.end);
         Self { events, level: levels.fold(promise, Ord::max), met_failover }
