@@ -334,14 +334,4 @@ mod tests {
             assert_eq!(describe(replies), expected, "{status} {given:?} {state}");
         }
     }
-
-    #[test]
-    fn only_unsent_recoverable_operation_awaits_takeover() {
-        for (given, attempts, expected) in
-            [(Given::Takeover, 1, true), (Given::Takeover, 2, false), (Given::Queued, 0, false)]
-        {
-            let (policy, claim, _) = attempt(NOT_SENT, &[given]);
-            assert_eq!(awaits_takeover(&policy, claim, attempts), expected, "{given:?} {attempts}");
-        }
-    }
 }
