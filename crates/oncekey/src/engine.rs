@@ -100,10 +100,13 @@ impl Engine {
         // Boxed so that the call does not enlarge each future that it passes through.
         let call = Box::new(call);
         async move {
-            let id = call.identity.id();
+            let (id, enqueues) = (call.identity.id(), matches!(call.mode, ExecutionMode::Enqueue(_)));
             let result = self.lead_or_follow(call).await;
-            if matches!(result, CallResult::Reply(Reply::Replayed { .. })) {
-                self.node.cache.count_replay(id);
+            match result {
+                CallResult::Reply(Reply::Replayed { .. }) => self.node.cache.count_replay(id),
+                // `in-progress` is a 202 too, and the client would take it to mean that the request is stored.
+                CallResult::Reply(Reply::InProgress) if enqueues => return Reply::StoreUnavailable.into(),
+                _ => {}
             }
             result
         }

@@ -257,14 +257,14 @@ impl Node {
     ) -> Self {
         let mut links = vec![FaultProxy::start(upstream).await];
         let [address, admin] = [(); 2].map(|()| free_address().expect("allocate port"));
-        let mut lines = vec![
+        let mut own_settings = vec![
             format!("listen = '{address}'\nadmin.listen = '{admin}'\nupstream = '{}'", links[0].url()),
             format!("defaults.record_timeout = '{RECORD_TIMEOUT:?}'"),
         ];
         for (name, store) in ["store", "redis_lock"].into_iter().zip(stores) {
-            lines.push(format!("{name} = '{}'", link(&**store, &mut links).await));
+            own_settings.push(format!("{name} = '{}'", link(&**store, &mut links).await));
         }
-        std::fs::write(&file, format!("{}\n{settings}", lines.join("\n"))).expect("write file");
+        std::fs::write(&file, format!("{}\n{settings}", own_settings.join("\n"))).expect("write file");
         let command = move || {
             let mut command = crate::command::oncekey();
             command.arg("serve").arg("--config").arg(&file);

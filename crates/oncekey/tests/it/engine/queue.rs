@@ -325,6 +325,18 @@ async fn duplicate_is_accepted_only_once_store_confirms_record() {
     assert_eq!(upstream.runs(), 0);
 }
 
+#[tokio::test(start_paused = true)]
+async fn duplicate_gets_no_202_while_the_enqueue_is_unconfirmed() {
+    let (fixture, upstream, engine) = setup().await;
+    let gate = fixture.store.hold_before(Op::Enqueue);
+    let _first = spawn(&engine, enqueue_call(&upstream, "k"));
+    gate.reached().await;
+    let mut policy = Policy::default();
+    policy.timing.duplicate_wait = Duration::from_millis(10);
+    let duplicate = Call { policy: Arc::new(policy), ..enqueue_call(&upstream, "k") };
+    assert_eq!(send(&engine, duplicate).await, "store unavailable");
+}
+
 /// Nothing ran under the abandoned claim, so the operation must not fail.
 #[tokio::test(start_paused = true)]
 async fn abandoned_worker_claim_is_requeued() {
