@@ -174,8 +174,11 @@ impl Store for PostgresStore {
     }
 
     async fn heartbeat(&self, owner: OwnerId, lease: Duration) -> Result<Timestamp, StoreError> {
-        let (now, marker) =
-            records::heartbeat(self.lookup_session(), owner, lease).await.map_err(PgError::into_write_error)?;
+        // A node's first write is a heartbeat. A missing privilege must stop its startup, not be waited out.
+        let classify = |error: PgError| {
+            if error.rejection_code().is_some() { error.into_open_error() } else { error.into_write_error() }
+        };
+        let (now, marker) = records::heartbeat(self.lookup_session(), owner, lease).await.map_err(classify)?;
         check_in_service(marker.as_deref().filter(|_| !lease.is_zero())).map(|()| now)
     }
 
