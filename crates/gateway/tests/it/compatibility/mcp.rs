@@ -46,8 +46,9 @@ async fn run_scenarios(program: &str) {
             assert_eq!(application.executions(key), 1, "{key}");
         };
 
-        // The client loses its connection and repeats the call with the next JSON-RPC ID.
-        let (result, ()) = tokio::join!(client.create(Order { retries: 5, ..order(&slow) }), async {
+        // The client loses its connection and repeats the call with the next JSON-RPC ID. Each failure
+        // to resume an earlier stream uses up a retry too.
+        let (result, ()) = tokio::join!(client.create(Order { retries: 20, ..order(&slow) }), async {
             application.wait_for_execution(&slow).await;
             assert_fails(Order { base_url: &impatient_url, ..order(&slow) }, "still").await;
             let connections = proxy.connections();
