@@ -31,12 +31,12 @@ enum Request {
 /// Each measurement, with its budgets: instructions as a multiple of the floor's, and allocations.
 /// They are about 5% above the `release` build's counts. Lower them after an improvement.
 const CASES: [(&str, Store, Request, f64, f64); 6] = [
-    ("First execution, memory", Store::Memory, Request::First, 9.0, 999.0),
-    ("First execution, SQLite", Store::Sqlite, Request::First, 9.0, 999.0),
-    ("First execution, PostgreSQL", Store::Postgres, Request::First, 9.0, 999.0),
-    ("First execution, Redis", Store::Redis, Request::First, 9.0, 999.0),
-    ("Replay", Store::Memory, Request::Replay, 9.0, 999.0),
-    ("No key", Store::Memory, Request::Unkeyed, 9.0, 999.0),
+    ("First execution, memory", Store::Memory, Request::First, 2.15, 74.0),
+    ("First execution, SQLite", Store::Sqlite, Request::First, 2.45, 89.0),
+    ("First execution, PostgreSQL", Store::Postgres, Request::First, 2.3, 93.0),
+    ("First execution, Redis", Store::Redis, Request::First, 1.95, 85.0),
+    ("Replay", Store::Memory, Request::Replay, 2.1, 39.0),
+    ("No key", Store::Memory, Request::Unkeyed, 1.66, 24.0),
 ];
 
 /// The costs of one request.
@@ -120,12 +120,12 @@ async fn count(server: Server, profile: &str, request: Request, requests: u64) -
 /// Returns a profile's instructions, and the calls that enter Rust's allocator, mimalloc, from outside.
 fn parse(profile: &str) -> Option<(u64, u64)> {
     let is_allocator = |name: &str| name.trim_start_matches('_').starts_with("mi_");
-    let (mut caller, mut callee, mut instructions, mut allocations) = ("", "", None, 0);
+    let (mut caller, mut target, mut instructions, mut allocations) = ("", "", None, 0);
     for (name, value) in profile.lines().filter_map(|line| line.split_once(['=', ':'])) {
         match name {
             "fn" => caller = value,
-            "cfn" => callee = value,
-            "calls" if is_allocator(callee) && callee.contains("alloc") && !is_allocator(caller) => {
+            "cfn" => target = value,
+            "calls" if is_allocator(target) && target.contains("alloc") && !is_allocator(caller) => {
                 allocations += value.split(' ').next()?.parse::<u64>().ok()?;
             }
             "totals" => instructions = value.trim().parse().ok(),
