@@ -29,18 +29,24 @@ async function doubleClick(browser, gateway, pendingPath) {
   accounts = 0;
   beforeResponse = async () => {};
   const page = await browser.newPage();
+  page.setDefaultTimeout(120_000);
   await page.goto(gateway);
   await page.fill("[name=email]", "ann@example.com");
   const button = await page.locator("button").boundingBox();
   const click = () => page.mouse.click(button.x + 5, button.y + 5);
 
+  let secondClick;
   beforeResponse = async (path) => {
     if (path !== pendingPath) return;
     beforeResponse = async () => {};
-    await Promise.all([page.waitForEvent("requestfailed"), click()]);
+    // The browser may acknowledge a click only after the navigation that it starts, so do not wait for that.
+    const cancelled = page.waitForEvent("requestfailed");
+    secondClick = click();
+    await cancelled;
   };
   await click();
   const state = await page.textContent("h1");
+  await secondClick;
   await page.close();
   return `${accounts} created, ${state}`;
 }

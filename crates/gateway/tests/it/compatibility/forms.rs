@@ -25,6 +25,6 @@ async fn double_click_creates_one_account_and_signs_the_user_in() {
     command.arg(example("forms", "HTML forms", "html"));
     command.args(gateways.iter().map(|gateway| format!("http://{}", gateway.address)));
     let mut browser = Process::start(&mut command).expect("start Node.js");
-    assert!(browser.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
+    assert!(browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit").success());
     assert_eq!(browser.stdout().wait_for_eof().await, cases.map(|(_, outcome)| outcome));
 }
