@@ -75,7 +75,7 @@ class Attempt:
         self.callbacks: list[Callback] = []
         """The `after_commit` callbacks, once the transaction has committed."""
         self.has_committed = False
-        self.has_standbys = False
+        self.has_sync_standbys = False
         """Whether the server has synchronous standbys, so that a replay needs `confirm`."""
 
     async def begin(self) -> None:
@@ -97,7 +97,7 @@ class Attempt:
                 if recipe != identity.recipe:
                     identity = identity._replace(fingerprint=fingerprint(recipe), recipe=recipe)
                     found = await self.store.claim(connection, identity, settings)
-            self.has_standbys = found.has_standbys
+            self.has_sync_standbys = found.has_sync_standbys
             self._start(found.claim, Operation(found.operation_id, identity.scope))
             if found.claim is not None:
                 self.shared.claim_again = partial(self.store.can_claim, connection, identity, settings)

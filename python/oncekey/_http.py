@@ -212,7 +212,7 @@ class Exchange:
                 # An access check has refused the caller or has failed. Any other error may only mean that
                 # the first request has changed something, such as a 404 for what it deleted.
                 return await self._finish_execution(response)
-            if self._state == "replay" and self.attempt.has_standbys:
+            if self._state == "replay" and self.attempt.has_sync_standbys:
                 await self._call_store("lookup", self.attempt.confirm())
             await self.close()
             if self._state == "wait":

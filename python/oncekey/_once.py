@@ -157,7 +157,7 @@ class Once:
         attempt, database, outcome = self._attempt, self._store.database, "failed"
         try:
             if attempt.claim is None:
-                if attempt.has_standbys:
+                if attempt.has_sync_standbys:
                     await self._runtime.run(database, attempt.confirm())
                 outcome = "replayed"
             elif error_type is None:

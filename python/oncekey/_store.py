@@ -78,7 +78,7 @@ class ClaimResult(NamedTuple):
     claim: str | None
     operation_id: str
     response: Response | None
-    has_standbys: bool
+    has_sync_standbys: bool
 
 
 class Store:
@@ -114,9 +114,9 @@ class Store:
         labels = route[:_MAX_LABEL_LENGTH], method, path[:_MAX_LABEL_LENGTH]
         arguments = scope, key, fingerprint, settings.ttl, self._namespace, *labels, recipe, settings.idle_timeout
         row = await self._call(connection, _CLAIM, *arguments)
-        result, claim, operation_id, status, headers, body, has_standbys = row
+        result, claim, operation_id, status, headers, body, has_sync_standbys = row
         response = None if status is None else Response(status, _decode_headers(headers), bytes(body))
-        return ClaimResult(result, claim, operation_id, response, has_standbys)
+        return ClaimResult(result, claim, operation_id, response, has_sync_standbys)
 
     async def can_claim(self, connection: Connection, identity: Identity, settings: Settings) -> bool:
         return (await self.claim(connection, identity, settings)).result == "claimed"

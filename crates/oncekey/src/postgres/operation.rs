@@ -52,7 +52,8 @@ pub struct Operation {
 pub enum ClaimResult {
     /// The transaction holds the key. It cannot commit until it has completed or released the claim.
     Claimed(Claim),
-    /// The operation has already taken effect, with this response.
+    /// The operation has already taken effect, with this response. Commit before you act on it: that waits until
+    /// the synchronous standbys have the operation.
     Completed(Response<Bytes>),
     /// Another transaction holds the key. Try again later, in a new transaction.
     InProgress,

@@ -2,7 +2,8 @@
 
 use futures_util::FutureExt as _;
 use oncekey_testkit::{
-    Client, Process, TEST_TIMEOUT, TestRequest, free_address, python, python_with_oncekey, wait_until,
+    Client, PostgresServer, Process, Release, TEST_TIMEOUT, TestRequest, free_address, python, python_with_oncekey,
+    wait_until,
 };
 
 use super::application::{Application, Example};
@@ -179,4 +180,34 @@ async fn mistakes_are_never_reported_as_success() {
     assert_eq!(response.await.status, 500);
     application.stderr().wait_for("this transaction has written nothing").await.expect("error in the log");
     assert_eq!(sql.count("oncekey.idempotency_keys WHERE status = 'completed'").await, 0);
+}
+
+/// The order could be one that a failover is about to undo.
+#[tokio::test]
+async fn python_package_replays_only_what_the_standby_has() {
+    let server = PostgresServer::start(Release::V15).unwrap();
+    let database = server.url(&server.database().await.unwrap());
+    let application = Example::FastApi.start(&database).await;
+    let client = Client::new(application.address);
+    let place = async || client.call(&order("/orders", "k")).await.unwrap();
+    assert_eq!(place().await.status, 201);
+
+    let sql = Sql::connect(&database).await;
+    let set_standby = async |name: &str| {
+        sql.execute(&format!("ALTER SYSTEM SET synchronous_standby_names = '{name}'")).await;
+        sql.execute("SELECT pg_reload_conf()").await;
+    };
+    set_standby("absent").await;
+    // The server applies the setting in the background, so the first replays may still be answered.
+    let retry_forever = async {
+        loop {
+            assert!(place().await.is_replay());
+        }
+    };
+    tokio::select! {
+        () = retry_forever => {}
+        () = sql.wait_for_any("pg_stat_activity WHERE wait_event = 'SyncRep'") => {}
+    }
+    set_standby("").await;
+    assert!(place().await.is_replay());
 }
