@@ -37,7 +37,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: cargo install --locked cargo-deny
+      - run: cargo install --locked cargo-deny@0.19.0
       - run: cargo deny check advisories
 
   packages:

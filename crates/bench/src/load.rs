@@ -18,7 +18,7 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, timeout};
 
 use crate::Result;
-use crate::upstream::{LARGE, ORDER};
+use crate::upstream::ORDER;
 
 /// Slightly longer than `replay_cache_ttl`, the lifetime of an entry in the gateway's replay cache.
 pub(crate) const CACHE_EXPIRY: Duration = Duration::from_millis(1200);
@@ -240,7 +240,7 @@ fn check_response(bytes: &[u8], expect_replay: bool) -> Result<bool> {
     if body.len() < body_length {
         return Ok(false);
     }
-    let is_known_body = body == ORDER.as_bytes() || body == *LARGE || body.ends_with(PYTHON_RESPONSE_SUFFIX);
+    let is_known_body = body == ORDER.as_bytes() || body.ends_with(PYTHON_RESPONSE_SUFFIX);
     let is_replay = header("idempotent-replayed").is_some();
     if response.code == Some(201) && is_known_body && is_replay == expect_replay {
         Ok(true)

@@ -30,7 +30,6 @@ use tokio::runtime::Builder;
 use self::compare::Config;
 use self::report::Report;
 use self::target::Programs;
-use self::upstream::Payload;
 
 /// The floor uses the same allocator as the gateway.
 #[global_allocator]
@@ -92,7 +91,7 @@ enum Command {
     #[command(hide = true)]
     ServeFloor { upstream: SocketAddr, store: Option<String> },
     #[command(hide = true)]
-    ServeUpstream { payload: Payload },
+    ServeUpstream,
     /// Run the training workload against an instrumented gateway.
     #[command(hide = true)]
     Train { gateway: PathBuf },
@@ -111,7 +110,7 @@ fn run(arguments: &Arguments) -> Result {
         Some(Command::ServeFloor { upstream, store }) => {
             block_on(Builder::new_multi_thread(), floor::run(*upstream, store.as_deref()))
         }
-        Some(Command::ServeUpstream { payload }) => block_on(Builder::new_multi_thread(), upstream::run(*payload)),
+        Some(Command::ServeUpstream) => block_on(Builder::new_multi_thread(), upstream::run()),
         Some(Command::Train { gateway }) => block_on(Builder::new_current_thread(), train::run(gateway)),
         None => run_scenarios(arguments),
     }

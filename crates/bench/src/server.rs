@@ -4,11 +4,10 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 
-use clap::ValueEnum as _;
 use oncekey_testkit::{Process, free_address};
 
 use crate::Result;
-use crate::upstream::{Payload, READY};
+use crate::upstream::READY;
 
 /// A running HTTP server. Killed on drop.
 pub(crate) struct Server {
@@ -26,9 +25,8 @@ impl Server {
         Ok(Self { process, address })
     }
 
-    pub(crate) async fn upstream(payload: Payload) -> Result<Self> {
-        let payload = payload.to_possible_value().expect("every payload has a name");
-        Self::start(Command::new(std::env::current_exe()?).args(["serve-upstream", payload.get_name()])).await
+    pub(crate) async fn upstream() -> Result<Self> {
+        Self::start(Command::new(std::env::current_exe()?).arg("serve-upstream")).await
     }
 
     /// Starts the floor, the minimal gateway in `floor.rs`. Without a store, it is a plain proxy.

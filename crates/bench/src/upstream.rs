@@ -2,7 +2,6 @@
 //! with the minimal gateway in `floor.rs`.
 
 use std::net::Ipv4Addr;
-use std::sync::LazyLock;
 
 use bytes::Bytes;
 use http::header::CONTENT_TYPE;
@@ -20,34 +19,16 @@ use crate::Result;
 /// The prefix of the readiness line, which ends with the address.
 pub(crate) const READY: &str = "listening on ";
 
-/// The usual response body, which has 136 bytes.
+/// The response body, which has 136 bytes.
 pub(crate) const ORDER: &str = r#"{"order_id":"3f2a9c0d1e4b5a67","account_id":"acc-1","amount":1200,"currency":"EUR","items":[{"sku":"SKU-1","qty":2}],"status":"created"}"#;
 
-/// The large response body. Its bytes are random, so no store can compress it.
-pub(crate) static LARGE: LazyLock<Vec<u8>> = LazyLock::new(|| {
-    let mut body = vec![0; 20_000];
-    fastrand::Rng::with_seed(1).fill(&mut body);
-    body
-});
-
-/// The upstream's response body.
-#[derive(Clone, Copy, Debug, clap::ValueEnum)]
-pub(crate) enum Payload {
-    Order,
-    Large,
-}
-
 /// Runs the upstream until it is killed.
-pub(crate) async fn run(payload: Payload) -> Result {
-    let (content_type, body) = match payload {
-        Payload::Order => ("application/json", ORDER.as_bytes()),
-        Payload::Large => ("application/octet-stream", LARGE.as_slice()),
-    };
-    serve(move |request| async move {
+pub(crate) async fn run() -> Result {
+    serve(|request| async move {
         // Read the request body, as any application would.
         request.into_body().collect().await?;
-        let response = Response::builder().status(StatusCode::CREATED).header(CONTENT_TYPE, content_type);
-        Ok(response.body(Full::from(body))?)
+        let response = Response::builder().status(StatusCode::CREATED).header(CONTENT_TYPE, "application/json");
+        Ok(response.body(Full::from(ORDER))?)
     })
     .await
 }

@@ -15,7 +15,6 @@ use crate::format::integer;
 use crate::load::{Clients, Keys, Load};
 use crate::report::Report;
 use crate::server::Server;
-use crate::upstream::Payload;
 use crate::{Result, workspace};
 
 const CLIENTS: usize = 32;
@@ -46,7 +45,7 @@ struct Counts {
 }
 
 pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
-    let upstream = Server::upstream(Payload::Order).await?;
+    let upstream = Server::upstream().await?;
     let mut text = "The floor has no replays, so the last two rows are compared with a plain proxy.\n\n\
         | Request | Instructions | Floor | Ratio | Allocations | Floor |\n|---|---:|---:|---:|---:|---:|\n"
         .to_owned();

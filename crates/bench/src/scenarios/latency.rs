@@ -14,7 +14,6 @@ use crate::format::integer;
 use crate::report::Report;
 use crate::server::Server;
 use crate::target::{Executions, Target};
-use crate::upstream::Payload;
 
 /// Requests per second.
 const RATE: f64 = 200.0;
@@ -33,7 +32,7 @@ const APPLICATIONS: [(&str, &str, &str); 2] =
 
 pub(crate) async fn run(gateway: &Path, config: Config) -> Result<Report> {
     let package = python::build_package()?;
-    let upstream = Server::upstream(Payload::Order).await?;
+    let upstream = Server::upstream().await?;
     let address = upstream.address;
     let mut targets = vec![(UPSTREAM, Target::new(upstream, Database::Memory))];
     let mut rows = Vec::new();

@@ -12,7 +12,6 @@ use crate::report::Report;
 use crate::server::Server;
 use crate::target::Program::{Baseline, Floor, Oncekey};
 use crate::target::{Program, Programs};
-use crate::upstream::Payload;
 
 /// Identifies a row of the report: a kind of request and the program that serves it.
 #[derive(Clone, Copy, PartialEq)]
@@ -30,7 +29,7 @@ impl fmt::Display for Name {
 }
 
 pub(crate) async fn run(programs: &Programs, config: Config) -> Result<Report> {
-    let upstream = Server::upstream(Payload::Order).await?;
+    let upstream = Server::upstream().await?;
     let plain = Server::floor(upstream.address, None).await?;
     let gateways = programs.start(&Store::PERSISTENT, &[Oncekey, Baseline], &upstream).await?;
     for (_, target) in &gateways {

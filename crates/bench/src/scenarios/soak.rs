@@ -20,7 +20,6 @@ use crate::load::{Clients, Keys, Load};
 use crate::report::Report;
 use crate::server::Server;
 use crate::target::Target;
-use crate::upstream::Payload;
 
 const CLIENTS: usize = 50;
 const BURST_SIZE: u64 = 50;
@@ -60,7 +59,7 @@ pub(crate) async fn run(gateway: &Path, duration: Duration) -> Result<Report> {
     let ttl = Duration::from_secs((duration.as_secs() / 60).max(1));
     let (ttl_setting, sweep_setting) = (format!("{}s", ttl.as_secs()), format!("{}ms", (ttl / 6).as_millis()));
     let settings = [("ONCEKEY_TTL", ttl_setting.as_str()), ("ONCEKEY_SWEEP_INTERVAL", sweep_setting.as_str())];
-    let upstream = Server::upstream(Payload::Order).await?;
+    let upstream = Server::upstream().await?;
     let mut subjects = Vec::new();
     for store in Store::ALL {
         let database = Database::start(store)?;

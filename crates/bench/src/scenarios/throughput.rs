@@ -10,10 +10,9 @@ use crate::report::Report;
 use crate::server::Server;
 use crate::target::Program::{Baseline, Floor, Oncekey};
 use crate::target::{Executions, Programs};
-use crate::upstream::Payload;
 
 pub(crate) async fn floor(programs: &Programs, config: Config) -> Result<Report> {
-    let upstream = Server::upstream(Payload::Order).await?;
+    let upstream = Server::upstream().await?;
     let targets = programs.start(&Store::ALL, &[Floor, Oncekey, Baseline], &upstream).await?;
     let results = Executions::measure(config, &targets, Workload::FirstExecution).await?;
 

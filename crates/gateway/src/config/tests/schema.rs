@@ -321,7 +321,7 @@ fn schema_and_reference_are_current() {
 fn schema_accepts_the_documented_configurations() {
     let validator = Validator::new();
     let found = ["docs", "examples", "deploy"].map(|name| configurations(&workspace().join(name))).concat();
-    assert!(found.len() > 20, "only {} configurations were found", found.len());
+    assert!(found.len() > 35, "only {} configurations were found", found.len());
     for (path, text) in found {
         validator.validate(&text).unwrap_or_else(|error| panic!("{}: {error}\n{text}", path.display()));
     }
