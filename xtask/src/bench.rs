@@ -15,19 +15,16 @@ pub(crate) fn run(args: &[&str]) -> Result {
         tools::install_servers()?;
         tools::install_python_apps()?;
     }
-    workspace::run(Command::new(build(needs_gateway(args))?).args(args))
+    // A separate build gives the gateway's dependencies exactly the features that they have for users.
+    if needs_gateway(args) {
+        workspace::run(workspace::cargo().args(["build", "--release"]))?;
+    }
+    workspace::run(Command::new(build()?).args(args))
 }
 
 /// Builds `oncekey-bench` and returns its path.
-pub(crate) fn build(with_gateway: bool) -> Result<PathBuf> {
-    let mut build = workspace::cargo();
-    build.args(["build", "--release", "--package", "oncekey-bench"]);
-    // One invocation compiles the shared dependencies only once. It enables no test-only feature,
-    // because `oncekey-bench` depends on none of the gateway's crates.
-    if with_gateway {
-        build.args(["--package", "oncekey-gateway"]);
-    }
-    workspace::run(&mut build)?;
+pub(crate) fn build() -> Result<PathBuf> {
+    workspace::run(workspace::cargo().args(["build", "--release", "--package", "oncekey-bench"]))?;
     Ok(workspace::target_dir()?.join("release/oncekey-bench"))
 }
 

@@ -13,7 +13,7 @@ use crate::{Key, Scope};
 
 /// Separates the records of services and environments that share a store.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Namespace(Box<str>);
+pub struct Namespace(Arc<str>);
 
 /// The namespace is not 1 to 64 characters from `A-Z a-z 0-9 . _ -`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -81,7 +81,7 @@ impl Key {
         if decoded.is_empty() {
             return Err(KeyError::Empty);
         }
-        if decoded.chars().count() > MAX_LENGTH {
+        if decoded.len() > MAX_LENGTH && decoded.chars().count() > MAX_LENGTH {
             return Err(KeyError::TooLong);
         }
         if !decoded.bytes().all(|byte| byte.is_ascii_graphic()) {
@@ -131,6 +131,5 @@ fn parse_bare(value: &[u8]) -> Result<Cow<'_, str>, KeyError> {
     if value.contains(&b',') {
         return Err(KeyError::InvalidCharacter);
     }
-    // Lossy conversion is safe because `from_decoded` rejects all non-ASCII characters.
-    Ok(String::from_utf8_lossy(value))
+    str::from_utf8(value).map(Cow::Borrowed).map_err(|_| KeyError::InvalidCharacter)
 }

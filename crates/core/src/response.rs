@@ -4,13 +4,13 @@ mod head;
 
 use bytes::Bytes;
 use http::header::{
-    AGE, ALT_SVC, AUTHORIZATION, CONNECTION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, COOKIE,
-    DATE, HOST, SET_COOKIE, TE, TRAILER, TRANSFER_ENCODING, UPGRADE, WWW_AUTHENTICATE,
+    AUTHORIZATION, CONNECTION, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, COOKIE, HOST, SET_COOKIE,
+    TRAILER, WWW_AUTHENTICATE,
 };
 use http::{HeaderMap, HeaderName, StatusCode};
 
 use crate::TraceContext;
-use crate::policy::{OUTCOME_HEADER, RecordingPolicy};
+use crate::policy::RecordingPolicy;
 
 pub use head::DecodeError;
 
@@ -121,8 +121,9 @@ impl RecordedResponse {
 /// `Content-Length` is retained, so the sender must verify or replace it. `Trailer` is retained
 /// because trailers are forwarded.
 pub fn strip_hop_by_hop(headers: &mut HeaderMap) {
-    let is_end_to_end = end_to_end_filter(headers);
-    retain(headers, is_end_to_end);
+    if headers.keys().any(is_hop_by_hop) {
+        *headers = filter_headers(headers, end_to_end_filter(headers));
+    }
 }
 
 /// Returns a predicate that accepts the end-to-end headers of this message.
@@ -162,38 +163,35 @@ pub fn end_to_end_trailers(trailers: &HeaderMap) -> HeaderMap {
 
 /// Removes the upstream's copies of headers that oncekey sets or consumes.
 pub fn strip_reserved(headers: &mut HeaderMap, key_header: &HeaderName) {
-    static RESERVED: [HeaderName; 8] = [
-        HeaderName::from_static("oncekey-claim"),
-        HeaderName::from_static("idempotent-replayed"),
-        HeaderName::from_static("oncekey-problem"),
-        HeaderName::from_static("oncekey-problem-json"),
-        HeaderName::from_static("oncekey-operation-id"),
-        HeaderName::from_static("oncekey-request-digest"),
-        OUTCOME_HEADER,
-        HeaderName::from_static("oncekey-unguarded"),
-    ];
-    retain(headers, |name| !RESERVED.contains(name) && name != key_header);
+    retain(headers, |name| !is_reserved(name) && name != key_header);
+}
+
+fn is_reserved(name: &HeaderName) -> bool {
+    matches!(
+        name.as_str(),
+        "idempotent-replayed"
+            | "oncekey-claim"
+            | "oncekey-operation-id"
+            | "oncekey-outcome"
+            | "oncekey-problem"
+            | "oncekey-problem-json"
+            | "oncekey-request-digest"
+            | "oncekey-unguarded"
+    )
 }
 
 fn is_hop_by_hop(name: &HeaderName) -> bool {
-    *name == CONNECTION
-        || *name == TE
-        || *name == TRANSFER_ENCODING
-        || *name == UPGRADE
-        || matches!(name.as_str(), "keep-alive" | "proxy-connection")
+    matches!(name.as_str(), "connection" | "keep-alive" | "proxy-connection" | "te" | "transfer-encoding" | "upgrade")
 }
 
 /// Whether a header applies only to the original response. `Content-Length` and `Trailer` are
 /// regenerated for each replay.
 fn is_never_recorded(name: &HeaderName) -> bool {
-    *name == DATE
-        || *name == AGE
-        || *name == ALT_SVC
-        || *name == WWW_AUTHENTICATE
-        || *name == CONTENT_LENGTH
-        || *name == TRAILER
-        || name == "authentication-info"
-        || name.as_str().starts_with("proxy-")
+    let name = name.as_str();
+    matches!(
+        name,
+        "age" | "alt-svc" | "authentication-info" | "content-length" | "date" | "trailer" | "www-authenticate"
+    ) || name.starts_with("proxy-")
 }
 
 /// Retains the headers that `keep` accepts, preserving their order. `HeaderMap::remove` reorders

@@ -1,18 +1,21 @@
 //! Timestamps from the store's clock.
 
 use std::fmt;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
+
+/// The last microsecond of the year 9999, where RFC 3339 ends.
+const LATEST: i64 = 253_402_300_799_999_999;
 
 /// Microseconds since the Unix epoch, according to the store's clock.
 ///
-/// Displayed in RFC 3339 format. Out-of-range values are displayed as the latest supported date.
+/// Displayed in RFC 3339 format. A value outside the years 1970 to 9999 is displayed as the nearest within them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Timestamp(i64);
 
 impl fmt::Display for Timestamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let time = jiff::Timestamp::from_microsecond(self.0).unwrap_or(jiff::Timestamp::MAX);
-        write!(f, "{time:.6}")
+        let since_epoch = Duration::from_micros(self.0.clamp(0, LATEST).unsigned_abs());
+        humantime::format_rfc3339_micros(UNIX_EPOCH + since_epoch).fmt(f)
     }
 }
 
@@ -37,5 +40,21 @@ impl Timestamp {
     /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_micros(u64::try_from(self.0.saturating_sub(earlier.0)).unwrap_or(0))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_value_is_displayed_as_rfc_3339() {
+        for (micros, text) in [
+            (1_700_000_000_000_001, "2023-11-14T22:13:20.000001Z"),
+            (i64::MIN, "1970-01-01T00:00:00.000000Z"),
+            (i64::MAX, "9999-12-31T23:59:59.999999Z"),
+        ] {
+            assert_eq!(Timestamp::from_micros(micros).to_string(), text);
+        }
     }
 }

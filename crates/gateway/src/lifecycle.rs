@@ -25,8 +25,9 @@ use crate::guarantees::GuaranteeMonitor;
 use crate::jwt::{self, JwtVerifier};
 use crate::options::{engine_settings, server_options};
 use crate::process::{Background, SignalAction, Signals, raise_descriptor_limit};
-use crate::service::{Service, ServiceFactory};
+use crate::service::ServiceFactory;
 use crate::store_factory::retry_until;
+use crate::traces::Traced;
 use crate::{reload, store_factory, systemd};
 
 /// How long to keep retrying the fetch of a new JWT key set.
@@ -161,7 +162,7 @@ struct Gateway {
     config: Config,
     node: Node,
     factory: ServiceFactory,
-    handler: SharedHandler<Service>,
+    handler: SharedHandler<Traced>,
     /// Shared with the task that watches the certificate files.
     tls: watch::Sender<Tls>,
     verifier: Option<Arc<JwtVerifier>>,

@@ -5,13 +5,12 @@ use std::sync::{Arc, Once};
 
 use http::header::COOKIE;
 use oncekey::engine::{Engine, NotExecuted};
-use oncekey::{Cors, Idempotency, IdempotencyLayer, Observers};
+use oncekey::{Cors, IdempotencyLayer, Observers};
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{Endpoint, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
-use oncekey_proxy::{Drain, upstream};
+use oncekey_proxy::{Drain, ProxyService, upstream};
 use oncekey_store::SystemClock;
-use tower::Layer;
 
 use crate::config::{Config, RouteConfig, Settings, UpstreamUrl};
 use crate::error::Error;
@@ -19,9 +18,6 @@ use crate::jwt::JwtVerifier;
 use crate::options::body_budget;
 use crate::traces::{self, Traced};
 use crate::{auth, scopes};
-
-/// The gateway's service stack.
-pub(crate) type Service = Traced<Idempotency<Upstream>>;
 
 /// Builds service stacks from the state that persists across reloads.
 pub(crate) struct ServiceFactory {
@@ -41,15 +37,10 @@ impl ServiceFactory {
 
     /// Starts the queue workers, unless they are already running. Each operation runs on the
     /// service that is current when a worker reserves it.
-    pub(crate) fn spawn_workers(&self, engine: &Engine, workers: usize, current: &SharedHandler<Service>) {
+    pub(crate) fn spawn_workers(&self, engine: &Engine, workers: usize, current: &SharedHandler<Traced>) {
         let current = current.clone();
         self.workers_started.call_once(|| {
-            let rebuild_call = move |operation: &_| {
-                // `resume` returns the function with which the layer rebuilds a call from a queued request.
-                let resume = current.get().service.inner.resume();
-                resume(operation)
-            };
-            engine.spawn_workers(workers, Arc::new(rebuild_call));
+            engine.spawn_workers(workers, Arc::new(move |reserved| current.get().service.inner.resume(reserved)));
         });
     }
 
@@ -65,19 +56,19 @@ impl ServiceFactory {
         config: &Config,
         verifier: Option<&Arc<JwtVerifier>>,
         tls: &Tls,
-    ) -> Result<Handler<Service>, Error> {
+    ) -> Result<Handler<Traced>, Error> {
         let settings = &config.settings;
         let errors = error_responses(config)?;
         let auth = settings.auth_url.as_ref().map(|url| auth::forward_auth(url, settings)).transpose()?;
-        let service = self
+        let layer = self
             .layer
             .with_forward_auth(auth)
             .with_access_log(settings.access_log)
             .with_cors(errors.cors.clone())
             .with_routes(scopes::routes(config, verifier)?)
-            .map_err(Error::usage)?
-            .layer(build_upstream(config, &settings.upstream, tls, self.drain.clone()));
-        Ok(Handler { service: Traced { inner: service }, errors })
+            .map_err(Error::usage)?;
+        let upstream = build_upstream(config, &settings.upstream, tls, self.drain.clone());
+        Ok(Handler { service: Traced { inner: ProxyService::new(&layer, upstream) }, errors })
     }
 }
 

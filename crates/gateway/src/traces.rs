@@ -11,6 +11,7 @@ mod request;
 mod trace_id;
 mod variables;
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use opentelemetry::trace::TracerProvider as _;
@@ -30,6 +31,9 @@ pub(crate) use trace_id::WithTraceId;
 
 /// How long shutdown waits for the remaining spans to be exported.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Global, like the subscriber that exports the spans.
+static IS_ENABLED: AtomicBool = AtomicBool::new(false);
 
 /// The span exporter, if tracing is enabled.
 pub(crate) struct Traces(Option<SdkTracerProvider>);
@@ -54,6 +58,7 @@ impl Traces {
     {
         // An `Option` layer set to `None` would make `tracing` re-evaluate every span callsite on each use.
         let Some(provider) = &self.0 else { return Identity::new().with_filter(LevelFilter::OFF).boxed() };
+        IS_ENABLED.store(true, Ordering::Relaxed);
         let layer = tracing_opentelemetry::layer()
             .with_tracer(provider.tracer("oncekey"))
             // Export only the attributes that spans record explicitly.
@@ -88,6 +93,11 @@ impl Traces {
             tracing::warn!("could not export the remaining spans before shutdown");
         }
     }
+}
+
+/// Returns whether spans are exported.
+fn is_enabled() -> bool {
+    IS_ENABLED.load(Ordering::Relaxed)
 }
 
 /// Whether this is one of oncekey's spans.

@@ -29,8 +29,8 @@ pub(crate) trait InnerBody: Body<Data = Bytes, Error: Into<BodyError>> + Send + 
 impl<B: Body<Data = Bytes, Error: Into<BodyError>> + Send + 'static> InnerBody for B {}
 
 pub(crate) fn is_event_stream(headers: &HeaderMap) -> bool {
-    let media_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    media_type.split(';').next().is_some_and(|name| name.trim().eq_ignore_ascii_case("text/event-stream"))
+    let media_type = headers.get(CONTENT_TYPE).and_then(|value| value.as_bytes().split(|byte| *byte == b';').next());
+    media_type.is_some_and(|name| name.trim_ascii().eq_ignore_ascii_case(b"text/event-stream"))
 }
 
 /// The body passed to the inner service: buffered for keyed requests, streaming otherwise.

@@ -70,6 +70,7 @@ pub use self::timers::Timers;
 pub use self::waiters::DisconnectSignal;
 pub use self::worker::ResumeFn;
 pub use crate::body::stream::ResponseStream;
+use crate::future::pin_in_place;
 pub use crate::shutdown::ShutdownSignal;
 
 /// The delay after a failed poll in [`Engine::wait_for_record`].
@@ -150,7 +151,7 @@ impl Engine {
         let is_transactional = call.policy.transactional;
         let (node, policy) = (Arc::clone(&self.node), Arc::clone(&call.policy));
         // Boxed early because spawning would copy this large future several times.
-        let leader = Box::pin(async move { Leader::new(&node, guard, &policy, caller).run(call, None).await });
+        let leader = pin_in_place(|| async move { Leader::new(&node, guard, &policy, caller).run(call, None).await });
         self.node.executions.spawn(leader);
         let result = match time_limit {
             Some(time_limit) => timeout(time_limit, &mut receiver).await,

@@ -14,6 +14,7 @@ use tower::{Layer, Service};
 
 use crate::body::budget::MemoryBudget;
 use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody};
+use crate::future::pin_in_place;
 use crate::request::auth::{ForwardAuth, WithoutForgedTrailers, remove_forged_headers};
 use crate::request::key::{has_body_key, is_keyed_write, needs_body, read_head_key};
 use crate::request::uri::{find_route, original_uri};
@@ -243,7 +244,8 @@ impl<S> Idempotency<S> {
         // uploads or waits for a duplicate. A clone holds none, and is polled for readiness when it is needed.
         let key = key.filter(|_| !needs_body(&route));
         let exchange = KeyedExchange::new(route, &head, span);
-        Box::pin(exchange.handle(inner.clone(), Box::new(head), body, key))
+        let (inner, head) = (inner.clone(), Box::new(head));
+        pin_in_place(|| exchange.handle(inner, head, body, key))
     }
 }
 

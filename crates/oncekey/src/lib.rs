@@ -101,6 +101,7 @@
 mod body;
 mod builder;
 pub mod engine;
+mod future;
 mod layer;
 mod limiter;
 mod request;

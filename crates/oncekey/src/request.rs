@@ -19,6 +19,7 @@ use crate::request::uri::{method_override, original_uri};
 use crate::route::Route;
 
 /// A request whose body has arrived in full.
+#[derive(Clone)]
 pub(crate) struct BufferedRequest {
     /// Boxed to keep the futures that hold a request small.
     pub(crate) head: Box<request::Parts>,

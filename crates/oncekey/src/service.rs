@@ -95,24 +95,21 @@ impl MatchedRoute {
         &self.layer.metrics[self.index]
     }
 
-    /// Applies `parse` to a request and returns both. A large body is parsed on the blocking thread pool,
+    /// Applies `parse` to a request. A large body is parsed on the blocking thread pool,
     /// because it would delay the other tasks on this thread.
     ///
     /// If the future is dropped, the request's memory is released when the blocking task ends. The body
     /// size limit keeps that delay short.
-    async fn parse<T: Send + 'static>(
-        &self,
-        request: BufferedRequest,
-        parse: fn(&BufferedRequest, &Route) -> T,
-    ) -> (T, BufferedRequest) {
+    async fn parse<T: Send + 'static>(&self, request: &BufferedRequest, parse: fn(&BufferedRequest, &Route) -> T) -> T {
         let decoded_size = decode_buffer_size(&request.head.headers, self.max_request_size);
         if decoded_size.max(request.body.bytes.len() as u64) <= INLINE_PARSE_LIMIT {
-            return (parse(&request, self), request);
+            return parse(request, self);
         }
-        let (route, cpu_permit) = (self.clone(), Box::pin(self.layer.budget.acquire_fingerprint_permit()).await);
+        let cpu_permit = Box::pin(self.layer.budget.acquire_fingerprint_permit()).await;
+        let (route, request) = (self.clone(), request.clone());
         let task = tokio::task::spawn_blocking(move || {
             let _cpu_permit = cpu_permit;
-            (parse(&request, &route), request)
+            parse(&request, &route)
         });
         match task.await.map_err(tokio::task::JoinError::try_into_panic) {
             Ok(parsed) => parsed,

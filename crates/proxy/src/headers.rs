@@ -7,21 +7,8 @@
 mod tests;
 
 use bytes::Bytes;
-use http::header::{CONNECTION, HOST, HeaderMap, HeaderName, HeaderValue, TE, UPGRADE, VIA};
+use http::header::{CONNECTION, Entry, HOST, HeaderMap, HeaderName, HeaderValue, VIA};
 use http::{Version, header};
-
-/// Headers that apply to a single connection. `Trailer` is excluded because trailers are forwarded.
-static HOP_BY_HOP: [HeaderName; 9] = [
-    CONNECTION,
-    HeaderName::from_static("keep-alive"),
-    HeaderName::from_static("proxy-connection"),
-    header::PROXY_AUTHENTICATE,
-    header::PROXY_AUTHORIZATION,
-    HeaderName::from_static("proxy-authentication-info"),
-    TE,
-    header::TRANSFER_ENCODING,
-    UPGRADE,
-];
 
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
@@ -50,13 +37,29 @@ impl ProtectedHeaders {
 /// Removes the hop-by-hop headers and any unprotected headers listed in `Connection`.
 pub(crate) fn strip_hop_by_hop(headers: &mut HeaderMap, protected: &ProtectedHeaders) {
     // Most messages have no hop-by-hop headers. One scan is cheaper than trying to remove each of them.
-    if !headers.keys().any(|name| HOP_BY_HOP.contains(name)) {
-        return;
+    let mut names: Vec<_> = headers.keys().filter(|name| is_hop_by_hop(name)).cloned().collect();
+    if !names.is_empty() {
+        names.extend(named_by_connection(headers).filter(|name| !protected.contains(name)));
     }
-    let named: Vec<HeaderName> = named_by_connection(headers).filter(|name| !protected.contains(name)).collect();
-    for name in named.iter().chain(&HOP_BY_HOP) {
+    for name in names {
         headers.remove(name);
     }
+}
+
+/// Returns whether a header applies to a single connection. `Trailer` does not, because trailers are forwarded.
+fn is_hop_by_hop(name: &HeaderName) -> bool {
+    matches!(
+        name.as_str(),
+        "connection"
+            | "keep-alive"
+            | "proxy-authenticate"
+            | "proxy-authentication-info"
+            | "proxy-authorization"
+            | "proxy-connection"
+            | "te"
+            | "transfer-encoding"
+            | "upgrade"
+    )
 }
 
 /// Returns the headers listed in `Connection`. Skips `close`, which is not a header, and
@@ -100,29 +103,21 @@ pub(crate) fn add_forwarded(headers: &mut HeaderMap, client: Option<&HeaderValue
     if let Some(client) = client {
         extend_list(headers, FORWARDED_FOR, client);
     }
-    if !headers.contains_key(FORWARDED_PROTO) {
-        headers.insert(FORWARDED_PROTO, HeaderValue::from_static(scheme));
-    }
-    if !headers.contains_key(FORWARDED_HOST)
-        && let Some(host) = headers.get(HOST).cloned()
-    {
-        headers.insert(FORWARDED_HOST, host);
+    headers.entry(FORWARDED_PROTO).or_insert(HeaderValue::from_static(scheme));
+    if let Some(host) = headers.get(HOST).cloned() {
+        headers.entry(FORWARDED_HOST).or_insert(host);
     }
 }
 
 /// Appends to a list header and merges it into one line, because many servers read only one line of
 /// `X-Forwarded-For`.
 pub(crate) fn extend_list(headers: &mut HeaderMap, name: HeaderName, member: &HeaderValue) {
-    let mut joined = Vec::new();
-    for line in headers.get_all(&name) {
-        joined.extend_from_slice(line.as_bytes());
-        joined.extend_from_slice(b", ");
+    match headers.entry(name) {
+        Entry::Vacant(entry) => drop(entry.insert(member.clone())),
+        Entry::Occupied(mut entry) => {
+            let members: Vec<_> = entry.iter().chain([member]).map(HeaderValue::as_bytes).collect();
+            let joined = Bytes::from(members.join(&b", "[..]));
+            entry.insert(HeaderValue::from_maybe_shared(joined).expect("joined header values are valid"));
+        }
     }
-    let value = if joined.is_empty() {
-        member.clone()
-    } else {
-        joined.extend_from_slice(member.as_bytes());
-        HeaderValue::from_maybe_shared(Bytes::from(joined)).expect("joined header values are valid")
-    };
-    headers.insert(name, value);
 }

@@ -1,7 +1,7 @@
 //! The HTTP transport of the oncekey gateway.
 //!
 //! ```text
-//! client ──▶ server ──▶ any tower service ──▶ upstream ──▶ API
+//! client ──▶ server ──▶ idempotency layer ──▶ upstream ──▶ API
 //! ```
 //!
 //! - [`server`] accepts HTTP/1 and HTTP/2 connections, enforces limits and rejects ambiguous requests.
@@ -10,8 +10,8 @@
 //! - [`tls`] loads and renews the certificates for both sides.
 //! - [`Drain`] shuts connections down gracefully.
 //!
-//! This crate does not read configuration files or handle idempotency keys. `oncekey-gateway` fills in
-//! the option structs and puts the idempotency layer between the two sides.
+//! [`ProxyService`] joins the two sides. This crate reads no configuration files; `oncekey-gateway` fills in
+//! the option structs.
 
 mod client_info;
 mod drain;
@@ -19,7 +19,9 @@ mod headers;
 #[cfg(test)]
 mod scripted;
 pub mod server;
+mod service;
 pub mod tls;
 pub mod upstream;
 
 pub use drain::Drain;
+pub use service::ProxyService;

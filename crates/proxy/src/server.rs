@@ -32,7 +32,7 @@ use tokio::net::{TcpListener, TcpStream};
 pub use self::body::{ClientBody, ClientBodyError};
 pub use self::connection::ServerOptions;
 use self::connection::{Client, Protocol, Server};
-pub use self::handler::{ErrorResponses, Handler, HttpService, SharedHandler};
+pub use self::handler::{ErrorResponses, Handler, HttpService, ServiceFuture, SharedHandler};
 use self::limiter::ConnectionPermit;
 pub use self::validate::validate_http1;
 pub use crate::client_info::TlsInfo;
@@ -53,10 +53,15 @@ pub fn serve<S: HttpService>(
     options: &ServerOptions,
     drain: &Drain,
 ) {
-    drain.spawn(accept(listener, tls, Server::new(handler, options.clone(), drain.clone())));
+    spawn(listener, tls, Server::new(Arc::new(move || handler.get()), options.clone(), drain.clone()));
 }
 
-async fn accept<S: HttpService>(listener: TcpListener, tls: Option<Arc<ListenerTls>>, server: Server<S>) {
+/// The part of [`serve`] that is not generic, and therefore not compiled in the caller's crate.
+fn spawn(listener: TcpListener, tls: Option<Arc<ListenerTls>>, server: Server) {
+    server.drain.clone().spawn(accept(listener, tls, server));
+}
+
+async fn accept(listener: TcpListener, tls: Option<Arc<ListenerTls>>, server: Server) {
     let accept_loop = async {
         loop {
             match listener.accept().await {
@@ -79,8 +84,8 @@ async fn accept<S: HttpService>(listener: TcpListener, tls: Option<Arc<ListenerT
 }
 
 /// Serves a plaintext or TLS connection and releases its permit afterwards.
-async fn serve_connection<S: HttpService>(
-    server: Server<S>,
+async fn serve_connection(
+    server: Server,
     tls: Option<Arc<ListenerTls>>,
     stream: TcpStream,
     peer: SocketAddr,
@@ -98,7 +103,7 @@ async fn serve_connection<S: HttpService>(
 
 /// Performs the handshake and serves the connection. A timeout or shutdown cancels the handshake,
 /// which is safe because no request has been read.
-async fn serve_tls<S: HttpService>(server: Server<S>, tls: Arc<ListenerTls>, stream: TcpStream, peer: SocketAddr) {
+async fn serve_tls(server: Server, tls: Arc<ListenerTls>, stream: TcpStream, peer: SocketAddr) {
     match server.drain.stopping().run_until_cancelled(tls.accept(stream)).await {
         None => {}
         // Scanners and health checks cause this constantly, so log at debug level.

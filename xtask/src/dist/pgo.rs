@@ -17,7 +17,7 @@ const WHEEL: &str = "oncekey_cli";
 pub(super) fn build(maturin: &Path, output: &Path) -> Result<(PathBuf, PathBuf)> {
     let llvm = install_llvm()?;
     tools::install_servers()?;
-    let trainer = bench::build(false)?;
+    let trainer = bench::build()?;
 
     let counters = scratch_dir("counters")?;
     let linker = root().join("xtask/src/dist/link_instrumented.sh");

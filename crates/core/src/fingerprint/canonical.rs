@@ -108,7 +108,8 @@ impl<'a> CanonicalRequest<'a> {
                 (query, parse_content(request, &media_type, recipe))
             }
         };
-        let overrides = METHOD_OVERRIDES.iter().filter(|name| request.headers.contains_key(*name));
+        // Comparing the names is cheaper than hashing these long ones.
+        let overrides = METHOD_OVERRIDES.iter().filter(|name| request.headers.keys().any(|sent| sent == *name));
         Self {
             recipe,
             method: request.method,

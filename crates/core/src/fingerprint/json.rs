@@ -13,6 +13,7 @@ pub(super) mod lookup;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::ops::Range;
 
 use super::pointer::{Pointer, PointerCursor};
@@ -21,8 +22,8 @@ use crate::json_text::write_string;
 /// Maximum nesting of arrays and objects. Also limits the parser's recursion.
 const MAX_DEPTH: usize = 128;
 
-/// Enough bytes for the member names of the open objects in a typical body.
-const SCRATCH_CAPACITY: usize = 128;
+/// Sorting copies an object within the output. This many spare bytes let a small body do without reallocating.
+const SPARE_CAPACITY: usize = 256;
 
 /// A JSON body in canonical form.
 ///
@@ -50,23 +51,20 @@ impl Document {
     }
 }
 
-/// A member of an open object. It ends where the next member starts.
-#[derive(Clone, Copy)]
-struct Member {
-    /// Offset of the unescaped name in `Parser::scratch`.
-    name: usize,
-    /// Offset of the member in `Parser::output`.
-    start: usize,
+/// A member of an open object.
+struct Member<'a> {
+    /// The unescaped name.
+    name: Cow<'a, str>,
+    /// The name and the value in `Parser::output`.
+    text: Range<usize>,
 }
 
 /// A single-pass parser. Methods return `None` if the input has no canonical form.
 struct Parser<'a> {
     input: &'a str,
     pos: usize,
-    /// The unescaped member names of all open objects, followed by the current string or number.
-    scratch: String,
     /// The members parsed so far in all open objects, innermost last.
-    members: Vec<Member>,
+    members: Vec<Member<'a>>,
     /// The canonical form of the input parsed so far.
     output: Vec<u8>,
     /// Set inside an ignored value, where only syntax and depth are checked.
@@ -75,9 +73,8 @@ struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     fn new(input: &'a str) -> Self {
-        let scratch = String::with_capacity(input.len().min(SCRATCH_CAPACITY));
-        let output = Vec::with_capacity(input.len());
-        Self { input, pos: 0, scratch, members: Vec::new(), output, ignoring: false }
+        let output = Vec::with_capacity(input.len() + SPARE_CAPACITY);
+        Self { input, pos: 0, members: Vec::new(), output, ignoring: false }
     }
 
     fn document(mut self, ignore: &[Pointer]) -> Option<Document> {
@@ -87,10 +84,6 @@ impl<'a> Parser<'a> {
         (self.pos == self.input.len()).then_some(Document { canonical })
     }
 
-    fn write_string(&mut self, range: Range<usize>) {
-        write_string(&self.scratch[range], &mut self.output);
-    }
-
     /// Parses a value after optional whitespace. `depth` counts the enclosing arrays and objects,
     /// and `cursor` tracks the ignored pointers inside the value.
     fn value(&mut self, depth: usize, cursor: PointerCursor<'_>) -> Option<()> {
@@ -98,12 +91,7 @@ impl<'a> Parser<'a> {
         match self.peek()? {
             b'{' if depth < MAX_DEPTH => self.object(depth + 1, cursor),
             b'[' if depth < MAX_DEPTH => self.array(depth + 1, cursor),
-            b'"' => {
-                let string = self.string()?;
-                self.write_string(string.clone());
-                self.scratch.truncate(string.start);
-                Some(())
-            }
+            b'"' => self.copy_string().map(drop),
             b't' => self.literal("true"),
             b'f' => self.literal("false"),
             b'n' => self.literal("null"),
@@ -122,7 +110,6 @@ impl<'a> Parser<'a> {
     }
 
     fn object(&mut self, depth: usize, cursor: PointerCursor<'_>) -> Option<()> {
-        let scratch_start = self.scratch.len();
         let first_member = self.members.len();
         self.pos += 1;
         self.output.push(b'{');
@@ -141,55 +128,49 @@ impl<'a> Parser<'a> {
             self.sort_members(first_member)?;
         }
         self.members.truncate(first_member);
-        self.scratch.truncate(scratch_start);
         self.output.push(b'}');
         Some(())
     }
 
     /// Parses the next member of the object whose members start at index `first`.
     fn member(&mut self, depth: usize, cursor: PointerCursor<'_>, first: usize) -> Option<()> {
-        self.skip_whitespace();
-        let name = self.string()?;
-        self.skip_whitespace();
-        self.expect(b':')?;
-        let cursor = cursor.child(&self.scratch[name.clone()]);
-        if cursor.is_match() {
-            self.scratch.truncate(name.start);
-            return self.ignore_value(depth);
-        }
+        let previous_end = self.output.len();
         if self.members.len() > first {
             self.output.push(b',');
         }
-        self.members.push(Member { name: name.start, start: self.output.len() });
-        self.write_string(name);
+        let start = self.output.len();
+        self.skip_whitespace();
+        let name = self.copy_string()?;
+        self.skip_whitespace();
+        self.expect(b':')?;
+        let cursor = if cursor.is_empty() { cursor } else { cursor.child(&name) };
+        if cursor.is_match() {
+            self.output.truncate(previous_end);
+            return self.ignore_value(depth);
+        }
         self.output.push(b':');
-        self.value(depth, cursor)
+        self.value(depth, cursor)?;
+        self.members.push(Member { name, text: start..self.output.len() });
+        Some(())
     }
 
     /// Sorts the members from index `first` onward by name. Returns `None` on a duplicate name.
     fn sort_members(&mut self, first: usize) -> Option<()> {
-        let members = &self.members[first..];
-        let name = |index: usize| {
-            let end = members.get(index + 1).map_or(self.scratch.len(), |next| next.name);
-            &self.scratch[members[index].name..end]
-        };
-        let is_sorted = (1..members.len()).all(|index| name(index - 1) < name(index));
-        if is_sorted {
+        let members = &mut self.members[first..];
+        if members.is_sorted_by(|a, b| a.name < b.name) {
             return Some(());
         }
-        let mut order: Vec<_> = (0..members.len()).collect();
-        order.sort_by(|a, b| name(*a).cmp(name(*b)));
-        if order.windows(2).any(|pair| name(pair[0]) == name(pair[1])) {
+        let (start, end) = (members[0].text.start, self.output.len());
+        members.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+        if members.windows(2).any(|pair| pair[0].name == pair[1].name) {
             return None;
         }
         // Append the members in sorted order, then remove the originals.
-        let (start, end) = (members.first()?.start, self.output.len());
-        for index in order {
+        for member in members {
             if self.output.len() > end {
                 self.output.push(b',');
             }
-            let member_end = members.get(index + 1).map_or(end, |next| next.start - 1);
-            self.output.extend_from_within(members[index].start..member_end);
+            self.output.extend_from_within(member.text.clone());
         }
         self.output.drain(start..end);
         Some(())
@@ -226,7 +207,7 @@ impl<'a> Parser<'a> {
     }
 
     fn literal(&mut self, literal: &str) -> Option<()> {
-        if !self.rest().starts_with(literal) {
+        if !self.rest().starts_with(literal.as_bytes()) {
             return None;
         }
         self.pos += literal.len();
@@ -237,21 +218,15 @@ impl<'a> Parser<'a> {
     fn number(&mut self) -> Option<()> {
         let negative = self.consume(b'-');
         let integer = self.digits()?;
-        if integer.len() > 1 && integer.starts_with('0') {
+        if integer.len() > 1 && integer.starts_with(b"0") {
             return None;
         }
-        let fraction = if self.consume(b'.') { self.digits()? } else { "" };
+        let fraction = if self.consume(b'.') { self.digits()? } else { &[] };
         let exponent = if self.consume(b'e') || self.consume(b'E') { self.exponent()? } else { 0 };
-        let start = self.scratch.len();
-        let written = decimal::write(negative, integer, fraction, exponent, &mut self.scratch);
+        let written = decimal::write(negative, integer, fraction, exponent, &mut self.output);
         // An exponent that overflows is accepted inside an ignored value. Failing there would hash the
         // whole body as raw bytes, and the ignored value would then affect the fingerprint.
-        if written.is_none() && !self.ignoring {
-            return None;
-        }
-        self.output.extend_from_slice(&self.scratch.as_bytes()[start..]);
-        self.scratch.truncate(start);
-        Some(())
+        (written.is_some() || self.ignoring).then_some(())
     }
 
     fn exponent(&mut self) -> Option<i64> {
@@ -269,29 +244,42 @@ impl<'a> Parser<'a> {
     }
 
     /// Parses one or more digits.
-    fn digits(&mut self) -> Option<&'a str> {
+    fn digits(&mut self) -> Option<&'a [u8]> {
         let rest = self.rest();
-        let length = rest.bytes().position(|byte| !byte.is_ascii_digit()).unwrap_or(rest.len());
+        let length = rest.iter().take_while(|byte| byte.is_ascii_digit()).count();
         self.pos += length;
         (length > 0).then(|| &rest[..length])
     }
 
-    /// Unescapes a string into `scratch` and returns its range.
-    fn string(&mut self) -> Option<Range<usize>> {
-        self.expect(b'"')?;
-        let start = self.scratch.len();
-        loop {
-            let rest = self.rest();
-            let unescaped_len = rest.bytes().position(|byte| matches!(byte, b'"' | b'\\' | 0x00..=0x1f))?;
-            self.scratch.push_str(&rest[..unescaped_len]);
-            self.pos += unescaped_len;
-            if self.consume(b'"') {
-                return Some(start..self.scratch.len());
-            }
-            self.expect(b'\\')?;
-            let character = self.escape()?;
-            self.scratch.push(character);
+    /// Parses a string and writes its canonical form. Returns its unescaped text.
+    fn copy_string(&mut self) -> Option<Cow<'a, str>> {
+        let start = self.pos;
+        let text = self.string()?;
+        match &text {
+            // A string without escapes is already canonical.
+            Cow::Borrowed(_) => self.output.extend_from_slice(&self.input.as_bytes()[start..self.pos]),
+            Cow::Owned(text) => write_string(text, &mut self.output),
         }
+        Some(text)
+    }
+
+    /// Parses a string and returns its unescaped text, which is borrowed if and only if it has no escapes.
+    fn string(&mut self) -> Option<Cow<'a, str>> {
+        self.expect(b'"')?;
+        let mut text = Cow::Borrowed(self.plain_text()?);
+        while !self.consume(b'"') {
+            self.expect(b'\\')?;
+            text.to_mut().push(self.escape()?);
+            text.to_mut().push_str(self.plain_text()?);
+        }
+        Some(text)
+    }
+
+    /// Parses the characters before the next quote, escape or control character.
+    fn plain_text(&mut self) -> Option<&'a str> {
+        let start = self.pos;
+        self.pos += self.rest().iter().position(|byte| matches!(byte, b'"' | b'\\' | 0x00..=0x1f))?;
+        Some(&self.input[start..self.pos])
     }
 
     /// Parses the escape sequence after a backslash.
@@ -343,8 +331,8 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn rest(&self) -> &'a str {
-        &self.input[self.pos..]
+    fn rest(&self) -> &'a [u8] {
+        &self.input.as_bytes()[self.pos..]
     }
 
     fn peek(&self) -> Option<u8> {

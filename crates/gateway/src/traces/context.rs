@@ -52,11 +52,10 @@ pub(crate) fn execution_context() -> Option<TraceContext> {
 }
 
 fn current_context() -> Option<Context> {
-    let span = Span::current();
-    if span.is_none() {
+    if !super::is_enabled() {
         return None;
     }
-    let context = span.context();
+    let context = Span::current().context();
     context.span().span_context().is_valid().then_some(context)
 }
 

@@ -1,12 +1,10 @@
 //! The server span for each request.
 
-use std::task::{Context, Poll};
-
-use futures_util::future::BoxFuture;
 use http::{Method, Request, Response};
 use oncekey::engine::SPAN_TARGET;
 use oncekey::{ReplaySpan, ResponseBody};
-use tower::Service;
+use oncekey_proxy::ProxyService;
+use oncekey_proxy::server::{ClientBody, HttpService, ServiceFuture};
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
@@ -14,34 +12,16 @@ use tracing_opentelemetry::OpenTelemetrySpanExt as _;
 use super::context::{extract, link_context};
 
 /// Wraps each request in a span. If tracing is disabled, it calls the inner service directly.
-#[derive(Clone, Debug)]
-pub(crate) struct Traced<S> {
-    pub(crate) inner: S,
+pub(crate) struct Traced {
+    pub(crate) inner: ProxyService,
 }
 
-impl<S, B, E> Service<Request<B>> for Traced<S>
-where
-    S: Service<
-            Request<B>,
-            Response = Response<ResponseBody>,
-            Error = E,
-            Future = BoxFuture<'static, Result<Response<ResponseBody>, E>>,
-        >,
-    E: Send + 'static,
-{
-    type Response = S::Response;
-    type Error = E;
-    type Future = S::Future;
-
-    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), E>> {
-        self.inner.poll_ready(cx)
-    }
-
-    fn call(&mut self, request: Request<B>) -> Self::Future {
-        let span = server_span(request.method());
-        if span.is_disabled() {
+impl HttpService for Traced {
+    fn call(&self, request: Request<ClientBody>) -> ServiceFuture {
+        if !super::is_enabled() {
             return self.inner.call(request);
         }
+        let span = server_span(request.method());
         // This only fails if the span has already started.
         let _ = span.set_parent(extract(request.headers()));
         let future = span.in_scope(|| self.inner.call(request));

@@ -1,5 +1,6 @@
 //! Buffers the body of a keyed request within size, memory and time limits.
 
+use std::pin::Pin;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,6 +10,7 @@ use oncekey_core::problem::{Code, Problem};
 use tokio::time::{Instant, timeout_at};
 
 use crate::body::budget::{MemoryPermit, SMALL_BODY_LIMIT, chargeable, into_shared};
+use crate::future::with_deadline;
 use crate::limiter::{FairPermit, OVERLOAD_TIMEOUT};
 
 #[derive(Clone)]
@@ -30,7 +32,7 @@ pub(crate) struct BodyLimits {
 /// Memory is charged as the body arrives, so a declared length alone costs nothing. `time_limit`
 /// applies to the whole body. `new_permit` returns an empty permit, and is not called for a small body.
 pub(crate) async fn read<B>(
-    body: B,
+    mut body: Pin<&mut B>,
     limits: BodyLimits,
     new_permit: impl Fn() -> FairPermit,
     time_limit: Duration,
@@ -43,7 +45,6 @@ where
     if hint.lower() > max {
         return Err(Problem::body_too_large(max));
     }
-    let mut body = std::pin::pin!(body);
     let deadline = Instant::now() + time_limit;
     let expected = hint.exact().unwrap_or(max);
     let decoding = chargeable(decoding);
@@ -52,7 +53,7 @@ where
     let mut buffer = BodyBuffer::new(hint.exact().filter(|exact| *exact <= SMALL_BODY_LIMIT), expected);
     let mut permit = None;
     loop {
-        let frame = match timeout_at(deadline, body.frame()).await {
+        let frame = match with_deadline(deadline, body.frame()).await {
             Ok(Some(Ok(frame))) => frame,
             Ok(None) => break,
             Ok(Some(Err(_))) => return Err(Problem::body_incomplete("the body is truncated or incorrectly framed")),

@@ -71,8 +71,8 @@ pub trait Handler: Send + Sync {
 
 /// The response to an attempt.
 pub struct Execution {
-    /// The response for the call that executed.
-    pub original: Response<ResponseBody>,
+    /// The response for the call that executed. Boxed because it passes through many futures.
+    pub original: Box<Response<ResponseBody>>,
     /// The response to record, and what it says about the operation.
     pub classified: Classified,
     /// Set if the body is still arriving.
@@ -103,12 +103,12 @@ pub enum CallResult {
     /// This call's handler ran and responded.
     Executed {
         /// The original response.
-        original: Response<ResponseBody>,
+        original: Box<Response<ResponseBody>>,
         /// The effect of the response on the record.
         class: ResponseClass,
     },
     /// The store failed, and the request was forwarded without a claim or a record.
-    FailedOpen(Result<Response<ResponseBody>, Failure>),
+    FailedOpen(Result<Box<Response<ResponseBody>>, Failure>),
     /// This call has no response of its own.
     Reply(Reply),
 }

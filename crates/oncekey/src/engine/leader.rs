@@ -8,6 +8,7 @@
 //! awaits. To keep it small, the steps that an ordinary first execution does not need are boxed.
 
 use std::panic::AssertUnwindSafe;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -35,6 +36,7 @@ use super::transactional::{self, MISSING_COMMIT, Report};
 use super::writer::{ClaimError, Claimed, OpenClaim};
 use super::{backoff, lock, random, spans};
 use crate::body::ResponseBody;
+use crate::future::with_deadline;
 use crate::limiter::{FairPermit, OVERLOAD_TIMEOUT};
 
 /// How long a poll of another node's record may take before the leader checks on its caller.
@@ -50,7 +52,7 @@ pub(super) struct Leader<'a> {
     policy: &'a Arc<Policy>,
     caller: Caller,
     /// The upstream's response, until it is sent to the caller.
-    original: Option<Response<ResponseBody>>,
+    original: Option<Box<Response<ResponseBody>>>,
     /// Whether the leader has seen that the operation may have run. It then never fails open.
     may_have_run: bool,
     /// For a worker, the request that it reserved.
@@ -249,7 +251,7 @@ impl<'a> Leader<'a> {
             })
         });
         let span = spans::claim(&self.caller.span, self.id);
-        let result = node.writer.claim(claim, cleanup, restore).instrument(span.clone()).await;
+        let result = pin!(node.writer.claim(claim, cleanup, restore)).instrument(span.clone()).await;
         spans::on_claim(&span, &result);
         // A retried record keeps its original fingerprint.
         if matches!(result, Ok(Claimed::Granted(_))) && replaces.is_none_or(|reclaim| reclaim.expected.expired) {
@@ -476,7 +478,7 @@ impl<'a> Leader<'a> {
         let Call { handler, timers, .. } = *call;
         let timer = timers.start_execution();
         let execution =
-            supervise(node, deadline, async { handler.execute(attempt).await }).instrument(span.clone()).await;
+            pin!(supervise(node, deadline, async { handler.execute(attempt).await })).instrument(span.clone()).await;
         drop(timer);
         let (mut result, stream) = match execution {
             Ok(Execution { original, classified, stream }) => {
@@ -543,8 +545,9 @@ impl<'a> Leader<'a> {
         let (node, id, policy, granted) = (self.node, self.id, self.policy, report.claim);
         let span = spans::record(&self.caller.span, id, settlement.outcome.event);
         fault::point("before_record").await;
-        let written = timeout(policy.timing.record_timeout, self.write(&claim, &settlement, true));
-        let written = written.instrument(span.clone()).await;
+        let deadline = Instant::now() + policy.timing.record_timeout;
+        let written =
+            with_deadline(deadline, pin!(self.write(&claim, &settlement, true))).instrument(span.clone()).await;
         drop(stream_end);
         let written = match written {
             Ok(written) => written,
@@ -672,7 +675,7 @@ impl<'a> Leader<'a> {
         let deadline = Instant::now() + policy.timing.upstream_timeout;
         let result = supervise(self.node, deadline, async { handler.forward().await }).instrument(span.clone()).await;
         spans::on_fail_open(&span, id, result.as_ref().err());
-        Some(CallResult::FailedOpen(result))
+        Some(CallResult::FailedOpen(result.map(Box::new)))
     }
 }
 
@@ -685,9 +688,10 @@ async fn supervise<T>(
     if node.abort.is_cancelled() {
         return Err(Failure::NotSent(NotExecuted::because("the node is shutting down")));
     }
+    let handler = pin!(AssertUnwindSafe(handler).catch_unwind());
     let (cause, reason) = tokio::select! {
         biased; // Prefer a finished result over cancellation.
-        result = timeout_at(deadline, AssertUnwindSafe(handler).catch_unwind()) => match result {
+        result = with_deadline(deadline, handler) => match result {
             Ok(Ok(result)) => return result,
             Ok(Err(_)) => (Cause::HandlerFailed, "the handler panicked"),
             Err(_) => (Cause::Timeout, "the handler exceeded upstream_timeout"),

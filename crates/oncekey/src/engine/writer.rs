@@ -5,6 +5,7 @@
 //! when this node gives up on (*abandons*) a claim, it ends the claim with a background write. It also
 //! *watches* the record, in case the claim arrives after that write (see `late_claims.rs`).
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,12 +15,13 @@ use oncekey_store::{
     Claim, ClaimResult, Outcome, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, StoreHandle, WriteResult,
 };
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::TaskTracker;
 
 use super::decide::is_running;
 use super::late_claims::{Cleanup, LateClaim, LateClaims};
 use super::settings::Settings;
+use crate::future::with_deadline;
 
 /// The delay before an ambiguous claim is sent again.
 const CLAIM_RETRY_DELAY: Duration = Duration::from_millis(20);
@@ -100,7 +102,7 @@ impl Writer {
             // The future owns its arguments, so that it can finish in the background after a timeout.
             let (store, copy) = (self.store.clone(), Claim::clone(&claim));
             let mut pending = Box::pin(async move { store.claim(copy).await });
-            let Ok(result) = timeout_at(deadline, &mut pending).await else {
+            let Ok(result) = with_deadline(deadline, &mut pending).await else {
                 tracing::warn!(operation = %id, "claim exceeded store_timeout and was abandoned");
                 metrics::counter!("oncekey_store_errors_total").increment(1);
                 open.abandon_after(pending);
@@ -150,7 +152,7 @@ impl Writer {
                     break ClaimError::Unavailable;
                 }
             }
-            // `timeout_at` ignores the deadline if the call is ready at once. Without this check, a store
+            // `with_deadline` ignores the deadline if the call is ready at once. Without this check, a store
             // that fails immediately would be retried forever.
             if Instant::now() + CLAIM_RETRY_DELAY >= deadline {
                 break ClaimError::Unavailable;
@@ -287,7 +289,7 @@ where
     let deadline = Instant::now() + retry_for;
     let mut delay = FIRST_RETRY_DELAY;
     loop {
-        match timeout_at(deadline, write()).await {
+        match with_deadline(deadline, pin!(write())).await {
             Ok(Ok(value)) => return Some(value),
             // Only corruption is permanent. A revoked privilege or a changed role may be fixed in time.
             Ok(Err(error @ StoreError::Corrupt(_))) => {
@@ -297,7 +299,7 @@ where
             Ok(Err(error)) => tracing::warn!(operation = %id, %error, "failed to record outcome; retrying"),
             Err(_) => break,
         }
-        // `timeout_at` ignores the deadline if the call is ready at once. Without this check, a store
+        // `with_deadline` ignores the deadline if the call is ready at once. Without this check, a store
         // that fails immediately would be retried forever.
         if Instant::now() + delay >= deadline {
             break;

@@ -5,7 +5,7 @@
 //! as `X-HTTP-Method-Override`, that asks the application to treat the request as another method.
 
 use http::header::HOST;
-use http::{HeaderValue, Method, Uri, request};
+use http::{HeaderName, HeaderValue, Method, Uri, request};
 use oncekey_core::fingerprint::METHOD_OVERRIDES;
 
 pub(crate) use crate::route::original_uri;
@@ -38,8 +38,9 @@ pub(crate) fn method_overrides(head: &request::Parts) -> impl Iterator<Item = Me
 
 /// Returns the host that the client addressed, and the one that a proxy in front of oncekey reports.
 pub(crate) fn hosts(head: &request::Parts) -> [Option<HeaderValue>; 2] {
+    static FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
     let authority = || HeaderValue::from_str(original_uri(head).authority()?.as_str()).ok();
-    [head.headers.get(HOST).cloned().or_else(authority), head.headers.get("x-forwarded-host").cloned()]
+    [head.headers.get(HOST).cloned().or_else(authority), head.headers.get(&FORWARDED_HOST).cloned()]
 }
 
 fn find_for_method(routes: &Routes, head: &request::Parts, method: &Method) -> Option<usize> {

@@ -26,12 +26,14 @@ use crate::body::buffer::BodyBuffer;
 use crate::body::stream::{BufferedPrefix, CaptureLimits, failed_body, stream, stream_and_capture};
 use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody, is_event_stream, trailers};
 use crate::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
+use crate::future::{pin_in_place, with_deadline};
 use crate::request::uri::{hosts, original_uri};
 use crate::request::{BufferedRequest, jsonrpc};
 use crate::response::{OPERATION_ID, REQUEST_DIGEST, grpc, header_value, original_response};
 use crate::service::{InnerService, MatchedRoute};
 
 const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
+const FIRST_ATTEMPT: HeaderValue = HeaderValue::from_static("1");
 
 /// How many headers a keyed request usually gains on its way to the upstream.
 const ADDED_HEADERS: usize = 9;
@@ -56,7 +58,7 @@ impl<S: InnerService> Handler for Executor<S> {
     }
 
     fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
-        Box::pin(async move {
+        pin_in_place(|| async move {
             let deadline = Instant::now() + self.route.policy.timing.upstream_timeout;
             // The handler may keep the request's bytes, so they stay charged until it has responded.
             let _permit = self.request.body.permit.clone();
@@ -96,7 +98,7 @@ impl<S: InnerService> Executor<S> {
         if let Some(mut attempt) = attempt {
             attempt.request_digest.clone_from(&request_digest);
             headers.insert(OPERATION_ID, attempt.id.into());
-            headers.insert(ATTEMPT, HeaderValue::from(attempt.number));
+            headers.insert(ATTEMPT, if attempt.number == 1 { FIRST_ATTEMPT } else { attempt.number.into() });
             // A compressed response could be replayed to a retry that cannot decompress it.
             if !route.policy.recording.preserve_accept_encoding {
                 headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
@@ -134,7 +136,7 @@ impl<S: InnerService> Executor<S> {
 
 /// Waits for the service to be ready. It has not been called yet, so a failure proves that nothing executed.
 async fn wait_ready(service: &mut impl InnerService, time_limit: Duration) -> Result<(), NotExecuted> {
-    match timeout(time_limit, service.ready()).await {
+    match with_deadline(Instant::now() + time_limit, service.ready()).await {
         Ok(Ok(_)) => Ok(()),
         Ok(Err(error)) => {
             let error = error.into();
@@ -285,10 +287,12 @@ impl ResponseHead {
         })
     }
 
-    fn into_buffered(self, bytes: Bytes, trailers: HeaderMap, permit: Option<MemoryPermit>) -> Execution {
+    fn into_buffered(mut self, bytes: Bytes, trailers: HeaderMap, permit: Option<MemoryPermit>) -> Execution {
+        // The server sets it again. Removal moves the last header, so it must precede the copy for the record.
+        self.head.headers.remove(CONTENT_LENGTH);
         let classified = self.classified(Some((bytes.clone(), &trailers)));
         let body = ResponseBody::budgeted(bytes, permit).with_trailers(trailers);
-        Execution { original: original_response(self.head, body), classified, stream: None }
+        Execution { original: Box::new(original_response(self.head, body)), classified, stream: None }
     }
 
     /// Returns the result of a response whose body failed after `prefix`.
@@ -335,14 +339,14 @@ impl ResponseHead {
             (classified.response, classified.class)
         };
         let (body, stream) = stream_and_capture(body, limits, deadline, decides_outcome, to_record);
-        Execution { original: original_response(head, body), classified, stream: Some(stream) }
+        Execution { original: Box::new(original_response(head, body)), classified, stream: Some(stream) }
     }
 
     /// Streams the response and records it without its body.
     fn into_stream(self, prefix: BufferedPrefix, body: impl InnerBody, deadline: Instant) -> Execution {
         let classified = self.classified(None);
         let (body, stream) = stream(prefix, trailers::filter_body(body, self.route.key_header.clone()), deadline);
-        Execution { original: original_response(self.head, body), classified, stream: Some(stream) }
+        Execution { original: Box::new(original_response(self.head, body)), classified, stream: Some(stream) }
     }
 }
 

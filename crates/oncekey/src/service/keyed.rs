@@ -1,6 +1,7 @@
 //! Handles a keyed request: identifies, buffers and fingerprints it, runs it through the engine, and
 //! builds the response.
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use http::{HeaderValue, Request, Response, request};
@@ -115,16 +116,16 @@ impl KeyedExchange {
             None if is_small => None,
             None => Some(self.authenticate(&mut head).await),
         };
-        let payer = scope.iter().flatten().find(|_| !self.route.is_webhook()).map(ScopeId::from).unwrap_or_default();
-        let new_permit = || self.route.layer.budget.requests.for_scope(payer).empty_permit();
+        let payer = || scope.iter().flatten().find(|_| !self.route.is_webhook()).map(ScopeId::from).unwrap_or_default();
+        let new_permit = || self.route.layer.budget.requests.for_scope(payer()).empty_permit();
         let (body, decode_permit) =
-            buffer::read(body, limits, new_permit, self.route.policy.timing.wait_limit()).await?;
+            buffer::read(pin!(body), limits, new_permit, self.route.policy.timing.wait_limit()).await?;
         let mut request = BufferedRequest { head, body, decode_permit };
         if key.is_none() {
             let found;
-            ((found, self.request_id), request) = self
+            (found, self.request_id) = self
                 .route
-                .parse(request, |request, route| {
+                .parse(&request, |request, route| {
                     let request_id = route.is_jsonrpc().then(|| jsonrpc::request_id(request, route)).flatten();
                     (read_body_key(&request.head, &request.body.bytes, route), request_id)
                 })
@@ -173,9 +174,9 @@ impl KeyedExchange {
         if let Some(request_id) = &self.request_id {
             self.route.layer.session_calls.insert(&request.head.headers, request_id);
         }
-        let ((fingerprint, digest), mut request) = self
+        let (fingerprint, digest) = self
             .route
-            .parse(request, |request, route| {
+            .parse(&request, |request, route| {
                 let digest = route.is_webhook().then(|| Scope::digest(&request.body.bytes).into());
                 (request.fingerprint(route, &route.recipe), digest)
             })
@@ -242,11 +243,12 @@ impl KeyedExchange {
             CallResult::FailedOpen(result) => return (OutcomeLabel::FailOpen, self.fail_open_response(result)),
             CallResult::Executed { mut original, class } => {
                 original.headers_mut().insert(OPERATION_ID, identity.id().into());
-                return match class {
-                    ResponseClass::Completed => (OutcomeLabel::Executed, original),
-                    ResponseClass::Failed | ResponseClass::Released => (OutcomeLabel::Failed, original),
-                    ResponseClass::Unknown => (OutcomeLabel::Unknown, original),
+                let outcome = match class {
+                    ResponseClass::Completed => OutcomeLabel::Executed,
+                    ResponseClass::Failed | ResponseClass::Released => OutcomeLabel::Failed,
+                    ResponseClass::Unknown => OutcomeLabel::Unknown,
                 };
+                return (outcome, *original);
             }
         };
         let (outcome, problem) = match reply {
@@ -322,15 +324,14 @@ impl KeyedExchange {
     }
 
     /// There is no record, so the response has no operation ID.
-    fn fail_open_response(&self, result: Result<Response<ResponseBody>, Failure>) -> Response<ResponseBody> {
-        let mut response = result.unwrap_or_else(|failure| {
-            self.problem(&match failure {
-                Failure::NotSent(_) => Problem::new(Code::UpstreamUnreachable),
-                Failure::Lost(..) => {
-                    Problem::unrecorded_unknown("it was not recorded because the store is unavailable")
-                }
-            })
-        });
+    fn fail_open_response(&self, result: Result<Box<Response<ResponseBody>>, Failure>) -> Response<ResponseBody> {
+        let mut response = match result {
+            Ok(response) => *response,
+            Err(Failure::NotSent(_)) => self.problem(&Problem::new(Code::UpstreamUnreachable)),
+            Err(Failure::Lost(..)) => {
+                self.problem(&Problem::unrecorded_unknown("it was not recorded because the store is unavailable"))
+            }
+        };
         response.headers_mut().insert(UNGUARDED, HeaderValue::from_static("store-unavailable"));
         response
     }

@@ -158,7 +158,8 @@ impl RequestCopy {
             None => read_body_key(&request.head, &request.body.bytes, &route)?.ok_or(Skipped::NoKey)?.0,
         };
         let id = Identity::new(route.layer.namespace.clone(), scope?, key).id();
-        let (fingerprint, _) = route.parse(request, |request, route| request.fingerprint(route, &route.recipe)).await;
+        let fingerprint = route.parse(&request, |request, route| request.fingerprint(route, &route.recipe)).await;
+        drop(request);
         let outcome = route.layer.shadow_history.observe(id, fingerprint?, route.policy.timing.ttl);
         if outcome != ShadowOutcome::First {
             tracing::info!(operation = %id, route = route.name(), outcome = outcome.label(), "shadow mode: repeated key");

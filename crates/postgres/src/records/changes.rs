@@ -3,10 +3,10 @@
 //! Concurrent writes share one statement and one commit, because the statement overhead and WAL
 //! flush cost as much as writing a dozen records.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use foldhash::HashMap;
 use oncekey_core::{Event, RecordId, Timestamp};
 use oncekey_store::{Claim, RecordSnapshot};
 use tokio_postgres::types::Type;

@@ -11,12 +11,13 @@
 //! retry would find it and report success, although a failover could still lose it. Later writes
 //! therefore fail until replication is confirmed.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::VecDeque;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use foldhash::{HashMapExt as _, HashSet, HashSetExt as _};
 use oncekey_store::StoreError;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
@@ -264,7 +265,7 @@ impl WriterTask {
 /// order. A second job for the same record is deferred to a later batch.
 fn next_batch(pending: &mut VecDeque<Job>) -> Vec<Job> {
     let mut batch = Vec::new();
-    let mut ids = HashSet::new();
+    let mut ids = HashSet::with_capacity(pending.len());
     let mut bytes = 0;
     let mut deferred = VecDeque::new();
     while batch.len() < MAX_BATCH_OPERATIONS

@@ -14,7 +14,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use super::activity::ActivityTracker;
 use super::dispatch::Dispatcher;
 use super::driver::{CloseSignals, Timeouts, drive};
-use super::handler::{HttpService, SharedHandler};
+use super::handler::HandlerSource;
 use super::limiter::ConnectionLimiter;
 use super::progress::WriteProgress;
 use super::socket::{Socket, Transport};
@@ -90,15 +90,15 @@ pub(super) struct Client<T> {
 
 /// Serves the connections of one listener.
 #[derive(Clone)]
-pub(super) struct Server<S> {
-    pub(super) handler: SharedHandler<S>,
+pub(super) struct Server {
+    pub(super) handler: HandlerSource,
     pub(super) options: ServerOptions,
     pub(super) drain: Drain,
     pub(super) limiter: ConnectionLimiter,
 }
 
-impl<S: HttpService> Server<S> {
-    pub(super) fn new(handler: SharedHandler<S>, options: ServerOptions, drain: Drain) -> Self {
+impl Server {
+    pub(super) fn new(handler: HandlerSource, options: ServerOptions, drain: Drain) -> Self {
         Self { handler, limiter: ConnectionLimiter::new(options.max_connections), options, drain }
     }
 
@@ -217,7 +217,7 @@ impl<S: HttpService> Server<S> {
         }
     }
 
-    fn dispatcher(&self, extensions: Extensions) -> Arc<Dispatcher<S>> {
+    fn dispatcher(&self, extensions: Extensions) -> Arc<Dispatcher> {
         let ServerOptions { body_read_timeout, max_headers, .. } = self.options;
         Arc::new(Dispatcher { handler: self.handler.clone(), extensions, body_read_timeout, max_headers })
     }

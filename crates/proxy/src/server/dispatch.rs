@@ -18,10 +18,9 @@ use hyper::body::Incoming;
 use hyper::upgrade::OnUpgrade;
 use oncekey::ResponseBody;
 use oncekey::engine::NotExecuted;
-use tower::ServiceExt;
 
 use super::body::ClientBody;
-use super::handler::{Handler, HttpService, RequestErrors, SharedHandler};
+use super::handler::{Handler, HandlerSource, RequestErrors};
 use super::progress::{TrackedBody, WriteProgress};
 use super::state::{ConnectionState, UnreadBody};
 use super::validate;
@@ -34,8 +33,8 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Dispatches the requests of one connection. Each request is boxed so that it does not enlarge the
 /// futures that it passes through.
-pub(super) struct Dispatcher<S> {
-    pub(super) handler: SharedHandler<S>,
+pub(super) struct Dispatcher {
+    pub(super) handler: HandlerSource,
     /// Client information added to every request.
     pub(super) extensions: Extensions,
     /// Maximum time between two chunks of a request body.
@@ -51,14 +50,14 @@ struct ServiceOutput {
     upgrade: Option<OnUpgrade>,
 }
 
-impl<S: HttpService> Dispatcher<S> {
+impl Dispatcher {
     pub(super) async fn dispatch_http1(
         self: Arc<Self>,
         mut request: Box<Request<Incoming>>,
         state: Arc<ConnectionState>,
         progress: Arc<WriteProgress>,
     ) -> Result<Response<TrackedBody>, Infallible> {
-        let handler = self.handler.get();
+        let handler = (self.handler)();
         let version = request.version();
         let respond =
             |response: Response<ResponseBody>| Ok(response.map(|body| TrackedBody::new(body, Arc::clone(&progress))));
@@ -104,7 +103,7 @@ impl<S: HttpService> Dispatcher<S> {
         mut request: Box<Request<Incoming>>,
         progress: Arc<WriteProgress>,
     ) -> Result<Response<TrackedBody>, Infallible> {
-        let handler = self.handler.get();
+        let handler = (self.handler)();
         let response = match validate::validate_http2(&mut request, self.max_headers) {
             Ok(()) => {
                 let state = Arc::new(ConnectionState::default());
@@ -122,7 +121,7 @@ impl<S: HttpService> Dispatcher<S> {
 
     async fn call_service(
         &self,
-        handler: &Handler<S>,
+        handler: &Handler,
         mut request: Box<Request<Incoming>>,
         state: &Arc<ConnectionState>,
     ) -> ServiceOutput {
@@ -132,23 +131,13 @@ impl<S: HttpService> Dispatcher<S> {
         let upgrade = request.extensions().get::<OnUpgrade>().cloned();
         request.extensions_mut().extend(self.extensions.clone());
         let errors = handler.errors.for_request(&request);
-        let request =
-            Box::new(request.map(|incoming| ClientBody::new(incoming, version, state, self.body_read_timeout)));
-        let output = call_when_ready(handler.service.clone(), request).await;
+        let with_timeout = |incoming| ClientBody::new(incoming, version, state, self.body_read_timeout);
+        let response = handler.service.call(request.map(with_timeout));
+        let output = response.await;
         let body_failed = has_body && state.has_body_failed();
-        let response =
-            output.unwrap_or_else(|error| error_response(&errors, &*error.into(), body_failed, is_safe_method));
+        let response = output.unwrap_or_else(|error| error_response(&errors, &error, body_failed, is_safe_method));
         ServiceOutput { response, has_body, body_failed, upgrade }
     }
-}
-
-/// Like `ServiceExt::oneshot`, but leaves the request in its box until the call.
-async fn call_when_ready<S: HttpService>(
-    mut service: S,
-    request: Box<Request<ClientBody>>,
-) -> Result<S::Response, S::Error> {
-    service.ready().await?;
-    service.call(*request).await
 }
 
 /// Whether an HTTP/1 connection may stay open after a response.

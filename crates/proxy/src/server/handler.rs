@@ -4,45 +4,44 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use futures_util::future::BoxFuture;
 use http::header::ORIGIN;
 use http::{HeaderValue, Request, Response};
-use oncekey::{BodyError, Cors, ResponseBody, ResponseOptions, Route, Routes, problem_response};
+use oncekey::{Cors, ResponseBody, ResponseOptions, Route, Routes, problem_response};
 use oncekey_core::problem::{Code, Problem};
-use tower::Service;
 
 use super::body::ClientBody;
+use crate::upstream::UpstreamError;
 
-/// A tower service that the server can run. Implemented for every service with these bounds.
-pub trait HttpService:
-    Service<Request<ClientBody>, Response = Response<ResponseBody>, Future: Send, Error: Into<BodyError>>
-    + Clone
-    + Send
-    + Sync
-    + 'static
-{
-}
+/// Resolves when the response head is ready.
+pub type ServiceFuture = BoxFuture<'static, Result<Response<ResponseBody>, UpstreamError>>;
 
-impl<S> HttpService for S where
-    S: Service<Request<ClientBody>, Response = Response<ResponseBody>, Future: Send, Error: Into<BodyError>>
-        + Clone
-        + Send
-        + Sync
-        + 'static
-{
+/// What the server calls for each request. Unlike a tower service, it is always ready and needs no clone per request.
+pub trait HttpService: Send + Sync + 'static {
+    /// Handles a request. The future is dropped if the connection closes.
+    fn call(&self, request: Request<ClientBody>) -> ServiceFuture;
 }
 
 /// A service and its error responses.
 #[derive(Debug)]
-pub struct Handler<S> {
-    /// Receives valid HTTP requests.
-    pub service: S,
+pub struct Handler<S: ?Sized = dyn HttpService> {
     /// Builds the gateway's own error responses.
     pub errors: ErrorResponses,
+    /// Receives valid HTTP requests.
+    pub service: S,
 }
 
+/// Returns the current handler. It hides the service's type, so that the server is compiled only once.
+pub(super) type HandlerSource = Arc<dyn Fn() -> Arc<Handler> + Send + Sync>;
+
 /// A replaceable handler. Clones share the same state.
-#[derive(Clone)]
 pub struct SharedHandler<S>(Arc<ArcSwap<Handler<S>>>);
+
+impl<S> Clone for SharedHandler<S> {
+    fn clone(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
+}
 
 impl<S> SharedHandler<S> {
     /// Wraps the initial handler.

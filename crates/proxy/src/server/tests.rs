@@ -20,12 +20,39 @@ use oncekey_core::Timestamp;
 use oncekey_store::ManualClock;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
-use tower::ServiceExt;
+use tower::{Service, ServiceExt};
 
-use super::{ClientBody, ErrorResponses, Handler, HttpService, ServerOptions, SharedHandler, serve};
+use super::{ClientBody, ErrorResponses, Handler, HttpService, ServerOptions, ServiceFuture, SharedHandler, serve};
 use crate::drain::Drain;
 use crate::scripted::{Listener, Message, Peer, spawn_upstream, with_timeout};
-use crate::upstream::{Endpoint, Upstream, UpstreamOptions};
+use crate::upstream::{Endpoint, Upstream, UpstreamError, UpstreamOptions};
+
+trait TowerService:
+    Service<Request<ClientBody>, Response = Response<ResponseBody>, Future: Send, Error: Into<BodyError>>
+    + Clone
+    + Send
+    + Sync
+    + 'static
+{
+}
+
+impl<S> TowerService for S where
+    S: Service<Request<ClientBody>, Response = Response<ResponseBody>, Future: Send, Error: Into<BodyError>>
+        + Clone
+        + Send
+        + Sync
+        + 'static
+{
+}
+
+struct Tower<S>(S);
+
+impl<S: TowerService> HttpService for Tower<S> {
+    fn call(&self, request: Request<ClientBody>) -> ServiceFuture {
+        // The server looks for `NotExecuted` among the error's sources.
+        Box::pin(self.0.clone().map_err(|error| UpstreamError::Interrupted(error.into())).oneshot(request))
+    }
+}
 
 /// The server under test.
 struct Gateway {
@@ -34,15 +61,15 @@ struct Gateway {
 }
 
 impl Gateway {
-    async fn start<S: HttpService>(service: S) -> Self {
+    async fn start(service: impl TowerService) -> Self {
         Self::with_options(service, options(), Drain::new()).await
     }
 
-    async fn with_options<S: HttpService>(service: S, options: ServerOptions, drain: Drain) -> Self {
+    async fn with_options(service: impl TowerService, options: ServerOptions, drain: Drain) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let errors = ErrorResponses { retry_after: Duration::from_secs(2), ..ErrorResponses::default() };
-        let handler = SharedHandler::new(Handler { service, errors });
+        let handler = SharedHandler::new(Handler { service: Tower(service), errors });
         serve(listener, None, handler, &options, &drain);
         Self { address, drain }
     }

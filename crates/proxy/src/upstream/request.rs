@@ -116,16 +116,16 @@ fn carries_http(protocol: &[u8]) -> bool {
 /// Derives the framing headers from the body, ignoring the client's. `chunked` is set explicitly
 /// because hyper would otherwise drop a GET body of unknown length.
 fn set_framing(request: &mut Request<RequestBody>) {
-    let had_length = request.headers_mut().remove(CONTENT_LENGTH).is_some();
     let size = if request.body().is_end_stream() { Some(0) } else { request.body().size_hint().exact() };
     let expects_body = [Method::POST, Method::PUT, Method::PATCH].contains(request.method());
     let headers = request.headers_mut();
     match size {
-        Some(0) if !had_length && !expects_body => {}
+        Some(0) if !expects_body && !headers.contains_key(CONTENT_LENGTH) => {}
         Some(size) => {
             headers.insert(CONTENT_LENGTH, HeaderValue::from(size));
         }
         None => {
+            headers.remove(CONTENT_LENGTH);
             headers.insert(TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
         }
     }

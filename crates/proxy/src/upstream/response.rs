@@ -34,7 +34,7 @@ fn receive_http1(
     shared: &Shared,
 ) -> Result<Response<UpstreamBody>, UpstreamError> {
     let switched = response.status() == StatusCode::SWITCHING_PROTOCOLS;
-    let protocol = response.headers_mut().remove(UPGRADE).filter(|_| switched);
+    let protocol = if switched { response.headers_mut().remove(UPGRADE) } else { None };
     let mut must_close = normalize_framing(response.headers_mut()).map_err(UpstreamError::interrupted)?;
     // A 204 that declares a body may really send one, which would be parsed as the next response.
     must_close |= response.status() == StatusCode::NO_CONTENT && declares_body(response.headers());

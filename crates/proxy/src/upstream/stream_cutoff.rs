@@ -33,11 +33,12 @@ enum Kind {
 impl StreamCutoff {
     /// Returns `None` for an ordinary response.
     pub(super) fn new(headers: &HeaderMap, is_get: bool, attempt: Option<Attempt>, drain: &Drain) -> Option<Self> {
-        let media_type = headers.get(CONTENT_TYPE)?.to_str().ok()?.split([';', '+']).next()?.trim();
-        let kind = if media_type.eq_ignore_ascii_case("text/event-stream") {
+        let content_type = headers.get(CONTENT_TYPE)?.as_bytes();
+        let media_type = content_type.split(|byte| matches!(byte, b';' | b'+')).next()?.trim_ascii();
+        let kind = if media_type.eq_ignore_ascii_case(b"text/event-stream") {
             if is_get { Kind::Subscription } else { Kind::Events }
         } else {
-            media_type.eq_ignore_ascii_case("application/grpc").then_some(Kind::Grpc)?
+            media_type.eq_ignore_ascii_case(b"application/grpc").then_some(Kind::Grpc)?
         };
         let is_active = Arc::new(AtomicBool::new(false));
         let (activity, drain) = (Arc::clone(&is_active), drain.clone());

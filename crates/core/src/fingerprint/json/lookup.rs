@@ -34,7 +34,7 @@ impl Parser<'_> {
         self.skip_whitespace();
         let start = self.pos;
         match self.peek()? {
-            b'"' if cursor.is_match() => self.owned_string().map(|text| Ok(Some(text))),
+            b'"' if cursor.is_match() => self.string().map(|text| Ok(Some(text.into_owned()))),
             _ if cursor.is_match() => {
                 self.ignore_value(depth)?;
                 let text = &self.input[start..self.pos];
@@ -73,14 +73,9 @@ impl Parser<'_> {
 
     fn member_name(&mut self) -> Option<String> {
         self.skip_whitespace();
-        let name = self.owned_string()?;
+        let name = self.string()?.into_owned();
         self.skip_whitespace();
         self.expect(b':')?;
         Some(name)
-    }
-
-    fn owned_string(&mut self) -> Option<String> {
-        let range = self.string()?;
-        Some(self.scratch.split_off(range.start))
     }
 }

@@ -143,7 +143,7 @@ impl Upstream {
         let response = samples::with_body(format!("run {number}").into());
         let respond = |response, class, stream| {
             let classified = Classified { response, class, conclusive: class == ResponseClass::Completed };
-            Ok(Execution { original: original(number), classified, stream })
+            Ok(Execution { original: original(number).into(), classified, stream })
         };
         gate.pass().await;
         let result = match behavior {

@@ -112,7 +112,7 @@ async fn execute(network: SharedNetwork, request: Request, attempt: Attempt) -> 
         let mut respond = |status: StatusCode, class| {
             let response = model.new_response(request.key, Some(request.body), status).into();
             let classified = Classified { response, class, conclusive: status.is_success() };
-            Ok(Execution { original: Response::new(ResponseBody::whole("".into())), classified, stream: None })
+            Ok(Execution { original: Response::new(ResponseBody::whole("".into())).into(), classified, stream: None })
         };
         let result = match upstream {
             Upstream::Created => respond(StatusCode::CREATED, ResponseClass::Completed),

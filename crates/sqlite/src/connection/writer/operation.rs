@@ -2,8 +2,7 @@
 //!
 //! A batch is one SQLite transaction that many store calls share.
 
-use std::collections::HashSet;
-
+use foldhash::HashSet;
 use oncekey_core::{RecordId, Timestamp};
 use oncekey_store::{Clock, StoreError};
 use rusqlite::Connection;
@@ -21,7 +20,7 @@ pub(super) struct Transaction<'a> {
 
 impl<'a> Transaction<'a> {
     pub(super) fn new(connection: &'a Connection, clock: &'a dyn Clock) -> Self {
-        Self { connection, clock, written: HashSet::new() }
+        Self { connection, clock, written: HashSet::default() }
     }
 
     /// Returns `true` if the batch has written anything.
