@@ -9,24 +9,27 @@ mod tests;
 use bytes::Bytes;
 use http::header::{CONNECTION, Entry, HOST, HeaderMap, HeaderName, HeaderValue, VIA};
 use http::{Version, header};
+use oncekey_core::fingerprint::METHOD_OVERRIDES;
 
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 
 /// Headers that are forwarded even if `Connection` lists them. Otherwise a client could hide the
-/// key, scope or framing from the upstream after the gateway has acted on it.
+/// key, scope, framing or a fingerprinted header from the upstream after the gateway has acted on it.
 #[derive(Clone, Debug, Default)]
 pub struct ProtectedHeaders(Vec<HeaderName>);
 
 impl ProtectedHeaders {
-    /// Protects the given key and scope headers in addition to the built-in set.
+    /// Protects the given headers in addition to the built-in set.
     pub fn new(names: impl IntoIterator<Item = HeaderName>) -> Self {
         Self(names.into_iter().collect())
     }
 
     fn contains(&self, name: &HeaderName) -> bool {
-        [HOST, header::CONTENT_LENGTH, header::CONTENT_TYPE, header::AUTHORIZATION].contains(name)
+        [HOST, header::AUTHORIZATION, header::CONTENT_ENCODING, header::CONTENT_LENGTH, header::CONTENT_TYPE]
+            .contains(name)
+            || METHOD_OVERRIDES.contains(name)
             || name.as_str().starts_with("x-forwarded-")
             || name.as_str().starts_with("oncekey-")
             || name == "idempotency-key"
@@ -115,7 +118,8 @@ pub(crate) fn extend_list(headers: &mut HeaderMap, name: HeaderName, member: &He
     match headers.entry(name) {
         Entry::Vacant(entry) => drop(entry.insert(member.clone())),
         Entry::Occupied(mut entry) => {
-            let members: Vec<_> = entry.iter().chain([member]).map(HeaderValue::as_bytes).collect();
+            let lines = entry.iter().filter(|line| !line.is_empty());
+            let members: Vec<_> = lines.chain([member]).map(HeaderValue::as_bytes).collect();
             let joined = Bytes::from(members.join(&b", "[..]));
             entry.insert(HeaderValue::from_maybe_shared(joined).expect("joined header values are valid"));
         }

@@ -117,7 +117,8 @@ impl Recipe {
         self.settings.as_deref().unwrap_or(&NO_SETTINGS)
     }
 
-    pub(super) fn headers(&self) -> &[HeaderName] {
+    /// Returns the headers that the fingerprint includes.
+    pub fn headers(&self) -> &[HeaderName] {
         &self.settings().headers
     }
 

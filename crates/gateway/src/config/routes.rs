@@ -26,7 +26,8 @@ impl RouteConfig {
     pub(crate) fn identity_headers(&self) -> Vec<HeaderName> {
         let sources = self.route.get_key_sources();
         let keys = sources.iter().filter_map(KeySource::header).chain(self.route.get_forward_key_as()).cloned();
-        self.scope.iter().filter_map(ScopeConfig::header).chain(keys).collect()
+        let fingerprinted = self.route.get_fingerprint().headers().iter().cloned();
+        self.scope.iter().filter_map(ScopeConfig::header).chain(keys).chain(fingerprinted).collect()
     }
 }
 

@@ -23,9 +23,12 @@ fn keeps_protected_headers() {
         ("idempotency-key", "3"),
         ("oncekey-operation-id", "4"),
         ("x-forwarded-proto", "https"),
+        ("content-encoding", "gzip"),
+        ("x-http-method-override", "PUT"),
     ];
     let mut headers = headers(&retained);
-    let all = "x-account-id, X-Request-Key, Idempotency-Key, oncekey-operation-id, x-forwarded-proto";
+    let all = "x-account-id, X-Request-Key, Idempotency-Key, oncekey-operation-id, x-forwarded-proto, \
+               content-encoding, x-http-method-override";
     headers.insert(CONNECTION, HeaderValue::from_static(all));
     strip_hop_by_hop(&mut headers, &protected);
     assert_eq!(headers, self::headers(&retained));
@@ -41,7 +44,8 @@ fn malformed_connection_header_strips_nothing() {
 
 #[test]
 fn forwarded_for_is_merged_into_one_line() {
-    let mut headers = headers(&[("x-forwarded-for", "192.0.2.1"), ("x-forwarded-for", "192.0.2.2")]);
+    let mut headers =
+        headers(&[("x-forwarded-for", "192.0.2.1"), ("x-forwarded-for", ""), ("x-forwarded-for", "192.0.2.2")]);
     add_forwarded(&mut headers, Some(&HeaderValue::from_static("192.0.2.3")), "https");
     let lines: Vec<_> = headers.get_all(FORWARDED_FOR).iter().collect();
     assert_eq!(lines, ["192.0.2.1, 192.0.2.2, 192.0.2.3"]);

@@ -203,13 +203,16 @@ async fn cookie_scope_is_hashed_and_cannot_be_stripped() {
 /// `forward_key_as` sends the upstream a key that is derived from the scope and the client's key.
 #[tokio::test]
 async fn derived_key_cannot_be_forged_or_stripped() {
-    let (upstream, gateway) = setup("[defaults]\nforward_key_as = [\"Idempotence-Key\"]\n").await;
-    let request = order("abc").header("idempotence-key", "mine").header("connection", "idempotence-key");
+    let settings = "[defaults]\nforward_key_as = ['Idempotence-Key']\nfingerprint.headers = ['X-Tenant']\n";
+    let (upstream, gateway) = setup(settings).await;
+    let request = order("abc").header("idempotence-key", "mine").header("x-tenant", "a");
+    let request = request.header("connection", "idempotence-key, x-tenant");
     assert_eq!(gateway.send(&request).await.problem(), None);
     let headers = &upstream.requests()[0].headers;
     let keys: Vec<_> = headers.get_all("idempotence-key").iter().collect();
     assert_eq!(keys, ["0461b51f-6dcf-4c20-a31d-d3b5d0381b4e"]);
     assert_eq!(headers["idempotency-key"], "abc");
+    assert_eq!(headers["x-tenant"], "a", "a retry would be compared with a header that the upstream never saw");
 }
 
 #[tokio::test]
