@@ -127,6 +127,15 @@ groups:
           summary: "{{ $value | humanize }} store calls failed in the last five minutes."
           runbook: docs/operations/runbooks.md#oncekeystoreerrors
 
+      # The other alerts end when their metrics disappear. This one clears after a day, in case the job was removed.
+      - alert: OncekeyDown
+        expr: count by (job) (last_over_time(oncekey_build_info[1d])) unless count by (job) (oncekey_build_info)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} reports metrics, so no other alert can fire."
+          runbook: docs/operations/runbooks.md#oncekeydown
+
       - alert: OncekeyStoreDown
         expr: oncekey_store_up == 0
         for: 30s

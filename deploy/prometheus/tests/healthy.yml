@@ -91,6 +91,9 @@ tests:
         alertname: OncekeyReloadFailed
         exp_alerts: []
       - eval_time: 30h
+        alertname: OncekeyDown
+        exp_alerts: []
+      - eval_time: 30h
         alertname: OncekeyStoreDown
         exp_alerts: []
       - eval_time: 30h
