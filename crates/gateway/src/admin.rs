@@ -94,7 +94,8 @@ pub fn router(options: AdminOptions) -> Router {
         .route("/api/v1/metrics", get(status::metrics))
         .route("/api/v1/key-reuse", get(status::key_reuse))
         .route("/api/v1/unmatched", get(status::unmatched))
-        .layer(from_fn_with_state(Arc::new(Semaphore::new(MAX_CONCURRENT_CALLS)), limit_calls));
+        .layer(from_fn_with_state(Arc::new(Semaphore::new(MAX_CONCURRENT_CALLS)), limit_calls))
+        .layer(from_fn(request::reject_query_in_change));
     Router::new()
         .route("/healthz", get(health::live))
         .route("/readyz", get(health::ready))

@@ -4,8 +4,10 @@
 use std::collections::BTreeMap;
 
 use axum::body::Bytes;
-use axum::extract::Query;
 use axum::extract::rejection::BytesRejection;
+use axum::extract::{Query, Request};
+use axum::middleware::Next;
+use axum::response::Response;
 use http::Uri;
 use oncekey_core::State;
 use oncekey_store::{Cursor, Filter};
@@ -18,6 +20,14 @@ use crate::admin::response::ApiError;
 use crate::admin::schema::RecordState;
 
 pub(crate) type Body = Result<Bytes, BytesRejection>;
+
+/// A change takes its arguments from the body. Ignoring a parameter such as `?dry_run=true` would make it real.
+pub(crate) async fn reject_query_in_change(request: Request, next: Next) -> Result<Response, ApiError> {
+    if !request.method().is_safe() && request.uri().query().is_some_and(|query| !query.is_empty()) {
+        return Err("This call takes no query parameters. Nothing was changed.".to_owned().into());
+    }
+    Ok(next.run(request).await)
+}
 
 /// Parses a JSON body. The error message shows `shape` as the expected form.
 pub(crate) fn parse_json<T: DeserializeOwned>(body: Body, shape: &str) -> Result<T, ApiError> {

@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use http::header::CONTENT_TYPE;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use oncekey_core::RecordedResponse;
 use oncekey_core::policy::RecordingPolicy;
 use oncekey_core::response::{RecordedBody, strip_reserved};
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use utoipa::ToSchema;
 
 use crate::admin::changes::RecordAction;
@@ -61,6 +63,12 @@ impl ResponseJson {
     fn into_action(self) -> Result<RecordAction, String> {
         let status = StatusCode::from_u16(self.status).ok().filter(|_| (200..600).contains(&self.status));
         let status = status.ok_or_else(|| format!("status {} cannot be recorded; allowed: 200 to 599", self.status))?;
+        let (headers, trailers) = (header_map(self.headers)?, header_map(self.trailers)?);
+        // JSON within JSON is easily mistyped, and a resolution cannot be corrected.
+        if let Some(text) = self.body.as_deref().filter(|text| !text.is_empty() && is_json(&headers)) {
+            let invalid = |error| format!("the Content-Type is JSON, but the body is not: {error}");
+            serde_json::from_str::<IgnoredAny>(text).map_err(invalid)?;
+        }
         let body = match (self.body, self.body_base64) {
             (Some(_), Some(_)) => return Err(r#"set "body" or "body_base64", not both"#.to_owned()),
             (text, None) => text.unwrap_or_default().into_bytes(),
@@ -72,10 +80,15 @@ impl ResponseJson {
         // Drop the headers that would not be recorded from an upstream response either. The record's route is
         // not known here, so the default key header and recording policy apply.
         let recording = RecordingPolicy::default();
-        let (headers, trailers) = (header_map(self.headers)?, header_map(self.trailers)?);
         let response = RecordedResponse::new(status, &headers, RecordedBody::Stored(body.into()), &recording);
         Ok(RecordAction::Resolve(Some(Arc::new(response.with_trailers(&trailers, &recording)))))
     }
+}
+
+fn is_json(headers: &HeaderMap) -> bool {
+    let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let media_type = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+    media_type == "application/json" || media_type.ends_with("+json")
 }
 
 /// Header lines. Only the list can repeat a name.

@@ -211,7 +211,10 @@ async fn open_store(settings: &Settings, report: &mut Report) -> Option<StoreHan
             report.ok("store", format_args!("{} is reachable and its schema is up to date", settings.store));
             return Some(store);
         }
-        Err(error) if needs_migration(&error) => report_migration_needed(settings, error.to_string(), report),
+        Err(error) if needs_migration(&error) => {
+            let message = format!("{}: the schema is not installed yet, or is outdated", settings.store);
+            report_migration_needed(settings, message, report);
+        }
         Err(error @ StoreError::NotApplied(_)) => report.fail("store", error, "check the store and the network"),
         Err(error) => report.fail("store", error, "use another store, or the oncekey version that matches its schema"),
     }

@@ -19,8 +19,9 @@ pub(crate) async fn list(store: &StoreHandle, filter: &Filter, console: &mut Con
         let is_first_page = cursor.is_none();
         let (records, next) = Session::for_command(store).list(filter, cursor, PAGE_SIZE).await?;
         if is_first_page && records.is_empty() && !console.json {
-            // Mention the namespace: the user may be searching the default one by accident.
-            console.note(&format!("No record matches in the namespace `{}`.", store.namespace().as_str()));
+            // The user may be searching the wrong store or namespace, which must not look like good news.
+            let (namespace, location) = (store.namespace().as_str(), store.describe());
+            console.note(&format!("No record matches in the namespace `{namespace}` of {location}."));
             return Ok(());
         }
         let text = if console.json {

@@ -176,6 +176,10 @@ async fn invalid_resolution_changes_nothing() {
         (r#"{"as":"completed","response":{"status":200,"headers":[["a"]]}}"#, "[[\"name\",\"value\"]]"),
         (r#"{"as":"completed","response":{"status":200,"headers":"a: b"}}"#, "[[\"name\",\"value\"]]"),
         (r#"{"as":"completed","response":{"status":200,"body_stored":false}}"#, "`body_base64`"),
+        (
+            r#"{"as":"completed","response":{"status":200,"headers":{"Content-Type":"application/json"},"body":"{"}}"#,
+            "the body is not",
+        ),
         (long.as_str(), "1000"),
     ];
     for (body, hint) in cases {
@@ -186,6 +190,20 @@ async fn invalid_resolution_changes_nothing() {
         assert_eq!(snapshot(&fixture, id).await.record.state, State::Unknown, "{body}");
     }
     assert!(fixture.invalidated.lock().is_empty());
+}
+
+#[tokio::test]
+async fn change_with_a_query_is_rejected() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    for (method, path, body) in [
+        (http::Method::POST, format!("{id}/resolve"), r#"{"as":"failed"}"#),
+        (http::Method::DELETE, id.to_string(), ""),
+        (http::Method::POST, "purge".to_owned(), r#"{"all":true}"#),
+    ] {
+        assert_eq!(fixture.send(method, &format!("/api/v1/records/{path}?dry_run=true"), body).await.status, 400);
+        assert_eq!(snapshot(&fixture, id).await.record.state, State::Unknown, "{path}");
+    }
 }
 
 #[tokio::test]
