@@ -98,8 +98,10 @@ class Settings:
     def update(self, options: Mapping[str, Any], allowed: type = Options) -> Self:
         """Returns a copy with `options`, which must be among those of the class `allowed`."""
         for name in options:
-            if name not in allowed.__annotations__:
+            if name not in Options.__annotations__:
                 raise ConfigurationError(f"unknown option {name!r}; use one of {', '.join(allowed.__annotations__)}")
+            if name not in allowed.__annotations__:
+                raise ConfigurationError(f"{name} cannot differ between routes; set it for the whole application")
         return replace(self, **options)
 
 

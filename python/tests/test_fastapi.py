@@ -446,6 +446,8 @@ def test_misuse_is_reported(engine: Engine) -> None:
         Idempotency(engine, scope=account, ttl=48)
     with pytest.raises(oncekey.ConfigurationError, match="unknown option 'wait'"):
         Idempotency(engine, scope=account, wait=1)
+    with pytest.raises(oncekey.ConfigurationError, match="max_request_size cannot differ between routes"):
+        Idempotency(engine, scope=account).with_options(max_request_size=1)
     with pytest.raises(oncekey.ConfigurationError, match=r"idempotency\.bind"):
         TestClient(protect(None, lambda: None)).post("/", headers=KEY)
 
