@@ -7,6 +7,8 @@ tests:
     input_series:
       - series: 'oncekey_problems_total{job="oncekey", instance="a:9464", route="/orders", code="key-reused"}'
         values: '0+0.5x400'
+      - series: 'oncekey_build_info{job="oncekey", instance="a:9464"}'
+        values: '1x400'
       - series: 'oncekey_processing_oldest_age_seconds{job="oncekey", instance="a:9464"}'
         values: '3+0x400'
       - series: 'oncekey_queue_oldest_age_seconds{job="oncekey", instance="a:9464"}'

@@ -25,7 +25,7 @@ pub(crate) struct MemoryBudget {
     /// Request copies in shadow mode have their own pool so that they never delay protected requests.
     pub(crate) shadow: MemoryPool,
     /// Limits fingerprinting of large bodies to one per core. It is CPU-bound, and no pool accounts
-    /// for the decompressor's internal buffers.
+    /// for the internal buffers of the decompressor and the JSON parser.
     fingerprint_permits: Arc<Semaphore>,
 }
 

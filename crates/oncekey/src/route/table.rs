@@ -1,11 +1,16 @@
 //! Route validation and matching.
 
+use std::time::Duration;
+
 use http::{HeaderName, Method};
 use oncekey_core::{KeySource, Scope, normalize_path, unreachable_source};
 use oncekey_store::StoreHandle;
 use percent_encoding::percent_decode_str;
 
 use crate::route::Route;
+
+/// A much longer timeout, such as `Duration::MAX`, would overflow a deadline.
+const MAX_TIMEOUT: Duration = Duration::from_hours(365 * 24);
 
 /// An invalid route configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -26,6 +31,9 @@ pub enum RouteError {
     /// A scope source follows one that always decides first.
     #[error("route {0}: {1}")]
     UnreachableScope(String, String),
+    /// A timeout or `duplicate_wait` is longer than a year.
+    #[error("route {0}: timeouts must be at most 365 days")]
+    TimeoutTooLong(String),
     /// The path pattern is invalid.
     #[error("invalid path pattern `{0}`: {1}")]
     Pattern(String, String),
@@ -79,6 +87,12 @@ impl Routes {
             }
             if let Some(message) = unreachable_source(&route.scope.sources().collect::<Vec<_>>()) {
                 return Err(RouteError::UnreachableScope(route.name().to_owned(), message));
+            }
+            let timing = &route.policy.timing;
+            let timeouts = [timing.connect_timeout, timing.upstream_timeout, timing.record_timeout];
+            if timeouts.into_iter().chain([timing.duplicate_wait, timing.wait_limit()]).any(|limit| limit > MAX_TIMEOUT)
+            {
+                return Err(RouteError::TimeoutTooLong(route.name().to_owned()));
             }
             if let Some(setting) = route.sql_completion_conflict() {
                 return Err(RouteError::SqlCompletionConflict(route.name().to_owned(), setting));

@@ -16,7 +16,7 @@ use crate::upstream::UpstreamError;
 /// Resolves when the response head is ready.
 pub type ServiceFuture = BoxFuture<'static, Result<Response<ResponseBody>, UpstreamError>>;
 
-/// What the server calls for each request. Unlike a tower service, it is always ready and needs no clone per request.
+/// What the server calls for each request. Unlike a tower service, it is always ready, and it can be a trait object.
 pub trait HttpService: Send + Sync + 'static {
     /// Handles a request. The future is dropped if the connection closes.
     fn call(&self, request: Request<ClientBody>) -> ServiceFuture;

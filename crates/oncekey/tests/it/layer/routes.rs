@@ -70,6 +70,8 @@ fn invalid_routes_are_rejected() {
     for method in [Method::GET, Method::HEAD, Method::OPTIONS] {
         assert_eq!(route_error(vec![route(&[Method::POST, method.clone()], None)]), RouteError::SafeMethod(method));
     }
+    let endless = Route::post("/a").policy(|policy| policy.timing.record_timeout = std::time::Duration::MAX);
+    assert_eq!(route_error(vec![endless]), RouteError::TimeoutTooLong("/a".to_owned()));
     for path in ["/a/{", "/{*rest}/a", "orders", ""] {
         assert!(matches!(route_error(vec![Route::post(path)]), RouteError::Pattern(..)), "{path}");
     }
