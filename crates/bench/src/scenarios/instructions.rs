@@ -30,12 +30,12 @@ enum Request {
 /// Each measurement, with its budgets: instructions as a multiple of the floor's, and allocations.
 /// They are about 5% above the `release` build's counts. Lower them after an improvement.
 const CASES: [(&str, Store, Request, f64, f64); 6] = [
-    ("First execution, memory", Store::Memory, Request::First, 2.15, 74.0),
-    ("First execution, SQLite", Store::Sqlite, Request::First, 2.45, 89.0),
-    ("First execution, PostgreSQL", Store::Postgres, Request::First, 2.3, 93.0),
-    ("First execution, Redis", Store::Redis, Request::First, 1.95, 85.0),
-    ("Replay", Store::Memory, Request::Replay, 2.1, 39.0),
-    ("No key", Store::Memory, Request::Unkeyed, 1.66, 24.0),
+    ("First execution, memory", Store::Memory, Request::First, 1.92, 61.0),
+    ("First execution, SQLite", Store::Sqlite, Request::First, 2.3, 73.0),
+    ("First execution, PostgreSQL", Store::Postgres, Request::First, 2.04, 80.0),
+    ("First execution, Redis", Store::Redis, Request::First, 1.78, 71.0),
+    ("Replay", Store::Memory, Request::Replay, 1.92, 32.0),
+    ("No key", Store::Memory, Request::Unkeyed, 1.58, 21.0),
 ];
 
 /// The costs of one request.
