@@ -18,6 +18,8 @@ if ! command -v initdb >/dev/null; then
     echo "initdb was not found; install PostgreSQL 15 or later, or run \`cargo xtask setup\`" >&2
     exit 1
 fi
+# Debian's `psql` on PATH is a wrapper, which may have no client behind it.
+psql=$(dirname "$(readlink -f "$(command -v initdb)")")/psql
 if [[ -z ${PYTHON:-} ]]; then
     python3 -m venv .venv
     .venv/bin/pip install --quiet --requirement requirements.txt
@@ -63,7 +65,7 @@ serve() {
 if $has_gateway; then
     # The gateway owns oncekey's schema. The application's role can call the functions but cannot read the tables.
     "$GATEWAY" migrate --store "postgres://postgres@$database"
-    psql "postgres://postgres@$database" --quiet --command "
+    "$psql" "postgres://postgres@$database" --quiet --command "
         CREATE ROLE shop LOGIN;
         GRANT CREATE ON SCHEMA public TO shop;
         GRANT USAGE ON SCHEMA oncekey TO shop;
