@@ -59,8 +59,9 @@ def idempotent(*, scope: Callable[[Any], Scope | None], **options: Unpack[RouteO
     def decorate(view: ViewT) -> ViewT:
         # Django's access decorators set `login_url`. Class-based views check access in `dispatch`.
         if hasattr(view, "login_url") or hasattr(view, "view_class") or getattr(view, "__name__", "") == "dispatch":
+            name = getattr(view, "view_class", view).__name__
             raise ConfigurationError(
-                f"@idempotent would replay responses before {getattr(view, 'view_class', view).__name__} checks access; "
+                f"@idempotent would replay responses before {name} checks access; "
                 "make it the innermost decorator of the function or the `post` method that does the work"
             )
 

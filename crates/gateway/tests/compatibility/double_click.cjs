@@ -5,6 +5,8 @@
 
 const { randomUUID } = require("node:crypto");
 const { once } = require("node:events");
+const net = require("node:net");
+const { pipeline } = require("node:stream");
 const express = require("express");
 
 const [port, form, ...gateways] = process.argv.slice(2);
@@ -25,12 +27,32 @@ app.get("/welcome", (request, response) => {
   response.send(`<h1>${request.headers.cookie.includes("session=user-") ? "signed in" : "signed out"}</h1>`);
 });
 
+// Relays connections to the gateway. Emits "sent PATH" for each request, and "closed PATH" when the browser closes
+// the connection after it. The browser's own events come too early to tell what has happened on the network.
+async function startRelay(gateway) {
+  const { hostname, port } = new URL(gateway);
+  const relay = net.createServer((client) => {
+    let path;
+    client.on("data", (chunk) => {
+      const requestLine = /^(?:GET|POST) (\S+)/.exec(chunk);
+      if (!requestLine) return;
+      path = requestLine[1];
+      relay.emit(`sent ${path}`);
+    });
+    client.on("close", () => relay.emit(`closed ${path}`));
+    pipeline(client, net.connect(port, hostname), client, () => {});
+  });
+  await once(relay.listen(0, "127.0.0.1"), "listening");
+  return relay;
+}
+
 async function doubleClick(browser, gateway, pendingPath) {
   accounts = 0;
   beforeResponse = async () => {};
   const page = await browser.newPage();
   page.setDefaultTimeout(120_000);
-  await page.goto(gateway);
+  const relay = await startRelay(gateway);
+  await page.goto(`http://127.0.0.1:${relay.address().port}`);
   await page.fill("[name=email]", "ann@example.com");
   const button = await page.locator("button").boundingBox();
   const click = () => page.mouse.click(button.x + 5, button.y + 5);
@@ -40,14 +62,15 @@ async function doubleClick(browser, gateway, pendingPath) {
     if (path !== pendingPath) return;
     beforeResponse = async () => {};
     // The browser may acknowledge a click only after the navigation that it starts, so do not wait for that.
-    const cancelled = page.waitForEvent("requestfailed");
+    const resubmitted = Promise.all([once(relay, `closed ${path}`), once(relay, "sent /signup")]);
     secondClick = click();
-    await cancelled;
+    await resubmitted;
   };
   await click();
   const state = await page.textContent("h1");
   await secondClick;
   await page.close();
+  relay.close();
   return `${accounts} created, ${state}`;
 }
 
