@@ -4,33 +4,18 @@
 such as a queue consumer.
 """
 
-from oncekey._errors import (
-    ConfigurationError,
-    InProgressError,
-    KeyReusedError,
-    OncekeyError,
-    ResponseError,
-    TransactionError,
-)
-from oncekey._once import Job, once
-from oncekey._operation import Operation, after_commit, current_operation
-from oncekey._options import Options, RouteOptions
-from oncekey._schema import ainstall_schema, install_schema
-
-__all__ = [
-    "ConfigurationError",
-    "InProgressError",
-    "Job",
-    "KeyReusedError",
-    "OncekeyError",
-    "Operation",
-    "Options",
-    "ResponseError",
-    "RouteOptions",
-    "TransactionError",
-    "after_commit",
-    "ainstall_schema",
-    "current_operation",
-    "install_schema",
-    "once",
-]
+from oncekey._attempt import Operation as Operation
+from oncekey._attempt import after_commit as after_commit
+from oncekey._attempt import current_operation as current_operation
+from oncekey._errors import ConfigurationError as ConfigurationError
+from oncekey._errors import InProgressError as InProgressError
+from oncekey._errors import KeyReusedError as KeyReusedError
+from oncekey._errors import OncekeyError as OncekeyError
+from oncekey._errors import ResponseError as ResponseError
+from oncekey._errors import TransactionError as TransactionError
+from oncekey._once import Job as Job
+from oncekey._once import once as once
+from oncekey._options import Options as Options
+from oncekey._options import RouteOptions as RouteOptions
+from oncekey._store import ainstall_schema as ainstall_schema
+from oncekey._store import install_schema as install_schema

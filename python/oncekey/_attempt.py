@@ -1,61 +1,100 @@
 """One attempt at an operation: a transaction that holds the claim, the application's writes and the response."""
 
-import asyncio
 import inspect
-import logging
+import json
 import threading
 import time
-from collections import Counter
-from collections.abc import Awaitable, Callable, Coroutine, Iterator
-from contextlib import contextmanager
-from functools import partial
-from typing import Any, Protocol, TypeVar
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any, Literal, NamedTuple, cast
 from uuid import UUID
 
 from oncekey import _core, _metrics
-from oncekey._database import Callback, Database
-from oncekey._operation import Operation
+from oncekey._database import Callback
+from oncekey._errors import OncekeyError, describe, logger
 from oncekey._options import Settings
-from oncekey._shared import SharedConnection
-from oncekey._store import ClaimResult, Identity, Response, Store, describe
-
-logger = logging.getLogger("oncekey")
-
-T = TypeVar("T")
+from oncekey._shared import SharedConnection, current
+from oncekey._store import Store
 
 Scope = str | int | UUID
 """Who owns a key: the ID of an account, a tenant or a user."""
 
+ClaimResult = Literal["claimed", "completed", "in_progress", "key_reused"]
+
+# JSON and UUIDs travel as text, so that the application's own type adapters do not apply to them.
+_CLAIM = (
+    "SELECT result, claim, operation_id::text, status, headers::text, body, "
+    "current_setting('synchronous_standby_names') <> '' FROM oncekey.claim("
+    "%s::text, %s::text, %s::bytea, %s::interval, %s::text, %s::text, %s::text, %s::text, %s::text, %s::interval)"
+)
+_COMPLETE = "SELECT oncekey.complete(%s::text, %s::integer, %s::text::jsonb, %s::bytea, true)"
+
+_MAX_LABEL_LENGTH = 1024
 _FIRST_POLL_SECONDS = 0.01
 _LONGEST_POLL_SECONDS = 0.5
 
 
-class Runtime(Protocol):
-    """How the calling code blocks: in a thread or on an event loop."""
-
-    def run(self, database: Database, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]: ...
-
-    def sleep(self, seconds: float) -> Awaitable[None]: ...
-
-
-class Blocking:
-    """The runtime of synchronous code."""
-
-    def run(self, database: Database, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
-        return coroutine
-
-    async def sleep(self, seconds: float) -> None:
-        time.sleep(seconds)  # noqa: ASYNC251
+@dataclass
+class Response:
+    status: int
+    headers: list[tuple[str, str]]  # Names are in lower case.
+    body: bytes
 
 
-class Asyncio:
-    """The runtime of asynchronous code with an asynchronous driver."""
+class Identity(NamedTuple):
+    """The arguments of `oncekey.claim` that describe a request."""
 
-    def run(self, database: Database, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
-        return database.run(coroutine)
+    scope: str
+    key: str
+    fingerprint: bytes
+    recipe: str
+    route: str
+    method: str = ""
+    path: str = ""
 
-    def sleep(self, seconds: float) -> Awaitable[None]:
-        return asyncio.sleep(seconds)
+
+class Operation:
+    """One operation, which a scope and a key identify."""
+
+    def __init__(self, operation_id: str, scope: str) -> None:
+        self._id, self._scope = operation_id, scope
+
+    @property
+    def id(self) -> UUID:
+        """The ID in the `Oncekey-Operation-Id` header, logs and the dashboard. It is the same for every attempt."""
+        return UUID(self._id)
+
+    def derive_key(self, name: str) -> str:
+        """Returns an idempotency key for a call to another service, such as a payment provider.
+
+        The key is a UUID. It is the same for every attempt of the operation, and differs for each `name`.
+        """
+        return _core.derive_key(self._id, f"{self._scope}\n{name}")
+
+
+def current_operation() -> Operation:
+    """Returns the operation that the calling handler or `once` block executes.
+
+    Raises `OncekeyError` if there is none, as in a request without a key.
+    """
+    if (shared := current.get()) is None or not isinstance(shared.operation, Operation):
+        raise OncekeyError("no operation is running; the request has no key, or its route is not protected")
+    return shared.operation
+
+
+def after_commit(callback: Callback) -> None:
+    """Calls `callback` after the running operation has really committed and its response has been sent.
+
+    Use it to enqueue a task that reads the operation's rows, which other connections cannot see until
+    then. It is not called after a rollback, for a replay, or if the process dies first. Its errors are
+    logged. Outside an operation it is called at once, so it must then be synchronous.
+    """
+    if (shared := current.get()) is not None and shared.in_transaction:
+        shared.callbacks.append(callback)
+    elif inspect.iscoroutinefunction(callback):
+        raise OncekeyError("after_commit cannot await a coroutine function outside an operation")
+    else:
+        callback()
 
 
 def to_text(name: str, value: object) -> str:
@@ -66,72 +105,74 @@ def to_text(name: str, value: object) -> str:
 
 
 class Attempt:
-    """Its coroutines use the database directly, so callers pass them to a `Runtime`."""
+    """Its coroutines, apart from `run_callbacks`, use the database, so callers pass them to `Store.run`."""
 
-    def __init__(self, store: Store) -> None:
-        self.store = store
-        self.shared = SharedConnection(store.database)
+    def __init__(self, store: Store, operation_id: str = "") -> None:
+        self.store, self.shared, self.operation_id = store, SharedConnection(store.database), operation_id
         self.claim: str | None = None
-        self.callbacks: list[Callback] = []
-        """The `after_commit` callbacks, once the transaction has committed."""
+        self.replay: Response | None = None  # The recorded response, if the operation is completed.
+        self.has_sync_standbys = False  # If so, a replay needs `confirm`.
         self.has_committed = False
-        self.has_sync_standbys = False
-        """Whether the server has synchronous standbys, so that a replay needs `confirm`."""
-
-    async def begin(self) -> None:
-        """Begins the transaction ahead of the claim."""
-        async with self.shared.lock:
-            await self.shared.begin()
 
     async def try_claim(
         self, identity: Identity, settings: Settings, fingerprint: Callable[[str], bytes] | None = None
     ) -> ClaimResult:
         """Begins the transaction and claims the key. `fingerprint` hashes the request with another recipe."""
-        async with self.shared.lock:
-            connection = await self.shared.begin()
-            await self.store.check_version(connection)
-            found = await self.store.claim(connection, identity, settings)
-            if found.result == "key_reused" and fingerprint is not None:
-                # The settings may have changed since the first request (protocol rule F9).
-                recipe = await self.store.recipe(connection, found.operation_id) or identity.recipe
-                if recipe != identity.recipe:
-                    identity = identity._replace(fingerprint=fingerprint(recipe), recipe=recipe)
-                    found = await self.store.claim(connection, identity, settings)
-            self.has_sync_standbys = found.has_sync_standbys
-            self._start(found.claim, Operation(found.operation_id, identity.scope))
-            if found.claim is not None:
-                self.shared.claim_again = partial(self.store.can_claim, connection, identity, settings)
-        return found
 
-    async def adopt_claim(self, claim: str, operation_id: str, scope: str) -> None:
-        """Begins the transaction for a claim that a gateway has made."""
+        async def claim() -> Sequence[Any]:
+            scope, key, digest, recipe, route, method, path = identity
+            labels = settings.namespace, route[:_MAX_LABEL_LENGTH], method, path[:_MAX_LABEL_LENGTH]
+            return await self._call(_CLAIM, scope, key, digest, settings.ttl, *labels, recipe, settings.idle_timeout)
+
+        async def claim_again() -> bool:
+            return bool((await claim())[0] == "claimed")
+
         async with self.shared.lock:
             await self.store.check_version(await self.shared.begin())
-            self._start(claim, Operation(operation_id, scope))
+            row = await claim()
+            if row[0] == "key_reused" and fingerprint is not None:
+                # The settings may have changed since the first request (protocol rule F9).
+                (recipe,) = await self._call("SELECT oncekey.recipe(%s::text::uuid)", row[2])
+                if recipe and recipe != identity.recipe:
+                    identity = identity._replace(fingerprint=fingerprint(recipe), recipe=recipe)
+                    row = await claim()
+            _, token, self.operation_id, status, headers, body, self.has_sync_standbys = row
+            self.replay = None if status is None else Response(status, _decode_headers(headers), bytes(body))
+            self.shared.claim_again = None if token is None else claim_again
+            self._start(token, identity.scope)
+        return cast(ClaimResult, row[0])
 
-    def _start(self, claim: str | None, operation: Operation) -> None:
-        self.claim, self.shared.operation = claim, operation
+    async def adopt_claim(self, claim: str, scope: str) -> None:
+        """Begins the transaction for a claim that a gateway has made. The caller sets `operation_id` first."""
+        async with self.shared.lock:
+            await self.store.check_version(await self.shared.begin())
+            self._start(claim, scope)
+
+    def _start(self, claim: str | None, scope: str) -> None:
+        self.claim, self.shared.operation = claim, Operation(self.operation_id, scope)
         if claim is not None:
             _metrics.executions_in_flight.inc()
 
-    async def commit(self, record: Response | None, *, is_success: bool, can_wait: bool = False) -> bool:
+    async def _call(self, statement: str, *parameters: object) -> Sequence[Any]:
+        return await self.store.call(self.shared.connection, statement, *parameters)
+
+    async def commit(self, record: Response | None, is_success: bool, can_wait: bool = False) -> bool:
         """Commits what the application has committed, together with `record` or with no record, and closes.
 
         With `can_wait`, it does nothing and returns False while the application has uncommitted writes.
         After an error, the transaction may or may not have committed.
         """
-        shared = self.shared
-        async with shared.lock:
-            if can_wait and shared.has_uncommitted_writes():
+        async with self.shared.lock:
+            if can_wait and self.shared.has_uncommitted_writes():
                 return False
             try:
-                await shared.settle(is_success=is_success)
+                await self.shared.settle(is_success=is_success)
                 if self.claim is not None and record is not None:
-                    await self.store.complete(shared.connection, self.claim, record)
+                    await self._call(_COMPLETE, self.claim, record.status, _encode_headers(record.headers), record.body)
                 elif self.claim is not None:
-                    await self.store.release(shared.connection, self.claim)
-                await shared.commit()
-                self.has_committed, self.callbacks = True, shared.callbacks
+                    await self._call("SELECT oncekey.release(%s::text)", self.claim)
+                await self.shared.commit()
+                self.has_committed = True
             finally:
                 await self._close()
         return True
@@ -140,9 +181,8 @@ class Attempt:
         """Rolls back, and waits until the synchronous standbys have the record that is about to be replayed."""
         async with self.shared.lock:
             # Another connection could lead to a promoted standby, which may not have the record.
-            await self.shared.connection.rollback()
-            await self.shared.connection.begin()
-            await self.store.confirm(self.shared.connection)
+            await self.shared.connection.restart()
+            await self._call("SELECT oncekey.confirm()")
             await self.shared.commit()
 
     async def close(self) -> None:
@@ -160,9 +200,9 @@ class Attempt:
             logger.debug("cannot roll back: %s", describe(error))
 
     async def run_callbacks(self, call: Callable[[Callback], object] | None = None) -> None:
-        """Runs the `after_commit` callbacks in order, through `call` if it is given. Their errors are logged."""
-        callbacks, self.callbacks = self.callbacks, []
-        for callback in callbacks:
+        """Runs the `after_commit` callbacks if the attempt has committed, through `call` if it is given."""
+        while self.has_committed and self.shared.callbacks:
+            callback = self.shared.callbacks.pop(0)
             try:
                 result = (call or self.store.database.after_commit)(callback)
                 while inspect.iscoroutine(result):
@@ -171,65 +211,54 @@ class Attempt:
                 logger.exception("the after-commit callback %r failed", callback)
 
 
-class TooManyWaitersError(Exception):
-    pass
+def _encode_headers(headers: list[tuple[str, str]]) -> str:
+    lines: dict[str, list[str]] = {}
+    for name, value in headers:
+        if name != "content-length":  # PostgreSQL would drop it too, but more slowly.
+            lines.setdefault(name, []).append(value)
+    return json.dumps(lines)
 
 
-_waiters: Counter[tuple[str, str]] = Counter()
+def _decode_headers(text: str) -> list[tuple[str, str]]:
+    members = json.loads(text).items()
+    return [(name, line) for name, lines in members for line in ([lines] if isinstance(lines, str) else lines)]
+
+
+# The scope and key of each duplicate that waits in this process.
+_waiters: list[tuple[str, str]] = []
 _waiters_lock = threading.Lock()
 
 
-@contextmanager
-def _waiting(identity: Identity, settings: Settings) -> Iterator[None]:
-    name = identity.scope, identity.key
-    with _waiters_lock:
-        # One scope may take half of the places, so that it cannot keep all others from waiting.
-        in_scope = sum(number for (scope, _), number in _waiters.items() if scope == identity.scope)
-        if (
-            _waiters[name] >= settings.max_waiters_per_key
-            or _waiters.total() >= settings.max_waiters_total
-            or 2 * in_scope >= settings.max_waiters_total
-        ):
-            raise TooManyWaitersError
-        _waiters[name] += 1
-    try:
-        with _metrics.waiters.track_inprogress(), _metrics.child(_metrics.wait_duration, identity.route).time():
-            yield
-    finally:
-        with _waiters_lock:
-            _waiters[name] -= 1
-            if not _waiters[name]:
-                del _waiters[name]
-
-
-async def wait_for_key(store: Store, identity: Identity, settings: Settings, runtime: Runtime, deadline: float) -> bool:
+async def wait_for_key(store: Store, identity: Identity, settings: Settings, deadline: float) -> str:
     """Polls until no transaction holds the key, and holds no connection in between.
 
-    Returns False if `time.monotonic()` reaches `deadline` first. Raises `TooManyWaitersError`.
+    Returns "free" then, or else the code of a problem. `deadline` is a value of `time.monotonic()`.
     """
 
-    async def is_held() -> bool:
-        probe = Attempt(store)
+    async def is_held(probe: Attempt) -> bool:
         try:
-            return (await probe.try_claim(identity, settings)).result == "in_progress"
+            return await probe.try_claim(identity, settings) == "in_progress"
         finally:
             await probe.close()
 
     if time.monotonic() >= deadline:
-        return False
-    with _waiting(identity, settings):
-        delay = _FIRST_POLL_SECONDS
-        while (remaining := deadline - time.monotonic()) > 0:
-            store.database.rest()
-            await runtime.sleep(min(delay, remaining))
-            if not await runtime.run(store.database, is_held()):
-                return True
-            delay = min(delay * 1.5, _LONGEST_POLL_SECONDS)
-    return False
-
-
-def check_scope(scope: object) -> str:
-    """Returns the scope as text. Raises `TypeError` or `ValueError`."""
-    text = to_text("scope", scope)
-    _core.check_scope(text)
-    return text
+        return "in-progress"
+    waiter, delay = (identity.scope, identity.key), _FIRST_POLL_SECONDS
+    with _waiters_lock:
+        # One scope may take half of the places, so that it cannot keep all others from waiting.
+        taken = max(len(_waiters), 2 * sum(scope == identity.scope for scope, _ in _waiters))
+        if taken >= settings.max_waiters_total or _waiters.count(waiter) >= settings.max_waiters_per_key:
+            return "overloaded"
+        _waiters.append(waiter)
+    try:
+        with _metrics.waiters.track_inprogress(), _metrics.wait_duration.labels(identity.route).time():
+            while (remaining := deadline - time.monotonic()) > 0:
+                store.database.rest()
+                await store.sleep(min(delay, remaining))
+                if not await store.run(is_held(Attempt(store))):
+                    return "free"
+                delay = min(delay * 1.5, _LONGEST_POLL_SECONDS)
+        return "in-progress"
+    finally:
+        with _waiters_lock:
+            _waiters.remove(waiter)

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+VERSION: str
 SCHEMA_VERSION: int
 
 def parse_key(lines: Sequence[bytes]) -> str:

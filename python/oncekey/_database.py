@@ -5,15 +5,14 @@ suspending, so `run_sync` can run the same logic without an event loop.
 """
 
 import asyncio
+import inspect
 import threading
 from abc import ABC, abstractmethod
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Sequence
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from contextlib import AbstractAsyncContextManager
+from dataclasses import dataclass, field
 from functools import cache
-from typing import TYPE_CHECKING, Any, TypeVar
-
-if TYPE_CHECKING:
-    from oncekey._shared import SharedConnection
+from typing import Any, TypeVar
 
 T = TypeVar("T")
 
@@ -30,78 +29,62 @@ def run_sync(coroutine: Coroutine[Any, Any, T]) -> T:
     raise RuntimeError("an asynchronous driver was called from synchronous code")
 
 
-class Connection(ABC):
-    """A connection that oncekey has checked out. `commit` and `rollback` do nothing outside a transaction."""
+async def resolve(value: Any) -> Any:
+    """Returns the result of a call that may have been synchronous or asynchronous."""
+    return await value if inspect.iscoroutine(value) else value
 
-    native: Any
-    """The driver's own connection, on which the application's statements run."""
+
+@dataclass(eq=False)
+class Connection(ABC):
+    """A connection that oncekey has checked out."""
+
+    native: Any  # The driver's own connection, on which the application's statements run.
+    is_awaited: bool = False  # Whether the methods of `native` are coroutines.
 
     @abstractmethod
     async def begin(self) -> None:
         """Starts a transaction unless one is open."""
 
     @abstractmethod
-    async def commit(self) -> None: ...
-
-    @abstractmethod
-    async def rollback(self) -> None: ...
+    async def end(self, *, commit: bool) -> None:
+        """Commits or rolls back the open transaction, if any. Rolling back a lost connection is not an error."""
 
     @abstractmethod
     async def execute(self, *statements: str) -> None:
         """Runs statements that have no parameters, in one round trip if possible."""
 
     @abstractmethod
-    async def fetch_row(self, statement: str, parameters: Sequence[object]) -> Sequence[Any]:
+    async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
         """Runs a statement whose placeholders are `%s` and returns its only row."""
 
-    @abstractmethod
-    async def close(self) -> None:
-        """Gives the connection back to where it came from."""
+    def is_lost(self) -> bool:
+        return bool(self.native.closed)
 
     async def restart(self) -> None:
-        """Rolls back and begins another transaction."""
-        await self.rollback()
+        await self.end(commit=False)
         await self.begin()
 
-    async def intercept(self, shared: "SharedConnection") -> None:  # noqa: B027
-        """Called when oncekey's transaction has begun, for a driver that has no checkouts to intercept."""
+    async def intercept(self, shared: Any) -> None:  # noqa: B027
+        """Gets the `SharedConnection` once its transaction has begun, for a driver without checkouts to intercept."""
 
 
+@dataclass(eq=False)
 class Database(ABC):
-    """The application's source of connections: an engine, a pool or a Django database."""
+    """The application's source of connections: an engine, a pool, a single connection or a Django database."""
 
-    is_async = False
-
-    def __init__(self, pool: object = None) -> None:
-        self.pool = pool
-        """Identifies the pool whose checkouts are intercepted. None for a single connection."""
-        self.checked_schemas: set[str] = set()
-
-    @property
-    def capacity(self) -> int | None:
-        """The size of a pool for which threads wait, if there is one."""
-        return None
+    pool: object = None  # Identifies the pool whose checkouts are intercepted.
+    is_async: bool = False
+    capacity: Callable[[], int | None] = lambda: None  # The current size of a pool for which threads wait.
+    checked_schemas: set[str] = field(default_factory=set)
 
     @abstractmethod
     async def connect(self) -> Connection: ...
 
-    @asynccontextmanager
-    async def transaction(self) -> AsyncIterator[Connection]:
-        """Runs a block in a transaction on a connection of its own."""
-        connection = await self.connect()
-        try:
-            await connection.begin()
-            yield connection
-            await connection.commit()
-        except BaseException:
-            await connection.rollback()
-            raise
-        finally:
-            await connection.close()
+    async def release(self, connection: Any) -> None:  # noqa: B027
+        """Takes back what `connect` has returned."""
 
     def create_lock(self) -> AbstractAsyncContextManager[Any]:
-        """Returns a lock that suits the driver's kind of concurrency."""
-        return asyncio.Lock() if self.is_async else _ThreadLock()
+        return asyncio.Lock() if self.is_async else BlockingLock(threading.Lock())
 
     def run(self, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
         """Runs a coroutine that uses this database, in the calling task or thread."""
@@ -115,15 +98,18 @@ class Database(ABC):
         return callback()
 
 
-class _ThreadLock:
-    def __init__(self) -> None:
-        self._lock = threading.Lock()
+@dataclass
+class BlockingLock:
+    """A lock for coroutines that never suspend."""
+
+    lock: Any
+    wait: Callable[[Any], object] = lambda _: None  # Blocks until the result of `acquire` is ready.
 
     async def __aenter__(self) -> None:
-        self._lock.acquire()
+        self.wait(self.lock.acquire())
 
     async def __aexit__(self, *_: object) -> None:
-        self._lock.release()
+        self.lock.release()
 
 
 @cache

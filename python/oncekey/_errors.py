@@ -1,4 +1,8 @@
-"""The package's exceptions."""
+"""The package's exceptions, and how it reports those of drivers."""
+
+import logging
+
+logger = logging.getLogger("oncekey")
 
 
 class OncekeyError(Exception):
@@ -32,3 +36,9 @@ def sqlstate(error: BaseException) -> str:
         if state := getattr(candidate, "sqlstate", None) or getattr(candidate, "pgcode", None):
             return str(state)
     return ""
+
+
+def describe(error: BaseException) -> str:
+    """Describes a driver's error without the statement's parameters, which include the key and the response."""
+    original = getattr(error, "orig", error)
+    return f"{type(original).__name__}: {str(original).partition(chr(10))[0]}"

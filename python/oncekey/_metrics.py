@@ -4,6 +4,8 @@ from functools import cache
 
 from prometheus_client import Counter, Gauge, Histogram
 
+from oncekey._core import VERSION
+
 _SHORT = (0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5)
 _LONG = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60)
 
@@ -13,36 +15,22 @@ store_errors = Counter("oncekey_store_errors", "Store calls that failed.")
 records_deleted = Counter("oncekey_records_deleted", "Expired records deleted by sweeps.")
 
 execution_duration = Histogram(
-    "oncekey_execution_duration_seconds",
-    "Time from the claim until the handler's response was complete.",
-    ["route"],
-    buckets=(*_LONG, 120, 300, 600),
+    "oncekey_execution_duration_seconds", "Time from claim to response.", ["route"], buckets=(*_LONG, 120, 300, 600)
 )
 wait_duration = Histogram("oncekey_wait_duration_seconds", "Time that duplicates waited.", ["route"], buckets=_LONG)
-overhead_duration = Histogram(
-    "oncekey_overhead_duration_seconds", "Time spent claiming, recording and committing.", ["route"], buckets=_SHORT
-)
+overhead_duration = Histogram("oncekey_overhead_duration_seconds", "Time spent in oncekey.", ["route"], buckets=_SHORT)
 store_duration = Histogram("oncekey_store_duration_seconds", "Duration of store calls.", ["op"], buckets=_SHORT)
 
 executions_in_flight = Gauge("oncekey_executions_in_flight", "Running executions.", multiprocess_mode="livesum")
 waiters = Gauge("oncekey_waiters", "Duplicates that are waiting.", multiprocess_mode="livesum")
+Gauge("oncekey_build_info", "Always 1.", ["version"], multiprocess_mode="livemax").labels(VERSION).set(1)
 
 
 @cache
 def store_gauge(name: str, description: str, *labels: str) -> Gauge:
-    """Returns a gauge that describes the whole database.
-
-    It is created on first use, because `oncekey_store_up` would otherwise report an outage until then.
-    """
+    """Creates a gauge of the whole database on first use. `oncekey_store_up` would report an outage until then."""
     return Gauge(name, description, labels, multiprocess_mode="mostrecent")
 
 
-@cache
-def child(metric: Histogram, label: str) -> Histogram:
-    """Like `metric.labels(label)`, but several times faster."""
-    return metric.labels(label)
-
-
-@cache
-def request_counter(route: str, outcome: str) -> Counter:
-    return requests.labels(route, outcome)
+# Like `metric.labels(...)`, but several times faster.
+histogram, counter = cache(Histogram.labels), cache(Counter.labels)

@@ -2,32 +2,18 @@
 
 import json
 import time
-from contextlib import suppress
-from contextvars import Token
-from datetime import timedelta
-from typing import Any
+from functools import partial
+from typing import Any, Unpack
 
 from oncekey import _core, _metrics, _shared
-from oncekey._attempt import (
-    Asyncio,
-    Attempt,
-    Blocking,
-    Runtime,
-    Scope,
-    TooManyWaitersError,
-    check_scope,
-    to_text,
-    wait_for_key,
-)
+from oncekey._attempt import Attempt, Identity, Operation, Response, Scope, to_text, wait_for_key
 from oncekey._database import run_sync
 from oncekey._drivers import adapt
 from oncekey._errors import ConfigurationError, InProgressError, KeyReusedError, ResponseError
-from oncekey._operation import Operation
-from oncekey._options import Settings
-from oncekey._store import ClaimResult, Identity, Response, Store
+from oncekey._options import Options, Settings
+from oncekey._store import Store
 
 _ROUTE = "once"
-_JSON = ("content-type", "application/json")
 
 # When this process may next sweep each schema, by `time.monotonic()`.
 _next_sweep: dict[str, float] = {}
@@ -42,18 +28,7 @@ class Job(Operation):
     """A JSON value that the block may set. In a replay, it is the first execution's. The default is None."""
 
 
-def once(
-    database: object,
-    *,
-    scope: Scope,
-    key: Scope,
-    payload: object = b"",
-    ttl: timedelta = Settings.ttl,
-    duplicate_wait: timedelta = Settings.duplicate_wait,
-    idle_timeout: timedelta = Settings.idle_timeout,
-    namespace: str = Settings.namespace,
-    schema: str = Settings.schema,
-) -> "Once":
+class once:  # noqa: N801, because it is used like a function, as `contextlib.suppress` is
     """Commits a block's writes at most once for each scope and key. Use it with `with` or `async with`.
 
     ```python
@@ -70,118 +45,88 @@ def once(
 
     `payload` is bytes, text or a JSON value. Entering the block raises `KeyReusedError` if the key was
     used with another payload, and `InProgressError` if it is still held after `duplicate_wait`. An
-    invalid scope or key raises `ValueError`. `Options` describes the other arguments.
+    invalid scope or key raises `ValueError`. Options that concern only HTTP have no effect.
     """
-    settings = Settings(
-        ttl=ttl, duplicate_wait=duplicate_wait, idle_timeout=idle_timeout, namespace=namespace, schema=schema
-    )
-    key = to_text("key", key)
-    _core.check_key(key)
-    identity = Identity(check_scope(scope), key, _fingerprint(payload, settings), settings.recipe, _ROUTE, "", "")
-    return Once(Store(adapt(database), settings), identity, settings)
 
-
-def _fingerprint(payload: object, settings: Settings) -> bytes:
-    headers = []
-    if isinstance(payload, str):
-        body = payload.encode()
-    elif isinstance(payload, bytes | bytearray | memoryview):
-        body = bytes(payload)
-    else:
-        body, headers = json.dumps(payload).encode(), [(b"content-type", b"application/json")]
-    fingerprint = _core.fingerprint(settings.recipe, "POST", "", "", headers, body, len(body))
-    assert fingerprint is not None, "the body is not compressed"
-    return fingerprint
-
-
-class Once:
-    """The context manager that `once` returns."""
-
-    _attempt: Attempt
-    _job: Job
-    _token: Token[_shared.SharedConnection | None]
-
-    def __init__(self, store: Store, identity: Identity, settings: Settings) -> None:
-        self._store = store
-        self._identity = identity
-        self._settings = settings
-        self._runtime: Runtime = Asyncio() if store.database.is_async else Blocking()
+    def __init__(
+        self, database: object, *, scope: Scope, key: Scope, payload: object = b"", **options: Unpack[Options]
+    ) -> None:
+        settings, self._fingerprint = Settings().update(options), partial(_fingerprint, payload)
+        _core.check_key(key := to_text("key", key))
+        _core.check_scope(scope := to_text("scope", scope))
+        self._identity = Identity(scope, key, self._fingerprint(settings.recipe), settings.recipe, _ROUTE)
+        self._store = Store(adapt(database), settings)
 
     def __enter__(self) -> Job:
-        if self._store.database.is_async:
-            raise ConfigurationError("this database is asynchronous; use `async with oncekey.once(...)`")
-        return run_sync(self._enter())
+        return run_sync(self._enter(is_async=False))
 
     def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
         run_sync(self.__aexit__(error_type))
 
     async def __aenter__(self) -> Job:
-        if not self._store.database.is_async:
-            raise ConfigurationError("this database is synchronous; use `with oncekey.once(...)`")
-        return await self._enter()
+        return await self._enter(is_async=True)
 
-    async def _enter(self) -> Job:
+    async def _enter(self, *, is_async: bool) -> Job:
+        if self._store.database.is_async != is_async:
+            raise ConfigurationError(f"this database needs `{'with' if is_async else 'async with'} oncekey.once(...)`")
         if (outer := _shared.current.get()) is not None and outer.operation is not None and not outer.is_closed:
             raise ConfigurationError("`once` cannot be used inside another operation, which already runs once")
-        found = await self._claim()
-        self._job = Job(found.operation_id, self._identity.scope)
-        self._job.is_replay = found.response is not None
-        self._job.result = json.loads(found.response.body) if found.response else None
-        self._attempt.shared.operation = self._job
-        self._token = _shared.current.set(self._attempt.shared)
-        return self._job
+        attempt = self._attempt = await self._claim()
+        job = self._job = attempt.shared.operation = Job(attempt.operation_id, self._identity.scope)
+        job.is_replay, job.result = attempt.replay is not None, attempt.replay and json.loads(attempt.replay.body)
+        self._token = _shared.current.set(attempt.shared)
+        return job
 
-    async def _claim(self) -> ClaimResult:
-        """Returns "claimed" or "completed", with the attempt's transaction open."""
-        store, identity, settings, runtime = self._store, self._identity, self._settings, self._runtime
+    async def _claim(self) -> Attempt:
+        """Returns an attempt that has the claim or a replay, and whose transaction is open."""
+        store, identity, settings = self._store, self._identity, self._store.settings
         deadline = time.monotonic() + settings.duplicate_wait.total_seconds()
         while True:
-            self._attempt, found = Attempt(store), None
+            attempt, result = Attempt(store), None
             try:
-                found = await runtime.run(store.database, self._attempt.try_claim(identity, settings))
+                result = await store.run(attempt.try_claim(identity, settings, self._fingerprint))
             finally:
-                if found is None or found.result in ("in_progress", "key_reused"):
-                    await runtime.run(store.database, self._attempt.close())
-            if found.result == "key_reused":
-                _metrics.request_counter(_ROUTE, "key_reused").inc()
-                raise KeyReusedError(f"the key of operation {found.operation_id} was used with another payload")
-            if found.result != "in_progress":
-                return found
-            with suppress(TooManyWaitersError):
-                if await wait_for_key(store, identity, settings, runtime, deadline):
-                    continue
-            _metrics.request_counter(_ROUTE, "in_progress").inc()
-            raise InProgressError(f"operation {found.operation_id} is still running; try again later")
+                if result not in ("claimed", "completed"):
+                    await store.run(attempt.close())
+            if result in ("claimed", "completed"):
+                return attempt
+            if result == "key_reused":
+                _metrics.requests.labels(_ROUTE, result).inc()
+                raise KeyReusedError(f"the key of operation {attempt.operation_id} was used with another payload")
+            if await wait_for_key(store, identity, settings, deadline) != "free":
+                _metrics.requests.labels(_ROUTE, result).inc()
+                raise InProgressError(f"operation {attempt.operation_id} is still running; try again later")
 
     async def __aexit__(self, error_type: type[BaseException] | None, *_: object) -> None:
-        attempt, database, outcome = self._attempt, self._store.database, "failed"
+        attempt, store, outcome = self._attempt, self._store, "failed"
         try:
-            if attempt.claim is None:
+            if attempt.replay is not None:
                 if attempt.has_sync_standbys:
-                    await self._runtime.run(database, attempt.confirm())
+                    await store.run(attempt.confirm())
                 outcome = "replayed"
             elif error_type is None:
-                await self._runtime.run(database, attempt.commit(self._record(), is_success=True))
+                record = Response(200, [("content-type", "application/json")], json.dumps(self._job.result).encode())
+                if len(record.body) > (limit := store.settings.max_response_size):
+                    raise ResponseError(f"the result exceeds {limit} bytes, so the block's writes were rolled back")
+                await store.run(attempt.commit(record, is_success=True))
                 outcome = "executed"
         finally:
             _shared.current.reset(self._token)
-            _metrics.request_counter(_ROUTE, outcome).inc()
-            await self._runtime.run(database, attempt.close())
+            _metrics.requests.labels(_ROUTE, outcome).inc()
+            await store.run(attempt.close())
         await attempt.run_callbacks()
-        if outcome == "executed" and self._is_sweep_due():
-            await self._runtime.run(database, self._store.maintain())
+        # A consumer has no lifecycle to which a timer could be tied, so its own jobs sweep from time to time.
+        now, schema, interval = time.monotonic(), store.settings.schema, store.settings.sweep_interval
+        if outcome == "executed" and interval and now >= _next_sweep.get(schema, now):
+            _next_sweep[schema] = now + interval.total_seconds()
+            await store.run(store.maintain())
 
-    def _record(self) -> Response:
-        body = json.dumps(self._job.result).encode()
-        if len(body) > (limit := self._settings.max_response_size):
-            raise ResponseError(f"the result exceeds {limit} bytes, so the block's writes were rolled back")
-        return Response(200, [_JSON], body)
 
-    def _is_sweep_due(self) -> bool:
-        """A consumer has no lifecycle to which a timer could be tied, so its own jobs sweep from time to time."""
-        now, schema, interval = time.monotonic(), self._settings.schema, self._settings.sweep_interval
-        assert interval is not None
-        if now < _next_sweep.get(schema, now):
-            return False
-        _next_sweep[schema] = now + interval.total_seconds()
-        return True
+def _fingerprint(payload: object, recipe: str) -> bytes:
+    headers = []
+    if not isinstance(payload, str | bytes | bytearray | memoryview):
+        payload, headers = json.dumps(payload), [(b"content-type", b"application/json")]
+    body = payload.encode() if isinstance(payload, str) else bytes(payload)
+    fingerprint = _core.fingerprint(recipe, "POST", "", "", headers, body, len(body))
+    assert fingerprint is not None, "the body is not compressed"
+    return fingerprint

@@ -1,20 +1,12 @@
 """Describes the key header and oncekey's responses in an OpenAPI document."""
 
 import json
-from collections.abc import Iterable
 from typing import Any
 
-from oncekey._http import SAFE_METHODS, problem_response
+from oncekey._http import ProblemError
 from oncekey._options import Settings
 
-_CODES = {
-    "in-progress": "A request with this key is still running. Retry after `Retry-After` seconds.",
-    "key-missing": "The request has no key.",
-    "key-invalid": "The key is invalid.",
-    "key-reused": "The key was used for a different request.",
-    "body-too-large": "The request body is too large.",
-    "store-unavailable": "The request could not be completed or confirmed. Retry with the same key.",
-}
+_CODES = ("in-progress", "key-missing", "key-invalid", "key-reused", "body-too-large", "store-unavailable")
 
 _PROBLEM_SCHEMA = {
     "title": "IdempotencyProblem",
@@ -22,45 +14,32 @@ _PROBLEM_SCHEMA = {
     "type": "object",
     "required": ["type", "title", "status", "detail", "code", "retry"],
     "properties": {
-        "type": {"type": "string"},
-        "title": {"type": "string"},
+        **{name: {"type": "string"} for name in ("type", "title", "detail", "code")},
         "status": {"type": "integer"},
-        "detail": {"type": "string"},
-        "code": {"type": "string"},
         "retry": {"type": "string", "enum": ["same-key", "new-key", "never"]},
         "operation_id": {"type": "string", "format": "uuid"},
     },
 }
 
 
-def document_route(document: dict[str, Any], path: str, methods: Iterable[str], settings: Settings) -> None:
-    """Adds to a route's operations, unless they already have the key header."""
-    for method in set(methods) - SAFE_METHODS:
-        operation = document.get("paths", {}).get(path, {}).get(method.lower())
-        if operation is None:
-            continue
-        parameters = operation.setdefault("parameters", [])
-        if not any(parameter.get("name", "").lower() == settings.key_header.lower() for parameter in parameters):
-            parameters.append(
-                {
-                    "name": settings.key_header,
-                    "in": "header",
-                    "required": settings.requires_key(method),
-                    "description": "A unique value, such as a UUID. Send the same value with every retry.",
-                    "schema": {"type": "string", "minLength": 1, "maxLength": 255},
-                }
-            )
-        document.setdefault("components", {}).setdefault("schemas", {})["IdempotencyProblem"] = _PROBLEM_SCHEMA
-        for code, description in _CODES.items():
-            _document_problem(operation.setdefault("responses", {}), code, description, settings)
-
-
-def _document_problem(responses: dict[str, Any], code: str, description: str, settings: Settings) -> None:
-    example = problem_response(code, settings.profile)
-    media_type = dict(example.headers)["content-type"]
-    response = responses.setdefault(str(example.status), {"description": ""})
-    if description not in response["description"]:
-        response["description"] = f"{response['description']}\n\n`{code}`: {description}".strip()
-    is_problem = media_type == "application/problem+json"
-    schema = {"$ref": "#/components/schemas/IdempotencyProblem"} if is_problem else {"type": "object"}
-    response.setdefault("content", {}).setdefault(media_type, {"schema": schema, "example": json.loads(example.body)})
+def document_operation(document: dict[str, Any], path: str, method: str, settings: Settings) -> None:
+    """Adds what the operation does not have yet, unless the document omits the operation."""
+    if (operation := document.get("paths", {}).get(path, {}).get(method.lower())) is None:
+        return
+    parameters = operation.setdefault("parameters", [])
+    if not any(parameter.get("name", "").lower() == settings.key_header.lower() for parameter in parameters):
+        header = {"name": settings.key_header, "in": "header", "required": settings.requires_key(method)}
+        header["description"] = "A unique value, such as a UUID. Send the same value with every retry."
+        parameters.append({**header, "schema": {"type": "string", "minLength": 1, "maxLength": 255}})
+    document.setdefault("components", {}).setdefault("schemas", {})["IdempotencyProblem"] = _PROBLEM_SCHEMA
+    for code in _CODES:
+        example = ProblemError(code).render(settings.profile)
+        response = operation.setdefault("responses", {}).setdefault(str(example.status), {"description": ""})
+        # The default profile's `in-progress` is not a problem document, and has no advice.
+        line = f"`{code}`: {json.loads(ProblemError(code).render('ietf').body)['detail']}"
+        if line not in response["description"]:
+            response["description"] = f"{response['description']}\n\n{line}".strip()
+        media_type = dict(example.headers)["content-type"]
+        schema = {"$ref": "#/components/schemas/IdempotencyProblem"} if "problem" in media_type else {"type": "object"}
+        content = {"schema": schema, "example": json.loads(example.body)}
+        response.setdefault("content", {}).setdefault(media_type, content)

@@ -1,7 +1,7 @@
 """Options, their defaults and their validation."""
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import Any, Literal, Self, TypedDict
 
@@ -78,9 +78,9 @@ class Settings:
     recipe: str = field(init=False)
 
     def __post_init__(self) -> None:
-        for option in fields(self):
-            if option.init and not (option.name == "sweep_interval" and self.sweep_interval is None):
-                _check(option.name, getattr(self, option.name), option.default)
+        for name in Options.__annotations__:
+            if name != "sweep_interval" or self.sweep_interval is not None:
+                _check(name, getattr(self, name), getattr(Settings, name))
         if self.profile not in ("default", "ietf"):
             raise ConfigurationError(f'profile must be "default" or "ietf", not {self.profile!r}')
         try:
@@ -102,7 +102,7 @@ class Settings:
                 raise ConfigurationError(f"unknown option {name!r}; use one of {', '.join(allowed.__annotations__)}")
             if name not in allowed.__annotations__:
                 raise ConfigurationError(f"{name} cannot differ between routes; set it for the whole application")
-        return replace(self, **options)
+        return replace(self, **options) if options else self
 
 
 def _check(name: str, value: object, default: object) -> None:
@@ -110,7 +110,9 @@ def _check(name: str, value: object, default: object) -> None:
     match default:
         case timedelta():
             least = timedelta(0) if name == "duplicate_wait" else timedelta(milliseconds=1)
-            is_valid, expected = isinstance(value, timedelta) and value >= least, "a positive datetime.timedelta"
+            days = 36000 if name == "ttl" else 24  # The limits of `oncekey.claim`.
+            is_valid = isinstance(value, timedelta) and least <= value <= timedelta(days)
+            expected = f"a positive datetime.timedelta of at most {days} days"
         case bool():
             is_valid, expected = isinstance(value, bool), "True or False"
         case int():

@@ -7,19 +7,15 @@ since then, and its rollback undoes it. The claim precedes all savepoints, so a 
 Before oncekey's transaction begins and after it ends, commits and rollbacks are real.
 """
 
-import inspect
 import re
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
 from dataclasses import dataclass
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from oncekey._database import Callback, Connection, Database
+from oncekey._database import Callback, Connection, Database, resolve
 from oncekey._errors import TransactionError, sqlstate
-
-if TYPE_CHECKING:
-    from oncekey._operation import Operation
 
 _READS = re.compile(
     r"(\s|\(|/\*.*?\*/|--[^\n]*)*+(SELECT|SHOW|SET|WITH(?!.*\b(INSERT|(?<!FOR )UPDATE|DELETE|MERGE)\b))\b",
@@ -27,7 +23,6 @@ _READS = re.compile(
 )
 _ROLLS_BACK_TO_SAVEPOINT = re.compile(r"\s*ROLLBACK\s+TO\b", re.IGNORECASE)
 _ENDS_TRANSACTION = re.compile(r"\s*(COMMIT|END|ABORT|ROLLBACK(?!\s+TO\b))\b", re.IGNORECASE)
-_IN_FAILED_TRANSACTION = "25P02"
 
 # A savepoint gets a transaction ID when it first writes, and so does everything that encloses it.
 _TRANSACTION_IDS = "SELECT count(*) FROM pg_locks WHERE pid = pg_backend_pid() AND locktype = 'transactionid'"
@@ -36,21 +31,15 @@ _savepoint_numbers = count()
 
 current: ContextVar["SharedConnection | None"] = ContextVar("oncekey_connection", default=None)
 
-held_by_middleware: ContextVar[set[object] | None] = ContextVar("oncekey_held_by_middleware", default=None)
-"""The real connections that the current request has checked out, from pools whose statements we cannot see."""
+# The real connections that the current request has checked out, from pools whose statements we cannot see.
+held_by_middleware: ContextVar[set[object]] = ContextVar("oncekey_held_by_middleware")
 
 
 def shared_connection(pool: object) -> "SharedConnection | None":
     """Returns the connection that a checkout from `pool` must use in this context, if any."""
-    shared = current.get()
-    if shared is None or shared.database.pool is not pool:
+    if (shared := current.get()) is None or shared.database.pool is not pool:
         return None
     return shared if not shared.is_closed or shared.error is not None else None
-
-
-def track_checkout(connection: object, *, is_held: bool) -> None:
-    if (held := held_by_middleware.get()) is not None:
-        (held.add if is_held else held.discard)(connection)
 
 
 def is_write(statement: str) -> bool:
@@ -63,8 +52,7 @@ class _Segment:
     """Consecutive statements of one of the application's transactions."""
 
     handle: "Handle"
-    savepoint: str | None
-    """None if the segment starts with the real transaction."""
+    savepoint: str | None  # None if the segment starts with the real transaction.
     has_written: bool = False
     is_kept: bool = False
 
@@ -78,22 +66,19 @@ class SharedConnection:
     def __init__(self, database: Database) -> None:
         self.database = database
         self.lock = database.create_lock()
-        self.operation: Operation | None = None
+        self.operation: Any = None  # The `Operation`, once the key has been looked up.
         self.is_closed = False
-        self.in_transaction = False
-        """Whether oncekey's transaction is open, so that the application's commits are not real."""
-        self.was_used = False
-        """Whether the application has run a statement in oncekey's transaction."""
-        self.callbacks: list[Callback] = []
-        """What to call after the real commit."""
+        self.in_transaction = False  # Whether oncekey's transaction is open, so the application's commits are not real.
+        self.was_used = False  # Whether the application has run a statement in oncekey's transaction.
+        self.callbacks: list[Callback] = []  # What to call after the real commit.
+        self.error: TransactionError | None = None  # Why the application can run no more statements.
+        # For each ORM session, whether it holds changes that it has not yet sent.
         self.unflushed_checks: dict[object, Callable[[], bool]] = {}
-        """For each ORM session, whether it holds changes that it has not yet sent."""
+        # Repeats the claim after a rollback that had to undo it. Returns whether it succeeded.
         self.claim_again: Callable[[], Awaitable[bool]] | None = None
-        """Repeats the claim after a rollback that had to undo it. Returns whether it succeeded."""
-        self.error: TransactionError | None = None
-        """Why the application can run no more statements."""
+        self.handles: set[Handle] = set()
+        self._adopted: Handle | None = None
         self._connection: Connection | None = None
-        self._handles: set[Handle] = set()
         # The work that can still be undone, oldest first. It has one segment unless transactions overlap.
         self._segments: list[_Segment] = []
         # The claim is in this segment if earlier writes, such as those of authentication, are uncommitted.
@@ -105,17 +90,14 @@ class SharedConnection:
         return self._connection
 
     async def checkout(self) -> "Handle":
-        """Returns a new handle for the application."""
         async with self.lock:
-            if self.error is not None:
-                raise self.error
-            if self._connection is None:
-                self._connection = await self.database.connect()
-            return self.create_handle()
+            self.check()
+            self._connection = self._connection or await self.database.connect()
+            return Handle(self)
 
-    def create_handle(self, *, has_written: bool = False) -> "Handle":
-        handle = Handle(self)
-        self._handles.add(handle)
+    def adopt(self, *, has_written: bool) -> "Handle":
+        """Returns a handle for a connection that the application had before oncekey's transaction began."""
+        handle = self._adopted = Handle(self)
         if has_written:
             self._segments.append(_Segment(handle, None, has_written=True))
         return handle
@@ -124,8 +106,7 @@ class SharedConnection:
         """Begins oncekey's transaction, which takes over any that the application has open."""
         if self.is_closed:
             raise TransactionError("the operation was cancelled")
-        if self._connection is None:
-            self._connection = await self.database.connect()
+        self._connection = self._connection or await self.database.connect()
         if not self.in_transaction:
             self.in_transaction = True
             await self._connection.begin()
@@ -142,8 +123,7 @@ class SharedConnection:
 
     async def settle(self, *, is_success: bool) -> None:
         """Rolls back what the application has not committed, which after a success is an error."""
-        if self.error is not None:
-            raise self.error
+        self.check()
         if is_success and self.has_uncommitted_writes():
             raise TransactionError(
                 "the handler succeeded but has uncommitted writes; commit them in the handler or in a dependency, "
@@ -154,14 +134,14 @@ class SharedConnection:
                 await self.rollback_handle(segment.handle)
 
     async def commit(self) -> None:
-        """Commits oncekey's transaction."""
-        await self.connection.commit()
+        await self.connection.end(commit=True)
         self.in_transaction = False
         self._segments.clear()
 
     async def close(self, *, holds_claim: bool) -> None:
         """Rolls back oncekey's transaction if it is open. The connection is returned once no handle remains."""
         self.is_closed = True
+        self.handles.discard(self._adopted)
         try:
             if self.in_transaction:
                 self.in_transaction = False
@@ -169,34 +149,34 @@ class SharedConnection:
                 if holds_claim:
                     # A task or thread that outlives its handler would commit writes that the retry repeats.
                     self.fail("the operation that started this work was rolled back")
-                    self._handles.clear()
-                await self.connection.rollback()
+                    self.handles.clear()
+                await self.connection.end(commit=False)
         finally:
-            await self._return_if_unused()
+            await self.return_if_unused()
 
     def fail(self, message: str) -> TransactionError:
         """Returns an error that also prevents the commit, in case the application catches it."""
         self.error = TransactionError(message)
         return self.error
 
+    def check(self) -> None:
+        if self.error is not None:
+            raise self.error
+
     async def require_isolation_level(self, level: str) -> None:
         """Fails the next statement unless the open transaction has this level, which can no longer be changed."""
         async with self.lock:
-            (actual,) = await self.connection.fetch_row("SELECT current_setting('transaction_isolation')", ())
+            (actual,) = await self.connection.fetch_row("SELECT current_setting('transaction_isolation')")
         if actual != level.lower().replace("_", " "):
             self.fail(
                 f"the handler asks for the isolation level {level}, but its transaction has begun with {actual}; "
                 "set the level on the engine or pool that oncekey was given"
             )
 
-    def is_open(self, handle: "Handle") -> bool:
-        return handle in self._handles
-
     async def prepare(self, handle: "Handle", statement: str, *, autocommit: bool) -> None:
         """Makes sure that the next statement can be undone together with the rest of its handle's transaction."""
-        if self.error is not None:
-            raise self.error
-        if handle not in self._handles:
+        self.check()
+        if handle not in self.handles:
             raise TransactionError("the connection was returned to the pool; a background task must take its own")
         segments = self._segments
         if self.in_transaction:
@@ -207,7 +187,7 @@ class SharedConnection:
             await self.connection.begin()
         if not self._is_last(handle):
             await self._start_segment(handle)
-        segments[-1].has_written = segments[-1].has_written or is_write(statement)
+        segments[-1].has_written |= is_write(statement)
         if len(segments) > 1 and len(self._open_writes(handle)) > 1 and _ROLLS_BACK_TO_SAVEPOINT.match(statement):
             raise self._overlap()
 
@@ -237,7 +217,7 @@ class SharedConnection:
         """Keeps a read from separating two parts of another transaction. Only the server knows what is a read."""
         last = self._segments[-1]
         if not last.has_written:
-            (transaction_ids,) = await self.connection.fetch_row(_TRANSACTION_IDS, ())
+            (transaction_ids,) = await self.connection.fetch_row(_TRANSACTION_IDS)
             last.has_written = transaction_ids > sum(segment.savepoint is not None for segment in self._segments)
         if not last.has_written:
             await self.connection.execute(f"RELEASE {self._segments.pop().savepoint}")
@@ -249,10 +229,10 @@ class SharedConnection:
             await self.rollback_handle(handle)
             return
         for segment in self._segments:
-            segment.is_kept = segment.is_kept or segment.handle is handle
+            segment.is_kept |= segment.handle is handle
         if not self.in_transaction and not self._open_writes():
             self._segments.clear()
-            await self.connection.commit()
+            await self.connection.end(commit=True)
 
     async def rollback_handle(self, handle: "Handle") -> None:
         while self._is_last(handle) or self._open_writes(handle):
@@ -265,7 +245,7 @@ class SharedConnection:
         if self.in_transaction or self._segments:
             await self.commit_handle(handle)
         else:
-            await self.connection.rollback()
+            await self.connection.end(commit=False)
 
     async def _undo_last(self) -> None:
         last = self._segments.pop()
@@ -276,25 +256,19 @@ class SharedConnection:
         if last is self._claim_segment and self.in_transaction and self.claim_again is not None:
             self._claim_segment = self._segments[-1] if self._segments else None
             if not await self.claim_again():
-                raise self.fail(
-                    "a duplicate took the key while the application rolled back its authentication's writes"
-                )
+                raise self.fail("a duplicate took the key while the application rolled back authentication's writes")
 
-    async def release_handle(self, handle: "Handle") -> None:
-        self._handles.discard(handle)
-        await self._return_if_unused()
-
-    async def _return_if_unused(self) -> None:
-        if self._connection is not None and not self._handles and not self.in_transaction:
+    async def return_if_unused(self) -> None:
+        if self._connection is not None and not self.handles and not self.in_transaction:
             connection, self._connection = self._connection, None
             self._segments.clear()
-            await connection.close()
+            await self.database.release(connection)
 
     async def _is_aborted(self) -> bool:
         try:
             await self.connection.execute("SELECT 1")
         except Exception as error:
-            if sqlstate(error) != _IN_FAILED_TRANSACTION:
+            if sqlstate(error) != "25P02":  # in_failed_sql_transaction
                 raise
             return True
         return False
@@ -310,28 +284,23 @@ class Handle:
     """What the application takes for a connection of its own."""
 
     def __init__(self, shared: SharedConnection) -> None:
-        self.shared = shared
-        self.native = shared.connection.native
-        self.in_transaction = False
-        """Whether the application believes that it has a transaction open."""
-        self.has_failed = False
-        """Whether the last statement raised an error."""
+        self.shared, self.connection = shared, shared.connection
+        self.in_transaction = False  # Whether the application believes that it has a transaction open.
+        self.has_failed = False  # Whether the last statement raised an error.
+        shared.handles.add(self)
 
     async def execute(self, statement: object, call: Callable[[], Any], *, autocommit: bool) -> Any:
         """Returns the result of `call`, which runs `statement` on the native connection.
 
         `autocommit` says whether the statement commits by itself if no transaction is open.
         """
-        shared = self.shared
-        autocommit = autocommit and not self.in_transaction
+        shared, autocommit = self.shared, autocommit and not self.in_transaction
         async with shared.lock:
             await shared.prepare(self, statement if isinstance(statement, str) else "", autocommit=autocommit)
             self.in_transaction = not autocommit
             self.has_failed = True
             try:
-                result = call()
-                if inspect.iscoroutine(result):
-                    result = await result
+                result = await resolve(call())
             except Exception:
                 if autocommit:
                     await shared.rollback_handle(self)
@@ -341,35 +310,7 @@ class Handle:
                 await shared.commit_handle(self)
             return result
 
-    async def fetch(self, call: Callable[[], Any]) -> Any:
-        """Returns the result of `call`, which uses the native connection but changes nothing."""
-        async with self.shared.lock:
-            return call()
-
-    async def commit(self) -> None:
-        async with self.shared.lock:
-            self.in_transaction = False
-            if self.shared.error is not None:
-                raise self.shared.error
-            if self.shared.is_open(self):
-                await self.shared.commit_handle(self)
-
-    async def rollback(self) -> None:
-        async with self.shared.lock:
-            self.in_transaction = False
-            if self.shared.is_open(self):
-                await self.shared.rollback_handle(self)
-
-    async def close(self, *, is_broken: bool = False) -> None:
-        """Rolls back and gives the handle up. A broken connection is not rolled back."""
-        async with self.shared.lock:
-            try:
-                if self.shared.is_open(self) and not is_broken:
-                    await self.shared.rollback_handle(self)
-            finally:
-                await self.shared.release_handle(self)
-
-    async def enter_block(self) -> str | None:
+    async def begin(self) -> str | None:
         """Begins a transaction, or a savepoint if one is open. Returns the savepoint's name."""
         if not self.in_transaction:
             # Running nothing starts a segment, so that the block can undo statements that we do not see.
@@ -379,13 +320,27 @@ class Handle:
         await self._run(f"SAVEPOINT {savepoint}")
         return savepoint
 
-    async def exit_block(self, savepoint: str | None, *, commit: bool) -> None:
-        if savepoint is None:
-            await (self.commit() if commit else self.rollback())
-        elif commit:
-            await self._run(f"RELEASE {savepoint}")
-        else:
-            await self._run(f"ROLLBACK TO {savepoint}", f"RELEASE {savepoint}")
+    async def end(self, savepoint: str | None = None, *, commit: bool) -> None:
+        """Ends the application's transaction, or the nested one for which `begin` has returned `savepoint`."""
+        if savepoint is not None:
+            undo = [] if commit else [f"ROLLBACK TO {savepoint}"]
+            await self._run(*undo, f"RELEASE {savepoint}")
+            return
+        async with self.shared.lock:
+            self.in_transaction = False
+            if commit:
+                self.shared.check()
+            if self in self.shared.handles:
+                await (self.shared.commit_handle if commit else self.shared.rollback_handle)(self)
+
+    async def close(self) -> None:
+        async with self.shared.lock:
+            try:
+                if self in self.shared.handles and not self.connection.is_lost():
+                    await self.shared.rollback_handle(self)
+            finally:
+                self.shared.handles.discard(self)
+                await self.shared.return_if_unused()
 
     async def _run(self, *statements: str) -> None:
-        await self.execute(statements[0], lambda: self.shared.connection.execute(*statements), autocommit=False)
+        await self.execute(statements[0], lambda: self.connection.execute(*statements), autocommit=False)

@@ -1,39 +1,22 @@
-"""Calls to the SQL interface, and the periodic sweep."""
+"""oncekey's schema: installing it, calling its functions, and the periodic sweep."""
 
-import json
-import logging
+import asyncio
 import time
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Awaitable, Coroutine, Sequence
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from functools import cache
-from typing import Any, Literal, NamedTuple
+from typing import Any
 
 from oncekey import _core, _metrics
-from oncekey._database import Connection, Database
-from oncekey._errors import ConfigurationError, sqlstate
+from oncekey._database import Connection, Database, T, run_sync
+from oncekey._drivers import adapt
+from oncekey._errors import ConfigurationError, describe, logger, sqlstate
 from oncekey._options import Settings
 
-logger = logging.getLogger("oncekey")
-
-# JSON and UUIDs travel as text, so that the application's own type adapters do not apply to them.
-_CLAIM = (
-    "SELECT result, claim, operation_id::text, status, headers::text, body, "
-    "current_setting('synchronous_standby_names') <> '' FROM oncekey.claim("
-    "%s::text, %s::text, %s::bytea, %s::interval, %s::text, %s::text, %s::text, %s::text, %s::text, %s::interval)"
-)
-_COMPLETE = "SELECT oncekey.complete(%s::text, %s::integer, %s::text::jsonb, %s::bytea, true)"
-_RELEASE = "SELECT oncekey.release(%s::text)"
-_CONFIRM = "SELECT oncekey.confirm()"
-_RECIPE = "SELECT oncekey.recipe(%s::text::uuid)"
-_VERSION = "SELECT oncekey.schema_version()"
-_SWEEP = "SELECT oncekey.sweep(%s::integer)"
-_STATS = (
-    "SELECT oldest_claim_age_seconds, completed_records, size_bytes, sweep_lag_seconds FROM oncekey.stats(%s::text)"
-)
-
+_STATS = "SELECT oldest_claim_age_seconds, completed_records, size_bytes, sweep_lag_seconds FROM oncekey.stats(%s)"
 _SWEEP_BATCH_SIZE = 1000
 _MAX_SWEEP_BATCHES = 100
-_MAX_LABEL_LENGTH = 1024
 
 _INSTALL = (
     "the schema {schema} is missing or outdated; install it with Django's `migrate`, "
@@ -42,112 +25,86 @@ _INSTALL = (
 _CONFIGURATION_ERRORS = {
     "3F000": _INSTALL,  # invalid_schema_name
     "42883": _INSTALL,  # undefined_function
-    "42501": (  # insufficient_privilege
-        "this role cannot call oncekey's functions; run `GRANT USAGE ON SCHEMA {schema} TO role; "
-        "GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA {schema} TO role`"
-    ),
+    "42501": "this role cannot call oncekey's functions; run `GRANT USAGE ON SCHEMA {schema} TO role; "
+    "GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA {schema} TO role`",  # insufficient_privilege
     "2D000": "the connection is in autocommit mode, which neither the engine nor the scope function's session may use",
 }
 
 _qualify = cache(_core.qualify)
 
 
+def install_schema(database: object, *, schema: str = "oncekey") -> None:
+    """Creates oncekey's tables and functions, unless they exist. Several processes can call it at once.
+
+    `database` is a synchronous SQLAlchemy engine, a psycopg pool or connection, or a Django connection.
+    Raises `ConfigurationError` if it is not PostgreSQL or has another version of the schema.
+    """
+    if adapt(database).is_async:
+        raise ConfigurationError("this database is asynchronous; use `await oncekey.ainstall_schema(...)`")
+    run_sync(ainstall_schema(database, schema=schema))
+
+
+async def ainstall_schema(database: object, *, schema: str = "oncekey") -> None:
+    """Like `install_schema`, for an asynchronous SQLAlchemy engine, or an asyncpg or psycopg pool or connection."""
+    store = Store(adapt(database), Settings(schema=schema))
+    await store.run(store.install())
+
+
 @dataclass
-class Response:
-    """An HTTP response. Header names are in lower case."""
-
-    status: int
-    headers: list[tuple[str, str]]
-    body: bytes
-
-
-class Identity(NamedTuple):
-    """The arguments of `oncekey.claim` that describe a request."""
-
-    scope: str
-    key: str
-    fingerprint: bytes
-    recipe: str
-    route: str
-    method: str
-    path: str
-
-
-class ClaimResult(NamedTuple):
-    result: Literal["claimed", "completed", "in_progress", "key_reused"]
-    claim: str | None
-    operation_id: str
-    response: Response | None
-    has_sync_standbys: bool
-
-
 class Store:
-    """oncekey's schema in one database."""
+    """oncekey's schema in one database. Coroutines that use the database must be passed to `run`."""
 
-    def __init__(self, database: Database, settings: Settings) -> None:
-        self.database = database
-        self._schema = settings.schema
-        self._namespace = settings.namespace
+    database: Database
+    settings: Settings
 
-    async def _call(self, connection: Connection, statement: str, *parameters: object) -> Sequence[Any]:
+    def run(self, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
+        return self.database.run(coroutine)
+
+    async def sleep(self, seconds: float) -> None:
+        return await asyncio.sleep(seconds) if self.database.is_async else time.sleep(seconds)  # noqa: ASYNC251
+
+    async def call(self, connection: Connection, statement: str, *parameters: object) -> Sequence[Any]:
+        """Runs a statement that names its functions as `oncekey.NAME`, and returns its only row."""
         try:
-            return await connection.fetch_row(_qualify(self._schema, statement), parameters)
+            return await connection.fetch_row(_qualify(self.settings.schema, statement), *parameters)
         except Exception as error:
             if message := _CONFIGURATION_ERRORS.get(sqlstate(error)):
-                raise ConfigurationError(message.format(schema=self._schema)) from error
+                raise ConfigurationError(message.format(schema=self.settings.schema)) from error
             raise
 
     async def check_version(self, connection: Connection) -> None:
         """Raises `ConfigurationError` unless the schema has our version. After one success, does nothing."""
-        if self._schema in self.database.checked_schemas:
-            return
-        (version,) = await self._call(connection, _VERSION)
-        if version != _core.SCHEMA_VERSION:
-            raise ConfigurationError(
-                f"the schema {self._schema} has version {version}, but this release of oncekey needs version "
-                f"{_core.SCHEMA_VERSION}; use the release that installed the schema"
-            )
-        self.database.checked_schemas.add(self._schema)
+        if (schema := self.settings.schema) not in self.database.checked_schemas:
+            (version,) = await self.call(connection, "SELECT oncekey.schema_version()")
+            if version != _core.SCHEMA_VERSION:
+                raise ConfigurationError(
+                    f"the schema {schema} has version {version}, but this release of oncekey needs version "
+                    f"{_core.SCHEMA_VERSION}; use the release that installed the schema"
+                )
+            self.database.checked_schemas.add(schema)
 
-    async def claim(self, connection: Connection, identity: Identity, settings: Settings) -> ClaimResult:
-        scope, key, fingerprint, recipe, route, method, path = identity
-        labels = route[:_MAX_LABEL_LENGTH], method, path[:_MAX_LABEL_LENGTH]
-        arguments = scope, key, fingerprint, settings.ttl, self._namespace, *labels, recipe, settings.idle_timeout
-        row = await self._call(connection, _CLAIM, *arguments)
-        result, claim, operation_id, status, headers, body, has_sync_standbys = row
-        response = None if status is None else Response(status, _decode_headers(headers), bytes(body))
-        return ClaimResult(result, claim, operation_id, response, has_sync_standbys)
-
-    async def can_claim(self, connection: Connection, identity: Identity, settings: Settings) -> bool:
-        return (await self.claim(connection, identity, settings)).result == "claimed"
-
-    async def recipe(self, connection: Connection, operation_id: str) -> str | None:
-        """Returns the fingerprint settings with which a record was created."""
-        recipe: str | None = (await self._call(connection, _RECIPE, operation_id))[0]
-        return recipe
-
-    async def complete(self, connection: Connection, claim: str, response: Response) -> None:
-        headers = _encode_headers(response.headers)
-        await self._call(connection, _COMPLETE, claim, response.status, headers, response.body)
-
-    async def release(self, connection: Connection, claim: str) -> None:
-        await self._call(connection, _RELEASE, claim)
-
-    async def confirm(self, connection: Connection) -> None:
-        await self._call(connection, _CONFIRM)
+    async def install(self) -> None:
+        try:
+            async with self._transaction() as connection:
+                await connection.execute(_core.install_statement(self.settings.schema))
+        except Exception as error:
+            if sqlstate(error) == "55000":  # Another version is installed.
+                raise ConfigurationError(describe(error)) from None
+            raise
 
     async def maintain(self) -> None:
         """Deletes expired records and refreshes the gauges. Errors are logged."""
         is_up = _metrics.store_gauge("oncekey_store_up", "1 if the last sweep succeeded.")
-        started = time.perf_counter()
         try:
-            for _ in range(_MAX_SWEEP_BATCHES):
-                (deleted,) = await self._call_and_commit(_SWEEP, _SWEEP_BATCH_SIZE)
-                _metrics.records_deleted.inc(deleted)
-                if deleted < _SWEEP_BATCH_SIZE:
-                    break
-            _metrics.child(_metrics.store_duration, "sweep").observe(time.perf_counter() - started)
-            oldest_age, records, size, sweep_lag = await self._call_and_commit(_STATS, self._namespace)
+            with _metrics.store_duration.labels("sweep").time():
+                for _ in range(_MAX_SWEEP_BATCHES):
+                    async with self._transaction() as connection:
+                        (deleted,) = await self.call(connection, f"SELECT oncekey.sweep({_SWEEP_BATCH_SIZE})")
+                    _metrics.records_deleted.inc(deleted)
+                    if deleted < _SWEEP_BATCH_SIZE:
+                        break
+            async with self._transaction() as connection:
+                oldest_age, records, size, sweep_lag = await self.call(connection, _STATS, self.settings.namespace)
         except Exception as error:
             # Above READ COMMITTED, the sweeps of two workers can conflict. The other one did the work.
             if not sqlstate(error).startswith("40"):
@@ -161,25 +118,15 @@ class Store:
         _metrics.store_gauge("oncekey_store_size_bytes", "Size of the records table.").set(size)
         _metrics.store_gauge("oncekey_sweep_lag_seconds", "Time since the oldest record expired.").set(sweep_lag)
 
-    async def _call_and_commit(self, statement: str, *parameters: object) -> Sequence[Any]:
-        async with self.database.transaction() as connection:
-            return await self._call(connection, statement, *parameters)
-
-
-def describe(error: BaseException) -> str:
-    """Describes a driver's error without the statement's parameters, which include the key and the response."""
-    original = getattr(error, "orig", error)
-    return f"{type(original).__name__}: {str(original).partition(chr(10))[0]}"
-
-
-def _encode_headers(headers: list[tuple[str, str]]) -> str:
-    lines: dict[str, list[str]] = {}
-    for name, value in headers:
-        if name != "content-length":  # PostgreSQL would drop it too, but more slowly.
-            lines.setdefault(name, []).append(value)
-    return json.dumps(lines)
-
-
-def _decode_headers(text: str) -> list[tuple[str, str]]:
-    members = json.loads(text).items()
-    return [(name, line) for name, lines in members for line in ([lines] if isinstance(lines, str) else lines)]
+    @asynccontextmanager
+    async def _transaction(self) -> AsyncIterator[Connection]:
+        connection = await self.database.connect()
+        try:
+            await connection.begin()
+            yield connection
+            await connection.end(commit=True)
+        except BaseException:
+            await connection.end(commit=False)
+            raise
+        finally:
+            await self.database.release(connection)

@@ -15,8 +15,10 @@ import copy
 import functools
 import inspect
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
+from contextlib import ExitStack
 from contextvars import Context, ContextVar
-from typing import Any, Self, TypeVar, Unpack
+from dataclasses import dataclass
+from typing import Any, Self, Unpack
 from urllib.parse import quote
 
 import anyio
@@ -29,16 +31,15 @@ from starlette.requests import HTTPConnection
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from oncekey import _openapi, _shared
-from oncekey._database import Database, run_sync
+from oncekey._attempt import Response
+from oncekey._database import T, run_sync
 from oncekey._drivers import adapt
 from oncekey._errors import ConfigurationError
 from oncekey._http import SAFE_METHODS, Exchange, ProblemError, Request, body_too_large, respond_without_key
 from oncekey._options import Options, RouteOptions, Settings
-from oncekey._store import Response, Store
+from oncekey._store import Store
 
 __all__ = ["Idempotency"]
-
-T = TypeVar("T")
 
 # The exchange of a request to a protected route, or None if the request needs none.
 _exchange: ContextVar[Exchange | None] = ContextVar("oncekey_exchange")
@@ -74,21 +75,17 @@ class Idempotency:
         self._store: Store | None = None
         self._sweeper: asyncio.Task[None] | None = None
         # FastAPI finds the dependencies of a dependency in its signature.
-        self.__signature__ = inspect.Signature(
-            [
-                inspect.Parameter("connection", inspect.Parameter.KEYWORD_ONLY, annotation=HTTPConnection),
-                inspect.Parameter("scope", inspect.Parameter.KEYWORD_ONLY, default=Depends(scope)),
-            ]
-        )
+        keyword = functools.partial(inspect.Parameter, kind=inspect.Parameter.KEYWORD_ONLY)
+        parameters = keyword("connection", annotation=HTTPConnection), keyword("scope", default=Depends(scope))
+        self.__signature__ = inspect.Signature(parameters)
         if database is not None:
             self.bind(database)
 
     def bind(self, database: object) -> None:
         """Sets or replaces the engine or pool."""
-        adapted = adapt(database)
-        if adapted.pool is None:
+        if (adapted := adapt(database)).pool is None:
             raise ConfigurationError("concurrent requests cannot share one connection; pass a pool or an engine")
-        self._root._store = Store(adapted, self._settings)
+        self._root._store = (Store if adapted.is_async else _ThreadedStore)(adapted, self._settings)
 
     def with_options(self, **options: Unpack[RouteOptions]) -> Self:
         """Returns a dependency for routes that need other options."""
@@ -103,48 +100,26 @@ class Idempotency:
         def documented_openapi() -> dict[str, Any]:
             document = openapi()
             for route, idempotency in _protected_routes(app.routes):
-                _openapi.document_route(document, route.path_format, route.methods, idempotency._settings)
+                for method in set(route.methods) - SAFE_METHODS:
+                    _openapi.document_operation(document, route.path_format, method, idempotency._settings)
             return document
 
-        app.build_middleware_stack = lambda: _Application(app, build_middleware_stack(), self._root)  # type: ignore[method-assign]
+        app.build_middleware_stack = lambda: _Application(build_middleware_stack(), app.routes, self._root)  # type: ignore[method-assign]
         app.openapi = documented_openapi  # type: ignore[method-assign]
 
     async def __call__(self, *, connection: HTTPConnection, scope: object) -> object:
         """Claims the request's key and returns its scope."""
-        if connection.scope.get("method", "GET") in SAFE_METHODS:
-            return scope
-        if _PROTECTED not in connection.scope:
-            raise ConfigurationError("call `idempotency.init_app(app)`, and add all routes before the first request")
-        exchange = _exchange.get()
-        if exchange is not None and await exchange.claim(scope) in ("wait", "reject"):
-            raise _stop(exchange)
+        if connection.scope.get("method", "GET") not in SAFE_METHODS:
+            if _PROTECTED not in connection.scope:
+                raise ConfigurationError("call `idempotency.init_app(app)`, and add all routes before any request")
+            if (exchange := _exchange.get()) and await exchange.claim(scope) in ("in_progress", "rejected"):
+                raise _stop(exchange)
         return scope
-
-    def _is_overridden(self, app: FastAPI) -> bool:
-        """Tests turn a dependency off by overriding it."""
-        overrides = getattr(app, "dependency_overrides", None)
-        return bool(overrides and (self in overrides or self._root in overrides))
-
-    def _start_sweeper(self) -> None:
-        interval, task = self._settings.sweep_interval, self._sweeper
-        if interval is not None and (task is None or task.done() or task.get_loop().is_closed()):
-            self._sweeper = asyncio.create_task(self._sweep(interval.total_seconds()), context=Context())
-
-    async def _sweep(self, interval: float) -> None:
-        while True:
-            await asyncio.sleep(interval)
-            if (store := self._store) is not None:
-                await _RUNTIME.run(store.database, store.maintain())
-
-    async def _stop_sweeper(self) -> None:
-        if (task := self._sweeper) is not None and task.get_loop() is asyncio.get_running_loop():
-            task.cancel()
-            await asyncio.wait([task])
 
 
 def _stop(exchange: Exchange) -> HTTPException:
     """Returns the exception that keeps a handler from running. Dependencies do not take its type for a failure."""
-    exchange.stop()
+    exchange.is_stopped = True
     return HTTPException(409, "The handler was skipped because of its idempotency key.")
 
 
@@ -156,8 +131,7 @@ def _guard(handler: Callable[..., Any]) -> Callable[..., Any]:
 
     @functools.wraps(handler)
     def guarded(**arguments: Any) -> Any:
-        exchange = _exchange.get()
-        if exchange is not None and not exchange.is_executing:
+        if (exchange := _exchange.get()) and not exchange.is_executing:
             raise _stop(exchange)
         return handler(**arguments)
 
@@ -202,34 +176,28 @@ def _find_idempotency(dependant: Dependant) -> Iterator[Idempotency]:
         yield from _find_idempotency(dependency)
 
 
+@dataclass(eq=False)
 class _Application:
     """Surrounds all middleware. It wraps the routes, sweeps, and sees the status of every response."""
 
-    def __init__(self, app: FastAPI, stack: ASGIApp, idempotency: Idempotency) -> None:
-        self.app = stack
-        self._routes = app.routes
-        self._idempotency = idempotency
-        self._has_wrapped_routes = False
+    app: ASGIApp
+    _routes: Sequence[Any]
+    _idempotency: Idempotency
+    _has_wrapped_routes: bool = False
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        self._idempotency._start_sweeper()
+        interval, sweeper = self._idempotency._settings.sweep_interval, self._idempotency._sweeper
+        if interval and (sweeper is None or sweeper.done() or sweeper.get_loop().is_closed()):
+            self._idempotency._sweeper = asyncio.create_task(self._sweep(interval.total_seconds()), context=Context())
         if scope["type"] == "lifespan":
-
-            async def receive_lifespan() -> Message:
-                message = await receive()
-                if message["type"] == "lifespan.shutdown":
-                    await self._idempotency._stop_sweeper()
-                return message
-
-            return await self.app(scope, receive_lifespan, send)
+            return await self.app(scope, functools.partial(self._receive_lifespan, receive), send)
         if not self._has_wrapped_routes:
             self._wrap_routes()
         if scope.get("method", "GET") in SAFE_METHODS or _UNHANDLED in scope:
             return await self.app(scope, receive, send)
 
         # Middleware may turn a route's exception into a response. Its status then decides.
-        unhandled: list[_Capture] = []
-        scope[_UNHANDLED] = unhandled
+        unhandled = scope[_UNHANDLED] = list[_Capture]()
         token = _shared.held_by_middleware.set(set())
 
         async def send_or_capture(message: Message) -> None:
@@ -243,6 +211,19 @@ class _Application:
                 await capture.abandon()
         return None
 
+    async def _sweep(self, interval: float) -> None:
+        while True:
+            await asyncio.sleep(interval)
+            if (store := self._idempotency._store) is not None:
+                await store.run(store.maintain())
+
+    async def _receive_lifespan(self, receive: Receive) -> Message:
+        message, sweeper = await receive(), self._idempotency._sweeper
+        if message["type"] == "lifespan.shutdown" and sweeper and sweeper.get_loop() is asyncio.get_running_loop():
+            sweeper.cancel()
+            await asyncio.wait([sweeper])
+        return message
+
     def _wrap_routes(self) -> None:
         for route, idempotency in _protected_routes(self._routes, in_mounts=True):
             if not isinstance(route.app, _Route):
@@ -252,20 +233,22 @@ class _Application:
         self._has_wrapped_routes = True
 
 
+@dataclass(eq=False)
 class _Route:
     """Surrounds a protected route's dependencies, handler and exception handlers."""
 
-    def __init__(self, app: ASGIApp, path: str, idempotency: Idempotency) -> None:
-        self._app = app
-        self._path = path
-        self._idempotency = idempotency
+    _app: ASGIApp
+    _path: str
+    _idempotency: Idempotency
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         settings, store = self._idempotency._settings, self._idempotency._root._store
         path = scope["raw_path"].decode("latin-1") if scope.get("raw_path") else quote(scope["path"])
         request = Request(scope["method"], path, scope["query_string"].decode("latin-1"), scope["headers"])
         scope[_PROTECTED], exchange = True, None
-        if request.method in SAFE_METHODS or self._idempotency._is_overridden(scope["app"]):
+        # Tests turn a dependency off by overriding it.
+        overrides = getattr(scope["app"], "dependency_overrides", ())
+        if request.method in SAFE_METHODS or self._idempotency in overrides or self._idempotency._root in overrides:
             pass
         elif request.header(settings.key_header) or (settings.gateway and request.header("oncekey-claim")):
             if store is None:
@@ -275,7 +258,7 @@ class _Route:
                     f"middleware holds a connection from the pool while {self._path} runs, and writes on it would "
                     "not be part of the operation; acquire the connection in a dependency instead"
                 )
-            exchange = Exchange(store, settings, _RUNTIME, request, self._path)
+            exchange = Exchange(store, settings, request, self._path)
         elif reply := respond_without_key(request.method, settings, self._path):
             await _send_response(reply, send)
             return
@@ -328,11 +311,9 @@ class _Capture:
 
     def __init__(self, exchange: Exchange, scope: Scope, send: Send) -> None:
         self.has_response = self.is_sent = False
-        self._exchange = exchange
-        self._scope = scope
-        self._send = send
+        self._exchange, self._scope, self._send = exchange, scope, send
         self._response = Response(500, [], b"")
-        self._admission: anyio.Semaphore | None = None
+        self._admission = ExitStack()
 
     async def wait_for_admission(self) -> None:
         """Keeps a synchronous pool from deadlocking.
@@ -340,34 +321,27 @@ class _Capture:
         A request needs a thread to make progress while it holds a connection. If all threads were waiting
         for a connection, none would be left. So requests wait here, where they hold neither.
         """
-        database = self._exchange.attempt.store.database
-        if (capacity := database.capacity) is not None:
-            semaphores = _per_event_loop(_admission, dict)
+        database = self._exchange.store.database
+        if (capacity := database.capacity()) is not None:
             # Leave a connection for unprotected routes, unless the pool is tiny.
-            semaphore = semaphores.setdefault(database, anyio.Semaphore(capacity - 1 if capacity > 2 else capacity))
+            semaphore = _per_event_loop(database, lambda: anyio.Semaphore(capacity - 1 if capacity > 2 else capacity))
             with anyio.move_on_after(_ADMISSION_TIMEOUT_SECONDS):
                 await semaphore.acquire()
-                self._admission = semaphore
-            if self._admission is None:
-                raise ProblemError("overloaded")
-
-    def _leave(self) -> None:
-        if self._admission is not None:
-            self._admission.release()
-            self._admission = None
+                self._admission.callback(semaphore.release)
+                return
+            raise ProblemError("overloaded")
 
     async def send(self, message: Message) -> None:
         exchange = self._exchange
         self.has_response = True
-        if not exchange.has_claimed:
+        if exchange.state is None:
             # The request was refused before the claim, so oncekey has no part in its response.
             self.is_sent = True
-            return await self._send(message)
-        if self._collect(message):
+            await self._send(message)
+        elif self._collect(message):
             if message["type"] != "http.response.start":
                 raise exchange.streaming_error()
-            return None
-        if exchange.is_executing:
+        elif exchange.is_executing:
             # FastAPI would run the exit code of `yield` dependencies, which often commits, after sending the
             # response and running the background tasks. Both must follow the real commit instead.
             if (dependencies := self._scope.get("fastapi_inner_astack")) is not None:
@@ -375,11 +349,10 @@ class _Capture:
             await self.finish(self._send)
             if not exchange.attempt.has_committed:
                 raise _SkipBackgroundTasks
-        return None
 
     async def send_handled_error(self, message: Message, send: Send) -> None:
         if self._collect(message):
-            self._exchange.check_size(len(self._response.body))
+            self._exchange.check_size(self._response)
         else:
             await self.finish(send)
 
@@ -396,9 +369,9 @@ class _Capture:
         """Ends the attempt and sends the reply. Returns False if there is none yet."""
         exchange = self._exchange
         if not exchange.is_executing:
-            self._leave()
+            self._admission.close()
         reply = await exchange.finish(self._response)
-        self._leave()
+        self._admission.close()
         if reply is None:
             return False
         self.is_sent = True
@@ -409,12 +382,8 @@ class _Capture:
         return True
 
     async def abandon(self) -> None:
-        try:
-            if not self._exchange.is_closed:
-                with anyio.CancelScope(shield=True):
-                    await self._exchange.abandon()
-        finally:
-            self._leave()
+        with self._admission, anyio.CancelScope(shield=True):
+            await self._exchange.abandon()
 
 
 async def _read_body(receive: Receive, limit: int) -> bytes | None:
@@ -449,30 +418,21 @@ async def _send_response(response: Response, send: Send) -> None:
     await send({"type": "http.response.body", "body": response.body})
 
 
-_admission: RunVar[dict[Database, anyio.Semaphore]] = RunVar("oncekey_admission")
-_database_threads: RunVar[anyio.CapacityLimiter] = RunVar("oncekey_database_threads")
+_limits: RunVar[dict[object, Any]] = RunVar("oncekey_limits")
 
 
-def _per_event_loop(variable: RunVar[T], create: Callable[[], T]) -> T:
-    try:
-        return variable.get()
-    except LookupError:
-        variable.set(create())
-        return variable.get()
+def _per_event_loop(name: object, create: Callable[[], Any]) -> Any:
+    _limits.set(limits := _limits.get({}))
+    return limits[name] if name in limits else limits.setdefault(name, create())
 
 
-class _EventLoop:
+class _ThreadedStore(Store):
     """Runs a synchronous driver in threads."""
 
-    def run(self, database: Database, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
-        if database.is_async:
-            return database.run(coroutine)
+    def run(self, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
         # A commit must not queue for a thread behind handlers that are waiting for its connection.
-        limiter = _per_event_loop(_database_threads, lambda: anyio.CapacityLimiter(_MAX_DATABASE_THREADS))
+        limiter = _per_event_loop("threads", lambda: anyio.CapacityLimiter(_MAX_DATABASE_THREADS))
         return anyio.to_thread.run_sync(run_sync, coroutine, limiter=limiter)
 
-    def sleep(self, seconds: float) -> Awaitable[None]:
-        return anyio.sleep(seconds)
-
-
-_RUNTIME = _EventLoop()
+    async def sleep(self, seconds: float) -> None:
+        await anyio.sleep(seconds)

@@ -4,12 +4,8 @@
 
 #![allow(clippy::needless_pass_by_value, reason = "PyO3 converts Python sequences to owned values")]
 
-use pyo3::prelude::pymodule;
-
-#[pymodule]
+#[pyo3::pymodule]
 mod _core {
-    use std::fmt::Display;
-
     use http::{HeaderMap, HeaderName, HeaderValue};
     use oncekey_core::fingerprint::{Body, Field, RequestParts};
     use oncekey_core::policy::RecordingPolicy;
@@ -21,9 +17,12 @@ mod _core {
     use pyo3::pybacked::PyBackedBytes;
 
     #[pymodule_export]
+    const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+    #[pymodule_export]
     const SCHEMA_VERSION: u32 = sql::VERSION;
 
-    fn invalid(error: impl Display) -> PyErr {
+    fn invalid(error: impl ToString) -> PyErr {
         PyValueError::new_err(error.to_string())
     }
 
@@ -77,13 +76,11 @@ mod _core {
         Ok(Some(Fingerprint::compute(&request, &recipe.parse().map_err(invalid)?).digest().to_vec()))
     }
 
+    /// A status, a media type, a body, and whether the response needs `Retry-After`.
+    type Rendered = (u16, &'static str, Vec<u8>, bool);
+
     #[pyfunction]
-    fn problem(
-        code: &str,
-        profile: &str,
-        detail: Option<String>,
-        operation_id: Option<&str>,
-    ) -> PyResult<(u16, &'static str, Vec<u8>, bool)> {
+    fn problem(code: &str, profile: &str, detail: Option<String>, operation_id: Option<&str>) -> PyResult<Rendered> {
         let code = Code::ALL.into_iter().find(|known| known.as_str() == code).ok_or_else(|| invalid("unknown code"))?;
         let profile = Profile::ALL.into_iter().find(|known| known.name() == profile);
         let format = ProblemFormat::new(profile.ok_or_else(|| invalid("unknown profile"))?);

@@ -442,7 +442,7 @@ def test_openapi_has_the_key_and_the_problems(engine: Engine) -> None:
 def test_misuse_is_reported(engine: Engine) -> None:
     with pytest.raises(oncekey.ConfigurationError, match="needs PostgreSQL, but this engine uses sqlite"):
         Idempotency(create_engine("sqlite://"), scope=account)
-    with pytest.raises(oncekey.ConfigurationError, match=r"ttl must be a positive datetime\.timedelta, not 48"):
+    with pytest.raises(oncekey.ConfigurationError, match=r"ttl must be a positive datetime\.timedelta .*, not 48"):
         Idempotency(engine, scope=account, ttl=48)
     with pytest.raises(oncekey.ConfigurationError, match="unknown option 'wait'"):
         Idempotency(engine, scope=account, wait=1)

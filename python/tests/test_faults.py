@@ -96,7 +96,7 @@ def test_expired_records_are_swept_without_traffic(database: Database, kind: str
         wait_until("the sweep", lambda: server.metric("oncekey_records_deleted_total") == 1)
         assert database.count("oncekey.idempotency_keys") == 0
         wait_until("the gauges", lambda: server.metric("oncekey_store_size_bytes") > 0)
-        assert server.metric("oncekey_store_up") == 1
+        assert server.metric("oncekey_store_up") == server.metric("oncekey_build_info") == 1
 
 
 def test_changed_fingerprint_settings_keep_retries_working(database: Database, kind: str) -> None:

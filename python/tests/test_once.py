@@ -45,6 +45,23 @@ def test_redeliveries_get_the_first_result(database: Database, engine: Engine) -
     assert database.entries("key") == ["invoice"]
 
 
+def test_options_apply_and_can_change_between_deliveries(engine: Engine) -> None:
+    with pytest.raises(oncekey.ResponseError, match="exceeds 2 bytes"):
+        consume(engine, max_response_size=2)
+    assert consume(engine, payload={"a": 1, "sent_at": 1}, fingerprint_ignore=["/sent_at"])[0] is False
+    assert consume(engine, payload={"a": 1, "sent_at": 2})[0] is True
+
+
+@pytest.mark.parametrize("option", ["ttl", "duplicate_wait", "idle_timeout", "sweep_interval"])
+def test_durations_are_limited_to_what_works(engine: Engine, option: str) -> None:
+    longest = timedelta(days=36000 if option == "ttl" else 24)
+    with pytest.raises(oncekey.ConfigurationError, match=f"{option} must be .* at most {longest.days} days"):
+        consume(engine, **{option: longest + timedelta(seconds=1)})
+    # Another schema keeps a long `sweep_interval` from postponing the sweeps of other tests.
+    oncekey.install_schema(engine, schema="limits")
+    assert consume(engine, schema="limits", **{option: longest})[0] is False
+
+
 def test_block_that_ignores_is_replay_still_writes_once(database: Database, engine: Engine) -> None:
     seen = []
     for _ in range(2):

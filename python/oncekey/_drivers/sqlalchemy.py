@@ -7,19 +7,17 @@ where they are given a handle instead.
 import asyncio
 from collections.abc import Awaitable, Coroutine, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, closing, contextmanager
-from typing import Any, TypeVar
+from typing import Any
 
 import sqlalchemy
 from sqlalchemy import Dialect, Engine, QueuePool, event
 from sqlalchemy.orm import Session
 from sqlalchemy.util import await_only, greenlet_spawn
 
-from oncekey import _shared
-from oncekey._database import Connection, Database, number_placeholders, run_sync
+from oncekey._database import BlockingLock, Connection, Database, T, number_placeholders, run_sync
+from oncekey._drivers import DbapiConnection, DbapiCursor
 from oncekey._errors import ConfigurationError, TransactionError
-from oncekey._shared import Handle, is_write, shared_connection
-
-T = TypeVar("T")
+from oncekey._shared import current, is_write, shared_connection
 
 
 def adapt(source: object) -> Database | None:
@@ -28,10 +26,7 @@ def adapt(source: object) -> Database | None:
         return None
     if engine.dialect.name != "postgresql":
         raise ConfigurationError(f"oncekey needs PostgreSQL, but this engine uses {engine.dialect.name}")
-    if not hasattr(engine, "oncekey_database"):
-        vars(engine)["oncekey_database"] = _Engine(engine)
-    database: Database = vars(engine)["oncekey_database"]
-    return database
+    return getattr(engine, "oncekey_database", None) or _Engine(engine)
 
 
 def _intercept_checkouts(engine: Engine) -> None:
@@ -49,8 +44,7 @@ def _intercept_isolation_level(dialect: Dialect) -> None:
     set_level = dialect.set_isolation_level
 
     def set_or_check_level(dbapi_connection: Any, level: Any) -> None:
-        shared = shared_connection(dialect)
-        if shared is None or not shared.in_transaction:
+        if (shared := shared_connection(dialect)) is None or not shared.in_transaction:
             set_level(dbapi_connection, level)
         else:
             run_sync(shared.require_isolation_level(level))
@@ -61,7 +55,7 @@ def _intercept_isolation_level(dialect: Dialect) -> None:
 def _refuse_outside_write(cursor: object, statement: str, *arguments: Any) -> None:
     """A session that got its connection before the operation began would write outside it."""
     context = arguments[-1]
-    if isinstance(cursor, _Cursor) or context is None or (shared := shared_connection(context.dialect)) is None:
+    if isinstance(cursor, DbapiCursor) or context is None or (shared := shared_connection(context.dialect)) is None:
         return
     if shared.operation is not None and is_write(statement):
         raise shared.fail(
@@ -73,9 +67,11 @@ def _refuse_outside_write(cursor: object, statement: str, *arguments: Any) -> No
 class _Engine(Database):
     def __init__(self, engine: Engine) -> None:
         # The dialect stands for the pool. `dispose` replaces the pool, and `execution_options` copies the engine.
-        super().__init__(engine.dialect)
-        self.engine = engine
-        self.is_async = engine.dialect.is_async
+        super().__init__(engine.dialect, engine.dialect.is_async)
+        self.engine, pool = engine, engine.pool
+        vars(engine)["oncekey_database"] = self
+        if not self.is_async and isinstance(pool, QueuePool) and pool.size() > 0 and pool._max_overflow >= 0:
+            self.capacity = lambda: pool.size() + pool._max_overflow
         if "set_isolation_level" not in vars(engine.dialect):
             _intercept_isolation_level(engine.dialect)
             _intercept_checkouts(engine)
@@ -83,83 +79,68 @@ class _Engine(Database):
             for name in ("do_execute", "do_executemany", "do_execute_no_params"):
                 event.listen(engine.dialect, name, _refuse_outside_write)
 
-    @property
-    def capacity(self) -> int | None:
-        pool = self.engine.pool
-        if self.is_async or not isinstance(pool, QueuePool) or pool.size() == 0 or pool._max_overflow < 0:
-            return None
-        return pool.size() + pool._max_overflow
-
     async def connect(self) -> Connection:
-        token = _shared.current.set(None)
+        token = current.set(None)
         try:
             return _Connection(self.engine.connect())
         finally:
-            _shared.current.reset(token)
+            current.reset(token)
+
+    async def release(self, connection: "_Connection") -> None:
+        if not connection.is_lost():
+            connection.proxy.close()
 
     def create_lock(self) -> AbstractAsyncContextManager[Any]:
-        return _GreenletLock() if self.is_async else super().create_lock()
+        return BlockingLock(asyncio.Lock(), await_only) if self.is_async else super().create_lock()
 
     def run(self, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
         # SQLAlchemy makes an asynchronous driver look synchronous inside a greenlet.
         return greenlet_spawn(run_sync, coroutine) if self.is_async else coroutine
 
 
-class _GreenletLock:
-    def __init__(self) -> None:
-        self._lock = asyncio.Lock()
-
-    async def __aenter__(self) -> None:
-        await_only(self._lock.acquire())
-
-    async def __aexit__(self, *_: object) -> None:
-        self._lock.release()
-
-
 class _Connection(Connection):
-    def __init__(self, connection: sqlalchemy.Connection) -> None:
-        self._connection = connection
-        self.native = connection.connection
+    def __init__(self, proxy: sqlalchemy.Connection) -> None:
+        super().__init__(proxy.connection)
+        self.proxy = proxy
+
+    def is_lost(self) -> bool:
+        return not self.native.is_valid
 
     def _usable(self) -> sqlalchemy.Connection:
         # SQLAlchemy would reconnect, and carry on in a transaction that has neither the claim nor the writes.
-        if not self.native.is_valid:
+        if self.is_lost():
             raise ConnectionError("the connection to PostgreSQL was lost")
-        return self._connection
+        return self.proxy
 
     async def begin(self) -> None:
-        if not self._connection.in_transaction():
+        if not self.proxy.in_transaction():
             self._usable().begin()
 
-    async def commit(self) -> None:
-        await self.begin()
-        self._usable().commit()
-
-    async def rollback(self) -> None:
-        if self.native.is_valid:
+    async def end(self, *, commit: bool) -> None:
+        if commit:
+            await self.begin()
+            self._usable().commit()
+        elif not self.is_lost():
             await self.begin()
             try:
-                self._connection.rollback()
+                self.proxy.rollback()
             except BaseException:
-                self._connection.invalidate()  # The pool would hand it out with the transaction still open.
+                self.proxy.invalidate()  # The pool would hand it out with the transaction still open.
                 raise
 
     async def execute(self, *statements: str) -> None:
-        if len(statements) > 1 and self._connection.dialect.driver == "asyncpg":
-            # SQLAlchemy would prepare the text, which allows only one statement.
-            with self._cursor():
+        with self._cursor() as cursor:
+            if len(statements) > 1 and self.proxy.dialect.driver == "asyncpg":
+                # SQLAlchemy would prepare the text, which allows only one statement.
                 await_only(self.native.driver_connection.execute("; ".join(statements)))
-        else:
-            with self._cursor() as cursor:
+            else:
                 cursor.execute("; ".join(statements))
 
-    async def fetch_row(self, statement: str, parameters: Sequence[object]) -> Sequence[Any]:
-        if self._connection.dialect.paramstyle == "numeric_dollar":
-            statement = number_placeholders(statement)
+    async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
+        is_numbered = self.proxy.dialect.paramstyle == "numeric_dollar"
         with self._cursor() as cursor:
-            cursor.execute(statement, parameters)
-            row: Sequence[Any] = cursor.fetchone()
-            return row
+            cursor.execute(number_placeholders(statement) if is_numbered else statement, parameters)
+            return tuple(cursor.fetchone())
 
     @contextmanager
     def _cursor(self) -> Iterator[Any]:
@@ -177,85 +158,41 @@ class _Connection(Connection):
                 connection.invalidate(error)
             raise
 
-    async def close(self) -> None:
-        if self.native.is_valid:
-            self._connection.close()
 
+class _PooledConnection(DbapiConnection):
+    async def __aexit__(self, *_: object) -> None:
+        await self._handle.close()
 
-class _PooledConnection:
-    """Stands in for the DBAPI connection that the pool would have returned."""
-
-    def __init__(self, handle: Handle) -> None:
-        self._handle = handle
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._handle.native, name)
-
-    def cursor(self, *args: Any, **kwargs: Any) -> "_Cursor":
-        if not self._handle.native.is_valid:
+    def cursor(self, *args: Any, **kwargs: Any) -> DbapiCursor:
+        if not self._target.is_valid:
             raise TransactionError("the operation's connection to PostgreSQL was lost")
         # Only server-side cursors take arguments.
-        create = _ServerSideCursor if args or kwargs else _Cursor
-        return create(self._handle, self._handle.native.cursor(*args, **kwargs))
+        create = _ServerSideCursor if args or kwargs else DbapiCursor
+        return create(self._handle, self._target.cursor(*args, **kwargs))
 
-    def commit(self) -> None:
-        run_sync(self._handle.commit())
+    def close(self, transaction_reset: bool = False) -> None:
+        run_sync(self._handle.close())
 
-    def rollback(self) -> None:
-        run_sync(self._handle.rollback())
-
-    def close(self) -> None:
-        run_sync(self._handle.close(is_broken=not self._handle.native.is_valid))
-
-    def _close_special(self, transaction_reset: bool = False) -> None:
-        self.close()
+    _close_special = close
 
     def invalidate(self, e: BaseException | None = None, soft: bool = False) -> None:
-        self._handle.native.invalidate(e, soft)
+        self._target.invalidate(e, soft)
         if not soft:
             self.close()
 
 
-class _Cursor:
-    _handle: Handle
-    _cursor: Any
-
-    def __init__(self, handle: Handle, cursor: Any) -> None:
-        vars(self).update(_handle=handle, _cursor=cursor)
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._cursor, name)
-
-    def __setattr__(self, name: str, value: Any) -> None:
-        setattr(self._cursor, name, value)
-
-    def __iter__(self) -> Any:
-        return iter(self._cursor)
-
-    def __enter__(self) -> "_Cursor":
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._cursor.close()
-
-    def execute(self, statement: Any, *args: Any, **kwargs: Any) -> Any:
-        return self._run(self._cursor.execute, statement, args, kwargs)
-
-    def executemany(self, statement: Any, *args: Any, **kwargs: Any) -> Any:
-        return self._run(self._cursor.executemany, statement, args, kwargs)
-
-    def _run(self, method: Any, statement: Any, args: Any, kwargs: Any) -> Any:
-        return run_sync(self._handle.execute(statement, lambda: method(statement, *args, **kwargs), autocommit=False))
-
-
-class _ServerSideCursor(_Cursor):
+class _ServerSideCursor(DbapiCursor):
     """Fetches through the connection, which another session may be using."""
 
     def __getattr__(self, name: str) -> Any:
-        attribute = getattr(self._cursor, name)
-        if name not in ("fetchone", "fetchmany", "fetchall", "close"):
-            return attribute
-        return lambda *args, **kwargs: run_sync(self._handle.fetch(lambda: attribute(*args, **kwargs)))
+        attribute = getattr(self._target, name)
+
+        async def fetch(*args: Any, **kwargs: Any) -> Any:
+            async with self._handle.shared.lock:
+                return attribute(*args, **kwargs)
+
+        is_fetch = name in ("fetchone", "fetchmany", "fetchall", "close")
+        return (lambda *args, **kwargs: run_sync(fetch(*args, **kwargs))) if is_fetch else attribute
 
 
 @event.listens_for(Session, "after_attach")

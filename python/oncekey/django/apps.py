@@ -1,5 +1,3 @@
-from typing import Any
-
 from django.apps import AppConfig
 from django.conf import settings
 from django.core import checks
@@ -7,7 +5,7 @@ from django.db import connections
 
 from oncekey._drivers.django import check_database
 from oncekey._errors import ConfigurationError
-from oncekey.django import _conf
+from oncekey.django import _configuration
 
 _MIDDLEWARE = "oncekey.django.IdempotencyMiddleware"
 
@@ -16,14 +14,11 @@ class OncekeyConfig(AppConfig):
     name = "oncekey.django"
     label = "oncekey"
 
-    def ready(self) -> None:
-        checks.register(_check)
 
-
-def _check(**_: Any) -> list[checks.CheckMessage]:
+@checks.register
+def _check(**_: object) -> list[checks.CheckMessage]:
     try:
-        alias, _settings = _conf.load()
-        check_database(connections[alias])
+        check_database(connections[_configuration()[0]])
     except ConfigurationError as error:
         return [checks.Error(str(error), id="oncekey.E001")]
     if _MIDDLEWARE in settings.MIDDLEWARE[:-1]:

@@ -70,6 +70,11 @@ class InTestCase(TestCase):
             self.client.post("/run", **request("insert a, commit, crash"))
         assert entries() == ["fixture"]
 
+    def test_callback_of_a_failed_request_is_dropped(self) -> None:
+        with self.assertLogs("django.request"), self.captureOnCommitCallbacks() as callbacks:
+            self.client.post("/run", **request("insert a, task, commit, return 500"))
+        assert (callbacks, entries()) == ([], [])
+
     def test_unprotected_view_is_unaffected(self) -> None:
         with self.assertLogs("django.request"):
             self.client.post("/plain", **request("insert a, commit, return 500"))

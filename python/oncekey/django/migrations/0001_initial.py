@@ -2,16 +2,14 @@ from django.apps.registry import Apps
 from django.db import migrations
 from django.db.backends.base.schema import BaseDatabaseSchemaEditor
 
-from oncekey import _core
-from oncekey._drivers.django import check_database
-from oncekey.django import _conf
+import oncekey
+from oncekey.django import _configuration
 
 
 def install_schema(apps: Apps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    alias, settings = _conf.load()
+    alias, settings = _configuration()
     if schema_editor.connection.alias == alias:
-        check_database(schema_editor.connection)
-        schema_editor.execute(_core.install_statement(settings.schema), params=None)
+        oncekey.install_schema(schema_editor.connection, schema=settings.schema)
 
 
 class Migration(migrations.Migration):
