@@ -64,6 +64,7 @@ use self::leader::{Caller, Leader};
 use self::node::Node;
 pub use self::node::sweep;
 use self::poller::PollResult;
+pub(crate) use self::settings::MAX_TIMEOUT;
 pub use self::settings::Settings;
 pub use self::spans::SPAN_TARGET;
 pub use self::timers::Timers;
@@ -90,7 +91,7 @@ impl Engine {
         clock: Arc<dyn Clock>,
         settings: Settings,
     ) -> Result<Self, StoreError> {
-        Ok(Self { node: Node::start(store.into(), clock, settings).await? })
+        Ok(Self { node: Node::start(store.into(), clock, settings.bounded()).await? })
     }
 
     /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.
@@ -212,7 +213,7 @@ impl Engine {
     /// Applies new values for `max_inflight`, `max_waiters_total`, `max_queue_size`, `replay_cache_ttl`,
     /// `sweep_interval` and `sweep_batch_size`. Lower limits take effect as running and waiting calls finish.
     pub fn reconfigure(&self, settings: &Settings) {
-        self.node.reconfigure(settings);
+        self.node.reconfigure(&settings.bounded());
     }
 
     /// Returns the store.

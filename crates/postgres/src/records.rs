@@ -38,7 +38,7 @@ pub(crate) async fn get_with_responses(
     static SELECT: Statement = Statement::new(|| {
         format!(
             "SELECT {RECORD_COLUMNS}, k.response_headers, k.response_body,
-                 current_setting('synchronous_standby_names') <> '' AS has_standbys
+                 current_setting('synchronous_standby_names') <> '' AS has_sync_standbys
              FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
              WHERE k.id = ANY ($2)"
         )
@@ -54,7 +54,7 @@ pub(crate) async fn get_with_responses(
         ids.iter().map(|id| rows_by_id.get(id).map(|row| row::decode_with_response(row)).transpose()).collect();
     let mut records = found.iter().flatten().flatten().map(|found| &found.record);
     if records.any(|record| record.transactional && record.state == State::Completed)
-        && rows[0].try_get("has_standbys")?
+        && rows[0].try_get("has_sync_standbys")?
     {
         confirm_replication(session).await?;
     }

@@ -2,7 +2,12 @@
 
 use std::time::Duration;
 
+/// A much longer timeout, such as `Duration::MAX`, would overflow a deadline.
+pub(crate) const MAX_TIMEOUT: Duration = Duration::from_hours(365 * 24);
+
 /// Settings shared by all routes. Per-route durations are in [`oncekey_core::policy::Timing`].
+///
+/// A duration of more than 365 days counts as 365 days.
 #[derive(Clone, Copy, Debug)]
 pub struct Settings {
     /// How long a node's claims stay valid without a heartbeat. Heartbeats are sent three times per lease.
@@ -30,6 +35,16 @@ pub struct Settings {
     pub sweep_interval: Duration,
     /// The number of records per sweep batch.
     pub sweep_batch_size: u32,
+}
+
+impl Settings {
+    pub(super) fn bounded(mut self) -> Self {
+        let Self { lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval, .. } = &mut self;
+        for duration in [lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval] {
+            *duration = MAX_TIMEOUT.min(*duration);
+        }
+        self
+    }
 }
 
 impl Default for Settings {

@@ -30,9 +30,6 @@ const CLAIM_RETRY_DELAY: Duration = Duration::from_millis(20);
 const FIRST_RETRY_DELAY: Duration = Duration::from_millis(20);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Keeps a `record_retry_timeout` of `Duration::MAX` from overflowing a deadline.
-const MAX_RETRY_TIME: Duration = Duration::from_hours(365 * 24);
-
 /// Limits memory use during a store outage, when every request can leave an abandoned claim.
 const MAX_CLEANUP_TASKS: usize = 10_000;
 
@@ -74,7 +71,7 @@ impl Writer {
             cleanups: TaskTracker::new(),
             store_timeout: settings.store_timeout,
             // Even if `record_retry_timeout` is zero, the first write gets the time of any other store call.
-            retry_for: settings.record_retry_timeout.max(settings.store_timeout).min(MAX_RETRY_TIME),
+            retry_for: settings.record_retry_timeout.max(settings.store_timeout),
             unrecorded_bytes: Semaphore::new(settings.unrecorded_bytes.min(Semaphore::MAX_PERMITS)),
             cleanup_tasks: Arc::new(Semaphore::new(MAX_CLEANUP_TASKS)),
         }

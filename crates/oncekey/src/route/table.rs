@@ -1,16 +1,12 @@
 //! Route validation and matching.
 
-use std::time::Duration;
-
 use http::{HeaderName, Method};
 use oncekey_core::{KeySource, Scope, normalize_path, unreachable_source};
 use oncekey_store::StoreHandle;
 use percent_encoding::percent_decode_str;
 
+use crate::engine::MAX_TIMEOUT;
 use crate::route::Route;
-
-/// A much longer timeout, such as `Duration::MAX`, would overflow a deadline.
-const MAX_TIMEOUT: Duration = Duration::from_hours(365 * 24);
 
 /// An invalid route configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -2,6 +2,7 @@
 
 use oncekey_store::{Filter, StoreHandle};
 
+use super::no_record;
 use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::RecordView;
 use crate::cli::console::{Console, escape, or_dash, table};
@@ -19,9 +20,7 @@ pub(crate) async fn list(store: &StoreHandle, filter: &Filter, console: &mut Con
         let is_first_page = cursor.is_none();
         let (records, next) = Session::for_command(store).list(filter, cursor, PAGE_SIZE).await?;
         if is_first_page && records.is_empty() && !console.json {
-            // The user may be searching the wrong store or namespace, which must not look like good news.
-            let (namespace, location) = (store.namespace().as_str(), store.describe());
-            console.note(&format!("No record matches in the namespace `{namespace}` of {location}."));
+            console.note(&no_record(store, "matches"));
             return Ok(());
         }
         let text = if console.json {

@@ -3,6 +3,7 @@
 use oncekey_core::RecordId;
 use oncekey_store::{Filter, StoreHandle};
 
+use super::no_record;
 use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::{BodyView, EventView, RecordView, ResponseView};
 use crate::cli::arguments::RecordSelector;
@@ -19,9 +20,9 @@ pub(crate) async fn show(
     let session = Session::for_command(store);
     let id = match id {
         Some(id) => id,
-        None => find_unique(session, &Filter { scope, key, ..Filter::default() }).await?,
+        None => find_unique(store, &Filter { scope, key, ..Filter::default() }).await?,
     };
-    let not_found = || Error::failed(format_args!("Record {id} does not exist or has expired."));
+    let not_found = || Error::failed(no_record(store, &format!("has the ID {id}")));
     let view = session.show(id, with_response).await?.ok_or_else(not_found)?;
     if console.json {
         return console.print_json(&view).map(drop);
@@ -35,9 +36,9 @@ pub(crate) async fn show(
 
 /// Returns the ID of the only matching record. A scope value and key can match several records,
 /// because equal values from different sources are different scopes.
-async fn find_unique(session: Session<'_>, filter: &Filter) -> Result<RecordId, Error> {
-    match session.list(filter, None, PAGE_SIZE).await?.0.as_slice() {
-        [] => Err(Error::failed("No unexpired record has this scope and key.")),
+async fn find_unique(store: &StoreHandle, filter: &Filter) -> Result<RecordId, Error> {
+    match Session::for_command(store).list(filter, None, PAGE_SIZE).await?.0.as_slice() {
+        [] => Err(Error::failed(no_record(store, "has this scope and key"))),
         [record] => Ok(record.id),
         several => {
             let ids: Vec<_> = several.iter().map(|record| record.id.to_string()).collect();

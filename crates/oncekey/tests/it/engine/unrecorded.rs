@@ -57,6 +57,16 @@ async fn failed_write_responds_after_timeout_and_retries() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn endless_durations_do_not_overflow() {
+    let [lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval] = [Duration::MAX; 5];
+    let endless =
+        Settings { lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval, ..settings() };
+    let (_fixture, upstream, engine) = setup_with(endless).await;
+    assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
+    assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
+}
+
+#[tokio::test(start_paused = true)]
 async fn hung_write_responds_and_retries() {
     let (fixture, upstream, engine) = setup().await;
     fixture.store.hold_before(Op::Finish);
