@@ -28,6 +28,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
       - run: .ci/run
+      - run: cargo xtask test --only doc
 
   advisories:
     runs-on: ubuntu-24.04

@@ -3,6 +3,7 @@
 //! cargo-nextest runs the tests. `.config/nextest.toml` assigns them to tiers and sets the timeouts.
 
 use std::fs;
+use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -54,12 +55,12 @@ const STEPS: [Step; 10] = [
     Step { name: "fmt", tier: Tier::Quick, run: |_| workspace::run(cargo().args(["fmt", "--all", "--check"])) },
     Step { name: "tidy", tier: Tier::Quick, run: |_| tidy::run() },
     Step { name: "deny", tier: Tier::Default, run: |_| deny() },
-    Step { name: "clippy", tier: Tier::Default, run: |_| clippy() },
     Step { name: "build", tier: Tier::Quick, run: |_| build() },
+    Step { name: "clippy", tier: Tier::Default, run: |_| clippy() },
     Step { name: "tests", tier: Tier::Quick, run: tests },
     Step { name: "python", tier: Tier::Default, run: |_| python::check() },
     Step { name: "doctests", tier: Tier::Default, run: |_| doctests() },
-    Step { name: "doc", tier: Tier::Default, run: |_| doc() },
+    Step { name: "doc", tier: Tier::Full, run: |_| doc() },
     Step { name: "features", tier: Tier::Full, run: |_| features() },
 ];
 
@@ -108,7 +109,7 @@ impl<'a> Options<'a> {
 
     fn includes(&self, step: &Step) -> bool {
         match self.only {
-            Some(name @ ("tests" | "python")) => ["build", name].contains(&step.name),
+            Some(name @ ("clippy" | "tests" | "python")) => ["build", name].contains(&step.name),
             Some(name) => step.name == name,
             None => step.tier <= self.tier,
         }
@@ -158,14 +159,37 @@ fn deny() -> Result {
     )
 }
 
-fn clippy() -> Result {
-    workspace::run(cargo().arg("clippy").args(WORKSPACE).args(["--all-targets", "--", "-D", "warnings"]))
+/// Makes Cargo compile the workspace's crates with Clippy's driver, which lints them on the way. `cargo clippy`
+/// would check all of them and their dependencies a second time.
+fn linting(mut command: Command) -> Command {
+    let driver = Path::new(cargo().get_program()).with_file_name("clippy-driver");
+    command.env("RUSTC_WORKSPACE_WRAPPER", driver);
+    command
+}
+
+fn build_command() -> Command {
+    let mut command = linting(cargo());
+    // No test depends on the Python extension or on some of the programs, so `--tests` does not build them.
+    command.arg("build").args(WORKSPACE).args(["--tests", "--lib", "--bins"]);
+    command
 }
 
 fn build() -> Result {
-    // No test depends on the Python extension, so only `--lib` builds it.
-    workspace::run(cargo().arg("build").args(WORKSPACE).args(["--tests", "--lib"]))?;
+    workspace::run(&mut build_command())?;
     python::place_extension()
+}
+
+/// Fails if the build had warnings, which Cargo repeats without compiling again.
+fn clippy() -> Result {
+    match count_diagnostics(&workspace::read(build_command().arg("--message-format=json"))?) {
+        0 => Ok(()),
+        count => Err(format!("the build has {count} warnings; see its output").into()),
+    }
+}
+
+fn count_diagnostics(messages: &str) -> usize {
+    let messages = messages.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+    messages.filter(|message| message["reason"] == "compiler-message").count()
 }
 
 fn tests(options: &Options) -> Result {
@@ -176,7 +200,7 @@ fn tests(options: &Options) -> Result {
     }
 
     let nextest = tools::nextest()?;
-    let mut command = if options.tier == Tier::Quick {
+    let command = if options.tier == Tier::Quick {
         Command::new(nextest)
     } else {
         // The build step puts this program of `oncekey-testkit` next to our own executable.
@@ -184,8 +208,7 @@ fn tests(options: &Options) -> Result {
         command.arg(report_dir.join("server-logs")).arg(nextest);
         command
     };
-    configure_nextest(&mut command, profile).args(&options.nextest_args);
-    workspace::run(&mut command).map_err(|error| {
+    workspace::run(configure_nextest(command, profile).args(&options.nextest_args)).map_err(|error| {
         let report = fs::read_to_string(report_dir.join("junit.xml")).unwrap_or_default();
         match rerun_commands(&report, options.tier).as_slice() {
             [] => error,
@@ -198,12 +221,11 @@ fn tests(options: &Options) -> Result {
 pub(crate) fn run_profile(profile: &str, filter: &str, variables: [(&str, String); 2]) -> Result {
     tools::install_all()?;
     build()?;
-    workspace::run(
-        configure_nextest(&mut Command::new(tools::nextest()?), profile).args(["-E", filter]).envs(variables),
-    )
+    workspace::run(configure_nextest(Command::new(tools::nextest()?), profile).args(["-E", filter]).envs(variables))
 }
 
-fn configure_nextest<'a>(command: &'a mut Command, profile: &str) -> &'a mut Command {
+fn configure_nextest(command: Command, profile: &str) -> Command {
+    let mut command = linting(command);
     command.args(["nextest", "run", "--profile", profile, "--run-ignored", "all", "--tests"]).args(WORKSPACE);
     command.current_dir(root()).env_remove("NEXTEST_RETRIES");
     // Starting each test directly, without a helper process, saves time over thousands of short tests.
@@ -231,7 +253,7 @@ fn rerun_commands(report: &str, tier: Tier) -> Vec<String> {
 
 /// Runs the documentation examples, which nextest does not support.
 fn doctests() -> Result {
-    workspace::run(cargo().arg("test").args(WORKSPACE).args(["--doc", "--quiet", "--no-fail-fast"]))
+    workspace::run(linting(cargo()).arg("test").args(WORKSPACE).args(["--doc", "--quiet", "--no-fail-fast"]))
 }
 
 fn doc() -> Result {
@@ -272,8 +294,8 @@ mod tests {
     fn arguments_select_steps() {
         let cases: [(&[&str], &str); 7] = [
             (&["--quick"], "fmt tidy build tests"),
-            (&[], "fmt tidy deny clippy build tests python doctests doc"),
-            (&["--full"], "fmt tidy deny clippy build tests python doctests doc features"),
+            (&[], "fmt tidy deny build clippy tests python doctests"),
+            (&["--full"], "fmt tidy deny build clippy tests python doctests doc features"),
             (&["--only", "features"], "features"),
             (&["--only=tests"], "build tests"),
             (&["--only", "python"], "build python"),
@@ -293,6 +315,12 @@ mod tests {
         for args in cases {
             assert!(Options::parse(args).is_err(), "{args:?}");
         }
+    }
+
+    #[test]
+    fn only_diagnostics_count_as_warnings() {
+        let (artifact, warning) = (json!({ "reason": "compiler-artifact" }), json!({ "reason": "compiler-message" }));
+        assert_eq!(count_diagnostics(&format!("{artifact}\n{warning}\n{artifact}")), 1);
     }
 
     #[test]
