@@ -4,7 +4,7 @@ import inspect
 import json
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple, cast
 from uuid import UUID
@@ -90,6 +90,8 @@ def after_commit(callback: Callback) -> None:
     logged. Outside an operation it is called at once, so it must then be synchronous.
     """
     if (shared := current.get()) is not None and shared.in_transaction:
+        if shared.database.is_enclosed:
+            raise shared.fail("after_commit cannot wait for the transaction that was already open when `once` began")
         shared.callbacks.append(callback)
     elif inspect.iscoroutinefunction(callback):
         raise OncekeyError("after_commit cannot await a coroutine function outside an operation")
@@ -119,10 +121,10 @@ class Attempt:
     ) -> ClaimResult:
         """Begins the transaction and claims the key. `fingerprint` hashes the request with another recipe."""
 
-        async def claim() -> Sequence[Any]:
+        def claim() -> Awaitable[Sequence[Any]]:
             scope, key, digest, recipe, route, method, path = identity
             labels = settings.namespace, route[:_MAX_LABEL_LENGTH], method, path[:_MAX_LABEL_LENGTH]
-            return await self._call(_CLAIM, scope, key, digest, settings.ttl, *labels, recipe, settings.idle_timeout)
+            return self._call(_CLAIM, scope, key, digest, settings.ttl, *labels, recipe, settings.idle_timeout)
 
         async def claim_again() -> bool:
             return bool((await claim())[0] == "claimed")
@@ -153,8 +155,8 @@ class Attempt:
         if claim is not None:
             _metrics.executions_in_flight.inc()
 
-    async def _call(self, statement: str, *parameters: object) -> Sequence[Any]:
-        return await self.store.call(self.shared.connection, statement, *parameters)
+    def _call(self, statement: str, *parameters: object) -> Awaitable[Sequence[Any]]:
+        return self.store.call(self.shared.connection, statement, *parameters)
 
     async def commit(self, record: Response | None, is_success: bool, can_wait: bool = False) -> bool:
         """Commits what the application has committed, together with `record` or with no record, and closes.

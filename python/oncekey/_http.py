@@ -9,8 +9,7 @@ A framework integration drives an `Exchange`:
 """
 
 import time
-from collections.abc import Coroutine, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 from uuid import UUID
@@ -56,12 +55,12 @@ class ProblemError(Exception):
     code: str
     detail: str | None = None
 
-    def render(self, profile: str, operation_id: str | None = None) -> Response:
-        status, media_type, body, is_transient = _core.problem(self.code, profile, self.detail, operation_id)
+    def render(self, profile: str, operation_id: str = "") -> Response:
+        status, media_type, body, is_transient = _core.problem(self.code, profile, self.detail, operation_id or None)
         headers = [("content-type", media_type), ("cache-control", "no-store"), ("oncekey-problem", self.code)]
         return Response(status, [*headers, ("retry-after", _RETRY_AFTER_SECONDS)] if is_transient else headers, body)
 
-    def count_and_render(self, route: str, profile: str, operation_id: str | None = None) -> Response:
+    def count_and_render(self, route: str, profile: str, operation_id: str = "") -> Response:
         _metrics.requests.labels(route, _OUTCOMES.get(self.code, "rejected")).inc()
         _metrics.problems.labels(route, self.code).inc()
         return self.render(profile, operation_id)
@@ -71,10 +70,10 @@ def body_too_large(limit: int) -> ProblemError:
     return ProblemError("body-too-large", f"Send a body of at most {limit} bytes, with a new key.")
 
 
-@contextmanager
-def _invalid_as(code: str, advice: str) -> Iterator[None]:
+def _call_core(code: str, advice: str, function: Callable[..., T], *arguments: object) -> T:
+    """Raises the problem `code` if the core finds the arguments invalid."""
     try:
-        yield
+        return function(*arguments)
     except ValueError as error:
         raise ProblemError(code, f"{advice}: {error}.") from None
 
@@ -132,14 +131,13 @@ class Exchange:
         settings, request, attempt = self.settings, self.request, self.attempt
         if scope is None or scope == "":
             raise ProblemError("scope-missing")
-        with _invalid_as("scope-invalid", "Identify the caller with a valid scope"):
-            _core.check_scope(scope := to_text("scope", scope))
+        scope = to_text("scope", scope)
+        _call_core("scope-invalid", "Identify the caller with a valid scope", _core.check_scope, scope)
         if settings.gateway:
             claim, attempt.operation_id = self._gateway_claim()
             await self._call_store("claim", attempt.adopt_claim(claim, scope))
             return "claimed"
-        with _invalid_as("key-invalid", "Send a valid key"):
-            key = _core.parse_key(request.header(settings.key_header))
+        key = _call_core("key-invalid", "Send a valid key", _core.parse_key, request.header(settings.key_header))
         fingerprint = self._fingerprint(settings.recipe)
         self._identity = Identity(scope, key, fingerprint, settings.recipe, self.route, request.method, request.path)
         result = await self._call_store("claim", attempt.try_claim(self._identity, settings, self._fingerprint))
@@ -149,11 +147,11 @@ class Exchange:
 
     def _fingerprint(self, recipe: str) -> bytes:
         request, limit = self.request, self.settings.max_request_size
-        parts = request.method, request.path, request.query, request.headers
-        with _invalid_as("request-invalid", "Send a well-formed request"):
-            if request.body is None or not (fingerprint := _core.fingerprint(recipe, *parts, request.body, limit)):
-                raise body_too_large(limit)
-        return fingerprint
+        if request.body is not None:
+            arguments = recipe, request.method, request.path, request.query, request.headers, request.body, limit
+            if digest := _call_core("request-invalid", "Send a well-formed request", _core.fingerprint, *arguments):
+                return digest
+        raise body_too_large(limit)
 
     def _gateway_claim(self) -> tuple[str, str]:
         """Returns the claim and the operation ID with which it starts."""
@@ -237,9 +235,8 @@ class Exchange:
     async def _wait(self) -> None:
         assert self._identity is not None
         self._wait_deadline = self._wait_deadline or time.monotonic() + self.settings.duplicate_wait.total_seconds()
-        with self._failure_as_problem("claim"):
-            code = await wait_for_key(self.store, self._identity, self.settings, self._wait_deadline)
-        if code != "free":
+        waiting = wait_for_key(self.store, self._identity, self.settings, self._wait_deadline)
+        if (code := await self._classify_errors("claim", waiting)) != "free":
             raise ProblemError(code)
 
     async def close(self) -> None:
@@ -254,16 +251,15 @@ class Exchange:
         await self.close()
 
     async def _call_store(self, op: str, call: Coroutine[Any, Any, T]) -> T:
-        with _metrics.histogram(_metrics.store_duration, op).time(), self._failure_as_problem(op):
-            return await self.store.run(call)
+        with _metrics.histogram(_metrics.store_duration, op).time():
+            return await self._classify_errors(op, self.store.run(call))
 
-    @contextmanager
-    def _failure_as_problem(self, op: str) -> Iterator[None]:
+    async def _classify_errors(self, op: str, call: Awaitable[T]) -> T:
         """Raises the problem for a failure that a retry may overcome. Other errors are the application's to fix."""
         try:
-            yield
+            return await call
         except Exception as error:
-            state, operation_id = sqlstate(error), self.attempt.operation_id or None
+            state, operation_id = sqlstate(error), self.attempt.operation_id or "(unknown)"
             # Invalid data, a violated deferred constraint, an aborted transaction, or an error raised by a trigger.
             if isinstance(error, OncekeyError | ProblemError) or state.startswith(("22", "23", "25P02", "42", "P0")):
                 raise
@@ -275,8 +271,7 @@ class Exchange:
             raise ProblemError("store-unavailable", _UNCONFIRMED if op == "complete" else None) from error
 
     def reject(self, problem: ProblemError) -> Response:
-        operation_id = self.attempt.operation_id or None
-        return self._add_headers(problem.count_and_render(self.route, self.settings.profile, operation_id))
+        return self._add_headers(problem.count_and_render(self.route, self.settings.profile, self.attempt.operation_id))
 
     def _count(self, outcome: str) -> None:
         _metrics.counter(_metrics.requests, self.route, outcome).inc()

@@ -8,15 +8,14 @@ from oncekey._core import VERSION
 
 _SHORT = (0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5)
 _LONG = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60)
+_LONGEST = (*_LONG, 120, 300, 600)
 
 requests = Counter("oncekey_requests", "Requests by outcome.", ["route", "outcome"])
 problems = Counter("oncekey_problems", "Problem responses.", ["route", "code"])
 store_errors = Counter("oncekey_store_errors", "Store calls that failed.")
 records_deleted = Counter("oncekey_records_deleted", "Expired records deleted by sweeps.")
 
-execution_duration = Histogram(
-    "oncekey_execution_duration_seconds", "Time from claim to response.", ["route"], buckets=(*_LONG, 120, 300, 600)
-)
+execution_duration = Histogram("oncekey_execution_duration_seconds", "Time in handlers.", ["route"], buckets=_LONGEST)
 wait_duration = Histogram("oncekey_wait_duration_seconds", "Time that duplicates waited.", ["route"], buckets=_LONG)
 overhead_duration = Histogram("oncekey_overhead_duration_seconds", "Time spent in oncekey.", ["route"], buckets=_SHORT)
 store_duration = Histogram("oncekey_store_duration_seconds", "Duration of store calls.", ["op"], buckets=_SHORT)

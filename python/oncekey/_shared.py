@@ -31,9 +31,6 @@ _savepoint_numbers = count()
 
 current: ContextVar["SharedConnection | None"] = ContextVar("oncekey_connection", default=None)
 
-# The real connections that the current request has checked out, from pools whose statements we cannot see.
-held_by_middleware: ContextVar[set[object]] = ContextVar("oncekey_held_by_middleware")
-
 
 def shared_connection(pool: object) -> "SharedConnection | None":
     """Returns the connection that a checkout from `pool` must use in this context, if any."""
@@ -126,8 +123,8 @@ class SharedConnection:
         self.check()
         if is_success and self.has_uncommitted_writes():
             raise TransactionError(
-                "the handler succeeded but has uncommitted writes; commit them in the handler or in a dependency, "
-                "because middleware is too late, and start background work with oncekey.after_commit"
+                "the operation succeeded but has uncommitted writes; commit them in the handler, a dependency or the "
+                "`once` block, because middleware is too late, and start background work with oncekey.after_commit"
             )
         for segment in self._segments[::-1]:
             if not segment.is_kept:
@@ -158,6 +155,12 @@ class SharedConnection:
         """Returns an error that also prevents the commit, in case the application catches it."""
         self.error = TransactionError(message)
         return self.error
+
+    def outside_error(self) -> TransactionError:
+        return self.fail(
+            "this session or connection was taken from the pool before the operation began, so it is not part of it; "
+            "take it in a dependency, in the handler or inside the `once` block, not in middleware or around the block"
+        )
 
     def check(self) -> None:
         if self.error is not None:

@@ -198,7 +198,6 @@ class _Application:
 
         # Middleware may turn a route's exception into a response. Its status then decides.
         unhandled = scope[_UNHANDLED] = list[_Capture]()
-        token = _shared.held_by_middleware.set(set())
 
         async def send_or_capture(message: Message) -> None:
             await (unhandled[0].send_handled_error(message, send) if unhandled else send(message))
@@ -206,7 +205,6 @@ class _Application:
         try:
             await self.app(scope, receive, send_or_capture)
         finally:
-            _shared.held_by_middleware.reset(token)
             for capture in unhandled:
                 await capture.abandon()
         return None
@@ -253,11 +251,6 @@ class _Route:
         elif request.header(settings.key_header) or (settings.gateway and request.header("oncekey-claim")):
             if store is None:
                 raise ConfigurationError("call `idempotency.bind(pool)` when the pool has been created")
-            if _shared.held_by_middleware.get():
-                raise ConfigurationError(
-                    f"middleware holds a connection from the pool while {self._path} runs, and writes on it would "
-                    "not be part of the operation; acquire the connection in a dependency instead"
-                )
             exchange = Exchange(store, settings, request, self._path)
         elif reply := respond_without_key(request.method, settings, self._path):
             await _send_response(reply, send)
@@ -382,8 +375,10 @@ class _Capture:
         return True
 
     async def abandon(self) -> None:
-        with self._admission, anyio.CancelScope(shield=True):
-            await self._exchange.abandon()
+        with self._admission:
+            if not self._exchange.attempt.shared.is_closed:
+                with anyio.CancelScope(shield=True):
+                    await self._exchange.abandon()
 
 
 async def _read_body(receive: Receive, limit: int) -> bytes | None:

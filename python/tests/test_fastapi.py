@@ -211,14 +211,18 @@ def test_session_that_connected_before_the_operation_cannot_write(database: Data
 
 def test_connection_that_middleware_holds_is_refused(database: Database) -> None:
     with ConnectionPool(database.url(), min_size=2) as pool:
-        app = protect(pool, lambda: None)
+
+        def create(request: Request) -> None:
+            request.state.connection.execute("SELECT 1")
+
+        app = protect(pool, create)
 
         @app.middleware("http")
         async def connection_per_request(request: Request, call_next: Any) -> Any:
             with pool.connection() as request.state.connection:
                 return await call_next(request)
 
-        with pytest.raises(oncekey.ConfigurationError, match="middleware holds a connection"):
+        with pytest.raises(oncekey.TransactionError, match="before the operation began"):
             TestClient(app).post("/", headers=KEY)
 
 

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Iterator
+from contextlib import suppress
 from datetime import timedelta
 from typing import Any
 
@@ -10,6 +11,7 @@ import psycopg
 import pytest
 from harness import Database, in_background, wait_until
 from prometheus_client import REGISTRY
+from psycopg_pool import ConnectionPool
 from sqlalchemy import Engine, create_engine, text
 from sqlalchemy.ext.asyncio import create_async_engine
 from sqlalchemy.orm import Session
@@ -108,6 +110,51 @@ def test_single_connection_cannot_commit_early(database: Database) -> None:
         consume(commit=False)
         consume(commit=False)
         assert database.entries("key") == ["invoice"]
+
+
+def test_psycopg_connection_taken_before_the_block_is_refused(database: Database) -> None:
+    """The key would commit without the row."""
+    with ConnectionPool(database.url(), min_size=2) as pool, pool.connection() as connection:
+        with (
+            pytest.raises(oncekey.TransactionError, match="before the operation began"),
+            oncekey.once(pool, **MESSAGE),
+            suppress(oncekey.TransactionError),
+        ):
+            connection.execute(INSERT)
+        assert database.count("oncekey.idempotency_keys") == 0
+        with oncekey.once(connection, **MESSAGE):
+            connection.execute(INSERT)
+    assert database.entries("key") == ["invoice"]
+
+
+def test_asyncpg_connection_taken_before_the_block_is_refused(database: Database) -> None:
+    """The row would commit without the key."""
+
+    async def main() -> None:
+        async with asyncpg.create_pool(database.url(), min_size=2) as pool, pool.acquire() as connection:
+            with pytest.raises(oncekey.TransactionError, match="before the operation began"):
+                async with oncekey.once(pool, **MESSAGE):
+                    await connection.execute(INSERT)
+            assert await connection.fetchval("SELECT count(*) FROM entries") == 0
+
+    asyncio.run(main())
+
+
+def test_callback_never_runs_before_the_callers_commit(database: Database) -> None:
+    seen = []
+    with psycopg.connect(database.url()) as connection:
+
+        def consume() -> None:
+            with oncekey.once(connection, **MESSAGE):
+                connection.execute(INSERT)
+                oncekey.after_commit(lambda: seen.append(database.entries("key")))
+
+        connection.execute("SELECT 1")
+        with pytest.raises(oncekey.TransactionError, match="already open"):
+            consume()
+        connection.commit()
+        consume()
+    assert seen == [["invoice"]]
 
 
 @pytest.mark.parametrize("driver", ["asyncpg connection", "asyncpg pool", "psycopg connection", "sqlalchemy"])

@@ -2,7 +2,7 @@
 
 import inspect
 from collections.abc import Callable, Coroutine
-from functools import partial
+from functools import partial, wraps
 from importlib import import_module
 from typing import Any
 
@@ -27,8 +27,8 @@ def adapt(source: object) -> Database:
 
 
 class SingleConnection(Database):
-    def __init__(self, connection: Connection) -> None:
-        super().__init__(is_async=connection.is_awaited)
+    def __init__(self, connection: Connection, *, is_enclosed: bool) -> None:
+        super().__init__(is_async=connection.is_awaited, is_enclosed=is_enclosed)
         self._connection = connection
 
     async def connect(self) -> Connection:
@@ -51,16 +51,26 @@ class Pool(Database):
     async def check_out(self, timeout: float | None) -> Any:  # noqa: ASYNC109
         if (shared := _shared.shared_connection(self.pool)) is not None:
             return self._stand_in(await shared.checkout())
-        connection = await resolve(self._acquire(timeout))
-        _shared.held_by_middleware.get(set()).add(connection)
-        return connection
+        return await resolve(self._acquire(timeout))
 
     async def check_in(self, connection: Any, **options: Any) -> None:
         if isinstance(connection, StandIn):
             await connection._handle.close()
         else:
-            _shared.held_by_middleware.get(set()).discard(connection)
             await resolve(self._release(connection, **options))
+
+
+def refuse_outside_statements(connection_class: type, name: str, pool_of: Callable[[Any], object]) -> None:
+    """Makes the method `name` fail an operation if it is called on a connection that left the pool earlier."""
+    method = getattr(connection_class, name)
+
+    def guarded(connection: Any, /, *args: Any, **kwargs: Any) -> Any:
+        shared = (pool := pool_of(connection)) is not None and _shared.shared_connection(pool)
+        if shared and shared.operation and shared.in_transaction and connection is not shared.connection.native:
+            raise shared.outside_error()
+        return method(connection, *args, **kwargs)
+
+    setattr(connection_class, name, wraps(method)(guarded))
 
 
 class StandIn:

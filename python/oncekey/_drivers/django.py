@@ -82,11 +82,9 @@ class _Connection(Connection):
         self.restore = ExitStack()
 
     async def begin(self) -> None:
-        if self._is_open:
-            return
-        if self.is_nested:
+        if self.is_nested and not self._is_open:
             await self.execute("SAVEPOINT oncekey_operation")
-        elif self.native.autocommit:
+        elif not self.is_nested and self.native.autocommit:
             with self.wrapper.wrap_database_errors:
                 self.native.autocommit = False
         self._is_open = True

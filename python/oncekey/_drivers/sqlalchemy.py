@@ -54,14 +54,10 @@ def _intercept_isolation_level(dialect: Dialect) -> None:
 
 def _refuse_outside_write(cursor: object, statement: str, *arguments: Any) -> None:
     """A session that got its connection before the operation began would write outside it."""
-    context = arguments[-1]
-    if isinstance(cursor, DbapiCursor) or context is None or (shared := shared_connection(context.dialect)) is None:
+    if isinstance(cursor, DbapiCursor) or (context := arguments[-1]) is None:
         return
-    if shared.operation is not None and is_write(statement):
-        raise shared.fail(
-            "this session got its connection before the operation began, so its writes would not be part of it; "
-            "open the session in a dependency or in the handler, or end its earlier transaction first"
-        )
+    if (shared := shared_connection(context.dialect)) and shared.operation is not None and is_write(statement):
+        raise shared.outside_error()
 
 
 class _Engine(Database):

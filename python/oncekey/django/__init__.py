@@ -305,8 +305,7 @@ def _run_callbacks_after_response(request: HttpRequest, attempt: Attempt) -> Non
 @receiver(request_finished)
 def _run_remaining_callbacks(**_: object) -> None:
     """A request that is cancelled by a disconnect is never closed."""
-    attempt: Attempt | None = vars(_pending).pop("attempt", None)
-    if attempt is not None and attempt.shared.callbacks:
+    if (attempt := vars(_pending).pop("attempt", None)) and attempt.shared.callbacks:
         run_sync(attempt.run_callbacks())
         close_old_connections()
 
