@@ -86,10 +86,9 @@ class Settings:
         try:
             _core.check_namespace(self.namespace)
             _core.qualify(self.schema, "")
-            recipe = _core.recipe(list(self.fingerprint_ignore), list(self.fingerprint_headers))
+            vars(self)["recipe"] = _core.recipe(list(self.fingerprint_ignore), list(self.fingerprint_headers))
         except (TypeError, ValueError) as error:
             raise ConfigurationError(f"invalid option: {error}") from None
-        object.__setattr__(self, "recipe", recipe)
 
     def requires_key(self, method: str) -> bool:
         # PUT and DELETE are idempotent by definition, so clients need not send a key with them.

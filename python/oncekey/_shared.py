@@ -158,8 +158,8 @@ class SharedConnection:
 
     def outside_error(self) -> TransactionError:
         return self.fail(
-            "this session or connection was taken from the pool before the operation began, so it is not part of it; "
-            "take it in a dependency, in the handler or inside the `once` block, not in middleware or around the block"
+            "this session or connection is not part of the operation; give oncekey the engine or pool, and take "
+            "connections from it in a dependency, the handler or the `once` block, not before the operation began"
         )
 
     def check(self) -> None:

@@ -181,9 +181,8 @@ class _Application:
     """Surrounds all middleware. It wraps the routes, sweeps, and sees the status of every response."""
 
     app: ASGIApp
-    _routes: Sequence[Any]
+    _unwrapped_routes: Sequence[Any]
     _idempotency: Idempotency
-    _has_wrapped_routes: bool = False
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         interval, sweeper = self._idempotency._settings.sweep_interval, self._idempotency._sweeper
@@ -191,7 +190,7 @@ class _Application:
             self._idempotency._sweeper = asyncio.create_task(self._sweep(interval.total_seconds()), context=Context())
         if scope["type"] == "lifespan":
             return await self.app(scope, functools.partial(self._receive_lifespan, receive), send)
-        if not self._has_wrapped_routes:
+        if self._unwrapped_routes:
             self._wrap_routes()
         if scope.get("method", "GET") in SAFE_METHODS or _UNHANDLED in scope:
             return await self.app(scope, receive, send)
@@ -223,12 +222,12 @@ class _Application:
         return message
 
     def _wrap_routes(self) -> None:
-        for route, idempotency in _protected_routes(self._routes, in_mounts=True):
+        for route, idempotency in _protected_routes(self._unwrapped_routes, in_mounts=True):
             if not isinstance(route.app, _Route):
                 route.app = _Route(route.app, route.path_format, idempotency)
                 route.dependant.call = _guard(route.dependant.call)
                 _share_scope(route.dependant)
-        self._has_wrapped_routes = True
+        self._unwrapped_routes = ()
 
 
 @dataclass(eq=False)

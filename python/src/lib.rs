@@ -12,7 +12,6 @@ mod _core {
     use oncekey_core::problem::{Code, ProblemFormat, Profile};
     use oncekey_core::sql::{self, Schema};
     use oncekey_core::{Fingerprint, Key, KeyError, KeyFormat, Namespace, Problem, Recipe, RecordId, Scope};
-    use pyo3::exceptions::PyValueError;
     use pyo3::prelude::*;
     use pyo3::pybacked::PyBackedBytes;
 
@@ -23,7 +22,7 @@ mod _core {
     const SCHEMA_VERSION: u32 = sql::VERSION;
 
     fn invalid(error: impl ToString) -> PyErr {
-        PyValueError::new_err(error.to_string())
+        pyo3::exceptions::PyValueError::new_err(error.to_string())
     }
 
     #[pyfunction]

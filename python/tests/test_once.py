@@ -1,9 +1,11 @@
 """`oncekey.once`, for queue consumers."""
 
 import asyncio
+import io
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import timedelta
+from functools import partial
 from typing import Any
 
 import asyncpg
@@ -112,7 +114,7 @@ def test_single_connection_cannot_commit_early(database: Database) -> None:
         assert database.entries("key") == ["invoice"]
 
 
-def test_psycopg_connection_taken_before_the_block_is_refused(database: Database) -> None:
+def test_other_connection_of_a_psycopg_pool_is_refused(database: Database) -> None:
     """The key would commit without the row."""
     with ConnectionPool(database.url(), min_size=2) as pool, pool.connection() as connection:
         with (
@@ -122,19 +124,32 @@ def test_psycopg_connection_taken_before_the_block_is_refused(database: Database
         ):
             connection.execute(INSERT)
         assert database.count("oncekey.idempotency_keys") == 0
+        with (
+            pytest.raises(oncekey.TransactionError, match="not part of the operation"),
+            oncekey.once(connection, **MESSAGE),
+            pool.connection() as other,
+        ):
+            other.execute(INSERT)
         with oncekey.once(connection, **MESSAGE):
             connection.execute(INSERT)
     assert database.entries("key") == ["invoice"]
 
 
-def test_asyncpg_connection_taken_before_the_block_is_refused(database: Database) -> None:
+def test_other_connection_of_an_asyncpg_pool_is_refused(database: Database) -> None:
     """The row would commit without the key."""
 
     async def main() -> None:
         async with asyncpg.create_pool(database.url(), min_size=2) as pool, pool.acquire() as connection:
-            with pytest.raises(oncekey.TransactionError, match="before the operation began"):
-                async with oncekey.once(pool, **MESSAGE):
-                    await connection.execute(INSERT)
+            prepared, row = await connection.prepare(INSERT), io.BytesIO(b"1\tkey\tinvoice\n")
+            for source, write in [
+                (pool, partial(connection.execute, INSERT)),
+                (pool, prepared.fetch),
+                (pool, partial(connection.copy_to_table, "entries", source=row)),
+                (connection, partial(pool.execute, INSERT)),
+            ]:
+                with pytest.raises(oncekey.TransactionError, match="not part of the operation"):
+                    async with oncekey.once(source, **MESSAGE):
+                        await write()
             assert await connection.fetchval("SELECT count(*) FROM entries") == 0
 
     asyncio.run(main())

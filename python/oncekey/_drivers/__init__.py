@@ -2,7 +2,7 @@
 
 import inspect
 from collections.abc import Callable, Coroutine
-from functools import partial, wraps
+from functools import partial
 from importlib import import_module
 from typing import Any
 
@@ -27,8 +27,8 @@ def adapt(source: object) -> Database:
 
 
 class SingleConnection(Database):
-    def __init__(self, connection: Connection, *, is_enclosed: bool) -> None:
-        super().__init__(is_async=connection.is_awaited, is_enclosed=is_enclosed)
+    def __init__(self, connection: Connection, lender: object, *, is_enclosed: bool) -> None:
+        super().__init__(is_async=connection.is_awaited, lender=lender, is_enclosed=is_enclosed)
         self._connection = connection
 
     async def connect(self) -> Connection:
@@ -39,7 +39,7 @@ class Pool(Database):
     """A driver replaces the pool's methods `acquire` and `release` with `check_out` and `check_in`."""
 
     def __init__(self, pool: object, acquire: Any, release: Any, wrap: type[Connection], stand_in: Any) -> None:
-        super().__init__(pool, is_async=inspect.iscoroutinefunction(acquire))
+        super().__init__(pool, is_async=inspect.iscoroutinefunction(acquire), lender=pool)
         self._acquire, self._release, self._wrap, self._stand_in = acquire, release, wrap, stand_in
 
     async def connect(self) -> Connection:
@@ -60,17 +60,18 @@ class Pool(Database):
             await resolve(self._release(connection, **options))
 
 
-def refuse_outside_statements(connection_class: type, name: str, pool_of: Callable[[Any], object]) -> None:
-    """Makes the method `name` fail an operation if it is called on a connection that left the pool earlier."""
-    method = getattr(connection_class, name)
+def refuse_other_connections(cls: type, name: str, locate: Callable[[Any], tuple[object, object]]) -> None:
+    """Makes a method fail the running operation if `locate` gives the operation's pool, but another connection."""
+    method = getattr(cls, name)
 
-    def guarded(connection: Any, /, *args: Any, **kwargs: Any) -> Any:
-        shared = (pool := pool_of(connection)) is not None and _shared.shared_connection(pool)
-        if shared and shared.operation and shared.in_transaction and connection is not shared.connection.native:
-            raise shared.outside_error()
-        return method(connection, *args, **kwargs)
+    def guarded(target: Any, /, *args: Any, **kwargs: Any) -> Any:
+        if (shared := _shared.current.get()) and shared.operation and shared.in_transaction:
+            pool, connection = locate(target)
+            if pool is not None and pool is shared.database.lender and connection is not shared.connection.native:
+                raise shared.outside_error()
+        return method(target, *args, **kwargs)
 
-    setattr(connection_class, name, wraps(method)(guarded))
+    setattr(cls, name, guarded)
 
 
 class StandIn:

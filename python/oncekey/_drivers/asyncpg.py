@@ -7,20 +7,27 @@ from typing import Any
 import asyncpg
 
 from oncekey._database import Connection, Database, number_placeholders
-from oncekey._drivers import Pool, SingleConnection, StandIn, refuse_outside_statements
+from oncekey._drivers import Pool, SingleConnection, StandIn, refuse_other_connections
 from oncekey._shared import Handle
 
 # The methods of a connection that run a statement.
 _QUERY_METHODS = ("execute", "executemany", "fetch", "fetchmany", "fetchrow", "fetchval", "prepare")
 _COPY_METHODS = ("copy_from_query", "copy_from_table", "copy_records_to_table", "copy_to_table")
 
-for _name in set(dir(asyncpg.Connection)) & {*_QUERY_METHODS, *_COPY_METHODS, "cursor"}:
-    refuse_outside_statements(asyncpg.pool.PoolConnectionProxy, _name, lambda proxy: proxy._holder._pool)
+
+def _locate(connection: Any) -> tuple[object, object]:
+    return connection._proxy and connection._proxy._holder._pool, connection._proxy
+
+
+# Every statement passes through one of these methods.
+refuse_other_connections(asyncpg.Connection, "_check_open", _locate)
+refuse_other_connections(asyncpg.Connection, "_copy_in", _locate)
+refuse_other_connections(asyncpg.prepared_stmt.PreparedStatement, "_check_open", lambda own: _locate(own._connection))
 
 
 def adapt(source: Any) -> Database | None:
     if isinstance(source, asyncpg.Connection | asyncpg.pool.PoolConnectionProxy):
-        return SingleConnection(_Connection(source, is_awaited=True), is_enclosed=source.is_in_transaction())
+        return SingleConnection(_Connection(source, True), _locate(source)[0], is_enclosed=source.is_in_transaction())
     if not isinstance(source, asyncpg.Pool):
         return None
     pool = Pool(source, source._acquire, source.release, _Connection, _PooledConnection)  # type: ignore[attr-defined]

@@ -5,20 +5,19 @@ from types import SimpleNamespace
 from typing import Any
 
 import psycopg
-from psycopg.pq import TransactionStatus
 from psycopg.rows import tuple_row
 
 from oncekey._database import Connection, Database, resolve, run_sync
-from oncekey._drivers import DbapiConnection, DbapiCursor, Pool, SingleConnection, StandIn, refuse_outside_statements
+from oncekey._drivers import DbapiConnection, DbapiCursor, Pool, SingleConnection, StandIn, refuse_other_connections
 
 # Every cursor calls this method before it sends a statement.
-refuse_outside_statements(psycopg.BaseConnection, "_start_query", lambda connection: getattr(connection, "_pool", None))
+refuse_other_connections(psycopg.BaseConnection, "_start_query", lambda own: (getattr(own, "_pool", None), own))
 
 
 def adapt(source: Any) -> Database | None:
     if isinstance(source, psycopg.Connection | psycopg.AsyncConnection):
         connection = _CallersConnection(source, is_awaited=isinstance(source, psycopg.AsyncConnection))
-        return SingleConnection(connection, is_enclosed=source.info.transaction_status != TransactionStatus.IDLE)
+        return SingleConnection(connection, getattr(source, "_pool", None), is_enclosed=not connection.is_idle())
     if not hasattr(source, "getconn"):
         return None
     pool = source.oncekey_database = Pool(source, source.getconn, source.putconn, _Connection, _PooledConnection)
@@ -38,8 +37,11 @@ async def _exit(manager: Any, *error: Any) -> Any:
 
 
 class _Connection(Connection):
+    def is_idle(self) -> bool:
+        return bool(self.native.info.transaction_status == psycopg.pq.TransactionStatus.IDLE)
+
     async def begin(self) -> None:
-        if self.native.autocommit and self.native.info.transaction_status == TransactionStatus.IDLE:
+        if self.native.autocommit and self.is_idle():
             level = self.native.isolation_level
             await self.execute("BEGIN" if level is None else f"BEGIN ISOLATION LEVEL {level.name.replace('_', ' ')}")
 

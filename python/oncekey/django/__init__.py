@@ -105,8 +105,7 @@ class IdempotentMixin:
     def initial(self, request: Any, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)  # type: ignore[misc]
         # REST Framework looks the handler up after this method, so it follows a subclass's own checks too.
-        name = request.method.lower()
-        handler = getattr(self, name, None)
+        handler = getattr(self, request.method.lower(), None)
         if request.method not in SAFE_METHODS and handler and not hasattr(handler, _IS_PROTECTED):
             if (scope := getattr(self, "get_idempotency_scope", None)) is None:
                 raise ConfigurationError(f"{type(self).__name__} must define get_idempotency_scope(self, request)")
@@ -114,7 +113,7 @@ class IdempotentMixin:
             def protected_handler(*args: Any, **kwargs: Any) -> Any:
                 return _claim(request, scope, self.idempotency_options) or handler(*args, **kwargs)
 
-            setattr(self, name, protected_handler)
+            setattr(self, request.method.lower(), protected_handler)
 
 
 def _claim(request: Any, scope: Callable[[Any], Scope | None], options: Mapping[str, Any]) -> HttpResponse | None:
