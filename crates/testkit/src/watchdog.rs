@@ -19,9 +19,12 @@ pub(crate) struct Watchdog {
 
 /// `$1` is the directory to remove and `$2` is the PID file. QUIT stops PostgreSQL immediately.
 /// Other servers need TERM, because background jobs ignore QUIT. CONT wakes a paused server.
+/// The status of `read` is ignored, because Pgpool-II's file has no final newline.
 const SCRIPT: &str = r#"
 read -r _
-read -r pid < "$2" && kill -QUIT "$pid" && kill -TERM "$pid" && kill -CONT "$pid"
+pid=
+read -r pid < "$2"
+kill -QUIT "$pid" && kill -TERM "$pid" && kill -CONT "$pid"
 while kill -0 "$pid" 2> /dev/null; do sleep 0.25; done
 rm -rf "$1"
 "#;
