@@ -92,7 +92,11 @@ function useSteadyHour(metrics) {
     ...total,
     end: total.end - 60 * (59 - index),
     seconds: 60,
-    requests: { ...total.requests, keyed: 600, executed: 420, repeats: 150, key_reused: 30, in_progress: 12, wait_count: 4, wait_seconds: 1 },
+    requests: {
+      ...total.requests, keyed: 600, executed: 420, repeats: 150, key_reused: 30, in_progress: 12, wait_count: 4, wait_seconds: 1,
+      // The measured latencies can be equal, and one line would then hide the other.
+      execution_count: 420, execution_seconds: 21, overhead_count: 420, overhead_seconds: 1,
+    },
     wait_p95_seconds: 0.9,
     store: { ...total.store, records: 1000 + 10 * index, bytes: 2e6 + 1e4 * index, sweep_lag_seconds: 30 },
   }));
