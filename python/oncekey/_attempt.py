@@ -85,9 +85,9 @@ def current_operation() -> Operation:
 def after_commit(callback: Callback) -> None:
     """Calls `callback` after the running operation has really committed and its response has been sent.
 
-    Use it to enqueue a task that reads the operation's rows, which other connections cannot see until
-    then. It is not called after a rollback, for a replay, or if the process dies first. Its errors are
-    logged. Outside an operation it is called at once, so it must then be synchronous.
+    Use it to enqueue a task that reads the operation's rows. It is not called if the operation is rolled back or
+    replayed, or if the process dies first. Its errors are logged. Outside an operation it is called at once, so it
+    must be synchronous. Raises `TransactionError` if `once` runs in an open asyncpg or psycopg transaction.
     """
     if (shared := current.get()) is not None and shared.in_transaction:
         if shared.database.is_enclosed:

@@ -75,8 +75,8 @@ class Database(ABC):
     pool: object = None  # Identifies the pool whose checkouts are intercepted.
     is_async: bool = False
     capacity: Callable[[], int | None] = lambda: None  # The current size of a pool for which threads wait.
-    lender: object = None  # The asyncpg or psycopg pool, whose other connections the operation must not use.
-    is_enclosed: bool = False  # Whether the real commit is the caller's, and happens unseen.
+    source_pool: object = None  # The asyncpg or psycopg pool, whose other connections the operation must not use.
+    is_enclosed: bool = False  # Whether the caller had a transaction open, whose commit oncekey cannot observe.
     checked_schemas: set[str] = field(default_factory=set)
 
     @abstractmethod

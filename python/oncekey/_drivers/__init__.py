@@ -27,8 +27,8 @@ def adapt(source: object) -> Database:
 
 
 class SingleConnection(Database):
-    def __init__(self, connection: Connection, lender: object, *, is_enclosed: bool) -> None:
-        super().__init__(is_async=connection.is_awaited, lender=lender, is_enclosed=is_enclosed)
+    def __init__(self, connection: Connection, source_pool: object, *, is_enclosed: bool) -> None:
+        super().__init__(is_async=connection.is_awaited, source_pool=source_pool, is_enclosed=is_enclosed)
         self._connection = connection
 
     async def connect(self) -> Connection:
@@ -39,7 +39,7 @@ class Pool(Database):
     """A driver replaces the pool's methods `acquire` and `release` with `check_out` and `check_in`."""
 
     def __init__(self, pool: object, acquire: Any, release: Any, wrap: type[Connection], stand_in: Any) -> None:
-        super().__init__(pool, is_async=inspect.iscoroutinefunction(acquire), lender=pool)
+        super().__init__(pool, is_async=inspect.iscoroutinefunction(acquire), source_pool=pool)
         self._acquire, self._release, self._wrap, self._stand_in = acquire, release, wrap, stand_in
 
     async def connect(self) -> Connection:
@@ -67,7 +67,7 @@ def refuse_other_connections(cls: type, name: str, locate: Callable[[Any], tuple
     def guarded(target: Any, /, *args: Any, **kwargs: Any) -> Any:
         if (shared := _shared.current.get()) and shared.operation and shared.in_transaction:
             pool, connection = locate(target)
-            if pool is not None and pool is shared.database.lender and connection is not shared.connection.native:
+            if pool is not None and pool is shared.database.source_pool and connection is not shared.connection.native:
                 raise shared.outside_error()
         return method(target, *args, **kwargs)
 

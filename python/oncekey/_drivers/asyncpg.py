@@ -22,7 +22,7 @@ def _locate(connection: Any) -> tuple[object, object]:
 # Every statement passes through one of these methods.
 refuse_other_connections(asyncpg.Connection, "_check_open", _locate)
 refuse_other_connections(asyncpg.Connection, "_copy_in", _locate)
-refuse_other_connections(asyncpg.prepared_stmt.PreparedStatement, "_check_open", lambda own: _locate(own._connection))
+refuse_other_connections(asyncpg.prepared_stmt.PreparedStatement, "_check_open", lambda stmt: _locate(stmt._connection))
 
 
 def adapt(source: Any) -> Database | None:

@@ -11,7 +11,7 @@ from oncekey._database import Connection, Database, resolve, run_sync
 from oncekey._drivers import DbapiConnection, DbapiCursor, Pool, SingleConnection, StandIn, refuse_other_connections
 
 # Every cursor calls this method before it sends a statement.
-refuse_other_connections(psycopg.BaseConnection, "_start_query", lambda own: (getattr(own, "_pool", None), own))
+refuse_other_connections(psycopg.BaseConnection, "_start_query", lambda conn: (getattr(conn, "_pool", None), conn))
 
 
 def adapt(source: Any) -> Database | None:
