@@ -7,8 +7,8 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
-/// The schema version. Versions 1 to 11 belong to development builds and are refused.
-pub const VERSION: u32 = 12;
+/// The schema version. Versions 1 to 12 belong to development builds and are refused.
+pub const VERSION: u32 = 13;
 
 /// The scope source of the records that `oncekey.claim` creates.
 pub const SCOPE_SOURCE: &str = "sql";

@@ -37,6 +37,10 @@ impl OwnerId {
     /// never expire. The bytes are an arbitrary marker. Stores persist them, so they must not change.
     pub const UNASSIGNED: Self = Self(*b"accepted, queued");
 
+    /// The owner of the claims that applications make with `oncekey.claim`. It has no heartbeat and
+    /// counts as alive, so its claims last until their deadline.
+    pub const APPLICATION: Self = Self([0; 16]);
+
     /// Creates an ID from random bytes supplied by the caller.
     pub const fn from_bytes(bytes: [u8; 16]) -> Self {
         Self(bytes)

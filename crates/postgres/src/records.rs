@@ -21,7 +21,7 @@ use tokio_postgres::types::Type;
 use crate::connection::Session;
 use crate::error::PgError;
 use crate::row::{self, RECORD_COLUMNS};
-use crate::sql::{FEW_ROWS_HINT, Statement};
+use crate::sql::{APPLICATION, FEW_ROWS_HINT, IS_RUNNING, NOW, Statement};
 use crate::types::{PgId, PgTimestamp, micros};
 
 /// Maximum records per statement. Limits both latency and the memory used by bodies.
@@ -117,15 +117,22 @@ pub(crate) async fn heartbeat(
     Ok((row.try_get::<_, PgTimestamp>(0)?.0, row.try_get(1)?))
 }
 
-/// Returns the marker left by `oncekey copy`, and whether any node has a lease.
+/// Returns the marker left by `oncekey copy`, and whether any node or any application's claim has a lease.
 pub(crate) async fn copy_status(session: &Session) -> Result<(Option<String>, bool), PgError> {
     // A heartbeat that began before the marker was set can still commit a lease. The table lock waits
     // for it. Otherwise the copy could find no leases and start while a node is active.
     const WAIT: &str = "DO $$ BEGIN LOCK oncekey.idempotency_nodes IN SHARE MODE; END $$";
-    const SELECT: &str = "SELECT copy_marker, EXISTS (SELECT FROM oncekey.idempotency_nodes \
-        WHERE alive_until > coalesce($1, statement_timestamp()) AND owner <> 'standby was seen') FROM oncekey.oncekey_schema";
+    static SELECT: Statement = Statement::new(|| {
+        format!(
+            "SELECT copy_marker,
+                 EXISTS (SELECT FROM oncekey.idempotency_nodes WHERE alive_until > {NOW} AND owner <> 'standby was seen')
+                 OR EXISTS (SELECT FROM oncekey.idempotency_keys AS k
+                     WHERE {IS_RUNNING} AND k.owner = {APPLICATION} AND k.deadline > {NOW})
+             FROM oncekey.oncekey_schema"
+        )
+    });
     session.read(WAIT, &[]).await?;
-    let rows = session.read(SELECT, &[(&session.server().clock_override(), Type::TIMESTAMPTZ)]).await?;
+    let rows = session.read(&SELECT, &[(&session.server().clock_override(), Type::TIMESTAMPTZ)]).await?;
     let row = rows.first().ok_or(PgError::Other("copy marker query returned no rows"))?;
     Ok((row.try_get(0)?, row.try_get(1)?))
 }

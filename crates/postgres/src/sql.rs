@@ -28,6 +28,10 @@ pub(crate) const MICROSECOND: &str = "interval '1 microsecond'";
 pub(crate) const NO_OWNER: &str = "'accepted, queued'";
 const _: () = assert!(matches!(OwnerId::UNASSIGNED.as_bytes(), b"accepted, queued"), "must match `NO_OWNER`");
 
+/// The owner of a claim that an application made with `oncekey.claim`. It counts as alive without a lease.
+pub(crate) const APPLICATION: &str = r"'\x00000000000000000000000000000000'::bytea";
+const _: () = assert!(u128::from_be_bytes(*OwnerId::APPLICATION.as_bytes()) == 0, "must match `APPLICATION`");
+
 /// The time until the deadline of a queued record: 250 years, so that it cannot expire in the queue.
 pub(crate) const QUEUED_LIFETIME: &str = "interval '2190000 hours'";
 const _: () = assert!(FOREVER.as_secs() == 2_190_000 * 3600, "must match `QUEUED_LIFETIME`");

@@ -15,7 +15,7 @@ use tokio_postgres::SimpleQueryRow;
 
 use crate::connection::Session;
 use crate::error::PgError;
-use crate::sql::{IS_QUEUED, IS_RUNNING, IS_SAFE_TO_RETRY};
+use crate::sql::{APPLICATION, IS_QUEUED, IS_RUNNING, IS_SAFE_TO_RETRY};
 
 /// How many reserved or rescheduled operations to examine when looking for the oldest one.
 const MAX_RETRIES: u32 = 5_000;
@@ -60,7 +60,8 @@ fn statements(session: &Session, counting: Counting, queue_start: Timestamp) -> 
              SELECT namespace, owner, started_at, deadline, {IS_SAFE_TO_RETRY} AS is_safe FROM oncekey.idempotency_keys AS k
              WHERE {IS_RUNNING} ORDER BY deadline LIMIT {max_running}
          ), claims AS (
-             SELECT started_at, is_safe OR (deadline > {now} AND lease.alive_until > {now}) IS TRUE AS is_live
+             SELECT started_at,
+                 is_safe OR (deadline > {now} AND (owner = {APPLICATION} OR lease.alive_until > {now})) IS TRUE AS is_live
              FROM running LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner) WHERE {visible}
          ), unknown AS (
              SELECT FROM oncekey.idempotency_keys WHERE status = 'unknown' AND ({visible}) IS TRUE LIMIT {max_unknown}

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use oncekey_core::{Event, Record, RecordId, RecordedResponse, State, Token};
+use oncekey_core::{Event, OwnerId, Record, RecordId, RecordedResponse, State, Token};
 
 use crate::audit::{AuditChange, AuditEntry, AuditSubject, Operator};
 use crate::change;
@@ -185,7 +185,10 @@ impl StoreHandle {
         };
         let Record { identity, origin, token, state, .. } = &found.record;
         let id = identity.id();
-        if let Some(FullRecord { record, response: Some(response), .. }) = &mut put {
+        // An application reads its records through the SQL interface, which has no keys.
+        if let Some(FullRecord { record, response: Some(response), .. }) = &mut put
+            && record.owner != OwnerId::APPLICATION
+        {
             *response = self.encrypt(id, record.token, record.state, Arc::clone(response))?;
         }
         let [namespace, scope_source, scope, key, route] = [

@@ -66,7 +66,8 @@ pub fn decode_record<'a>(
         return Err("state and expiry are inconsistent");
     }
     let now = row.time()?.ok_or(INVALID)?;
-    Ok(RecordSnapshot { record, response: None, owner_alive: row.time()?.is_some_and(|until| now < until), now })
+    let owner_alive = row.time()?.is_some_and(|until| now < until) || record.owner == OwnerId::APPLICATION;
+    Ok(RecordSnapshot { record, response: None, owner_alive, now })
 }
 
 const INVALID: &str = "a column has an invalid value";

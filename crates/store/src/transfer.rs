@@ -31,7 +31,7 @@ pub trait Transfer: Sync {
 pub struct CopyStatus {
     /// The marker of the latest copy.
     pub marker: Option<CopyMarker>,
-    /// Whether any node holds a valid lease.
+    /// Whether any node or any application's claim holds a valid lease.
     pub has_leases: bool,
 }
 

@@ -1,5 +1,9 @@
--- The SQL interface: the functions with which applications claim keys and record responses in their
--- own transactions. Their signatures and SQLSTATE codes are public; see docs/reference/sql.md.
+-- The SQL interface: the functions with which applications claim keys and record responses. Their
+-- signatures and SQLSTATE codes are public; see docs/reference/sql.md.
+--
+-- A claim without a lease lives in one transaction, together with the application's writes. A claim
+-- with a lease is committed first, and is finished later by whoever has its token. Every transaction
+-- that makes a claim holds an advisory lock on the operation, so that others notice it without waiting.
 --
 -- The public functions run with their owner's privileges, so their search path has no schema that
 -- another role can write to. They disable sequential scans, because a plan that was cached while the
@@ -29,9 +33,10 @@ $$;
 
 -- Converts a JSON object of headers to the stored form of a response's head, without the headers
 -- that are never recorded and those in `dropped`.
-CREATE FUNCTION oncekey._encode_head(status integer, headers jsonb, dropped text[]) RETURNS bytea LANGUAGE plpgsql AS $$
+CREATE FUNCTION oncekey._encode_head(status integer, headers jsonb, has_body boolean, dropped text[]) RETURNS bytea
+LANGUAGE plpgsql AS $$
 DECLARE
-    head text := '1 ' || status::text || E' stored\n';
+    head text := '1 ' || status::text || CASE WHEN has_body THEN E' stored\n' ELSE E' not-stored\n' END;
     header record;
 BEGIN
     FOR header IN
@@ -57,15 +62,17 @@ BEGIN
 END
 $$;
 
--- The inverse of `_encode_head`. A repeated header becomes an array.
+-- The inverse of `_encode_head`. A repeated header becomes an array. An operator's response may have
+-- trailers after the empty line, which are left out.
 CREATE FUNCTION oncekey._decode_headers(head bytea) RETURNS jsonb LANGUAGE plpgsql AS $$
 BEGIN
     RETURN (
         SELECT coalesce(jsonb_object_agg(name, CASE WHEN jsonb_array_length(lines) = 1 THEN lines -> 0 ELSE lines END), '{}')
         FROM (
             SELECT split_part(line, ':', 1) AS name, jsonb_agg(substr(line, strpos(line, ':') + 1) ORDER BY position) AS lines
-            FROM string_to_table(convert_from(head, 'UTF8'), E'\n') WITH ORDINALITY AS head_lines (line, position)
-            WHERE position > 1 AND line <> ''
+            FROM string_to_table(split_part(convert_from(head, 'UTF8'), E'\n\n', 1), E'\n')
+                WITH ORDINALITY AS head_lines (line, position)
+            WHERE position > 1
             GROUP BY 1
         ) AS headers
     );
@@ -82,27 +89,65 @@ BEGIN
 END
 $$;
 
--- Inserts the record of a new claim, replacing an expired one. Returns false instead of waiting if
--- another transaction is using the record.
+-- Makes the caller's commit as durable as the server can, whatever the session's default is. Returns true.
+CREATE FUNCTION oncekey._commit_durably() RETURNS boolean LANGUAGE sql AS $$
+    SELECT CASE WHEN current_setting('synchronous_commit') IN ('on', 'remote_apply') THEN true
+        ELSE set_config('synchronous_commit', 'on', true) IS NOT NULL END
+$$;
+
+-- Returns the state of a record at the time `at`, like `effective_state`: a claim whose lease has passed
+-- is `unknown`, and an expired record is `absent`.
+CREATE FUNCTION oncekey._state(k oncekey.idempotency_keys, at timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
+    SELECT CASE
+        WHEN k.expires_at <= at THEN 'absent'
+        WHEN k.status <> 'processing' OR k.transactional OR k.deadline > at THEN k.status
+        WHEN k.deadline + k.unknown_ttl_micros * interval '1 microsecond' > at THEN 'unknown'
+        ELSE 'absent' END
+$$;
+
+-- Returns what a record means for a request: `free`, or the result of a claim that is not granted.
+CREATE FUNCTION oncekey._result(k oncekey.idempotency_keys, fingerprint bytea, at timestamptz) RETURNS text
+LANGUAGE plpgsql AS $$
+DECLARE
+    state text := oncekey._state(k, at);
+BEGIN
+    RETURN CASE
+        WHEN state = 'absent' THEN 'free'
+        WHEN state = 'processing' AND k.transactional THEN 'in_progress'
+        WHEN k.request_hash <> fingerprint THEN 'key_reused'
+        WHEN state = 'processing' THEN 'in_progress'
+        WHEN state = 'failed' THEN 'free'
+        ELSE state END;
+END
+$$;
+
+-- Inserts the record of a new claim in place of `replaced`, whose ID is null if there is none. Returns
+-- false instead of waiting if another transaction is using the record, or has changed it.
 CREATE FUNCTION oncekey._insert_claim(
-    id uuid, replaces_expired boolean, namespace text, scope text, key text, fingerprint bytea, recipe text,
-    ttl interval, route text, method text, path text
+    id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text,
+    ttl interval, route text, method text, path text, lease interval, token uuid, unknown_ttl interval
 ) RETURNS boolean LANGUAGE plpgsql AS $$
 #variable_conflict use_variable
 DECLARE
     started timestamptz := clock_timestamp();
-    ttl_micros bigint := date_part('epoch', ttl) * 1e6;
+    run_micros bigint := coalesce(date_part('epoch', lease) * 1e6, 0);
+    created timestamptz := started;
+    attempt integer := 1;
 BEGIN
     -- The insert would wait for another transaction's insert. This lock detects one without waiting.
     IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(id, 0)) THEN
         RETURN false;
     END IF;
-    IF replaces_expired THEN
+    IF replaced.id IS NOT NULL THEN
         DELETE FROM oncekey.idempotency_keys AS k WHERE k.id = (
-            SELECT expired.id FROM oncekey.idempotency_keys AS expired
-            WHERE expired.id = id AND expired.expires_at <= started FOR UPDATE SKIP LOCKED);
+            SELECT unchanged.id FROM oncekey.idempotency_keys AS unchanged
+            WHERE unchanged.id = id AND unchanged.token = replaced.token AND unchanged.status = replaced.status
+            FOR UPDATE SKIP LOCKED);
         IF NOT FOUND THEN
             RETURN false;
+        ELSIF oncekey._state(replaced, started) = 'failed' THEN
+            created := replaced.created_at;
+            attempt := replaced.attempts + 1;
         END IF;
     END IF;
     INSERT INTO oncekey.idempotency_keys (
@@ -110,27 +155,34 @@ BEGIN
         transactional, status, token, owner, namespace, scope_source, account_id, idempotency_key, request_hash, recipe,
         route, method, path
     ) VALUES (
-        id, nextval('oncekey.idempotency_claims'), started, started, started, 0, ttl_micros, ttl_micros, 1,
-        true, 'processing', uuid_send(gen_random_uuid()), '\x00000000000000000000000000000000', namespace, 'sql', scope,
+        id, nextval('oncekey.idempotency_claims'), created, started, started + run_micros * interval '1 microsecond',
+        run_micros, date_part('epoch', ttl) * 1e6, date_part('epoch', unknown_ttl) * 1e6, attempt,
+        lease IS NULL, 'processing', uuid_send(token), '\x00000000000000000000000000000000', namespace, 'sql', scope,
         key, fingerprint, recipe, route, method, path
     ) ON CONFLICT DO NOTHING;
+    IF NOT FOUND THEN
+        RETURN false;
+    ELSIF lease IS NOT NULL THEN
+        RETURN oncekey._commit_durably();
+    END IF;
     -- Other transactions cannot see the row, but they can see locks. This one blocks nobody. It only
     -- tells `stats` when the claim was made.
-    RETURN FOUND AND pg_try_advisory_xact_lock_shared(
+    RETURN pg_try_advisory_xact_lock_shared(
         hashtext('oncekey.' || namespace), date_part('epoch', started - timestamptz '2026-01-01Z')::integer) IS NOT NULL;
 END
 $$;
 
--- Claims a key for the caller's transaction, or returns the reason why it cannot be claimed.
+-- Claims a key, or returns the reason why it cannot be claimed.
 CREATE FUNCTION oncekey.claim(
     scope text, key text, fingerprint bytea, ttl interval DEFAULT '48 hours', namespace text DEFAULT 'default',
     route text DEFAULT '', method text DEFAULT '', path text DEFAULT '', recipe text DEFAULT 'v3',
-    idle_timeout interval DEFAULT '10 minutes',
+    idle_timeout interval DEFAULT '10 minutes', lease interval DEFAULT NULL, token uuid DEFAULT gen_random_uuid(),
+    unknown_ttl interval DEFAULT '30 days',
     OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea
 ) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
 DECLARE
-    existing record;
+    existing oncekey.idempotency_keys;
     is_claimed boolean;
     is_limited boolean; -- Unused, but an assignment is faster than PERFORM.
 BEGIN
@@ -155,44 +207,53 @@ BEGIN
         PERFORM oncekey._reject('recipe', 'a fingerprint recipe, such as v3');
     ELSIF (idle_timeout BETWEEN '1 millisecond' AND '24 days') IS NOT TRUE THEN
         PERFORM oncekey._reject('idle_timeout', 'between 1 millisecond and 24 days');
+    ELSIF lease NOT BETWEEN '1 millisecond' AND '24 days' THEN
+        PERFORM oncekey._reject('lease', 'between 1 millisecond and 24 days');
+    ELSIF token IS NULL THEN
+        PERFORM oncekey._reject('token', 'a random UUID');
+    ELSIF (unknown_ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
+        PERFORM oncekey._reject('unknown_ttl', 'between 1 millisecond and 100 years');
     END IF;
     operation_id := oncekey._operation_id(namespace, scope, key);
 
     -- If the insert fails, the record may have been committed after the first read, so read it again.
     FOR pass IN 1..2 LOOP
-        SELECT k.expires_at <= clock_timestamp() AS is_expired, k.status, k.request_hash, k.response_status,
-            k.response_headers, k.response_body
-        INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
-        EXIT WHEN FOUND AND existing.is_expired IS NOT TRUE;
+        SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
+        IF FOUND THEN
+            result := oncekey._result(existing, fingerprint, clock_timestamp());
+            EXIT WHEN result <> 'free';
+        END IF;
+        result := 'in_progress';
 
         IF current_setting('transaction_isolation') = 'read committed' THEN
-            is_claimed := oncekey._insert_claim(operation_id, FOUND, namespace, scope, key, fingerprint, recipe, ttl,
-                route, method, path);
+            is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
+                route, method, path, lease, token, unknown_ttl);
         ELSE
             -- The snapshot may be too old to show the record. The caller's next transaction will see it.
             -- Catching an error takes a subtransaction, which is why the other branch does without.
             BEGIN
-                is_claimed := oncekey._insert_claim(operation_id, FOUND, namespace, scope, key, fingerprint, recipe, ttl,
-                    route, method, path);
+                is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe,
+                    ttl, route, method, path, lease, token, unknown_ttl);
             EXCEPTION WHEN serialization_failure THEN
-                EXIT;
+                RETURN;
             END;
         END IF;
-        IF is_claimed THEN
-            -- A frozen client would otherwise hold the key for as long as its connection lasts.
-            is_limited := oncekey._limit_idle_time(idle_timeout);
-            result := 'claimed';
-            claim := 'sql:' || operation_id::text;
-            RETURN;
-        END IF;
+        EXIT WHEN is_claimed;
     END LOOP;
 
-    IF existing.is_expired IS NOT FALSE OR existing.status <> 'completed' THEN
-        result := 'in_progress';
-    ELSIF existing.request_hash <> fingerprint THEN
-        result := 'key_reused';
-    ELSE
-        result := 'completed';
+    IF is_claimed THEN
+        -- A frozen client would otherwise hold the key for as long as its connection lasts.
+        is_limited := oncekey._limit_idle_time(least(idle_timeout, lease));
+    ELSIF result = 'in_progress' AND lease IS NOT NULL AND existing.token = uuid_send(token)
+        AND oncekey._state(existing, clock_timestamp()) = 'processing' AND NOT existing.transactional
+    THEN
+        -- The caller never learned that its claim was committed. The standbys may not have it yet.
+        is_claimed := oncekey.confirm() IS NOT NULL;
+    END IF;
+    IF is_claimed THEN
+        result := 'claimed';
+        claim := CASE WHEN lease IS NULL THEN 'sql:' || operation_id ELSE 'lease:' || operation_id || ':' || token END;
+    ELSIF result = 'completed' THEN
         status := existing.response_status;
         headers := oncekey._decode_headers(existing.response_headers);
         body := existing.response_body;
@@ -200,7 +261,127 @@ BEGIN
 END
 $$;
 
--- Keeps a transaction from committing a claim that it has neither completed nor released.
+-- Returns what `claim` would return, but `free` instead of claiming. Its lock keeps others from claiming
+-- a free key, so call it in a short transaction of its own.
+CREATE FUNCTION oncekey.lookup(
+    operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea
+) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+    existing oncekey.idempotency_keys;
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
+        PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
+    END IF;
+    -- The transaction that held the lock may have committed after the first read, so read again.
+    FOR pass IN 1..2 LOOP
+        SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
+        result := CASE WHEN FOUND THEN oncekey._result(existing, fingerprint, clock_timestamp()) ELSE 'free' END;
+        EXIT WHEN result <> 'free';
+        IF NOT pg_try_advisory_xact_lock_shared(uuid_hash_extended(operation_id, 0)) THEN
+            result := 'in_progress';
+            RETURN;
+        END IF;
+    END LOOP;
+    IF result = 'completed' THEN
+        status := existing.response_status;
+        headers := oncekey._decode_headers(existing.response_headers);
+        body := existing.response_body;
+    END IF;
+END
+$$;
+
+-- Claims an operation whose outcome is unknown, for work that is safe to repeat. The result is `claimed`,
+-- `unknown` if the limits allow no further attempt, or `in_progress` if the record is no longer unknown.
+CREATE FUNCTION oncekey.take_over(
+    operation_id uuid, fingerprint bytea, lease interval, token uuid DEFAULT gen_random_uuid(),
+    max_attempts integer DEFAULT 5, retry_window interval DEFAULT '23 hours', OUT result text, OUT claim text
+) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    started timestamptz := clock_timestamp();
+    run_micros bigint;
+    existing oncekey.idempotency_keys;
+    found_result text;
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
+        PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
+    ELSIF (lease BETWEEN '1 millisecond' AND '24 days') IS NOT TRUE THEN
+        PERFORM oncekey._reject('lease', 'between 1 millisecond and 24 days');
+    ELSIF token IS NULL THEN
+        PERFORM oncekey._reject('token', 'a random UUID');
+    ELSIF (max_attempts >= 1) IS NOT TRUE THEN
+        PERFORM oncekey._reject('max_attempts', 'at least 1');
+    ELSIF (retry_window BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
+        PERFORM oncekey._reject('retry_window', 'between 1 millisecond and 100 years');
+    END IF;
+    result := 'in_progress';
+    IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
+        RETURN;
+    END IF;
+    SELECT * INTO existing FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id AND k.scope_source = 'sql' FOR UPDATE SKIP LOCKED;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+
+    found_result := oncekey._result(existing, fingerprint, started);
+    IF found_result = 'in_progress' AND existing.token = uuid_send(token) THEN
+        -- The caller never learned that its takeover was committed. The standbys may not have it yet.
+        PERFORM oncekey.confirm();
+    ELSIF found_result <> 'unknown' THEN
+        RETURN;
+    ELSIF existing.attempts >= max_attempts OR existing.created_at + retry_window <= started THEN
+        result := 'unknown';
+        RETURN;
+    ELSE
+        run_micros := date_part('epoch', lease) * 1e6;
+        UPDATE oncekey.idempotency_keys AS k
+        SET status = 'processing', token = uuid_send(token), transactional = false, attempts = k.attempts + 1,
+            cause = CASE WHEN k.status = 'unknown' THEN coalesce(k.cause, 'unspecified') ELSE 'owner lost' END,
+            claim_no = nextval('oncekey.idempotency_claims'), started_at = started, claim_ttl_micros = run_micros,
+            deadline = started + run_micros * interval '1 microsecond', completed_at = NULL, expires_at = NULL,
+            response_status = NULL, response_headers = NULL, response_body = NULL
+        WHERE k.id = operation_id;
+    END IF;
+    PERFORM oncekey._commit_durably(), oncekey._limit_idle_time(lease);
+    result := 'claimed';
+    claim := 'lease:' || operation_id || ':' || token;
+END
+$$;
+
+-- Undoes a claim with a lease under which nothing has run, such as one whose commit was never acknowledged.
+-- Returns false if a transaction may still commit that claim, so that the call must be repeated.
+CREATE FUNCTION oncekey.abandon(operation_id uuid, token uuid) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    finished timestamptz := clock_timestamp();
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF token IS NULL THEN
+        PERFORM oncekey._reject('token', 'the token that was passed to oncekey.claim');
+    ELSIF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
+        RETURN false;
+    END IF;
+    -- A sweep may have marked the claim as unknown. In a first attempt, nothing else can have run.
+    DELETE FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token)
+        AND (k.status = 'processing' AND k.cause IS NULL OR k.status = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
+    -- A takeover makes the record unknown again, and does not count as an attempt. The new token ends the claim.
+    UPDATE oncekey.idempotency_keys AS k
+    SET status = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
+        expires_at = finished + k.unknown_ttl_micros * interval '1 microsecond'
+    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.status = 'processing';
+    RETURN true;
+END
+$$;
+
+-- Keeps a transaction from committing a claim without a lease that it has neither completed nor released.
 CREATE FUNCTION oncekey._require_outcome() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 BEGIN
@@ -208,18 +389,20 @@ BEGIN
     IF FOUND THEN
         RAISE invalid_transaction_termination
             USING MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
-            HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete.';
+            HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete. '
+                'On a transactional route, remove the commit from the handler, or make the route ordinary.';
     END IF;
     RETURN NULL;
 END
 $$;
 
 CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_keys DEFERRABLE INITIALLY DEFERRED
-    FOR EACH ROW WHEN (NEW.scope_source = 'sql') EXECUTE FUNCTION oncekey._require_outcome();
+    FOR EACH ROW WHEN (NEW.scope_source = 'sql' AND NEW.transactional) EXECUTE FUNCTION oncekey._require_outcome();
 
--- Returns the operation ID of a claim, which has one of two forms:
+-- Returns the operation ID of a claim, which has one of three forms:
 --
 -- - `sql:ID`, from `claim`. It needs no secret, because only its own transaction can see the record.
+-- - `lease:ID:TOKEN`, from `claim` with a lease or from `take_over`.
 -- - `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`, from a gateway. The proof is the SHA-256 hash of the
 --   fencing token followed by everything before the proof. For a webhook, the hash of the request's
 --   body precedes the proof.
@@ -229,6 +412,8 @@ BEGIN
         AND length(replace(claim, '-', '')) = 36
     THEN
         RETURN substr(claim, 5)::uuid;
+    ELSIF claim ~ '^lease(:[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}){2}$' THEN
+        RETURN split_part(claim, ':', 2)::uuid;
     ELSIF claim ~ '^[0-9a-f]+:[0-9]+:[^:]*(:[0-9a-f]+){1,2}$' AND strpos(claim, ':') = 33 AND length(split_part(claim, ':', -1)) = 64 THEN
         RETURN left(claim, 32)::uuid;
     END IF;
@@ -237,14 +422,14 @@ BEGIN
 END
 $$;
 
--- Records the response of a claimed operation. Returns true.
-CREATE FUNCTION oncekey.complete(
-    claim text, status integer, headers jsonb, body bytea, allow_empty boolean DEFAULT false
-) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+-- Records a response, without the headers in `dropped`. A null body is recorded as not stored. Returns
+-- false if the claim is no longer current.
+CREATE FUNCTION oncekey._complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[])
+RETURNS boolean LANGUAGE plpgsql AS $$
 #variable_conflict use_variable
 DECLARE
-    id uuid := oncekey._claimed_id(claim);
-    is_from_gateway boolean := NOT claim ^@ 'sql:';
+    kind text := split_part(claim, ':', 1);
+    is_from_gateway boolean := kind NOT IN ('sql', 'lease');
     finished timestamptz := clock_timestamp();
     head bytea;
 BEGIN
@@ -252,20 +437,17 @@ BEGIN
         PERFORM oncekey._reject('status', 'between 200 and 599');
     ELSIF jsonb_typeof(headers) IS DISTINCT FROM 'object' THEN
         PERFORM oncekey._reject('headers', 'a JSON object');
-    ELSIF body IS NULL THEN
-        PERFORM oncekey._reject('body', 'empty instead of null');
-    ELSIF allow_empty IS NULL THEN
-        PERFORM oncekey._reject('allow_empty', 'true or false');
-    ELSIF NOT is_from_gateway THEN
-        head := oncekey._encode_head(status, headers, '{set-cookie}');
-    ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
-        PERFORM oncekey._reject('body', 'at most ' || split_part(claim, ':', 2) || ' bytes, the route''s max_response_size');
-    ELSIF NOT allow_empty AND pg_current_xact_id_if_assigned() IS NULL THEN
-        RAISE invalid_transaction_state USING MESSAGE = 'oncekey: this transaction has written nothing',
-            HINT = 'Call oncekey.complete in the same transaction as your writes, with autocommit off. '
-                'If the request needs no writes, pass allow_empty => true.';
+    ELSIF status IN (204, 304) THEN
+        body := '';
+    END IF;
+    IF NOT is_from_gateway THEN
+        head := oncekey._encode_head(status, headers, body IS NOT NULL, dropped);
     ELSE
-        head := oncekey._encode_head(status, headers, string_to_array(split_part(claim, ':', 3), '/'));
+        -- The gateway's route decides what is recorded.
+        IF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
+            body := NULL;
+        END IF;
+        head := oncekey._encode_head(status, headers, body IS NOT NULL, string_to_array(split_part(claim, ':', 3), '/'));
         IF split_part(claim, ':', 5) <> '' THEN
             -- Add a header before the empty line that ends the head.
             head := substr(head, 1, length(head) - 1)
@@ -273,26 +455,49 @@ BEGIN
         END IF;
     END IF;
 
-    -- The row lock orders this update and a gateway's write that ends the attempt.
+    -- The row lock orders this update and a gateway's write that ends the attempt. A claim with a lease
+    -- can be completed late, as long as it has not been replaced, because that tells what really happened.
     UPDATE oncekey.idempotency_keys AS k
     SET status = 'completed', completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
-        response_status = status, response_headers = head, cause = NULL,
-        response_body = CASE WHEN status IN (204, 304) THEN '' ELSE body END
-    WHERE k.id = id AND k.transactional AND k.status = 'processing' AND CASE
-        WHEN is_from_gateway THEN sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex')
-        ELSE k.scope_source = 'sql' END;
+        response_status = status, response_headers = head, response_body = body, cause = NULL
+    WHERE k.id = id AND CASE kind
+        WHEN 'sql' THEN k.scope_source = 'sql' AND k.transactional AND k.status = 'processing'
+        WHEN 'lease' THEN k.scope_source = 'sql' AND k.token = uuid_send(right(claim, 36)::uuid) AND k.status <> 'completed'
+        ELSE k.transactional AND k.status = 'processing'
+            AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex') END;
     IF NOT FOUND THEN
+        RETURN false;
+    ELSIF is_from_gateway THEN
+        PERFORM oncekey._limit_idle_time('30 seconds');
+    END IF;
+    RETURN oncekey._commit_durably();
+END
+$$;
+
+-- Records the response of a claimed operation. Returns true.
+CREATE FUNCTION oncekey.complete(
+    claim text, status integer, headers jsonb, body bytea, allow_empty boolean DEFAULT false
+) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+    id uuid := oncekey._claimed_id(claim);
+BEGIN
+    IF body IS NULL THEN
+        PERFORM oncekey._reject('body', 'empty instead of null');
+    ELSIF allow_empty IS NULL THEN
+        PERFORM oncekey._reject('allow_empty', 'true or false');
+    ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
+        NULL; -- The other checks concern a gateway's claim.
+    ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
+        PERFORM oncekey._reject('body', 'at most ' || split_part(claim, ':', 2) || ' bytes, the route''s max_response_size');
+    ELSIF NOT allow_empty AND pg_current_xact_id_if_assigned() IS NULL THEN
+        RAISE invalid_transaction_state USING MESSAGE = 'oncekey: this transaction has written nothing',
+            HINT = 'Call oncekey.complete in the same transaction as your writes, with autocommit off. '
+                'If the request needs no writes, pass allow_empty => true.';
+    END IF;
+    IF NOT oncekey._complete(id, claim, status, headers, body, '{set-cookie}') THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = 'oncekey: the claim is no longer current',
             HINT = 'Roll back. If every request fails like this, check that you complete a claim in the transaction '
                 'that made it, or that the gateway uses this database and schema.';
-    END IF;
-
-    -- Both settings last until the caller's transaction ends.
-    IF current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') THEN
-        SET LOCAL synchronous_commit = on;
-    END IF;
-    IF is_from_gateway THEN
-        PERFORM oncekey._limit_idle_time('30 seconds');
     END IF;
     RETURN true;
 END
@@ -307,22 +512,59 @@ BEGIN
 END
 $$;
 
--- Gives up a claim, so that the transaction can commit without a record, and returns true. For a
--- gateway's claim it does nothing and returns false, because the gateway goes by the response's status.
-CREATE FUNCTION oncekey.release(claim text) RETURNS boolean
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+-- Ends a claim with any outcome: `completed`, `failed`, `unknown` or `released`. Returns false if the claim
+-- is no longer current. With a lease, the call can be repeated if its commit was not acknowledged. It
+-- then returns true, except for `released`, which leaves no record to recognize.
+CREATE FUNCTION oncekey.finish(
+    claim text, outcome text, status integer DEFAULT NULL, headers jsonb DEFAULT '{}', body bytea DEFAULT NULL,
+    cause text DEFAULT 'unspecified'
+) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
 DECLARE
-    claimed_id uuid := oncekey._claimed_id(claim);
+    id uuid := oncekey._claimed_id(claim);
+    token bytea := CASE WHEN claim ^@ 'lease:' THEN uuid_send(right(claim, 36)::uuid) END;
+    finished timestamptz := clock_timestamp();
+    is_finished boolean;
 BEGIN
-    IF NOT claim ^@ 'sql:' THEN
-        RETURN false;
+    IF outcome = 'completed' THEN
+        is_finished := oncekey._complete(id, claim, status, headers, body, '{}');
+    ELSIF outcome = 'released' THEN
+        DELETE FROM oncekey.idempotency_keys AS k
+        WHERE k.id = id AND k.scope_source = 'sql' AND (
+            claim ^@ 'sql:' AND k.transactional AND k.status = 'processing'
+            OR k.token = token AND k.status IN ('processing', 'unknown'));
+        RETURN FOUND;
+    ELSIF (outcome IN ('failed', 'unknown') AND token IS NOT NULL) IS NOT TRUE THEN
+        PERFORM oncekey._reject('outcome', 'completed or released, or for a claim with a lease also failed or unknown');
+    ELSIF (length(cause) <= 255) IS NOT TRUE THEN
+        PERFORM oncekey._reject('cause', 'at most 255 characters');
+    ELSE
+        UPDATE oncekey.idempotency_keys AS k
+        SET status = outcome, cause = CASE WHEN outcome = 'unknown' THEN cause END, completed_at = finished,
+            expires_at = finished
+                + CASE WHEN outcome = 'unknown' THEN k.unknown_ttl_micros ELSE k.ttl_micros END * interval '1 microsecond'
+        WHERE k.id = id AND k.scope_source = 'sql' AND k.token = token AND k.status IN ('processing', 'unknown');
+        is_finished := FOUND;
     END IF;
-    DELETE FROM oncekey.idempotency_keys WHERE id = claimed_id AND scope_source = 'sql' AND status = 'processing';
-    IF NOT FOUND THEN
+    IF is_finished THEN
+        RETURN true;
+    END IF;
+    RETURN EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = id AND k.token = token AND k.status = outcome);
+END
+$$;
+
+-- Gives up a claim, so that any request can use the key, and returns true. For a gateway's claim it does
+-- nothing and returns false, because the gateway goes by the response's status.
+CREATE FUNCTION oncekey.release(claim text) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    IF oncekey.finish(claim, 'released') THEN
+        RETURN true;
+    ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = 'oncekey: the claim is no longer current',
-            HINT = 'Release a claim in the transaction that made it, instead of completing it.';
+            HINT = 'Release a claim instead of completing it. Without a lease, do so in the transaction that made it.';
     END IF;
-    RETURN true;
+    RETURN false;
 END
 $$;
 
@@ -336,17 +578,16 @@ DECLARE
 BEGIN
     IF current_setting('synchronous_standby_names') = '' THEN
         RETURN false;
-    ELSIF current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') THEN
-        SET LOCAL synchronous_commit = on;
     END IF;
     -- Only a commit with a write waits. This one is a lease that has expired, which the next line removes.
     INSERT INTO oncekey.idempotency_nodes (owner, alive_until) VALUES (nobody, '-infinity');
     DELETE FROM oncekey.idempotency_nodes WHERE owner = nobody;
-    RETURN true;
+    RETURN oncekey._commit_durably();
 END
 $$;
 
--- Deletes up to `batch_size` expired records of any namespace and returns their number.
+-- Deletes up to `batch_size` expired records of any namespace and returns their number. It first marks
+-- claims whose lease has passed as unknown, which gives them a time to expire.
 CREATE FUNCTION oncekey.sweep(batch_size integer DEFAULT 1000) RETURNS integer
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 DECLARE
@@ -356,6 +597,13 @@ BEGIN
     IF batch_size IS NULL OR batch_size < 1 THEN
         PERFORM oncekey._reject('batch_size', 'at least 1');
     END IF;
+    UPDATE oncekey.idempotency_keys
+    SET status = 'unknown', cause = 'owner lost', completed_at = deadline,
+        expires_at = deadline + unknown_ttl_micros * interval '1 microsecond'
+    WHERE id = ANY (ARRAY(SELECT id FROM oncekey.idempotency_keys
+        WHERE status = 'processing' AND owner <> 'accepted, queued' AND deadline <= started
+            AND scope_source = 'sql' AND NOT transactional
+        ORDER BY deadline LIMIT batch_size FOR UPDATE SKIP LOCKED));
     expired := ARRAY(SELECT id FROM oncekey.idempotency_keys WHERE expires_at <= started
         ORDER BY expires_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
     DELETE FROM oncekey.idempotency_queue WHERE id = ANY (expired);
@@ -376,13 +624,13 @@ BEGIN
 END
 $$;
 
--- Returns the figures for a namespace's gauges. It reads at most about 500 pages of the table, so
--- `completed_records` is an estimate for a larger one.
+-- Returns the figures for a namespace's gauges. It samples about 500 pages of the table, so
+-- `completed_records` and `failed_records` are estimates for a larger one.
 CREATE FUNCTION oncekey.stats(
     namespace text DEFAULT 'default',
     OUT open_claims bigint, OUT oldest_claim_age_seconds float8, OUT completed_records bigint, OUT size_bytes bigint,
-    OUT sweep_lag_seconds float8
-) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+    OUT sweep_lag_seconds float8, OUT unknown_records bigint, OUT failed_records bigint
+) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 #variable_conflict use_variable
 DECLARE
     records regclass := 'oncekey.idempotency_keys';
@@ -397,9 +645,20 @@ BEGIN
     FROM pg_locks
     WHERE locktype = 'advisory' AND classid = hashtext('oncekey.' || namespace)::oid AND objsubid = 2
         AND database = (SELECT oid FROM pg_database WHERE datname = current_database());
-    SELECT count(*) / sampled_share INTO completed_records
-    FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM (100 * sampled_share)
-    WHERE k.namespace = namespace AND k.status = 'completed';
+    -- Claims with a lease are in the table. One whose lease has passed is unknown, even before a sweep.
+    SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked), count(*) FILTER (WHERE k.deadline <= checked),
+        greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
+    INTO open_claims, unknown_records, oldest_claim_age_seconds
+    FROM oncekey.idempotency_keys AS k
+    WHERE k.status = 'processing' AND k.owner <> 'accepted, queued'
+        AND k.namespace = namespace AND k.scope_source = 'sql' AND NOT k.transactional;
+    -- `IS TRUE` keeps the planner on the index of unknown records.
+    SELECT unknown_records + count(*) INTO unknown_records
+    FROM oncekey.idempotency_keys AS k WHERE k.status = 'unknown' AND (k.namespace = namespace) IS TRUE;
+    SELECT count(*) FILTER (WHERE k.status = 'completed') / sampled_share,
+        count(*) FILTER (WHERE k.status = 'failed') / sampled_share
+    INTO completed_records, failed_records
+    FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM (100 * sampled_share) WHERE k.namespace = namespace;
     SELECT greatest(date_part('epoch', checked - min(expires_at)), 0) INTO sweep_lag_seconds FROM oncekey.idempotency_keys;
     size_bytes := pg_total_relation_size(records);
 END
@@ -413,7 +672,8 @@ $$;
 
 REVOKE ALL ON FUNCTION
     oncekey._reject, oncekey._operation_id, oncekey._encode_head, oncekey._decode_headers, oncekey._limit_idle_time,
-    oncekey._insert_claim, oncekey._require_outcome, oncekey._claimed_id,
-    oncekey.claim, oncekey.complete, oncekey.complete_text, oncekey.release, oncekey.confirm, oncekey.sweep,
-    oncekey.recipe, oncekey.stats, oncekey.schema_version
+    oncekey._commit_durably, oncekey._state, oncekey._result, oncekey._insert_claim, oncekey._require_outcome,
+    oncekey._claimed_id, oncekey._complete,
+    oncekey.claim, oncekey.lookup, oncekey.take_over, oncekey.abandon, oncekey.complete, oncekey.complete_text,
+    oncekey.finish, oncekey.release, oncekey.confirm, oncekey.sweep, oncekey.recipe, oncekey.stats, oncekey.schema_version
 FROM PUBLIC;

@@ -1,7 +1,7 @@
 //! Reconstructs a record's history from the record and the audit log. No history is stored separately,
 //! so earlier attempts are known only by their count.
 
-use oncekey_core::{Record, State, Timestamp};
+use oncekey_core::{OwnerId, Record, State, Timestamp};
 use oncekey_store::{AuditChange, AuditEntry};
 
 use crate::admin::view::EventView;
@@ -44,17 +44,19 @@ fn event(at: Timestamp, event: &'static str, detail: impl Into<String>) -> Event
 
 fn claim_events(record: &Record) -> Vec<EventView> {
     let Record { owner, times, attempts, .. } = record;
+    let is_application = *owner == OwnerId::APPLICATION;
+    let claimant = if is_application { "the application".to_owned() } else { format!("node {owner}") };
     if record.is_queued() && *attempts == 0 {
         vec![event(times.started, "accepted", "Queued for execution.")]
     } else if record.is_queued() {
         vec![event(times.started, "accepted", format!("Queued for a retry after attempt {attempts}."))]
-    } else if record.identity.scope().source() == oncekey_core::sql::SCOPE_SOURCE {
-        vec![event(times.created, "claimed", "Claimed in the application's own transaction.")]
+    } else if is_application && record.transactional {
+        vec![event(times.started, "claimed", "Claimed in the application's own transaction.")]
     } else if *attempts <= 1 {
-        vec![event(times.created, "claimed", format!("Claimed and executed by node {owner}."))]
+        vec![event(times.created, "claimed", format!("Claimed and executed by {claimant}."))]
     } else {
         let detail = format!(
-            "Attempt {attempts} by node {owner}. Each earlier attempt failed, or had an unknown outcome that an \
+            "Attempt {attempts} by {claimant}. Each earlier attempt failed, or had an unknown outcome that an \
              operator or the route's on_unknown setting allowed to be retried."
         );
         vec![event(times.created, "claimed", "Claimed for the first time."), event(times.started, "attempted", detail)]

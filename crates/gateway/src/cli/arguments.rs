@@ -178,7 +178,7 @@ pub(crate) enum Command {
     /// retires the source, and the destination is incomplete until it finishes; `serve` refuses
     /// both. Run the same command again to resume.
     ///
-    /// Exits with status 1 if a gateway holds a lease or the destination has a conflicting record.
+    /// Exits with status 1 if a gateway or an application holds a lease, or the destination has a conflicting record.
     #[command(arg = flag("--json"))]
     Copy(CopyArguments),
     /// Inspect, resolve and purge records

@@ -27,9 +27,11 @@ use super::error::{BoxError, Error};
 ///             transaction.commit().await.map_err(|error| Error::Commit(error.into()))?;
 ///         }
 ///         // A redelivery. The commit waits until synchronous standbys have the first delivery's writes.
-///         ClaimResult::Completed(_) => transaction.commit().await.map_err(|error| Error::Commit(error.into()))?,
+///         ClaimResult::Completed(_) | ClaimResult::CompletedWithoutBody(_) => {
+///             transaction.commit().await.map_err(|error| Error::Commit(error.into()))?;
+///         }
 ///         ClaimResult::InProgress => { /* deliver it again later */ }
-///         ClaimResult::KeyReused => { /* move it to the dead-letter queue */ }
+///         ClaimResult::KeyReused | ClaimResult::Unknown => { /* move it to the dead-letter queue */ }
 ///     }
 ///     Ok(())
 /// }
@@ -55,10 +57,15 @@ pub enum ClaimResult {
     /// The operation has already taken effect, with this response. Commit before you act on it: that waits until
     /// the synchronous standbys have the operation.
     Completed(Response<Bytes>),
-    /// Another transaction holds the key. Try again later, in a new transaction.
+    /// Like `Completed`, but the client that recorded the response did not store its body.
+    CompletedWithoutBody(Response<()>),
+    /// Another transaction, or a claim with a lease, holds the key. Try again later, in a new transaction.
     InProgress,
     /// The key was used with a different payload.
     KeyReused,
+    /// Another client claimed the key with a lease, and the operation may have taken effect. Do not repeat it
+    /// until an operator has resolved the record.
+    Unknown,
 }
 
 impl Operation {
@@ -124,19 +131,23 @@ impl Operation {
     fn decode(&self, (json, body): Row) -> Result<ClaimResult, BoxError> {
         type Columns = (String, Option<String>, String, Option<u16>, Vec<(String, String)>);
         let (result, claim, operation_id, status, headers): Columns = serde_json::from_str(&json)?;
-        Ok(match (result.as_str(), claim, status.zip(body)) {
+        Ok(match (result.as_str(), claim, status) {
             ("claimed", Some(claim), _) => {
                 ClaimResult::Claimed(Claim::new(claim, operation_id.parse()?, self.schema.clone()))
             }
-            ("completed", _, Some((status, body))) => {
+            ("completed", _, Some(status)) => {
                 let mut response = Response::builder().status(status);
                 for (name, value) in headers {
                     response = response.header(name, value);
                 }
-                ClaimResult::Completed(response.body(body.into())?)
+                match body {
+                    Some(body) => ClaimResult::Completed(response.body(body.into())?),
+                    None => ClaimResult::CompletedWithoutBody(response.body(())?),
+                }
             }
             ("in_progress", ..) => ClaimResult::InProgress,
             ("key_reused", ..) => ClaimResult::KeyReused,
+            ("unknown", ..) => ClaimResult::Unknown,
             _ => return Err(format!("oncekey.claim returned the unexpected result {result}").into()),
         })
     }

@@ -15,10 +15,10 @@ use tokio_postgres::types::Type;
 use crate::audit_log;
 use crate::connection::Session;
 use crate::error::PgError;
-use crate::sql::{IS_RUNNING, IS_SAFE_TO_RETRY, MICROSECOND, Statement};
+use crate::sql::{APPLICATION, IS_RUNNING, IS_SAFE_TO_RETRY, MICROSECOND, Statement};
 use crate::types::{Param, PgTimestamp};
 
-/// Ends claims whose deadline has passed or whose owner has no lease. Returns whether each became
+/// Ends claims whose deadline has passed or whose node has no lease. Returns whether each became
 /// `unknown`. A claim past its deadline ends as of that deadline, so the result does not depend on when
 /// the sweep ran.
 ///
@@ -36,7 +36,7 @@ static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
              FROM oncekey.idempotency_keys AS k
              WHERE {IS_RUNNING}
                  AND (k.deadline <= $1
-                     OR k.started_at <= $1
+                     OR k.started_at <= $1 AND k.owner <> {APPLICATION}
                          AND k.owner <> ALL (ARRAY(SELECT owner FROM oncekey.idempotency_nodes WHERE alive_until > $1)))
                  AND (NOT {IS_SAFE_TO_RETRY}
                      OR (SELECT queued.id FROM oncekey.idempotency_queue AS queued WHERE queued.id = k.id) IS NULL)

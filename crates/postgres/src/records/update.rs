@@ -5,7 +5,7 @@ use tokio_postgres::types::{ToSql, Type};
 
 use crate::connection::Session;
 use crate::error::PgError;
-use crate::sql::{FEW_ROWS_HINT, NOW, REPLACE_REQUEST, SCOPE_HASH, is_not_held};
+use crate::sql::{APPLICATION, FEW_ROWS_HINT, NOW, REPLACE_REQUEST, SCOPE_HASH, is_not_held};
 use crate::types::{Params, PgId, PgTimestamp, micros};
 
 /// See [`oncekey_store::Store::update`].
@@ -63,8 +63,8 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
              SELECT input.* FROM input JOIN oncekey.idempotency_keys AS k USING (id)
              WHERE NOT is_new AND k.namespace = $2
                  AND (expected_token IS NULL OR k.token = expected_token AND k.status = expected_status)
-                 AND NOT (k.status = 'processing' AND k.deadline > {NOW} AND EXISTS (
-                     SELECT FROM oncekey.idempotency_nodes AS lease WHERE lease.owner = k.owner AND alive_until > {NOW}))
+                 AND NOT (k.status = 'processing' AND k.deadline > {NOW} AND (k.owner = {APPLICATION} OR EXISTS (
+                     SELECT FROM oncekey.idempotency_nodes AS lease WHERE lease.owner = k.owner AND alive_until > {NOW})))
                  AND {is_not_held}
              ORDER BY k.id FOR UPDATE OF k
          ), finished AS (

@@ -11,8 +11,21 @@ use crate::connection::{Server, Session};
 use crate::error::PgError;
 
 /// The public functions.
-const FUNCTIONS: [&str; 9] =
-    ["claim", "complete", "complete_text", "release", "confirm", "sweep", "recipe", "stats", "schema_version"];
+const FUNCTIONS: [&str; 13] = [
+    "claim",
+    "lookup",
+    "take_over",
+    "abandon",
+    "complete",
+    "complete_text",
+    "finish",
+    "release",
+    "confirm",
+    "sweep",
+    "recipe",
+    "stats",
+    "schema_version",
+];
 
 /// Selects each function in `$1`, what is wrong with it or NULL, and whether every role can call it.
 const INSPECT: &str = "\

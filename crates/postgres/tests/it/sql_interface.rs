@@ -5,6 +5,7 @@
 mod arguments;
 mod claims;
 mod commits;
+mod leases;
 mod operations;
 
 use tokio_postgres::Row;

@@ -177,14 +177,15 @@ impl Stores<'_> {
         self.check_unused().await
     }
 
-    /// Fails if a gateway may still be using either store, since it could change records during the
-    /// copy.
+    /// Fails if a gateway or an application may still be using either store, since it could change
+    /// records during the copy.
     async fn check_unused(&self) -> Result<(), Error> {
         for store in [self.source, self.destination] {
             if store.backend().transfer()?.copy_status().await?.has_leases {
                 return Err(Error::failed(format_args!(
-                    "A gateway holds a lease on {}. Stop the gateways of all namespaces and try again. The lease \
-                     of a killed gateway ends after `lease` (30s by default).",
+                    "A gateway or an application holds a lease on {}. Stop those of all namespaces and try again. \
+                     The lease of a killed process ends after its `lease`: by default 30s for a gateway, and 5m for \
+                     the Python package.",
                     store.describe()
                 )));
             }

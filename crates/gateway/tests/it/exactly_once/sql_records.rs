@@ -1,7 +1,9 @@
 //! The operator's commands on records that applications made with `oncekey.claim`.
 
+use oncekey_testkit::scratch_dir;
+
 use super::Sql;
-use crate::command::{run, stdout};
+use crate::command::{assert_failure, run, stdout};
 use crate::server::postgres_url;
 
 const CLAIM: &str = "oncekey.claim('acc-1', 'order-1', sha256('order'), route => '/orders')";
@@ -28,4 +30,74 @@ async fn records_can_be_listed_shown_copied_and_purged() {
     assert_eq!(copy.count(&format!("{CLAIM} WHERE result = 'completed' AND body = 'the order'")).await, 1);
     succeed(&destination, &["records", "purge", "--scope", "acc-1", "--key", "order-1", "--yes"]);
     assert_eq!(copy.count("oncekey.idempotency_keys").await, 0);
+}
+
+/// Returns a call that claims `key` with a lease.
+pub(super) fn lease_call(namespace: &str, key: &str) -> String {
+    format!("oncekey.claim('acc-1', '{key}', sha256('order'), namespace => '{namespace}', lease => '1 hour')")
+}
+
+/// Moves the deadline of every claim into the past.
+pub(super) const END_LEASES: &str = "UPDATE oncekey.idempotency_keys SET deadline = now()";
+
+/// Claims `key` with a lease, and returns the operation ID and the claim.
+async fn lease(sql: &Sql, key: &str) -> (String, String) {
+    let query = format!("SELECT operation_id::text, claim FROM {}", lease_call("default", key));
+    let row = sql.client.query_one(&query, &[]).await.expect("claim");
+    (row.get(0), row.get(1))
+}
+
+async fn migrated() -> (String, Sql) {
+    let store = postgres_url().await;
+    succeed(&store, &["migrate"]);
+    let sql = Sql::connect(&store).await;
+    (store, sql)
+}
+
+#[tokio::test]
+async fn claim_with_a_lease_is_protected_until_its_deadline() {
+    let ((store, sql), destination) = (migrated().await, postgres_url().await);
+    let (id, _) = lease(&sql, "order-1").await;
+    let is_listed_as = |state| succeed(&store, &["records", "list", "--state", state]).contains("order-1");
+    let copy = || run(&["copy", "--from", &store, "--to", &destination]);
+
+    succeed(&store, &["sweep"]);
+    assert_eq!((is_listed_as("processing"), is_listed_as("unknown")), (true, false));
+    assert!(succeed(&store, &["records", "show", &id]).contains("executed by the application"));
+    for command in [&["records", "purge", &id, "--yes"][..], &["records", "resolve", &id, "--as", "failed"]] {
+        assert_eq!(run(&[command, &["--store", &store]].concat()).status.code(), Some(1), "{command:?}");
+    }
+    assert_failure(&copy(), 1, &["holds a lease"]);
+
+    sql.execute(END_LEASES).await;
+    assert_eq!((is_listed_as("processing"), is_listed_as("unknown")), (false, true));
+    assert!(copy().status.success());
+    let copied = format!("{} WHERE result = 'unknown'", lease_call("default", "order-1"));
+    assert_eq!(Sql::connect(&destination).await.count(&copied).await, 1);
+    succeed(&destination, &["records", "purge", &id, "--yes"]);
+}
+
+#[tokio::test]
+async fn resolution_decides_what_retries_and_the_late_holder_get() {
+    let (store, sql) = migrated().await;
+    let directory = scratch_dir().expect("create directory");
+    let file = directory.path().join("response.json");
+    std::fs::write(&file, r#"{"status": 201, "headers": {"X-Name": "é"}, "body": "resolved"}"#).expect("write");
+    let completed = ["completed", "--response", file.to_str().expect("UTF-8")];
+
+    // Each row has the resolution, what a retry gets, and whether the holder can still complete afterwards.
+    for (key, resolution, retry, is_accepted) in [
+        ("completed", &completed[..], Some("body = 'resolved' AND headers ->> 'x-name' = 'é'"), false),
+        ("retried", &["failed"], Some("result = 'claimed'"), false),
+        ("not-retried", &["failed"], None, true),
+    ] {
+        let (id, claim) = lease(&sql, key).await;
+        sql.execute(END_LEASES).await;
+        succeed(&store, &[&["records", "resolve", &id, "--as"], resolution].concat());
+        if let Some(retry) = retry {
+            assert_eq!(sql.count(&format!("{} WHERE {retry}", lease_call("default", key))).await, 1, "{key}");
+        }
+        let late = format!("oncekey.finish('{claim}', 'completed', 201, '{{}}', 'late') WHERE finish");
+        assert_eq!(sql.count(&late).await, i64::from(is_accepted), "{key}");
+    }
 }

@@ -20,13 +20,16 @@ use serde::{Deserialize, Serialize};
 use super::harness::Gateway;
 
 /// The name and digest of each set. Add a line for each release, and never change an existing one.
-const SETS: [(&str, &str); 1] = [("0.1.0", "796d1825bbf0c373840ddd9f039ee4db837d2df53ff880d78b534ee9bd837e55")];
+const SETS: [(&str, &str); 1] = [("0.1.0", "b1cc03698a0fa7490b6f4bdef94fc3d77e4b74f2b95607ddc2168703965499cb")];
 
 /// The files that describe the two namespaces of a set.
 const MANIFESTS: [&str; 2] = ["plain.json", "encrypted.json"];
 
 /// The operation in each PostgreSQL snapshot that an application claimed through the SQL interface.
 const SQL_CLAIM: &str = "oncekey.claim('acc-1', 'sql-interface', sha256('order'))";
+
+/// The operation in each PostgreSQL snapshot that an application claimed with a lease and never finished.
+const LEASED_CLAIM: &str = "oncekey.claim('acc-1', 'leased', sha256('order'), lease => '5 minutes')";
 
 /// The store's time when a set is recorded: 2024-01-01T00:00:00Z, in seconds.
 const RECORDED_AT: i64 = 1_704_067_200;
@@ -195,6 +198,8 @@ async fn replay(set: &Path, backend: Backend) {
         let check =
             format!("DO $$ BEGIN ASSERT (SELECT (result, status, headers, body) = {replay} FROM {SQL_CLAIM}); END $$");
         server.execute("postgres", &check).await.expect("the SQL interface should replay its record");
+        let check = format!("DO $$ BEGIN ASSERT (SELECT result = 'unknown' FROM {LEASED_CLAIM}); END $$");
+        server.execute("postgres", &check).await.expect("the lease should have passed");
     }
     for name in MANIFESTS {
         let file = set.join(name);

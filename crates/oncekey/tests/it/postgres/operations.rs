@@ -71,6 +71,20 @@ async fn sqlx_reports_each_result() {
 }
 
 #[tokio::test]
+async fn outcomes_of_claims_with_a_lease_are_reported() {
+    let mut client = pool(&database().await).get().await.unwrap();
+    for outcome in ["unknown", "completed"] {
+        let claim = format!("custom.claim('acc-1', '{outcome}', sha256('invoice'), lease => '1 hour')");
+        client.batch_execute(&format!("SELECT custom.finish(claim, '{outcome}', 201) FROM {claim}")).await.unwrap();
+    }
+    let mut transaction = client.transaction().await.unwrap();
+    let result = operation("unknown", "invoice").claim(&mut transaction).await.unwrap();
+    assert!(matches!(result, ClaimResult::Unknown), "{result:?}");
+    let result = operation("completed", "invoice").claim(&mut transaction).await.unwrap();
+    assert!(matches!(&result, ClaimResult::CompletedWithoutBody(head) if head.status() == 201), "{result:?}");
+}
+
+#[tokio::test]
 async fn key_is_free_unless_its_response_is_committed() {
     let mut client = pool(&database().await).get().await.unwrap();
     let invoice = operation("k", "invoice");

@@ -5,7 +5,7 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 
 use super::{Shop, TARGETS, claim_call};
-use crate::fixture::SqlClient;
+use crate::fixture::{SqlClient, Target};
 
 /// The arguments of a function: each one's name, a valid value and invalid values. Null is always invalid.
 type Arguments<'a> = [(&'a str, &'a str, &'a [&'a str])];
@@ -46,6 +46,8 @@ async fn invalid_argument_is_named() {
             ("path", "'/orders'", &["repeat('a', 1025)"]),
             ("recipe", "'v3 headers=a ignore=/b'", &["''", "'v9'", "'v3 other=a'"]),
             ("idle_timeout", "'24 days'", &["'0'", "'25 days'"]),
+            ("token", "gen_random_uuid()", &[]),
+            ("unknown_ttl", "'100 years'", &["'0'", "'101 years'"]),
         ];
         assert_rejections(&db, "claim", arguments).await;
 
@@ -72,6 +74,40 @@ async fn invalid_argument_is_named() {
         assert_rejections(&db, "stats", &[("namespace", "'default'", &[])]).await;
         assert_rejections(&db, "recipe", &[("operation_id", "gen_random_uuid()", &[])]).await;
     }
+}
+
+#[tokio::test]
+async fn invalid_argument_of_a_lease_is_named() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    // `assert_rejections` does not suit `claim`, whose lease may be null.
+    for (name, call) in [
+        ("lease", "oncekey.claim('acc-1', 'k', sha256(''), lease => '0')".to_owned()),
+        ("lease", "oncekey.claim('acc-1', 'k', sha256(''), lease => '25 days')".to_owned()),
+        ("outcome", format!("oncekey.finish(claim, 'failed') FROM {}", claim_call("k", "order"))),
+    ] {
+        let error = db.assert_error(&format!("SELECT {call}"), &SqlState::INVALID_PARAMETER_VALUE).await;
+        assert!(error.message().contains(&format!("\"{name}\"")), "{call}: {error}");
+    }
+
+    db.execute("BEGIN").await;
+    let operation_id = ("operation_id", "gen_random_uuid()", &[][..]);
+    let fingerprint = ("fingerprint", "sha256('')", &["''"][..]);
+    let token = ("token", "gen_random_uuid()", &[][..]);
+    assert_rejections(&db, "lookup", &[operation_id, fingerprint]).await;
+    assert_rejections(&db, "abandon", &[operation_id, token]).await;
+    let arguments: &Arguments<'_> = &[
+        operation_id,
+        fingerprint,
+        token,
+        ("lease", "'24 days'", &["'0'", "'25 days'"]),
+        ("max_attempts", "1", &["0"]),
+        ("retry_window", "'100 years'", &["'0'", "'101 years'"]),
+    ];
+    assert_rejections(&db, "take_over", arguments).await;
+    let claim = ("claim", "'lease:' || gen_random_uuid() || ':' || gen_random_uuid()", &["'lease:a:b'"][..]);
+    let outcome = ("outcome", "'unknown'", &["'processing'"][..]);
+    assert_rejections(&db, "finish", &[claim, outcome, ("cause", "'timeout'", &["repeat('a', 256)"])]).await;
 }
 
 #[tokio::test]

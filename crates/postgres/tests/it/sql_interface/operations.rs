@@ -34,13 +34,20 @@ async fn role_needs_only_the_documented_grant() {
         db.execute("SET LOCAL search_path = pg_temp").await;
         db.execute(&format!("{}; SELECT oncekey.release({released})", complete(&completed))).await;
         db.assert(&format!("oncekey.recipe(operation_id) = 'v3' FROM {}", claim_call("k", "order"))).await;
+        let leased = "oncekey.claim('acc-1', 'leased', sha256(''), lease => '1 hour')";
+        db.assert(&format!("oncekey.finish(claim, 'unknown') FROM {leased}")).await;
+        let call = format!("{leased} AS found, oncekey.take_over(operation_id, sha256(''), '1 hour') AS next");
+        db.assert(&format!("oncekey.finish(next.claim, 'released') FROM {call}")).await;
+        db.assert("result = 'free' FROM oncekey.lookup(gen_random_uuid(), sha256(''))").await;
+        db.assert("oncekey.abandon(gen_random_uuid(), gen_random_uuid())").await;
         db.assert(&format!("oncekey.schema_version() = {}", sql::VERSION)).await;
         db.execute("SELECT oncekey.sweep(), oncekey.stats(); COMMIT").await;
         db.assert_rows(2, 1).await;
 
         for statement in [
             "SELECT FROM oncekey.idempotency_keys",
-            "SELECT oncekey._insert_claim(gen_random_uuid(), false, '', '', '', '', '', '1 hour', '', '', '')",
+            "SELECT oncekey._insert_claim(gen_random_uuid(), NULL, '', '', '', '', '', '1 hour', '', '', '', NULL, NULL, NULL)",
+            "SELECT oncekey._complete(gen_random_uuid(), 'sql:', 200, '{}', '', '{}')",
         ] {
             db.assert_error(&format!("SET LOCAL ROLE {role}; {statement}"), DENIED).await;
         }

@@ -8,7 +8,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use oncekey_testkit::CountingUpstream;
 
-use super::{Backend, MANIFESTS, Manifest, Operation, RECORDED_AT, Response, Retry, SQL_CLAIM, Store};
+use super::{Backend, LEASED_CLAIM, MANIFESTS, Manifest, Operation, RECORDED_AT, Response, Retry, SQL_CLAIM, Store};
 use super::{digest, replay, to_bytes, to_text};
 use crate::gateway::encryption::KEY_1;
 
@@ -164,6 +164,7 @@ async fn new_set_can_be_replayed() {
             let headers = r#"{"Link": ["</b>", "</a>"]}"#;
             let complete = format!("SELECT oncekey.complete_text(claim, 201, '{headers}', 'order') FROM {SQL_CLAIM}");
             server.execute("postgres", &complete).await.expect("complete a claim");
+            server.execute("postgres", &format!("SELECT {LEASED_CLAIM}")).await.expect("claim with a lease");
         }
         fs::write(set.join(backend.snapshot_name()), snapshot(&store)).expect("write snapshot");
     }
