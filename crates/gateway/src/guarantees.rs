@@ -38,7 +38,8 @@ pub(crate) struct GuaranteeMonitor {
 struct Inputs {
     /// The store's last reported guarantee.
     guarantee: Guarantee,
-    /// Empty if the node has no proxy. It then reports the level of the SQL interface.
+    /// Empty if the node has no proxy. It then reports the store's level, because it cannot know whether
+    /// all of the application's claims are transactional.
     routes: Vec<RouteConfig>,
 }
 
@@ -82,11 +83,7 @@ impl GuaranteeMonitor {
     }
 
     fn publish(&self, inputs: &Inputs) {
-        let mut guarantee = inputs.guarantee.clone();
-        if inputs.routes.is_empty() {
-            guarantee.level = transactional_level(guarantee.level);
-        }
-        let levels = guarantee_levels(&inputs.routes, &guarantee);
+        let levels = guarantee_levels(&inputs.routes, &inputs.guarantee);
         publish_guarantee(levels.lowest);
         publish_assumed(levels.is_assumed);
         self.current.send_replace(levels);

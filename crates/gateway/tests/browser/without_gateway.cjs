@@ -14,7 +14,7 @@ async function check(page) {
   await page.goto(url);
   await page.getByText("Nothing needs action").waitFor();
   assert.equal(await page.locator("#alerts li").count(), 1);
-  assert.equal(await visibleText(page.locator("#status")), "Store healthy Guarantee of SQL records exactly once Access read-write");
+  assert.equal(await visibleText(page.locator("#status")), "Store healthy Guarantee of the store at most once Access read-write");
   await page.locator("#store-records", { hasText: /^2$/ }).waitFor();
   const row = page.locator("#records tbody tr", { hasText: "order-1" });
   assert.match(await visibleText(row), /^completed .*\/orders 201 acc-1 order-1 .* – –$/);

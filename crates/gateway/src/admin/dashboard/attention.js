@@ -59,9 +59,7 @@ export function renderAttention(gateway, records) {
   const urgent = alerts.filter(({ level }) => level !== "info").length;
   // The page reports that all is well only after it has seen the records.
   if (urgent === 0) {
-    const detail = hasProxy()
-      ? "There are no unknown outcomes or stuck operations."
-      : "A request's record appears here once its transaction has committed.";
+    const detail = "There are no unknown outcomes or stuck operations.";
     bySeverity.unshift(records
       ? { level: "ok", title: "Nothing needs action", detail }
       : { level: "info", title: "Checking the store…", detail: "" });

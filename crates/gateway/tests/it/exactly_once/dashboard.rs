@@ -7,6 +7,7 @@ use oncekey_testkit::{
 };
 
 use super::Sql;
+use super::sql_records::{END_LEASES, lease_call};
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, run};
 use crate::gateway::harness::{Gateway, keyed};
 use crate::server::{postgres_url, start_postgres};
@@ -70,7 +71,7 @@ async fn shows_and_purges_records_of_the_sql_interface() {
     }
     let dashboard = Dashboard::start(&store, "127.0.0.1", &[]).await;
     dashboard.wait_for_metric(r#"oncekey_records{state="completed"} 2"#).await;
-    dashboard.wait_for_metric(r#"oncekey_guarantee_level{level="exactly_once"} 1"#).await;
+    dashboard.wait_for_metric(r#"oncekey_guarantee_level{level="at_most_once"} 1"#).await;
 
     let mut browser = node().expect("Node.js is installed");
     browser.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/without_gateway.cjs"));
@@ -84,6 +85,20 @@ async fn shows_and_purges_records_of_the_sql_interface() {
     assert_eq!(sql.count("oncekey.idempotency_keys").await, 2);
     let log = dashboard.stop().await;
     assert!(!log.contains("WARN"), "{log}");
+}
+
+#[tokio::test]
+async fn counts_a_claim_as_unknown_once_its_lease_has_passed() {
+    let store = migrated(postgres_url().await);
+    let sql = Sql::connect(&store).await;
+    sql.execute(&format!("SELECT {}; {END_LEASES}", lease_call("shop", "lost"))).await;
+    sql.execute(&format!("SELECT {}", lease_call("shop", "running"))).await;
+    let dashboard = Dashboard::start(&store, "127.0.0.1", &[]).await;
+    for (state, key) in [("unknown", "lost"), ("processing", "running")] {
+        dashboard.wait_for_metric(&format!(r#"oncekey_records{{state="{state}"}} 1"#)).await;
+        let listed = dashboard.send(TestRequest::get(format!("/api/v1/records?state={state}"))).await.json();
+        assert_eq!(listed["records"][0]["key"], key);
+    }
 }
 
 #[tokio::test]
