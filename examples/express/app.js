@@ -38,8 +38,10 @@ app.post("/orders", express.json(), async (request, response) => {
 async function once(scope, request, handler) {
   const key = request.get("Idempotency-Key") ?? "";
   if (!/^[!-~]{1,255}$/.test(key)) return json(400, { error: "send a unique key in the Idempotency-Key header" });
-  const { method, route, params, query, body } = request;
-  const fingerprint = createHash("sha256").update(JSON.stringify([method, route.path, params, query, body])).digest();
+  // A route's path is relative to its router, so `baseUrl` is needed to tell two routers apart.
+  const { method, baseUrl, route, params, query, body } = request;
+  const content = JSON.stringify([method, baseUrl, route.path, params, query, body]);
+  const fingerprint = createHash("sha256").update(content).digest();
 
   const attempt = async (client) => {
     const { rows } = await client.query("SELECT * FROM oncekey.claim($1, $2, $3)", [scope, key, fingerprint]);
@@ -53,9 +55,12 @@ async function once(scope, request, handler) {
       }
       case "completed":
         await client.query("SELECT oncekey.confirm()"); // Keeps a failover from undoing what is replayed.
+        if (record.body === null) return json(409, { error: "this request was executed, but its response was not stored" });
         return { ...record, headers: { ...record.headers, "Idempotent-Replayed": "true" } };
       case "key_reused":
         return json(409, { error: "this key was used for another request" });
+      case "unknown": // Only a claim with a lease ends like this, such as one of the Python package.
+        return json(504, { error: "this request may have been executed; do not repeat it with a new key" });
       case "in_progress":
         return null;
     }

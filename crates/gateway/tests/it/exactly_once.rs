@@ -6,6 +6,7 @@ pub(crate) mod application;
 mod blocked_keys;
 mod dashboard;
 mod examples;
+mod express;
 mod protocol;
 mod sql_records;
 
