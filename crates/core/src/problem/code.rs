@@ -156,7 +156,6 @@ impl Code {
             | Self::ScopeMissing
             | Self::ScopeInvalid
             | Self::RequestInvalid
-            | Self::KeyReused
             | Self::BodyTooLarge => Retry::NewKey,
             Self::InProgress
             | Self::UpstreamUnreachable
@@ -165,7 +164,8 @@ impl Code {
             | Self::StoreUnavailable
             | Self::AuthUnavailable
             | Self::Overloaded => Retry::SameKey,
-            Self::ResponseNotStored | Self::RecordUnreadable => Retry::Never,
+            // The reused key may belong to a changed retry, which a new key would execute a second time.
+            Self::KeyReused | Self::ResponseNotStored | Self::RecordUnreadable => Retry::Never,
         }
     }
 

@@ -25,7 +25,7 @@ fn statuses_and_retry_advice_match_protocol() {
         ("scope-missing", [400, 400, 400], "new-key"),
         ("scope-invalid", [400, 400, 400], "new-key"),
         ("request-invalid", [400, 400, 400], "new-key"),
-        ("key-reused", [409, 422, 400], "new-key"),
+        ("key-reused", [409, 422, 400], "never"),
         ("in-progress", [202, 409, 409], "same-key"),
         ("body-too-large", [413, 413, 413], "new-key"),
         ("response-not-stored", [409, 409, 409], "never"),

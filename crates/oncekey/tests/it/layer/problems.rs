@@ -117,7 +117,7 @@ async fn key_reused_response() {
     let harness = Harness::new(Upstream::counting()).await;
     harness.send(keyed()).await;
     let other = harness.send(post("\"k\"").body(full(r#"{"amount":1300}"#)).unwrap()).await;
-    assert_problem(&other, &record_problem(409, "key-reused", "Idempotency key used for another request", "new-key"));
+    assert_problem(&other, &record_problem(409, "key-reused", "Idempotency key used for another request", "never"));
 }
 
 #[tokio::test(start_paused = true)]
