@@ -9,6 +9,7 @@ mod unknown;
 use std::sync::Arc;
 use std::time::Duration;
 
+use http::header::WWW_AUTHENTICATE;
 use http::{HeaderMap, HeaderName, StatusCode};
 
 use crate::record::Lifetimes;
@@ -33,6 +34,9 @@ pub struct Policy {
     pub on_unknown: OnUnknown,
     /// An operation with an unknown outcome is executed again only if it has had fewer attempts than this.
     pub max_attempts: u32,
+    /// An operation with an unknown outcome is executed again only this soon after its first claim. Later,
+    /// the upstream or its providers may have forgotten the key.
+    pub retry_window: Duration,
     /// Whether the application commits its response by calling `oncekey.complete` (protocol rules X1 to X6).
     pub transactional: bool,
 }
@@ -138,6 +142,8 @@ impl Default for Policy {
             fail_open: false,
             on_unknown: OnUnknown::Hold,
             max_attempts: 5,
+            // Stripe forgets a key after 24 hours.
+            retry_window: Duration::from_hours(23),
             transactional: false,
         }
     }
@@ -205,6 +211,14 @@ impl RecordingPolicy {
             503 => ResponseClass::Unknown,
             _ => ResponseClass::Completed,
         })
+    }
+
+    /// Returns whether a response asks for payment before the request can run. Like a 401, such a
+    /// challenge is not an outcome, so it releases the key unless a status list has 402.
+    pub fn is_payment_challenge(&self, status: StatusCode, headers: &HeaderMap) -> bool {
+        status == StatusCode::PAYMENT_REQUIRED
+            && self.listed_class(status).is_none()
+            && (headers.contains_key(WWW_AUTHENTICATE) || headers.contains_key("payment-required"))
     }
 
     /// Returns the class of the first list that contains `status`, in the order `unknown_status`,

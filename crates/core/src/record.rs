@@ -94,6 +94,11 @@ impl Record {
         self.state == State::Processing && self.owner == OwnerId::UNASSIGNED
     }
 
+    /// Returns the time from the first claim to the store time `now`.
+    pub fn age(&self, now: Timestamp) -> Duration {
+        now.since(self.times.created)
+    }
+
     /// Returns whether the operation can be taken over without risking a second effect.
     ///
     /// A transactional attempt cannot commit once its token has been replaced. So this is true if the

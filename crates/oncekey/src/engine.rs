@@ -148,7 +148,7 @@ impl Engine {
     ) -> CallResult {
         let time_limit = call.policy.timing.response_timeout;
         let flight = Arc::clone(&guard.flight);
-        let recoverable = call.policy.can_recover(0);
+        let recoverable = call.policy.can_recover(0, Duration::ZERO);
         let is_transactional = call.policy.transactional;
         let (node, policy) = (Arc::clone(&self.node), Arc::clone(&call.policy));
         // Boxed early because spawning would copy this large future several times.

@@ -199,6 +199,12 @@ impl Route {
         self.policy(|policy| policy.on_unknown = on_unknown)
     }
 
+    /// Sets how long after the first attempt [`OnUnknown::Retry`] may execute an operation again. Keep it
+    /// below the time for which your providers remember a key. Defaults to 23 hours.
+    pub fn retry_window(self, retry_window: Duration) -> Self {
+        self.policy(|policy| policy.retry_window = retry_window)
+    }
+
     /// Sets whether keyed requests run unprotected while the store is unavailable. By default, they are rejected.
     pub fn fail_open(self, fail_open: bool) -> Self {
         self.policy(|policy| policy.fail_open = fail_open)

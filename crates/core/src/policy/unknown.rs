@@ -1,10 +1,12 @@
 //! Chooses how to recover from an unknown outcome (protocol rule E7), and reports how a route's
 //! policy limits its guarantee. The engine performs the chosen action.
 
+use std::time::Duration;
+
 use http::StatusCode;
 
 use super::{Policy, ResponseClass};
-use crate::{GuaranteeLevel, Record, State};
+use crate::{GuaranteeLevel, Record, State, Timestamp};
 
 /// How a route handles unknown outcomes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,27 +30,28 @@ pub enum RecoveryAction {
 }
 
 impl Policy {
-    /// Chooses the action for a record whose effective state is unknown.
+    /// Chooses the action for a record whose effective state is unknown at the store time `now`.
     ///
-    /// A clock that jumped ahead makes live owners look dead. If
-    /// `trust_clock` is false, no execution is allowed on the basis of time. Retrying a record that
-    /// is stored as `unknown` does not depend on the clock.
-    pub fn recovery_action(&self, record: &Record, trust_clock: bool) -> RecoveryAction {
-        let has_attempts_left = record.attempts < self.max_attempts;
-        match self.on_unknown {
-            OnUnknown::Retry if has_attempts_left && (trust_clock || record.state == State::Unknown) => {
-                RecoveryAction::Execute
-            }
-            OnUnknown::Retry if has_attempts_left => RecoveryAction::Wait,
-            OnUnknown::Hold | OnUnknown::Retry => RecoveryAction::Hold,
+    /// A clock that jumped ahead makes live owners look dead, and records look old. If `trust_clock` is
+    /// false, nothing is executed or given up on the basis of time. Retrying a record that is stored as
+    /// `unknown` does not depend on the clock.
+    pub fn recovery_action(&self, record: &Record, now: Timestamp, trust_clock: bool) -> RecoveryAction {
+        let can_recover_now = self.can_recover(record.attempts, record.age(now));
+        if can_recover_now && (trust_clock || record.state == State::Unknown) {
+            RecoveryAction::Execute
+        } else if !trust_clock && self.can_recover(record.attempts, Duration::ZERO) {
+            RecoveryAction::Wait
+        } else {
+            RecoveryAction::Hold
         }
     }
 
-    /// Whether a retry can resolve an outcome that is unknown after `attempts` executions.
-    pub fn can_recover(&self, attempts: u32) -> bool {
+    /// Whether a retry can resolve an outcome that is unknown after `attempts` executions, once `age` has
+    /// passed since the first claim.
+    pub fn can_recover(&self, attempts: u32, age: Duration) -> bool {
         match self.on_unknown {
             OnUnknown::Hold => false,
-            OnUnknown::Retry => attempts < self.max_attempts,
+            OnUnknown::Retry => attempts < self.max_attempts && age < self.retry_window,
         }
     }
 

@@ -5,11 +5,13 @@
 //! that could allow a second execution and so lowers the route's guarantee level. The store's clock is
 //! untrusted after it has jumped ahead.
 
+use std::time::Duration;
+
 use http::{HeaderMap, StatusCode};
 use oncekey_core::policy::{
     InvalidOutcomeHeader, OnUnknown, Policy, RecordingPolicy, RecoveryAction, ResponseClass, StatusSet,
 };
-use oncekey_core::{Cause, GuaranteeLevel, Record, State};
+use oncekey_core::{Cause, GuaranteeLevel, Record, State, Timestamp};
 
 use crate::effective_state::record;
 
@@ -23,14 +25,14 @@ fn record_with(attempts: u32, state: State) -> Record {
 
 /// Returns the recovery action when the store's clock is trusted.
 fn trusted_action(policy: &Policy, record: &Record) -> RecoveryAction {
-    policy.recovery_action(record, true)
+    policy.recovery_action(record, record.times.created, true)
 }
 
 #[test]
 fn hold_never_recovers() {
     let policy = policy_with(OnUnknown::Hold);
     assert_eq!(trusted_action(&policy, &record_with(1, State::Unknown)), RecoveryAction::Hold);
-    assert!(!policy.can_recover(1));
+    assert!(!policy.can_recover(1, Duration::ZERO));
 }
 
 #[test]
@@ -43,15 +45,27 @@ fn retry_executes_until_max_attempts() {
         (9, RecoveryAction::Hold),
     ] {
         assert_eq!(trusted_action(&policy, &record_with(attempts, State::Unknown)), expected, "{attempts}");
-        assert_eq!(policy.can_recover(attempts), expected == RecoveryAction::Execute, "{attempts}");
+        assert_eq!(policy.can_recover(attempts, Duration::ZERO), expected == RecoveryAction::Execute, "{attempts}");
     }
+}
+
+#[test]
+fn retry_executes_only_within_the_window_from_the_first_claim() {
+    let policy = policy_with(OnUnknown::Retry);
+    let mut record = record_with(2, State::Unknown);
+    let end = record.times.created.after(Duration::from_hours(23));
+    let just_before = Timestamp::from_micros(end.as_micros() - 1);
+    record.times.started = just_before;
+    assert_eq!(policy.recovery_action(&record, just_before, true), RecoveryAction::Execute);
+    assert_eq!(policy.recovery_action(&record, end, true), RecoveryAction::Hold);
+    assert_eq!(policy.recovery_action(&record, end, false), RecoveryAction::Wait, "the clock may be ahead");
 }
 
 #[test]
 fn untrusted_clock_prevents_takeover_of_expired_claim() {
     let policy = policy_with(OnUnknown::Retry);
     let trust_clock = false;
-    let action = |state| policy.recovery_action(&record_with(1, state), trust_clock);
+    let action = |state| policy.recovery_action(&record_with(1, state), Timestamp::from_micros(0), trust_clock);
     assert_eq!(action(State::Processing), RecoveryAction::Wait);
     assert_eq!(action(State::Unknown), RecoveryAction::Execute);
 }
@@ -64,6 +78,14 @@ fn reexecution_policies_limit_guarantee() {
     let open = Policy { fail_open: true, ..policy_with(OnUnknown::Retry) };
     let levels: Vec<_> = open.guarantee_limits().iter().map(|limit| limit.level).collect();
     assert_eq!(levels, [GuaranteeLevel::BestEffort; 2]);
+}
+
+#[test]
+fn status_list_takes_precedence_over_a_payment_challenge() {
+    let headers = HeaderMap::from_iter([(http::header::WWW_AUTHENTICATE, "Payment".parse().unwrap())]);
+    let listed = RecordingPolicy { retry_status: StatusSet::new(&[402]), ..RecordingPolicy::default() };
+    assert!(RecordingPolicy::default().is_payment_challenge(StatusCode::PAYMENT_REQUIRED, &headers));
+    assert!(!listed.is_payment_challenge(StatusCode::PAYMENT_REQUIRED, &headers));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Builds the layer's routes from their settings.
 
+use std::time::Duration;
+
 use http::HeaderName;
 use oncekey::{ResponseOptions, Route, RouteError, Routes};
 use oncekey_core::policy::{Policy, RecordingPolicy, Timing};
@@ -93,6 +95,10 @@ fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings)
     if profile == Profile::Webhook && !section.overrides.contains("max_attempts") {
         route = route.policy(|policy| policy.max_attempts = u32::MAX);
     }
+    // Some senders redeliver an event for days.
+    if profile == Profile::Webhook && !section.overrides.contains("retry_window") {
+        route = route.retry_window(Duration::MAX);
+    }
     if settings.mode.value == Mode::Shadow {
         route = route.shadow();
     }
@@ -127,6 +133,7 @@ fn policy(route: &RouteSettings) -> Policy {
         fail_open: route.fail_open,
         on_unknown: route.on_unknown.value,
         max_attempts: route.max_attempts.value,
+        retry_window: route.retry_window.value,
         transactional: route.transactional,
     }
 }

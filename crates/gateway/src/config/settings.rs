@@ -162,6 +162,7 @@ pub(crate) struct RouteSettings {
     #[serde(rename = "async")]
     pub(crate) async_mode: OneOf<AsyncMode>,
     pub(crate) max_attempts: CountIn<1, 1000>,
+    pub(crate) retry_window: DurationIn<100, { 3650 * DAY }>,
     pub(crate) trust_outcome: bool,
     pub(crate) transactional: bool,
     pub(crate) min_guarantee: Option<OneOf<GuaranteeLevel>>,

@@ -5,6 +5,7 @@
 //! claim on a transactional route, whose transaction has not committed.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use oncekey_core::policy::{Policy, RecoveryAction, ResponseClass};
 use oncekey_core::{Cause, EffectiveState, effective_state};
@@ -44,6 +45,8 @@ pub(super) struct Reclaim {
     /// Whether the outcome of the record's latest attempt is unknown.
     pub(super) is_takeover: bool,
     pub(super) attempts: u32,
+    /// The time since the operation's first claim, when the record was read.
+    pub(super) age: Duration,
 }
 
 /// Returns whether a live owner is executing the record.
@@ -64,7 +67,8 @@ pub(super) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
     let expected = ExpectedRecord { token: record.token, state: record.state, expired: state == Absent };
     let cause = record.uncertainty().filter(|_| state != Absent);
     let is_takeover = cause.is_some() && state != Queued;
-    let reclaim = Decision::Reclaim(Reclaim { expected, cause, is_takeover, attempts: record.attempts });
+    let age = if state == Absent { Duration::ZERO } else { record.age(found.now) };
+    let reclaim = Decision::Reclaim(Reclaim { expected, cause, is_takeover, attempts: record.attempts, age });
     let is_worker = matches!(cx.mode, ExecutionMode::Dequeued(_));
     let accepted = Decision::Reply(Reply::Accepted { newly_queued: false });
     let replay = |response| {
@@ -114,9 +118,9 @@ pub(super) fn decide(found: &RecordSnapshot, cx: &DecisionContext<'_>, policy: &
         // A call that waited for the execution only reports the unknown outcome. Recovery under
         // `on_unknown` is left to the client's next retry (protocol rule E7).
         (Unknown, _) if cx.waited => {
-            Decision::Reply(Reply::Unknown { recoverable: policy.can_recover(record.attempts) })
+            Decision::Reply(Reply::Unknown { recoverable: policy.can_recover(record.attempts, age) })
         }
-        (Unknown, _) => match policy.recovery_action(record, cx.trust_clock) {
+        (Unknown, _) => match policy.recovery_action(record, found.now, cx.trust_clock) {
             RecoveryAction::Execute => reclaim,
             RecoveryAction::Wait => Decision::Reply(Reply::Unknown { recoverable: true }),
             RecoveryAction::Hold => Decision::Reply(Reply::Unknown { recoverable: false }),
@@ -146,6 +150,7 @@ pub(super) mod tests {
         Transactional,
         Uncertain(Cause),
         LastAttempt,
+        PastRetryWindow,
         OtherRequest,
         Waited,
         ClockAhead,
@@ -195,6 +200,7 @@ pub(super) mod tests {
                 Given::Transactional => found.record.transactional = true,
                 Given::Uncertain(cause) => found.record.cause = Some(cause),
                 Given::LastAttempt => found.record.attempts = policy.max_attempts,
+                Given::PastRetryWindow => found.now = START.after(policy.retry_window),
                 Given::OtherRequest => is_same_request = false,
                 Given::Waited => waited = true,
                 Given::ClockAhead => trust_clock = false,
@@ -265,6 +271,11 @@ pub(super) mod tests {
             (Unknown, &[RetryPolicy], "take over"),
             (Unknown, &[RetryPolicy, Waited], "recoverable unknown"),
             (Unknown, &[RetryPolicy, LastAttempt], "unknown"),
+            (Unknown, &[RetryPolicy, PastRetryWindow], "unknown"),
+            (Unknown, &[RetryPolicy, PastRetryWindow, Waited], "unknown"),
+            (Unknown, &[RetryPolicy, PastRetryWindow, Worker], "unknown"),
+            (Unknown, &[RetryPolicy, PastRetryWindow, ClockAhead], "recoverable unknown"),
+            (Failed, &[PastRetryWindow], "retry"),
             (Processing, &[OwnerDead], "unknown"),
             (Processing, &[OwnerDead, RetryPolicy], "take over"),
             (Processing, &[OwnerDead, RetryPolicy, ClockAhead], "recoverable unknown"),
@@ -272,6 +283,7 @@ pub(super) mod tests {
             (Processing, &[Transactional], "wait"),
             (Processing, &[Transactional, OwnerDead, LastAttempt, ClockAhead, Waited], "retry"),
             (Processing, &[Transactional, OwnerDead, Worker], "retry"),
+            (Processing, &[Transactional, OwnerDead, RetryPolicy, PastRetryWindow], "retry"),
             (Processing, &[Transactional, OwnerDead, OtherRequest], "key reused"),
             (Processing, &[Transactional, OwnerDead, Uncertain(Cause::Timeout)], "unknown"),
             (Unknown, &[Uncertain(Cause::NotCommitted), RetryPolicy], "unknown"),

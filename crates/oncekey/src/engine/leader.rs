@@ -177,8 +177,10 @@ impl<'a> Leader<'a> {
             Box::pin(self.wait_for_owner(call)).await?;
         }
         let mut replaces = None;
+        let mut found_at = Duration::ZERO;
         loop {
             if let Some(found) = found.take() {
+                found_at = found.requested_at;
                 replaces = Box::pin(self.on_existing(call, &found, replaces.is_some())).await?;
             }
             let mut permit = self.node.inflight.empty_permit(call.identity.scope().into());
@@ -194,11 +196,13 @@ impl<'a> Leader<'a> {
             match claimed {
                 Claimed::Exists(snapshot) => found = Some(Found { snapshot, requested_at }),
                 Claimed::Granted(claim) => {
+                    let since_found = self.node.clock.elapsed().saturating_sub(found_at);
                     let granted = Granted {
                         token: claim.token,
                         number: claim.number,
                         earlier_cause: replaces.and_then(|reclaim| reclaim.cause),
                         is_queued: matches!(call.mode, ExecutionMode::Dequeued(_)),
+                        age: replaces.map_or(Duration::ZERO, |reclaim| reclaim.age.saturating_add(since_found)),
                     };
                     if replaces.is_some_and(|reclaim| reclaim.is_takeover) {
                         self.node.counters.takeovers.increment(1);
@@ -477,8 +481,12 @@ impl<'a> Leader<'a> {
         };
         let Call { handler, timers, .. } = *call;
         let timer = timers.start_execution();
-        let execution =
-            pin!(supervise(node, deadline, async { handler.execute(attempt).await })).instrument(span.clone()).await;
+        // A takeover that was allowed in time may have waited in the queue since.
+        let execution = if granted.is_too_late(policy) {
+            Err(Failure::NotSent(NotExecuted::because("retry_window has passed")))
+        } else {
+            pin!(supervise(node, deadline, async { handler.execute(attempt).await })).instrument(span.clone()).await
+        };
         drop(timer);
         let (mut result, stream) = match execution {
             Ok(Execution { original, classified, stream }) => {
@@ -487,7 +495,7 @@ impl<'a> Leader<'a> {
             }
             Err(failure) => (Err(failure), None),
         };
-        let mut settlement = settle(policy, granted, result.as_ref());
+        let mut settlement = settle(policy, granted.after(started.elapsed()), result.as_ref());
         spans::on_execute(&span, id, result.as_ref(), settlement.outcome.event);
 
         // A stream holds back its end until `stream_end` is dropped, once the outcome is recorded.
@@ -510,7 +518,7 @@ impl<'a> Leader<'a> {
                     Err(failure) if capture.decides_outcome => result = Err(failure),
                     Ok(None) | Err(_) => {}
                 }
-                settlement = settle(policy, granted, result.as_ref());
+                settlement = settle(policy, granted.after(started.elapsed()), result.as_ref());
                 stream_end = Some(capture.recorded);
             }
         }

@@ -3,6 +3,7 @@
 //! Both functions are pure. They cover ordinary, queued and transactional attempts.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::{Cause, Event, Fingerprint, RecordedResponse, State, Token};
@@ -20,6 +21,20 @@ pub(super) struct Granted {
     pub(super) earlier_cause: Option<Cause>,
     /// Whether a worker took the operation from the queue.
     pub(super) is_queued: bool,
+    /// The time since the operation's first claim.
+    pub(super) age: Duration,
+}
+
+impl Granted {
+    /// Returns the same claim after `elapsed` has passed.
+    pub(super) fn after(self, elapsed: Duration) -> Self {
+        Self { age: self.age.saturating_add(elapsed), ..self }
+    }
+
+    /// Returns whether an earlier attempt may have taken effect too long ago to send the request again.
+    pub(super) fn is_too_late(self, policy: &Policy) -> bool {
+        self.earlier_cause.is_some() && self.age >= policy.retry_window
+    }
 }
 
 /// How an attempt ends, provided that the store accepts the write.
@@ -86,7 +101,7 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
     let is_released = responded.is_some_and(|responded| responded.class == Released);
     let needs_client = is_released || responded.is_some_and(|sent| matches!(sent.response.status.as_u16(), 401 | 403));
     let is_repeatable = event == Event::Fail || (is_transactional && shown == Event::Fail);
-    let has_attempts_left = !was_sent || attempts < policy.max_attempts;
+    let has_attempts_left = (!was_sent || attempts < policy.max_attempts) && !claim.is_too_late(policy);
     let requeue = (claim.is_queued && is_repeatable && has_attempts_left && !needs_client).then_some(attempts);
 
     let sent = responded.map(|responded| Arc::clone(&responded.response));
@@ -96,7 +111,7 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
         (Event::MarkUnknown(_) | Event::Revert(_), _) => {
             // The worker deletes a queued request that is not recoverable, instead of sending it again.
             let is_final = claim.is_queued && (is_released || is_transactional);
-            let reply = Reply::Unknown { recoverable: policy.can_recover(attempts) && !is_final };
+            let reply = Reply::Unknown { recoverable: policy.can_recover(attempts, claim.age) && !is_final };
             Replies { reply, original: responded.map(|_| Unknown), is_shared: true }
         }
         // A follower may have valid credentials although the leader got a 401, so it sends its own request.
@@ -143,7 +158,9 @@ pub(super) fn settle_fenced(
         (State::Completed, Some(response)) => Some(replay(response, false)),
         _ if policy.transactional => None,
         (State::Failed, Some(response)) => Some(replay(response, true)),
-        (State::Unknown, _) => Some(Reply::Unknown { recoverable: policy.can_recover(found.record.attempts) }),
+        (State::Unknown, _) => {
+            Some(Reply::Unknown { recoverable: policy.can_recover(found.record.attempts, found.record.age(found.now)) })
+        }
         _ => Some(Reply::InProgress),
     });
     match current {
@@ -186,6 +203,7 @@ mod tests {
         Transactional,
         Queued,
         LastAttempt,
+        PastRetryWindow,
         /// The body or the trailers report an error.
         ErrorInBody,
         /// The second attempt, under `on_unknown = "retry"`, after the first lost its owner.
@@ -212,6 +230,7 @@ mod tests {
             number: if given.contains(&Given::LastAttempt) { policy.max_attempts } else { 1 + u32::from(is_takeover) },
             earlier_cause: is_takeover.then_some(Cause::OwnerLost),
             is_queued: given.contains(&Given::Queued),
+            age: if given.contains(&Given::PastRetryWindow) { policy.retry_window } else { Duration::ZERO },
         };
         let result = match StatusCode::from_u16(status) {
             Err(_) if status == NOT_SENT => Err(Failure::NotSent(NotExecuted::because("refused"))),
@@ -258,8 +277,10 @@ mod tests {
             (401, &[Takeover], "MarkUnknown(OwnerLost); original; recoverable"),
             (TIMEOUT, &[Takeover, LastAttempt], "MarkUnknown(Timeout); unknown; unknown"),
             (NOT_SENT, &[Takeover, LastAttempt], "Revert(OwnerLost); recoverable; recoverable"),
+            (TIMEOUT, &[Takeover, PastRetryWindow], "MarkUnknown(Timeout); unknown; unknown"),
             // A worker repeats only what is known to have had no effect.
             (429, &[Queued], "requeue after 1"),
+            (429, &[Queued, PastRetryWindow], "requeue after 1"),
             (429, &[Queued, LastAttempt], "Fail; original; failure"),
             (NOT_SENT, &[Queued, LastAttempt], "requeue after 4"),
             (401, &[Queued], "Fail; original; start again"),
@@ -279,6 +300,7 @@ mod tests {
             (TIMEOUT, &[Transactional, Takeover], "MarkUnknown(OwnerLost); recoverable; recoverable"),
             (TIMEOUT, &[Transactional, Queued], "requeue after 1"),
             (500, &[Transactional, Queued, Takeover], "requeue after 2"),
+            (NOT_SENT, &[Transactional, Queued, Takeover, PastRetryWindow], "Revert(OwnerLost); unknown; unknown"),
             (500, &[Transactional, Queued, Takeover, LastAttempt], "MarkUnknown(OwnerLost); original; unknown"),
         ];
         for (status, given, expected) in table {

@@ -1,5 +1,7 @@
 //! The route options that each profile implies (protocol rule P6).
 
+use std::time::Duration;
+
 use http::{HeaderName, StatusCode};
 use oncekey_core::ScopeSource;
 use oncekey_core::policy::{OnUnknown, StatusSet};
@@ -43,6 +45,7 @@ impl Route {
                     policy.recording.unknown_status = StatusSet::default();
                     policy.on_unknown = OnUnknown::Retry;
                     policy.max_attempts = u32::MAX;
+                    policy.retry_window = Duration::MAX;
                 })
             }
         }

@@ -375,7 +375,13 @@ impl ResponseHead {
 
     fn class(&self, trailers: Option<&HeaderMap>) -> ResponseClass {
         let recording = self.recording();
-        let by_status = |status, may_retry| recording.classify(status, may_retry);
+        let by_status = |status, may_retry| {
+            if recording.is_payment_challenge(status, &self.head.headers) {
+                ResponseClass::Released
+            } else {
+                recording.classify(status, may_retry)
+            }
+        };
         self.declared.unwrap_or_else(|| grpc::classify(self.effective_status, &self.head.headers, trailers, by_status))
     }
 

@@ -4,6 +4,8 @@
 //! `SOURCE: SETTING: MESSAGE`, where the source is `oncekey.toml:LINE:COLUMN`, or `default` for a
 //! built-in value. `docs/configuration.md` describes the settings and their defaults.
 
+use std::time::Duration;
+
 use oncekey::Route;
 use oncekey_core::policy::OnUnknown;
 
@@ -104,6 +106,21 @@ fn recovery_settings_apply_to_their_route() {
     assert_eq!(policy(0).on_unknown, OnUnknown::Retry);
     assert_eq!((policy(1).on_unknown, policy(1).max_attempts), (OnUnknown::Hold, 7));
     assert!(policy(1).recording.trust_outcome && !policy(0).recording.trust_outcome);
+}
+
+#[test]
+fn retry_window_limits_a_webhook_only_if_its_route_sets_it() {
+    let hour = Duration::from_hours(1);
+    for (settings, expected) in [
+        ("", 23 * hour),
+        ("retry_window = '1h'", hour),
+        ("profile = 'webhook'", Duration::MAX),
+        ("profile = 'webhook'\nretry_window = '1h'", hour),
+    ] {
+        let text = format!("[[route]]\npath = '/a'\nkey_from = ['json:/id']\n{settings}");
+        let routes = load_file(&text).expect("valid config").routes;
+        assert_eq!(routes[0].route.get_policy().retry_window, expected, "{settings}");
+    }
 }
 
 #[test]

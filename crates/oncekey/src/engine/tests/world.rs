@@ -2,6 +2,8 @@
 //!
 //! This stands in for the I/O of `leader`, `writer`, `attempt` and `worker`. The decisions are the real ones.
 
+use std::time::Duration;
+
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{Cause, Event, OwnerId, State, transition};
 use oncekey_store::{Claim, ExpectedRecord, QueuedRequest, RecordSnapshot};
@@ -384,6 +386,7 @@ fn settle_attempt(route: &Route, attempt: Attempt, ending: Ending) -> (Granted, 
         number: attempt.number,
         earlier_cause: attempt.earlier_cause.map(|cause| cause.0),
         is_queued: route.is_queued,
+        age: Duration::ZERO,
     };
     (granted, settle(&route.policy, granted, result.as_ref()))
 }

@@ -163,6 +163,25 @@ async fn retryable_response_is_retried_up_to_max_attempts() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn takeover_is_not_sent_if_it_waited_in_the_queue_past_the_retry_window() {
+    let policy = Policy { on_unknown: OnUnknown::Retry, retry_window: Duration::from_secs(10), ..Policy::default() };
+    for (wait, final_state, runs) in [(5, EffectiveState::Completed, 2), (10, EffectiveState::Unknown, 1)] {
+        let (fixture, upstream, engine) = setup().await;
+        upstream.push(Behavior::Disconnect);
+        engine.run(upstream.call("k")).await;
+        let retry = Call { policy: Arc::new(policy.clone()), ..enqueue_call(&upstream, "k") };
+        assert_eq!(send(&engine, retry).await, "accepted");
+
+        fixture.advance(Duration::from_secs(wait)).await;
+        spawn_workers(&engine, &upstream, policy.clone());
+        fixture.advance_until("k", final_state).await;
+        assert_eq!(upstream.runs(), runs);
+        let id = samples::identity("acc-1", "k").id();
+        assert!(fixture.store.load_request(id).await.unwrap().is_none(), "the request is deleted");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn unreachable_upstream_uses_no_attempts() {
     let (fixture, upstream, engine) = setup().await;
     for _ in 0..20 {

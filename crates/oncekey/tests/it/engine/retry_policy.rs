@@ -18,6 +18,8 @@ use crate::engine::fixture::{
 };
 use crate::engine::upstream::{Behavior, Upstream, open_gate};
 
+const SECOND: Duration = Duration::from_secs(1);
+
 fn retry_policy() -> Policy {
     Policy { on_unknown: OnUnknown::Retry, ..Policy::default() }
 }
@@ -38,6 +40,24 @@ async fn retry_executes_after_unknown_outcome() {
     assert_eq!(send(&engine, call(&upstream)).await, "executed run 4");
     assert_eq!(send(&engine, call(&upstream)).await, "replay run 4");
     assert_eq!(upstream.attempts(), [1, 2, 3, 4]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn retry_is_held_after_the_retry_window() {
+    let (fixture, upstream, engine) = setup().await;
+    let call = || upstream.call_with_policy("k", Policy { retry_window: 10 * SECOND, ..retry_policy() });
+    upstream.push(Behavior::Disconnect);
+    assert_eq!(send(&engine, call()).await, "unknown, recoverable");
+
+    // The second attempt starts within the window, and ends after it.
+    fixture.clock.advance(8 * SECOND);
+    let (second, gate) = start_gated(&engine, &upstream, call(), Behavior::Disconnect).await;
+    fixture.clock.advance(3 * SECOND);
+    advance_time(3 * SECOND).await;
+    gate.open();
+    assert_eq!(join(second).await, "unknown");
+    assert_eq!(send(&engine, call()).await, "unknown");
+    assert_eq!(upstream.runs(), 2);
 }
 
 #[tokio::test(start_paused = true)]
