@@ -1,4 +1,4 @@
-"""The engine, the `orders` table and each request's session."""
+"""The engine, the tables and each request's session."""
 
 import os
 from collections.abc import AsyncIterator
@@ -35,6 +35,17 @@ class OrderRow(Base):
     account_id: Mapped[str] = mapped_column(Text)
     operation_id: Mapped[str] = mapped_column(Text, index=True)
     content: Mapped[str] = mapped_column(Text)  # The items, amount and currency, as JSON.
+
+
+class PaymentRow(Base):
+    __tablename__ = "payments"
+
+    payment_id: Mapped[int] = mapped_column(primary_key=True)
+    account_id: Mapped[str] = mapped_column(Text)
+    operation_id: Mapped[str] = mapped_column(Text)
+    sku: Mapped[str] = mapped_column(Text)
+    cents: Mapped[int]
+    status: Mapped[str] = mapped_column(Text, default="pending")  # Later `paid` or `declined`.
 
 
 async def create_tables() -> None:

@@ -3,23 +3,21 @@
 import asyncio
 import os
 from contextlib import asynccontextmanager
-from datetime import timedelta
-from typing import Annotated
 from urllib.parse import quote
 
 import httpx
 import prometheus_client
 import uvicorn
-from fastapi import Depends, FastAPI, Header, Request, Response
+from fastapi import Depends, FastAPI, Request, Response
 from fastapi.responses import JSONResponse
 from sqlalchemy import or_, select
 
 import oncekey
-from database import Db, OrderRow, create_tables, engine
-from oncekey.fastapi import Idempotency
+import payments
+from database import Db, OrderRow, create_tables, engine, get_session
+from dependencies import Account, idempotency
 from schemas import InvalidOrderError, Order, order_json
 
-TTL = timedelta(hours=float(os.environ.get("IDEMPOTENCY_TTL_HOURS", "48")))
 # A gateway is optional. It can queue orders, and it installs oncekey's schema and claims the keys itself.
 GATEWAY_URL = os.environ.get("GATEWAY_URL")
 
@@ -36,26 +34,21 @@ async def lifespan(app: FastAPI):
     await engine.dispose()
 
 
-async def current_account(x_account_id: Annotated[str, Header()] = "") -> str:
-    """A real API would take the account from a session or a token. oncekey rejects an empty one."""
-    return x_account_id
-
-
-Account = Annotated[str, Depends(current_account)]
-
 app = FastAPI(title="Orders", lifespan=lifespan)
-idempotency = Idempotency(engine, scope=current_account, ttl=TTL, gateway=bool(GATEWAY_URL))
+app.include_router(payments.router)
 idempotency.init_app(app)
 
+exactly_once = idempotency.transactional(get_session, gateway=bool(GATEWAY_URL))
 
-@app.post("/orders", status_code=201, dependencies=[Depends(idempotency)])
+
+@app.post("/orders", status_code=201, dependencies=[Depends(exactly_once)])
 async def place_order(request: Request, account_id: Account, db: Db) -> Response:
     order = Order.parse(await request.body())
     if any(item.sku == "made-to-order" for item in order.items):
         await asyncio.sleep(2)  # Simulates slow work.
     row = OrderRow(account_id=account_id, operation_id=str(oncekey.current_operation().id), content=order.to_json())
     db.add(row)
-    await db.commit()
+    await db.flush()  # Generates the ID. oncekey commits the row together with the response.
     return Response(order_json(row), 201, {"Location": f"/orders/{row.order_id}"}, "application/json")
 
 

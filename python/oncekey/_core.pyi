@@ -1,31 +1,65 @@
 """The pure functions of the protocol, shared with the gateway. Invalid input raises `ValueError`."""
 
 from collections.abc import Sequence
+from typing import Literal, TypeAlias
+
+_Headers: TypeAlias = Sequence[tuple[bytes, bytes]]
+_Outcome: TypeAlias = Literal["completed", "failed", "released", "unknown"]
 
 VERSION: str
 SCHEMA_VERSION: int
 
-def parse_key(lines: Sequence[bytes]) -> str:
-    """Decodes the key from the lines of its header, of which there must be exactly one."""
+class Request:
+    def __init__(self, method: str, path: str, query: str, headers: _Headers, body: bytes, max_size: int) -> None: ...
+    def fingerprint(self, recipe: str) -> bytes | None:
+        """Returns the 32-byte fingerprint, or None if the body decompresses to more than `max_size` bytes."""
+
+class KeySources:
+    def __init__(self, key_from: Sequence[str]) -> None: ...
+    @property
+    def is_in_body(self) -> bool: ...
+    def read(self, request: Request) -> str | None:
+        """Returns the key, or None if the request has none. The error's text is advice for the client."""
+
+class Recording:
+    """Decides what a response means for its record. A status list that is None has its default."""
+
+    def __init__(
+        self,
+        release_status: Sequence[int] | None,
+        retry_status: Sequence[int] | None,
+        unknown_status: Sequence[int] | None,
+        store_set_cookie: bool,
+        drop_headers: Sequence[str],
+        key_header: str,
+    ) -> None: ...
+    def classify(self, status: int, headers: _Headers) -> _Outcome:
+        """Returns the outcome according to the status lists."""
+
+    def declared_outcome(self, headers: _Headers) -> _Outcome | None:
+        """Returns the value of `Oncekey-Outcome`, if there is one."""
+
+    def recorded_headers(self, headers: _Headers) -> list[tuple[str, bytes]]:
+        """Returns the headers that a replay repeats."""
 
 def check_key(key: str) -> None: ...
-def check_scope(scope: str) -> None: ...
 def check_namespace(namespace: str) -> None: ...
+def operation_id(namespace: str, scope: str, key: str) -> str: ...
+def derive_key(operation_id: str, name: str) -> str: ...
 def recipe(ignore: Sequence[str], headers: Sequence[str]) -> str:
     """Returns the stored form of the fingerprint settings."""
 
-def fingerprint(
-    recipe: str, method: str, path: str, query: str, headers: Sequence[tuple[bytes, bytes]], body: bytes, max_size: int
-) -> bytes | None:
-    """Returns a request's 32-byte fingerprint, or None if its body decompresses to more than `max_size` bytes."""
-
-def problem(code: str, profile: str, detail: str | None, operation_id: str | None) -> tuple[int, str, bytes, bool]:
+def problem(
+    code: str,
+    detail: str | None,
+    operation_id: str | None,
+    original_status: int | None,
+    is_recoverable: bool,
+    profile: str,
+    in_progress_status: int,
+) -> tuple[int, str, bytes, bool]:
     """Returns a problem's status, media type and body, and whether the response needs `Retry-After`."""
 
-def unrecorded_statuses() -> list[int]:
-    """Returns the gateway's default `release_status` and `retry_status`."""
-
-def derive_key(operation_id: str, name: str) -> str: ...
 def qualify(schema: str, statement: str) -> str:
     """Rewrites a statement that names its objects as `oncekey.NAME` so that it uses `schema`."""
 

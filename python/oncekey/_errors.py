@@ -1,4 +1,4 @@
-"""The package's exceptions, and how it reports those of drivers."""
+"""The package's exceptions, and how it reads those of database drivers."""
 
 import logging
 
@@ -10,15 +10,11 @@ class OncekeyError(Exception):
 
 
 class ConfigurationError(OncekeyError):
-    """The options, the database or the schema are unusable. Nothing was committed."""
-
-
-class ResponseError(OncekeyError):
-    """A handler's response is streamed or too large to be recorded. Its writes were rolled back."""
+    """The options, the database or the schema are unusable. The handler or block did not run."""
 
 
 class TransactionError(OncekeyError):
-    """A handler used the database in a way that one transaction cannot reproduce. Its writes were rolled back."""
+    """A transactional route or a `once` block misused its transaction. oncekey committed none of it."""
 
 
 class InProgressError(OncekeyError):
@@ -29,16 +25,33 @@ class KeyReusedError(OncekeyError):
     """The key was already used with a different payload."""
 
 
+# A connection exception, a rolled-back transaction, insufficient resources, an object in the wrong state,
+# an operator's intervention, a system error, a read-only server, and an idle transaction that was ended.
+_TRANSIENT_STATES = ("08", "40", "53", "55", "57", "58", "25006", "25P03")
+
+# What drivers and pools raise if they get no answer from the server.
+_CONNECTION_ERRORS = {"OSError", "TimeoutError", "OperationalError", "InterfaceError", "InternalClientError"}
+
+
 def sqlstate(error: BaseException) -> str:
     """Returns the SQLSTATE of any driver's error, or "" if the server did not report one."""
     # SQLAlchemy and Django raise their own errors from the driver's.
     for candidate in (error, error.__cause__):
-        if state := getattr(candidate, "sqlstate", None) or getattr(candidate, "pgcode", None):
+        state = getattr(candidate, "sqlstate", None) or getattr(candidate, "pgcode", None)
+        if state:
             return str(state)
     return ""
 
 
+def is_transient(error: BaseException) -> bool:
+    """Returns whether the same statements may succeed later, as opposed to being wrong."""
+    state = sqlstate(error)
+    if state:
+        return state.startswith(_TRANSIENT_STATES)
+    return any(cls.__name__ in _CONNECTION_ERRORS for cls in type(error).__mro__)
+
+
 def describe(error: BaseException) -> str:
-    """Describes a driver's error without the statement's parameters, which include the key and the response."""
-    original = getattr(error, "orig", error)
-    return f"{type(original).__name__}: {str(original).partition(chr(10))[0]}"
+    """Describes a driver's error in one line. Further lines may have a statement's parameters."""
+    first_line = str(error).partition("\n")[0]
+    return f"{type(error).__name__}: {first_line}".removesuffix(": ")

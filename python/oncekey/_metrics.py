@@ -13,6 +13,8 @@ _LONGEST = (*_LONG, 120, 300, 600)
 requests = Counter("oncekey_requests", "Requests by outcome.", ["route", "outcome"])
 problems = Counter("oncekey_problems", "Problem responses.", ["route", "code"])
 store_errors = Counter("oncekey_store_errors", "Store calls that failed.")
+takeovers = Counter("oncekey_takeovers", "Executions after an unknown outcome.")
+fenced_writes = Counter("oncekey_fenced_writes", "Outcomes rejected because their claim was no longer current.")
 records_deleted = Counter("oncekey_records_deleted", "Expired records deleted by sweeps.")
 
 execution_duration = Histogram("oncekey_execution_duration_seconds", "Time in handlers.", ["route"], buckets=_LONGEST)
@@ -32,4 +34,5 @@ def store_gauge(name: str, description: str, *labels: str) -> Gauge:
 
 
 # Like `metric.labels(...)`, but several times faster.
-histogram, counter = cache(Histogram.labels), cache(Counter.labels)
+histogram = cache(Histogram.labels)
+counter = cache(Counter.labels)

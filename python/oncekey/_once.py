@@ -1,19 +1,32 @@
-"""Protection for code other than HTTP handlers."""
+"""Protects one transaction, outside the HTTP protocol."""
 
-import json
+import asyncio
 import time
-from functools import partial
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from functools import cache, partial
+from types import TracebackType
 from typing import Any, Unpack
+from uuid import uuid4
 
-from oncekey import _core, _metrics, _shared
-from oncekey._attempt import Attempt, Identity, Operation, Response, Scope, to_text, wait_for_key
-from oncekey._database import run_sync
+from oncekey import _core, _metrics, _values
+from oncekey._coroutines import T, run_sync
 from oncekey._drivers import adapt
-from oncekey._errors import ConfigurationError, InProgressError, KeyReusedError, ResponseError
+from oncekey._drivers.base import Connection, Pool, TransactionState, borrow, ended_by_application, transaction
+from oncekey._errors import ConfigurationError, InProgressError, KeyReusedError, OncekeyError, TransactionError
+from oncekey._messages import Response
+from oncekey._operation import Operation, Scope, ScopePart, encode_scope, operation_slot, running_operation, to_text
 from oncekey._options import Options, Settings
-from oncekey._store import Store
+from oncekey._sql import Found, Functions, Identity
+from oncekey._sweep import sweep
+from oncekey._waiters import TooManyWaitersError, Wait
 
 _ROUTE = "once"
+
+# No request has a scope that starts like this, because one that starts with a bracket is a JSON array.
+_SCOPE_PREFIX = "[once] "
+
+_functions = cache(Functions)
 
 # When this process may next sweep each schema, by `time.monotonic()`.
 _next_sweep: dict[str, float] = {}
@@ -24,109 +37,224 @@ class Job(Operation):
 
     is_replay: bool
     """Whether the operation has already been done. The block must then skip its work."""
-    result: Any
-    """A JSON value that the block may set. In a replay, it is the first execution's. The default is None."""
+
+    db: Any
+    """The session or connection whose transaction the block covers. An engine or a pool gives a connection."""
+
+    def __init__(self, identity: Identity, db: Any, replay: Response | None) -> None:
+        super().__init__(identity.operation_id, identity.scope)
+        self.is_replay = replay is not None
+        self.db = db
+        self._result = _values.decode_result(replay.body) if replay and replay.body else None
+
+    @property
+    def result(self) -> Any:
+        """A value that the block may set, and that replays get too. The default is None.
+
+        It can contain JSON values, UUIDs, decimals, dates and times. Anything else raises `TypeError`. A tuple
+        becomes a list, for the first execution as well.
+        """
+        return self._result
+
+    @result.setter
+    def result(self, value: object) -> None:
+        if not self.is_replay:
+            self._result = _values.decode_result(_values.encode_result(value))
 
 
 class once:  # noqa: N801, because it is used like a function, as `contextlib.suppress` is
-    """Commits a block's writes at most once for each scope and key. Use it with `with` or `async with`.
+    """Commits one transaction at most once for each scope and key. Use it with `with` or `async with`.
 
     ```python
-    with oncekey.once(engine, scope="billing", key=message.id, payload=message.body) as job:
+    with oncekey.once(session, scope="billing", key=message.id, payload=message.body) as job:
         if not job.is_replay:
-            job.result = create_invoice(message)
+            job.result = create_invoice(session, message)
     ```
 
-    `database` is a SQLAlchemy engine, an asyncpg or psycopg pool, or a Django connection. Everything that
-    the block does through it joins one transaction, which commits when the block ends. It can also be a
-    single asyncpg or psycopg connection, on which the block must not commit.
+    `database` is a session or a connection of SQLAlchemy, asyncpg, psycopg 3 or Django. It can also be an engine,
+    a sessionmaker or a pool, from which the block gets one as `job.db`. Only the writes made through it are
+    covered. They commit with the key when the block ends, so the block must not commit. An exception or a
+    cancellation rolls them back and frees the key. The writes of a replay are rolled back too.
 
-    An exception rolls the block back and frees the key. The writes of a replay are rolled back too.
+    A transaction that is already open raises `TransactionError`, unless `join` is True. The block then commits
+    only when that transaction does.
 
-    `payload` is bytes, text or a JSON value. Entering the block raises `KeyReusedError` if the key was
-    used with another payload, and `InProgressError` if it is still held after `duplicate_wait`. An
-    invalid scope or key raises `ValueError`. Options that concern only HTTP have no effect.
+    `payload` is bytes, text, or a value made of JSON types, UUIDs, decimals, dates, dataclasses and Pydantic
+    models. Entering the block raises `KeyReusedError` if the key was used with another payload, and
+    `InProgressError` if it is still held after `duplicate_wait`. An invalid scope or key raises `ValueError`.
+
+    Options that concern only HTTP have no effect. In Django, the `ONCEKEY` setting supplies the defaults.
     """
 
     def __init__(
-        self, database: object, *, scope: Scope, key: Scope, payload: object = b"", **options: Unpack[Options]
+        self,
+        database: object,
+        *,
+        scope: Scope,
+        key: ScopePart,
+        payload: object = b"",
+        join: bool = False,
+        **options: Unpack[Options],
     ) -> None:
-        settings, self._fingerprint = Settings().update(options), partial(_fingerprint, payload)
-        _core.check_key(key := to_text("key", key))
-        _core.check_scope(scope := to_text("scope", scope))
-        self._identity = Identity(scope, key, self._fingerprint(settings.recipe), settings.recipe, _ROUTE)
-        self._store = Store(adapt(database), settings)
+        self._source = adapt(database)
+        self._settings = _default_settings(self._source).update({**options, "store_body": True})
+        self._functions = _functions(self._settings.schema)
+        self._identity = _identify(scope, key, payload, self._settings)
+        self._join = join
+        self._is_joined = False
+        self._block = AsyncExitStack()
 
     def __enter__(self) -> Job:
-        return run_sync(self._enter(is_async=False))
+        if self._source.is_async:
+            raise ConfigurationError("this database is asynchronous; use `async with oncekey.once(...)`")
+        return run_sync(self._block.enter_async_context(self._run()))
 
-    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
-        run_sync(self.__aexit__(error_type))
+    def __exit__(
+        self, error_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        run_sync(self.__aexit__(error_type, error, traceback))
 
     async def __aenter__(self) -> Job:
-        return await self._enter(is_async=True)
+        if not self._source.is_async:
+            raise ConfigurationError("this database is synchronous; use `with oncekey.once(...)`")
+        return await self._block.enter_async_context(self._run())
 
-    async def _enter(self, *, is_async: bool) -> Job:
-        if self._store.database.is_async != is_async:
-            raise ConfigurationError(f"this database needs `{'with' if is_async else 'async with'} oncekey.once(...)`")
-        if (outer := _shared.current.get()) is not None and outer.operation is not None and not outer.is_closed:
-            raise ConfigurationError("`once` cannot be used inside another operation, which already runs once")
-        attempt = self._attempt = await self._claim()
-        job = self._job = attempt.shared.operation = Job(attempt.operation_id, self._identity.scope)
-        job.is_replay, job.result = attempt.replay is not None, attempt.replay and json.loads(attempt.replay.body)
-        self._token = _shared.current.set(attempt.shared)
-        return job
+    async def __aexit__(
+        self, error_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        await self._block.__aexit__(error_type, error, traceback)
 
-    async def _claim(self) -> Attempt:
-        """Returns an attempt that has the claim or a replay, and whose transaction is open."""
-        store, identity, settings = self._store, self._identity, self._store.settings
-        deadline = time.monotonic() + settings.duplicate_wait.total_seconds()
-        while True:
-            attempt, result = Attempt(store), None
+    @asynccontextmanager
+    async def _run(self) -> AsyncIterator[Job]:
+        is_outermost = running_operation() is None
+        async with AsyncExitStack() as stack:
+            connection, found = await self._claim_or_wait(stack)
+            job = Job(self._identity, connection.native, found.response)
             try:
-                result = await store.run(attempt.try_claim(identity, settings, self._fingerprint))
-            finally:
-                if result not in ("claimed", "completed"):
-                    await store.run(attempt.close())
-            if result in ("claimed", "completed"):
-                return attempt
-            if result == "key_reused":
-                _metrics.requests.labels(_ROUTE, result).inc()
-                raise KeyReusedError(f"the key of operation {attempt.operation_id} was used with another payload")
-            if await wait_for_key(store, identity, settings, deadline) != "free":
-                _metrics.requests.labels(_ROUTE, result).inc()
-                raise InProgressError(f"operation {attempt.operation_id} is still running; try again later")
+                with operation_slot() as slot:
+                    slot.operation = job
+                    yield job
+                if not job.is_replay:
+                    await self._commit(connection, found.claim, job)
+            except BaseException as error:
+                connection.explain(error)
+                self._count("failed")
+                raise
+        self._count("replayed" if job.is_replay else "executed")
+        if is_outermost and found.claim is not None and not self._is_joined:
+            await self._sweep_if_due()
 
-    async def __aexit__(self, error_type: type[BaseException] | None, *_: object) -> None:
-        attempt, store, outcome = self._attempt, self._store, "failed"
-        try:
-            if attempt.replay is not None:
-                if attempt.has_sync_standbys:
-                    await store.run(attempt.confirm())
-                outcome = "replayed"
-            elif error_type is None:
-                record = Response(200, [("content-type", "application/json")], json.dumps(self._job.result).encode())
-                if len(record.body) > (limit := store.settings.max_response_size):
-                    raise ResponseError(f"the result exceeds {limit} bytes, so the block's writes were rolled back")
-                await store.run(attempt.commit(record, is_success=True))
-                outcome = "executed"
-        finally:
-            _shared.current.reset(self._token)
-            _metrics.requests.labels(_ROUTE, outcome).inc()
-            await store.run(attempt.close())
-        await attempt.run_callbacks()
-        # A consumer has no lifecycle to which a timer could be tied, so its own jobs sweep from time to time.
-        now, schema, interval = time.monotonic(), store.settings.schema, store.settings.sweep_interval
-        if outcome == "executed" and interval and now >= _next_sweep.get(schema, now):
-            _next_sweep[schema] = now + interval.total_seconds()
-            await store.run(store.maintain())
+    async def _claim_or_wait(self, stack: AsyncExitStack) -> tuple[Connection, Found]:
+        """Returns a connection whose open transaction has the claim or a replay. `stack` rolls it back."""
+        connection, found = await self._claim(stack)
+        if found.result == "in_progress":
+            wait = Wait(self._settings)
+            with suppress(TooManyWaitersError), wait.take_place(self._identity):
+                while found.result == "in_progress" and not wait.is_over():
+                    await stack.aclose()
+                    await self._sleep(wait.next_delay())
+                    connection, found = await self._claim(stack)
+        if found.result in ("claimed", "completed"):
+            return connection, found
+        self._count(found.result)
+        operation = f"operation {self._identity.operation_id}"
+        if found.result == "key_reused":
+            raise KeyReusedError(f"the key of {operation} was used with another payload")
+        if found.result == "in_progress":
+            raise InProgressError(f"{operation} is still running; try again later")
+        raise OncekeyError(f"the outcome of {operation} is unknown; an operator must resolve it")
+
+    async def _claim(self, stack: AsyncExitStack) -> tuple[Connection, Found]:
+        connection = await stack.enter_async_context(borrow(self._source))
+        self._is_joined = connection.in_transaction()
+        if self._is_joined and not self._join:
+            raise TransactionError(
+                "`once` commits when its block ends, but a transaction is already open. Commit that first, or pass "
+                "an engine, a sessionmaker or a pool. To commit only with the open transaction, pass join=True."
+            )
+        stack.push_async_callback(connection.rollback)
+        await connection.begin(nested=True)
+        if not self._settings.enabled:
+            return connection, Found("claimed")
+        found = await self._functions.claim(connection, self._identity, self._settings)
+        if found.is_unconfirmed:
+            # A failover could still undo the first execution. This commit waits for the standbys.
+            await self._functions.confirm(connection)
+            await connection.commit()
+            await connection.begin(nested=True)
+        return connection, found
+
+    async def _commit(self, connection: Connection, claim: str | None, job: Job) -> None:
+        if connection.misuse is not None:
+            raise connection.misuse
+        body = _values.encode_result(job.result)
+        if len(body) > self._settings.max_response_size:
+            raise ValueError(f"the result exceeds max_response_size ({self._settings.max_response_size} bytes)")
+        if await connection.prepare_commit() is not TransactionState.INTACT:
+            raise TransactionError(
+                "the `once` block rolled back, or caught a database error, so nothing was committed; "
+                "run a statement that may fail in a nested block (a savepoint)"
+            )
+        record = Response(200, [(b"content-type", b"application/json")], body)
+        if claim is not None and not await self._functions.complete(connection, claim, record, self._settings):
+            raise ended_by_application()
+        await connection.commit()
+
+    async def _sweep_if_due(self) -> None:
+        """A consumer has no lifecycle to which a timer could be tied, so its own jobs sweep from time to time."""
+        interval = self._settings.sweep_interval
+        now = time.monotonic()
+        if interval and now >= _next_sweep.get(self._settings.schema, now):
+            _next_sweep[self._settings.schema] = now + interval.total_seconds()
+            await sweep(self._transact, self._functions, self._settings.namespace)
+
+    async def _transact(self, work: Callable[[Connection], Awaitable[T]]) -> T:
+        async with transaction(self._source) as connection:
+            return await work(connection)
+
+    async def _sleep(self, seconds: float) -> None:
+        if self._source.is_async:
+            await asyncio.sleep(seconds)
+        else:
+            time.sleep(seconds)  # noqa: ASYNC251, because there is no event loop
+
+    def _count(self, outcome: str) -> None:
+        if self._settings.enabled:
+            _metrics.counter(_metrics.requests, _ROUTE, outcome).inc()
 
 
-def _fingerprint(payload: object, recipe: str) -> bytes:
-    headers = []
-    if not isinstance(payload, str | bytes | bytearray | memoryview):
-        payload, headers = json.dumps(payload), [(b"content-type", b"application/json")]
-    body = payload.encode() if isinstance(payload, str) else bytes(payload)
-    fingerprint = _core.fingerprint(recipe, "POST", "", "", headers, body, len(body))
+def _default_settings(source: Connection | Pool) -> Settings:
+    return source.default_settings() if isinstance(source, Connection) else Settings()
+
+
+def _identify(scope: Scope, key: ScopePart, payload: object, settings: Settings) -> Identity:
+    scope_text = encode_scope(scope)
+    if scope_text is None:
+        raise ValueError(f"the scope must not be empty or contain None, but it is {scope!r}")
+    scope_text = _SCOPE_PREFIX + scope_text
+    key_text = to_text("key", key)
+    operation_id = _core.operation_id(settings.namespace, scope_text, key_text)
+    fingerprint_with = partial(_fingerprint, _as_request(payload))
+    return Identity(
+        operation_id=operation_id if settings.enabled else str(uuid4()),
+        scope=scope_text,
+        key=key_text,
+        recipe=settings.recipe,
+        fingerprint=fingerprint_with(settings.recipe),
+        fingerprint_with=fingerprint_with,
+        route=_ROUTE,
+    )
+
+
+def _as_request(payload: object) -> _core.Request:
+    if isinstance(payload, bytes | bytearray | memoryview):
+        body = bytes(payload)
+        return _core.Request("POST", "", "", [], body, len(body))
+    body = _values.encode_payload(payload)
+    return _core.Request("POST", "", "", [(b"content-type", b"application/json")], body, len(body))
+
+
+def _fingerprint(request: _core.Request, recipe: str) -> bytes:
+    fingerprint = request.fingerprint(recipe)
     assert fingerprint is not None, "the body is not compressed"
     return fingerprint

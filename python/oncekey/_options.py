@@ -1,35 +1,71 @@
 """Options, their defaults and their validation."""
 
+import re
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from datetime import timedelta
-from typing import Any, Literal, Self, TypedDict
+from functools import cached_property
+from typing import Any, Literal, NoReturn, Self, TypedDict, TypeGuard, cast
 
 from oncekey import _core
 from oncekey._errors import ConfigurationError
 
+SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS", "TRACE"})
+
+StatusList = Collection[int | str]
+
 
 class RouteOptions(TypedDict, total=False):
-    """The options that can differ between routes."""
+    """The options that can differ between routes. Those that the gateway has too mean the same there."""
 
-    ttl: timedelta
-    """How long a response is replayed. The default is 48 hours."""
+    enabled: bool
+    """With False, no key is needed and nothing is recorded. A transactional route keeps its transaction."""
     require_key: bool
     """Whether a POST or PATCH without a key gets 400, which is the default, or runs unprotected."""
-    duplicate_wait: timedelta
-    """How long a duplicate waits for the first request before it gets 202. The default is 10 seconds."""
-    idle_timeout: timedelta
-    """How long a handler may leave its transaction idle before PostgreSQL ends it. The default is 10 minutes."""
+    key_from: Sequence[str]
+    """Where the key is, if not in `key_header`: `header:NAME`, `query:NAME`, `form:NAME`, `json:POINTER` or `body`."""
     fingerprint_ignore: Sequence[str]
     """Values that may differ in a retry: JSON pointers, `query:NAME` and `form:NAME`."""
     fingerprint_headers: Sequence[str]
     """Request headers that must be equal in a retry."""
-    release_status: Collection[int]
-    """Statuses below 500 that leave no record. The default is 308, 401, 403, 408, 425 and 429."""
+    ttl: timedelta
+    """How long a response is replayed. The default is 48 hours."""
+    duplicate_wait: timedelta
+    """How long a duplicate waits for the first request before it gets `in-progress`. The default is 10 seconds."""
+    in_progress_status: Literal[202, 409, 423, 425, 503]
+    """The status of `in-progress`. The default is 409, or 202 on a transactional route."""
+
+    release_status: StatusList
+    """Statuses that leave no record, as numbers or classes such as "4xx". The default is 401 and 403."""
+    retry_status: StatusList
+    """Statuses after which a retry executes again. The default includes 408, 425 and 429."""
+    unknown_status: StatusList
+    """Statuses that make the outcome unknown. The default includes 502 and 504."""
+
     max_response_size: int
-    """The largest response body, in bytes. The default is 1 MiB."""
+    """The largest response body that is recorded, in bytes. The default is 1 MiB."""
+    store_body: bool
+    """With False, the body is not recorded, and a retry gets `response-not-stored`."""
+    store_set_cookie: bool
+    """Whether `Set-Cookie` is recorded and replayed. The default is False."""
+    drop_headers: Sequence[str]
+    """Response headers that are not recorded."""
+
+    lease: timedelta
+    """Ordinary routes: how long after the claim a missing outcome becomes unknown. The default is 5 minutes."""
+    unknown_ttl: timedelta
+    """Ordinary routes: how long an unknown outcome blocks its key. The default is 30 days."""
+    on_unknown: Literal["hold", "retry"]
+    """Ordinary routes: whether an unknown outcome waits for an operator, which is the default, or is retried."""
+    max_attempts: int
+    """Ordinary routes: the most executions under `on_unknown="retry"`. The default is 5."""
+    retry_window: timedelta
+    """Ordinary routes: how long after the first attempt `on_unknown="retry"` applies. The default is 23 hours."""
+
+    idle_timeout: timedelta
+    """Transactional routes: how long the transaction may idle before PostgreSQL ends it. The default is 10 minutes."""
     gateway: bool
-    """Whether to complete the claim in a gateway's `Oncekey-Claim` header instead of claiming the key."""
+    """Transactional routes: whether to complete the claim in a gateway's `Oncekey-Claim` header."""
 
 
 class Options(RouteOptions, total=False):
@@ -42,13 +78,19 @@ class Options(RouteOptions, total=False):
     key_header: str
     """The default is `Idempotency-Key`."""
     profile: Literal["default", "ietf"]
-    """`ietf` follows the IETF draft: 409 for a request in progress, and 422 for a reused key."""
+    """`ietf` follows the IETF draft: 409 for any request in progress, and 422 for a reused key."""
     max_request_size: int
-    """The largest request body, in bytes. The default is 1 MiB."""
+    """The largest body of a request with a key, in bytes. The default is 1 MiB."""
     max_waiters_per_key: int
     """The most duplicates of one request that may wait in a process. The default is 64."""
     max_waiters_total: int
     """The most duplicates that may wait in a process. The default is 256."""
+    max_connections: int
+    """The most connections that oncekey opens for itself in a process. The default is 5."""
+    store_timeout: timedelta
+    """How long a claim may take before the request gets 503. The default is 5 seconds."""
+    record_retry_timeout: timedelta
+    """How long a process keeps trying to write an outcome. The default is 10 minutes."""
     sweep_interval: timedelta | None
     """How often to delete expired records and refresh the gauges. The default is 30 seconds. None means never."""
 
@@ -57,15 +99,28 @@ class Options(RouteOptions, total=False):
 class Settings:
     """Validated `Options`, with their defaults."""
 
-    ttl: timedelta = timedelta(hours=48)
+    enabled: bool = True
     require_key: bool = True
-    # Shorter than the gateway's, because gunicorn kills a synchronous worker that waits for 30 seconds.
-    duplicate_wait: timedelta = timedelta(seconds=10)
-    idle_timeout: timedelta = timedelta(minutes=10)
+    key_from: Sequence[str] = ()
     fingerprint_ignore: Sequence[str] = ()
     fingerprint_headers: Sequence[str] = ()
-    release_status: Collection[int] = frozenset(_core.unrecorded_statuses())
+    ttl: timedelta = timedelta(hours=48)
+    # Shorter than the gateway's, because gunicorn kills a synchronous worker that waits for 30 seconds.
+    duplicate_wait: timedelta = timedelta(seconds=10)
+    in_progress_status: int | None = None
+    release_status: StatusList | None = None
+    retry_status: StatusList | None = None
+    unknown_status: StatusList | None = None
     max_response_size: int = 1024 * 1024
+    store_body: bool = True
+    store_set_cookie: bool = False
+    drop_headers: Sequence[str] = ()
+    lease: timedelta = timedelta(minutes=5)
+    unknown_ttl: timedelta = timedelta(days=30)
+    on_unknown: str = "hold"
+    max_attempts: int = 5
+    retry_window: timedelta = timedelta(hours=23)
+    idle_timeout: timedelta = timedelta(minutes=10)
     gateway: bool = False
     namespace: str = "default"
     schema: str = "oncekey"
@@ -74,54 +129,137 @@ class Settings:
     max_request_size: int = 1024 * 1024
     max_waiters_per_key: int = 64
     max_waiters_total: int = 256
+    max_connections: int = 5
+    store_timeout: timedelta = timedelta(seconds=5)
+    record_retry_timeout: timedelta = timedelta(minutes=10)
     sweep_interval: timedelta | None = timedelta(seconds=30)
-    recipe: str = field(init=False)
 
-    def __post_init__(self) -> None:
-        for name in Options.__annotations__:
-            if name != "sweep_interval" or self.sweep_interval is not None:
-                _check(name, getattr(self, name), getattr(Settings, name))
-        if self.profile not in ("default", "ietf"):
-            raise ConfigurationError(f'profile must be "default" or "ietf", not {self.profile!r}')
-        try:
-            _core.check_namespace(self.namespace)
-            _core.qualify(self.schema, "")
-            vars(self)["recipe"] = _core.recipe(list(self.fingerprint_ignore), list(self.fingerprint_headers))
-        except (TypeError, ValueError) as error:
-            raise ConfigurationError(f"invalid option: {error}") from None
-
-    def requires_key(self, method: str) -> bool:
-        # PUT and DELETE are idempotent by definition, so clients need not send a key with them.
-        return self.require_key and method in ("POST", "PATCH")
+    # The route's mode. It is not an option, because only a route itself may ask for a transaction.
+    transactional: bool = False
 
     def update(self, options: Mapping[str, Any], allowed: type = Options) -> Self:
         """Returns a copy with `options`, which must be among those of the class `allowed`."""
-        for name in options:
+        if not options:
+            return self
+        for name, value in options.items():
+            if name == "transactional":
+                raise ConfigurationError("transactional is not a shared option; each route must ask for that mode")
             if name not in Options.__annotations__:
                 raise ConfigurationError(f"unknown option {name!r}; use one of {', '.join(allowed.__annotations__)}")
             if name not in allowed.__annotations__:
                 raise ConfigurationError(f"{name} cannot differ between routes; set it for the whole application")
-        return replace(self, **options) if options else self
+            _check(name, value)
+        # A route cannot turn on what its application has turned off.
+        settings = replace(self, **{**options, "enabled": self.enabled and options.get("enabled", True)})
+        try:
+            _core.check_namespace(settings.namespace)
+            _core.qualify(settings.schema, "")
+            _ = settings.recipe, settings.recording, settings.key_sources
+        except ValueError as error:
+            raise ConfigurationError(f"invalid option: {error}") from None
+        return settings
+
+    def for_route(self, options: Mapping[str, Any], *, transactional: bool) -> Self:
+        return replace(self.update(options, RouteOptions), transactional=transactional)
+
+    def check_mode(self, route: str) -> None:
+        if self.gateway and not self.transactional:
+            raise ConfigurationError(f"{route} has gateway=True, which needs a transactional route")
+
+    @cached_property
+    def recipe(self) -> str:
+        return _core.recipe(list(self.fingerprint_ignore), list(self.fingerprint_headers))
+
+    @cached_property
+    def recording(self) -> _core.Recording:
+        return _core.Recording(
+            _status_codes(self.release_status),
+            _status_codes(self.retry_status),
+            _status_codes(self.unknown_status),
+            self.store_set_cookie,
+            list(self.drop_headers),
+            self.key_header,
+        )
+
+    @cached_property
+    def key_locations(self) -> list[str]:
+        return list(self.key_from) or [f"header:{self.key_header}"]
+
+    @cached_property
+    def key_sources(self) -> _core.KeySources:
+        return _core.KeySources(self.key_locations)
+
+    @cached_property
+    def key_headers(self) -> frozenset[bytes]:
+        """The lower-case names of the headers that carry the key."""
+        names = [source.removeprefix("header:") for source in self.key_locations if source.startswith("header:")]
+        return frozenset(name.lower().encode() for name in names)
+
+    def requires_key(self, method: str) -> bool:
+        # PUT and DELETE are idempotent by definition, so clients need not send a key with them.
+        return self.enabled and self.require_key and method in ("POST", "PATCH")
 
 
-def _check(name: str, value: object, default: object) -> None:
-    """Checks that an option's value is of the same kind as its default."""
-    match default:
-        case timedelta():
-            least = timedelta(0) if name == "duplicate_wait" else timedelta(milliseconds=1)
-            days = 36000 if name == "ttl" else 24  # The limits of `oncekey.claim`.
-            is_valid = isinstance(value, timedelta) and least <= value <= timedelta(days)
-            expected = f"a positive datetime.timedelta of at most {days} days"
-        case bool():
-            is_valid, expected = isinstance(value, bool), "True or False"
-        case int():
-            is_valid, expected = isinstance(value, int) and value >= 0, "an integer of at least 0"
-        case str():
-            is_valid, expected = isinstance(value, str) and value != "", "a string"
-        case _:
-            item = int if name == "release_status" else str
-            is_list = isinstance(value, Collection) and not isinstance(value, str)
-            is_valid = is_list and all(isinstance(entry, item) for entry in value)  # type: ignore[attr-defined]
-            expected = f"a list of {item.__name__}"
-    if not is_valid:
-        raise ConfigurationError(f"{name} must be {expected}, not {value!r}")
+_CHOICES = {
+    "in_progress_status": (202, 409, 423, 425, 503),
+    "on_unknown": ("hold", "retry"),
+    "profile": ("default", "ietf"),
+}
+
+# The longest durations that the SQL functions accept, in days.
+_MAX_DAYS = 24
+_MAX_DAYS_OF_RETENTION = 36000
+
+
+def _check(name: str, value: object) -> None:
+    """Checks that an option's value is one of its choices, or of the same kind as its default."""
+    default = getattr(Settings, name)
+    if name in _CHOICES:
+        if value not in _CHOICES[name]:
+            _refuse(name, value, f"one of {', '.join(map(repr, _CHOICES[name]))}")
+    elif name.endswith("_status"):
+        if not _is_list(value, int | str) or not all(re.fullmatch(r"[2-5](\d\d|xx)", str(entry)) for entry in value):
+            _refuse(name, value, 'a list of statuses and classes, such as [409, "5xx"]')
+    elif isinstance(default, timedelta):
+        _check_duration(name, value)
+    elif isinstance(default, bool):
+        if not isinstance(value, bool):
+            _refuse(name, value, "True or False")
+    elif isinstance(default, int):
+        least = 1 if name in ("max_attempts", "max_connections") else 0
+        if not isinstance(value, int) or not least <= value < 2**31:
+            _refuse(name, value, f"an integer from {least} to {2**31 - 1}")
+    elif isinstance(default, str):
+        if not isinstance(value, str):
+            _refuse(name, value, "a string")
+    elif not _is_list(value, str):
+        _refuse(name, value, "a list of strings")
+
+
+def _check_duration(name: str, value: object) -> None:
+    if name == "sweep_interval" and value is None:
+        return
+    least = timedelta(0) if name == "duplicate_wait" else timedelta(milliseconds=1)
+    days = _MAX_DAYS_OF_RETENTION if name in ("ttl", "unknown_ttl", "retry_window") else _MAX_DAYS
+    if not isinstance(value, timedelta) or not least <= value <= timedelta(days=days):
+        _refuse(name, value, f"a positive datetime.timedelta of at most {days} days")
+
+
+def _is_list(value: object, kind: Any) -> TypeGuard[Collection[object]]:
+    is_collection = isinstance(value, Collection) and not isinstance(value, str | bytes)
+    return is_collection and all(isinstance(entry, kind) for entry in cast(Collection[object], value))
+
+
+def _refuse(name: str, value: object, expected: str) -> NoReturn:
+    raise ConfigurationError(f"{name} must be {expected}, not {value!r}")
+
+
+def _status_codes(statuses: StatusList | None) -> list[int] | None:
+    if statuses is None:
+        return None
+    codes: list[int] = []
+    for status in map(str, statuses):
+        first = int(status.replace("xx", "00"))
+        last = int(status.replace("xx", "99"))
+        codes.extend(range(first, last + 1))
+    return codes

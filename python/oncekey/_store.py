@@ -1,132 +1,171 @@
-"""oncekey's schema: installing it, calling its functions, and the periodic sweep."""
+"""oncekey's own short transactions, and the background work that repeats those that failed."""
 
-import asyncio
+import threading
 import time
-from collections.abc import AsyncIterator, Awaitable, Coroutine, Sequence
-from contextlib import asynccontextmanager
+from abc import ABC, abstractmethod
+from collections import deque
+from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
-from functools import cache
+from functools import partial
 from typing import Any
 
-from oncekey import _core, _metrics
-from oncekey._database import Connection, Database, T, run_sync
-from oncekey._drivers import adapt
-from oncekey._errors import ConfigurationError, describe, logger, sqlstate
+from oncekey import _metrics
+from oncekey._coroutines import T
+from oncekey._drivers.base import Connection
+from oncekey._errors import ConfigurationError, describe, is_transient, logger, sqlstate
 from oncekey._options import Settings
+from oncekey._sql import Functions
+from oncekey._sweep import sweep
 
-_STATS = "SELECT oldest_claim_age_seconds, completed_records, size_bytes, sweep_lag_seconds FROM oncekey.stats(%s)"
-_SWEEP_BATCH_SIZE = 1000
-_MAX_SWEEP_BATCHES = 100
+Work = Callable[[Connection], Coroutine[Any, Any, T]]
 
-_INSTALL = (
-    "the schema {schema} is missing or outdated; install it with Django's `migrate`, "
-    "`oncekey.alembic.install_schema()` in a migration, or `oncekey.install_schema(engine)`"
-)
-_CONFIGURATION_ERRORS = {
-    "3F000": _INSTALL,  # invalid_schema_name
-    "42883": _INSTALL,  # undefined_function
-    "42501": "this role cannot call oncekey's functions; run `GRANT USAGE ON SCHEMA {schema} TO role; "
-    "GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA {schema} TO role`",  # insufficient_privilege
-    "2D000": "the connection is in autocommit mode, which neither the engine nor the scope function's session may use",
-}
+# DROP DATABASE waits five seconds for other connections, so a test suite is never kept from dropping its own.
+IDLE_SECONDS = 3
 
-_qualify = cache(_core.qualify)
+_TICK_SECONDS = 0.25
+_MAX_BACKLOG_WRITES = 10_000
+_MAX_BACKLOG_BYTES = 64 * 1024 * 1024
 
 
-def install_schema(database: object, *, schema: str = "oncekey") -> None:
-    """Creates oncekey's tables and functions, unless they exist. Several processes can call it at once.
-
-    `database` is a synchronous SQLAlchemy engine, a psycopg pool or connection, or a Django connection.
-    Raises `ConfigurationError` if it is not PostgreSQL or has another version of the schema.
-    """
-    if adapt(database).is_async:
-        raise ConfigurationError("this database is asynchronous; use `await oncekey.ainstall_schema(...)`")
-    run_sync(ainstall_schema(database, schema=schema))
+class StoreError(Exception):
+    """A transaction failed or timed out. It may have committed nevertheless."""
 
 
-async def ainstall_schema(database: object, *, schema: str = "oncekey") -> None:
-    """Like `install_schema`, for an asynchronous SQLAlchemy engine, or an asyncpg or psycopg pool or connection."""
-    store = Store(adapt(database), Settings(schema=schema))
-    await store.run(store.install())
+@dataclass(eq=False)
+class Write:
+    """A write that can be repeated until it succeeds."""
+
+    operation_id: str
+    work: Work[bool]  # Returns False if it must be repeated.
+    size: int = 0  # The bytes that it keeps in memory.
+    deadline: float = 0
 
 
-@dataclass
-class Store:
-    """oncekey's schema in one database. Coroutines that use the database must be passed to `run`."""
+class Store(ABC):
+    """oncekey's schema in one database, as one process or event loop uses it."""
 
-    database: Database
-    settings: Settings
+    def __init__(self, settings: Settings) -> None:
+        self.settings = settings
+        self.functions = Functions(settings.schema)
+        self._backlog: deque[Write] = deque()
+        self._backlog_bytes = 0
+        self._backlog_lock = threading.Lock()
 
-    def run(self, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
-        return self.database.run(coroutine)
+    @abstractmethod
+    async def _transact(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+        """Runs `work` in a transaction. Raises `TimeoutError` after `timeout` seconds, even if it still runs."""
 
-    async def sleep(self, seconds: float) -> None:
-        return await asyncio.sleep(seconds) if self.database.is_async else time.sleep(seconds)  # noqa: ASYNC251
+    @abstractmethod
+    async def _close_idle_connections(self) -> None: ...
 
-    async def call(self, connection: Connection, statement: str, *parameters: object) -> Sequence[Any]:
-        """Runs a statement that names its functions as `oncekey.NAME`, and returns its only row."""
+    @abstractmethod
+    async def sleep(self, seconds: float) -> None: ...
+
+    def run_on(self, connection: Connection, step: Coroutine[Any, Any, T]) -> Awaitable[T]:
+        """Runs a coroutine that uses the application's connection, in the way that its driver needs."""
+        return step
+
+    async def call(self, op: str, work: Work[T]) -> T:
+        """Runs `work` in a transaction, and repeats it after a lost connection or a conflict.
+
+        Raises `StoreError` or `ConfigurationError`. From then on, and after a cancellation, no new commit is sent.
+        """
+        has_given_up = threading.Event()
+        has_conflicted = False
+
+        async def guarded_work(connection: Connection) -> T:
+            if has_conflicted:
+                await connection.execute("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
+            result = await work(connection)
+            if has_given_up.is_set():
+                raise TimeoutError
+            return result
+
+        started = time.monotonic()
+        deadline = started + self.settings.store_timeout.total_seconds()
+        # After a restart of PostgreSQL, each idle connection fails once.
+        retries = self.settings.max_connections
         try:
-            return await connection.fetch_row(_qualify(self.settings.schema, statement), *parameters)
-        except Exception as error:
-            if message := _CONFIGURATION_ERRORS.get(sqlstate(error)):
-                raise ConfigurationError(message.format(schema=self.settings.schema)) from error
-            raise
+            while True:
+                try:
+                    return await self._transact(guarded_work, deadline - time.monotonic())
+                except ConfigurationError:
+                    raise
+                except Exception as error:
+                    is_late = isinstance(error, TimeoutError) or time.monotonic() >= deadline
+                    if is_late or retries == 0 or not is_transient(error):
+                        _metrics.store_errors.inc()
+                        raise StoreError(self._describe(error)) from error
+                    has_conflicted = sqlstate(error).startswith("40")
+                    retries -= 1
+        finally:
+            has_given_up.set()
+            _metrics.histogram(_metrics.store_duration, op).observe(time.monotonic() - started)
 
-    async def check_version(self, connection: Connection) -> None:
-        """Raises `ConfigurationError` unless the schema has our version. After one success, does nothing."""
-        if (schema := self.settings.schema) not in self.database.checked_schemas:
-            (version,) = await self.call(connection, "SELECT oncekey.schema_version()")
-            if version != _core.SCHEMA_VERSION:
-                raise ConfigurationError(
-                    f"the schema {schema} has version {version}, but this release of oncekey needs version "
-                    f"{_core.SCHEMA_VERSION}; use the release that installed the schema"
-                )
-            self.database.checked_schemas.add(schema)
+    def _describe(self, error: Exception) -> str:
+        if isinstance(error, TimeoutError):
+            return (
+                "no answer within store_timeout; if PostgreSQL is healthy, the application's requests may hold "
+                "every connection of a pool or a PgBouncer that oncekey shares with them"
+            )
+        return describe(error)
 
-    async def install(self) -> None:
+    async def write(self, write: Write) -> None:
+        """Makes a write now if possible, and otherwise in the background. It raises only a cancellation."""
+        is_done = False
         try:
-            async with self._transaction() as connection:
-                await connection.execute(_core.install_statement(self.settings.schema))
-        except Exception as error:
-            if sqlstate(error) == "55000":  # Another version is installed.
-                raise ConfigurationError(describe(error)) from None
-            raise
+            is_done = await self.call("complete", write.work)
+        except (StoreError, ConfigurationError) as error:
+            logger.warning("cannot record operation %s yet: %s", write.operation_id, error)
+        finally:
+            if not is_done:
+                self.write_later(write)
+
+    def write_later(self, write: Write) -> None:
+        """Keeps trying a write in the background, for `record_retry_timeout`."""
+        write.deadline = time.monotonic() + self.settings.record_retry_timeout.total_seconds()
+        with self._backlog_lock:
+            if len(self._backlog) >= _MAX_BACKLOG_WRITES or self._backlog_bytes >= _MAX_BACKLOG_BYTES:
+                _log_lost(write, "too many writes are waiting")
+                return
+            self._backlog.append(write)
+            self._backlog_bytes += write.size
 
     async def maintain(self) -> None:
-        """Deletes expired records and refreshes the gauges. Errors are logged."""
-        is_up = _metrics.store_gauge("oncekey_store_up", "1 if the last sweep succeeded.")
-        try:
-            with _metrics.store_duration.labels("sweep").time():
-                for _ in range(_MAX_SWEEP_BATCHES):
-                    async with self._transaction() as connection:
-                        (deleted,) = await self.call(connection, f"SELECT oncekey.sweep({_SWEEP_BATCH_SIZE})")
-                    _metrics.records_deleted.inc(deleted)
-                    if deleted < _SWEEP_BATCH_SIZE:
-                        break
-            async with self._transaction() as connection:
-                oldest_age, records, size, sweep_lag = await self.call(connection, _STATS, self.settings.namespace)
-        except Exception as error:
-            # Above READ COMMITTED, the sweeps of two workers can conflict. The other one did the work.
-            if not sqlstate(error).startswith("40"):
-                logger.warning("cannot sweep expired records: %s", describe(error))
-                _metrics.store_errors.inc()
-                is_up.set(0)
-            return
-        is_up.set(1)
-        _metrics.store_gauge("oncekey_processing_oldest_age_seconds", "Age of the oldest claim.").set(oldest_age)
-        _metrics.store_gauge("oncekey_records", "Records by state.", "state").labels("completed").set(records)
-        _metrics.store_gauge("oncekey_store_size_bytes", "Size of the records table.").set(size)
-        _metrics.store_gauge("oncekey_sweep_lag_seconds", "Time since the oldest record expired.").set(sweep_lag)
+        """Repeats failed writes, sweeps and closes idle connections. It never returns."""
+        interval = self.settings.sweep_interval
+        tick = min(_TICK_SECONDS, interval.total_seconds()) if interval else _TICK_SECONDS
+        swept = time.monotonic()
+        while True:
+            await self.sleep(tick)
+            await self.flush_backlog()
+            if interval and time.monotonic() >= swept + interval.total_seconds():
+                swept = time.monotonic()
+                await sweep(partial(self.call, "sweep"), self.functions, self.settings.namespace)
+            await self._close_idle_connections()
 
-    @asynccontextmanager
-    async def _transaction(self) -> AsyncIterator[Connection]:
-        connection = await self.database.connect()
-        try:
-            await connection.begin()
-            yield connection
-            await connection.end(commit=True)
-        except BaseException:
-            await connection.end(commit=False)
-            raise
-        finally:
-            await self.database.release(connection)
+    async def flush_backlog(self) -> None:
+        """Tries each waiting write once, and stops at the first error."""
+        for write in list(self._backlog):
+            if time.monotonic() >= write.deadline:
+                _log_lost(write, "record_retry_timeout has passed")
+                self._remove(write)
+                continue
+            try:
+                if await self.call("complete", write.work):
+                    self._remove(write)
+            except (StoreError, ConfigurationError):
+                # The fault may be this write's own, so the others go first next time.
+                with self._backlog_lock:
+                    self._backlog.rotate(-1)
+                return
+
+    def _remove(self, write: Write) -> None:
+        with self._backlog_lock:
+            if write in self._backlog:
+                self._backlog.remove(write)
+                self._backlog_bytes -= write.size
+
+
+def _log_lost(write: Write, reason: str) -> None:
+    logger.error("operation %s was not recorded, so its outcome will be unknown: %s", write.operation_id, reason)

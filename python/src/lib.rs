@@ -6,12 +6,19 @@
 
 #[pyo3::pymodule]
 mod _core {
-    use http::{HeaderMap, HeaderName, HeaderValue};
-    use oncekey_core::fingerprint::{Body, Field, RequestParts};
-    use oncekey_core::policy::RecordingPolicy;
+    use std::fmt::Display;
+    use std::str::FromStr;
+
+    use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
+    use oncekey_core::fingerprint::{Body, RequestParts};
+    use oncekey_core::policy::{RecordingPolicy, ResponseClass, StatusSet};
     use oncekey_core::problem::{Code, ProblemFormat, Profile};
+    use oncekey_core::response::{RecordedBody, strip_reserved};
     use oncekey_core::sql::{self, Schema};
-    use oncekey_core::{Fingerprint, Key, KeyError, KeyFormat, Namespace, Problem, Recipe, RecordId, Scope};
+    use oncekey_core::{
+        Fingerprint, Identity, Key, KeyFormat, KeySource, Namespace, Problem, Recipe, RecordId, RecordedResponse, Scope,
+    };
+    use pyo3::exceptions::PyValueError;
     use pyo3::prelude::*;
     use pyo3::pybacked::PyBackedBytes;
 
@@ -21,14 +28,169 @@ mod _core {
     #[pymodule_export]
     const SCHEMA_VERSION: u32 = sql::VERSION;
 
+    type Headers = Vec<(PyBackedBytes, PyBackedBytes)>;
+
     fn invalid(error: impl ToString) -> PyErr {
-        pyo3::exceptions::PyValueError::new_err(error.to_string())
+        PyValueError::new_err(error.to_string())
     }
 
-    #[pyfunction]
-    fn parse_key(lines: Vec<PyBackedBytes>) -> PyResult<String> {
-        let [line] = lines.as_slice() else { return Err(invalid(KeyError::Repeated)) };
-        Ok(Key::parse(line, KeyFormat::Any).map_err(invalid)?.as_str().to_owned())
+    /// Parses the entries of an option. The error names the option and the entry.
+    fn parse_all<T: FromStr<Err: Display>>(option: &str, entries: &[String]) -> PyResult<Vec<T>> {
+        let parse = |entry: &String| entry.parse().map_err(|error| invalid(format!("{option} has {entry:?}: {error}")));
+        entries.iter().map(parse).collect()
+    }
+
+    /// Skips the lines that are not valid in HTTP. They must not keep a response from being recorded.
+    fn header_map(headers: &Headers) -> PyResult<HeaderMap> {
+        let mut map = HeaderMap::new();
+        for (name, value) in headers {
+            if let (Ok(name), Ok(value)) = (HeaderName::from_bytes(name), HeaderValue::from_bytes(value)) {
+                map.try_append(name, value).map_err(invalid)?;
+            }
+        }
+        Ok(map)
+    }
+
+    #[pyclass(frozen)]
+    struct Request {
+        method: Method,
+        path: String,
+        query: String,
+        headers: HeaderMap,
+        body: PyBackedBytes,
+        max_size: u64,
+    }
+
+    impl Request {
+        /// Returns `None` if the body decompresses to more than `max_size` bytes.
+        fn with_parts<T>(&self, read: impl FnOnce(&RequestParts<'_>) -> T) -> Option<T> {
+            let Self { method, path, query, headers, .. } = self;
+            let body = Body::decode(headers, &self.body, self.max_size).ok()?;
+            Some(read(&RequestParts { method, path, query: Some(query), headers, body: &body }))
+        }
+    }
+
+    #[pymethods]
+    impl Request {
+        #[new]
+        fn new(
+            method: &str,
+            path: String,
+            query: String,
+            headers: Headers,
+            body: PyBackedBytes,
+            max_size: u64,
+        ) -> PyResult<Self> {
+            let mut map = HeaderMap::new();
+            for (name, value) in &headers {
+                let name = HeaderName::from_bytes(name).map_err(invalid)?;
+                map.try_append(name, HeaderValue::from_bytes(value).map_err(invalid)?).map_err(invalid)?;
+            }
+            Ok(Self { method: method.parse().map_err(invalid)?, path, query, headers: map, body, max_size })
+        }
+
+        fn fingerprint(&self, recipe: &str) -> PyResult<Option<Vec<u8>>> {
+            let recipe = recipe.parse().map_err(invalid)?;
+            Ok(self.with_parts(|parts| Fingerprint::compute(parts, &recipe).digest().to_vec()))
+        }
+    }
+
+    #[pyclass(frozen)]
+    struct KeySources(Vec<KeySource>);
+
+    #[pymethods]
+    impl KeySources {
+        #[new]
+        fn new(key_from: Vec<String>) -> PyResult<Self> {
+            Ok(Self(parse_all("key_from", &key_from)?))
+        }
+
+        #[getter]
+        fn is_in_body(&self) -> bool {
+            self.0.iter().any(KeySource::is_in_body)
+        }
+
+        fn read(&self, request: &Request) -> PyResult<Option<String>> {
+            let read = |parts: &RequestParts<'_>| Key::from_sources(&self.0, parts, KeyFormat::Any);
+            let key = if self.is_in_body() {
+                request.with_parts(read).ok_or_else(|| invalid("Send a body that is smaller once it is decoded."))?
+            } else {
+                let Request { method, path, query, headers, .. } = request;
+                read(&RequestParts { method, path, query: Some(query), headers, body: &Body::unencoded(&[]) })
+            };
+            Ok(key.map_err(|problem| invalid(problem.detail))?.map(|key| key.as_str().to_owned()))
+        }
+    }
+
+    #[pyclass(frozen)]
+    struct Recording {
+        policy: RecordingPolicy,
+        key_header: HeaderName,
+    }
+
+    #[pymethods]
+    impl Recording {
+        #[new]
+        fn new(
+            release_status: Option<Vec<u16>>,
+            retry_status: Option<Vec<u16>>,
+            unknown_status: Option<Vec<u16>>,
+            store_set_cookie: bool,
+            drop_headers: Vec<String>,
+            key_header: &str,
+        ) -> PyResult<Self> {
+            let drop_headers = parse_all("drop_headers", &drop_headers)?;
+            let mut policy =
+                RecordingPolicy { store_set_cookie, drop_headers, trust_outcome: true, ..RecordingPolicy::default() };
+            // A 308 comes from the handler here, which may have done its work.
+            policy.release_status.subtract(&StatusSet::new(&[308]));
+            // A client must not get the same 401 again after it has fixed its credentials (protocol rule E8).
+            if release_status.is_some() {
+                policy.retry_status.insert(401);
+                policy.retry_status.insert(403);
+            }
+            let given = [release_status, retry_status, unknown_status];
+            let listed = StatusSet::new(&given.iter().flatten().flatten().copied().collect::<Vec<_>>());
+            let lists = [&mut policy.release_status, &mut policy.retry_status, &mut policy.unknown_status];
+            for (list, codes) in lists.into_iter().zip(given) {
+                match codes {
+                    Some(codes) => *list = StatusSet::new(&codes),
+                    None => list.subtract(&listed),
+                }
+            }
+            let key_header =
+                key_header.parse().map_err(|_| invalid(format!("key_header {key_header:?} is not a header name")))?;
+            Ok(Self { policy, key_header })
+        }
+
+        fn classify(&self, status: u16, headers: Headers) -> PyResult<&'static str> {
+            let status = StatusCode::from_u16(status).map_err(invalid)?;
+            let headers = header_map(&headers)?;
+            if self.policy.is_payment_challenge(status, &headers) {
+                return Ok(class_name(ResponseClass::Released));
+            }
+            Ok(class_name(self.policy.classify(status, headers.contains_key("retry-after"))))
+        }
+
+        fn declared_outcome(&self, headers: Headers) -> PyResult<Option<&'static str>> {
+            Ok(self.policy.declared_class(&header_map(&headers)?).map_err(invalid)?.map(class_name))
+        }
+
+        fn recorded_headers(&self, headers: Headers) -> PyResult<Vec<(String, Vec<u8>)>> {
+            let mut headers = header_map(&headers)?;
+            strip_reserved(&mut headers, &self.key_header);
+            let recorded = RecordedResponse::new(StatusCode::OK, &headers, RecordedBody::NotStored, &self.policy);
+            Ok(recorded.headers.iter().map(|(name, value)| (name.to_string(), value.as_bytes().to_vec())).collect())
+        }
+    }
+
+    fn class_name(class: ResponseClass) -> &'static str {
+        match class {
+            ResponseClass::Completed => "completed",
+            ResponseClass::Failed => "failed",
+            ResponseClass::Released => "released",
+            ResponseClass::Unknown => "unknown",
+        }
     }
 
     #[pyfunction]
@@ -37,67 +199,54 @@ mod _core {
     }
 
     #[pyfunction]
-    fn check_scope(scope: &str) -> PyResult<()> {
-        Scope::new(sql::SCOPE_SOURCE, scope).map(drop).map_err(invalid)
-    }
-
-    #[pyfunction]
     fn check_namespace(namespace: &str) -> PyResult<()> {
         namespace.parse::<Namespace>().map(drop).map_err(invalid)
     }
 
     #[pyfunction]
-    fn recipe(ignore: Vec<String>, headers: Vec<String>) -> PyResult<String> {
-        let ignore: Result<Vec<Field>, _> = ignore.iter().map(|field| field.parse()).collect();
-        let headers: Result<Vec<HeaderName>, _> = headers.iter().map(|name| name.parse()).collect();
-        let recipe = Recipe::new(&headers.map_err(invalid)?).map_err(invalid)?;
-        Ok(recipe.with_ignored(ignore.map_err(invalid)?).to_string())
+    fn operation_id(namespace: &str, scope: &str, key: &str) -> PyResult<String> {
+        let scope = Scope::new(sql::SCOPE_SOURCE, scope).map_err(invalid)?;
+        let key = Key::from_decoded(key).map_err(invalid)?;
+        Ok(Identity::new(namespace.parse().map_err(invalid)?, scope, key).id().to_string())
     }
 
     #[pyfunction]
-    fn fingerprint(
-        recipe: &str,
-        method: &str,
-        path: &str,
-        query: &str,
-        headers: Vec<(PyBackedBytes, PyBackedBytes)>,
-        body: &[u8],
-        max_size: u64,
-    ) -> PyResult<Option<Vec<u8>>> {
-        let mut header_map = HeaderMap::new();
-        for (name, value) in &headers {
-            let name = HeaderName::from_bytes(name).map_err(invalid)?;
-            header_map.try_append(name, HeaderValue::from_bytes(value).map_err(invalid)?).map_err(invalid)?;
-        }
-        let Ok(body) = Body::decode(&header_map, body, max_size) else { return Ok(None) };
-        let method = method.parse().map_err(invalid)?;
-        let request = RequestParts { method: &method, path, query: Some(query), headers: &header_map, body: &body };
-        Ok(Some(Fingerprint::compute(&request, &recipe.parse().map_err(invalid)?).digest().to_vec()))
+    fn derive_key(operation_id: &str, name: &str) -> PyResult<String> {
+        Ok(operation_id.parse::<RecordId>().map_err(invalid)?.step_key(name))
+    }
+
+    #[pyfunction]
+    fn recipe(ignore: Vec<String>, headers: Vec<String>) -> PyResult<String> {
+        let recipe = Recipe::new(&parse_all("fingerprint_headers", &headers)?).map_err(invalid)?;
+        Ok(recipe.with_ignored(parse_all("fingerprint_ignore", &ignore)?).to_string())
     }
 
     /// A status, a media type, a body, and whether the response needs `Retry-After`.
     type Rendered = (u16, &'static str, Vec<u8>, bool);
 
     #[pyfunction]
-    fn problem(code: &str, profile: &str, detail: Option<String>, operation_id: Option<&str>) -> PyResult<Rendered> {
+    fn problem(
+        code: &str,
+        detail: Option<String>,
+        operation_id: Option<&str>,
+        original_status: Option<u16>,
+        is_recoverable: bool,
+        profile: &str,
+        in_progress_status: u16,
+    ) -> PyResult<Rendered> {
         let code = Code::ALL.into_iter().find(|known| known.as_str() == code).ok_or_else(|| invalid("unknown code"))?;
         let profile = Profile::ALL.into_iter().find(|known| known.name() == profile);
-        let format = ProblemFormat::new(profile.ok_or_else(|| invalid("unknown profile"))?);
-        let mut problem = detail.map_or_else(|| Problem::new(code), |detail| Problem::with_detail(code, detail));
+        let mut format = ProblemFormat::new(profile.ok_or_else(|| invalid("unknown profile"))?);
+        format.in_progress = StatusCode::from_u16(in_progress_status).map_err(invalid)?;
+        let mut problem = match detail {
+            Some(detail) => Problem::with_detail(code, detail),
+            None if is_recoverable => Problem::recoverable_unknown(),
+            None => Problem::new(code),
+        };
         problem.operation_id = operation_id.map(str::parse).transpose().map_err(invalid)?;
+        problem.original_status = original_status.map(StatusCode::from_u16).transpose().map_err(invalid)?;
         let body = problem.body(&format, None);
         Ok((format.status(code).as_u16(), problem.media_type(&format), body, problem.is_transient))
-    }
-
-    #[pyfunction]
-    fn unrecorded_statuses() -> Vec<u16> {
-        let policy = RecordingPolicy::default();
-        policy.release_status.codes().chain(policy.retry_status.codes()).filter(|code| *code < 500).collect()
-    }
-
-    #[pyfunction]
-    fn derive_key(operation_id: &str, name: &str) -> PyResult<String> {
-        Ok(operation_id.parse::<RecordId>().map_err(invalid)?.step_key(name))
     }
 
     #[pyfunction]

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 import pytest
-from harness import Database, Server
+from harness import Database, Route, Server
 
 FASTAPI_DRIVERS = [
     "sqlalchemy+asyncpg",
@@ -24,7 +24,7 @@ def database() -> Database:
 
 @pytest.fixture(scope="session", params=DJANGO_SERVERS)
 def django_server(request: pytest.FixtureRequest) -> Iterator[Server]:
-    with Server.django(Database.create(), request.param) as server:
+    with Server.start(Database.create(), request.param) as server:
         yield server
 
 
@@ -33,3 +33,24 @@ def server(request: pytest.FixtureRequest) -> Iterator[Server]:
     """Each test application in turn."""
     with Server.start(Database.create(), request.param) as server:
         yield server
+
+
+@pytest.fixture(params=["ordinary", "transactional"])
+def mode(request: pytest.FixtureRequest) -> str:
+    return request.param
+
+
+@pytest.fixture
+def route(server: Server, mode: str) -> Route:
+    """Each mode of each test application in turn."""
+    return Route(server, f"/{mode}")
+
+
+@pytest.fixture
+def ordinary(server: Server) -> Route:
+    return Route(server, "/ordinary")
+
+
+@pytest.fixture
+def transactional(server: Server) -> Route:
+    return Route(server, "/transactional")

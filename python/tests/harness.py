@@ -91,6 +91,21 @@ class Database:
     def entries(self, tag: str) -> list[str]:
         return [name for (name,) in self.execute("SELECT name FROM entries WHERE tag = %s ORDER BY id", tag)]
 
+    def record(self, key: str) -> str | None:
+        """Returns the stored state of a key's record."""
+        rows = self.execute("SELECT status FROM oncekey.idempotency_keys WHERE idempotency_key = %s", key)
+        return rows[0][0] if rows else None
+
+    def wait_for_record(self, key: str, state: str | None) -> None:
+        """FastAPI records a success after it has responded."""
+        wait_until(f"the record to be {state}", lambda: self.record(key) == state)
+
+    def pass_time(self, key: str, interval: str) -> None:
+        """Makes a record older."""
+        columns = ("created_at", "started_at", "deadline", "completed_at", "expires_at")
+        changes = ", ".join(f"{column} = {column} - interval '{interval}'" for column in columns)
+        self.execute(f"UPDATE oncekey.idempotency_keys SET {changes} WHERE idempotency_key = %s", key)
+
     def open_transactions(self) -> int:
         """Counts the application's transactions."""
         sessions = "datname = current_database() AND backend_type = 'client backend' AND application_name <> 'test'"
@@ -105,11 +120,19 @@ class Database:
             yield lambda: wait_until("a blocked handler", lambda: self.count(blocked))
 
 
+def uvicorn(application: str) -> list[str]:
+    return ["uvicorn", application, "--fd", "{fd}", "--no-access-log"]
+
+
+def gunicorn(application: str) -> list[str]:
+    return ["gunicorn", application, "--bind", "fd://{fd}", "--threads", "16", "--no-control-socket"]
+
+
 class Server:
     """A test application in its own process. `apps/steps.py` describes its requests."""
 
     def __init__(self, database: Database, command: list[str], environment: dict[str, str]) -> None:
-        self.database = database
+        self.database, self.kind = database, environment.get("DRIVER")
         self._log = tempfile.TemporaryFile()  # noqa: SIM115
         with socket.create_server(("127.0.0.1", 0), backlog=1024) as listener:
             self.address = listener.getsockname()
@@ -135,28 +158,12 @@ class Server:
     @classmethod
     def start(cls, database: Database, kind: str, **options: object) -> Self:
         """Starts Django if `kind` is a server's name, and FastAPI if it is a driver's. Durations are in seconds."""
-        return (cls.django if kind in ("gunicorn", "uvicorn") else cls.fastapi)(database, kind, **options)
-
-    @classmethod
-    def fastapi(cls, database: Database, driver: str, **options: object) -> Self:
-        command = ["uvicorn", "fastapi_app:app", "--fd", "{fd}", "--no-access-log"]
-        return cls(database, command, {"DRIVER": driver, "OPTIONS": json.dumps(options)})
-
-    @classmethod
-    def django(cls, database: Database, server: str, **options: object) -> Self:
-        command = {
-            "gunicorn": [
-                "gunicorn",
-                "django_app:wsgi",
-                "--bind",
-                "fd://{fd}",
-                "--threads",
-                "16",
-                "--no-control-socket",
-            ],
-            "uvicorn": ["uvicorn", "django_app:asgi", "--fd", "{fd}", "--no-access-log", "--lifespan", "off"],
-        }
-        return cls(database, command[server], {"OPTIONS": json.dumps(options)})
+        environment = {"DRIVER": kind, "OPTIONS": json.dumps(options)}
+        if kind == "gunicorn":
+            return cls(database, gunicorn("django_app:wsgi"), environment)
+        if kind == "uvicorn":
+            return cls(database, [*uvicorn("django_app:asgi"), "--lifespan", "off"], environment)
+        return cls(database, uvicorn("fastapi_app:app"), environment)
 
     def __enter__(self) -> Self:
         return self
@@ -177,7 +184,7 @@ class Server:
         size = os.fstat(self._log.fileno()).st_size
         return os.pread(self._log.fileno(), size, 0).decode()
 
-    def post(self, key: str, steps: str, path: str = "/run", **headers: str | None) -> httpx.Response:
+    def post(self, path: str, key: str, steps: str, **headers: str | None) -> httpx.Response:
         """Runs comma-separated steps, which tag their rows with the key. A header that is None is left out."""
         headers = {"x_account": "alice", "idempotency_key": key, **headers}
         sent = {name.replace("_", "-"): value for name, value in headers.items() if value is not None}
@@ -188,6 +195,24 @@ class Server:
         families = text_string_to_metric_families(self.client.get("/metrics").text)
         samples = [sample for family in families for sample in family.samples if sample.name == name]
         return sum(sample.value for sample in samples if labels.items() <= sample.labels.items())
+
+
+class Route:
+    """One path of a `Server`."""
+
+    def __init__(self, server: Server, path: str) -> None:
+        self.server, self.database, self.path = server, server.database, path
+
+    def post(self, key: str, steps: str, query: str = "", **headers: str | None) -> httpx.Response:
+        return self.server.post(self.path + query, key, steps, **headers)
+
+    def send(self, key: str, steps: str, extra_head: str = "") -> socket.socket:
+        """Sends a request without reading its response."""
+        body = json.dumps({"tag": key, "steps": steps})
+        head = f"POST {self.path} HTTP/1.1\r\nHost: a\r\nX-Account: alice\r\nIdempotency-Key: {key}\r\n{extra_head}"
+        client = socket.create_connection(self.server.address)
+        client.sendall(f"{head}Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        return client
 
 
 def is_replay(response: Any) -> bool:

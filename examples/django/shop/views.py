@@ -1,13 +1,14 @@
 from rest_framework.mixins import CreateModelMixin, RetrieveModelMixin
 from rest_framework.viewsets import GenericViewSet
 
-from oncekey.django import IdempotentMixin
+from oncekey.django import IdempotentMixin, ViewOptions
 from shop.models import Order
 from shop.serializers import OrderSerializer
 
 
 class OrderViewSet(IdempotentMixin, CreateModelMixin, RetrieveModelMixin, GenericViewSet):
     serializer_class = OrderSerializer
+    idempotency_options = ViewOptions(transactional=True)
 
     def get_idempotency_scope(self, request):
         return request.user.id

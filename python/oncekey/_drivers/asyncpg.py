@@ -1,102 +1,95 @@
-"""asyncpg pools and connections."""
+"""asyncpg connections and pools."""
 
-from collections.abc import Awaitable, Sequence
-from functools import partial
+from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
 
 import asyncpg
 
-from oncekey._database import Connection, Database, number_placeholders
-from oncekey._drivers import Pool, SingleConnection, StandIn, refuse_other_connections
-from oncekey._shared import Handle
-
-# The methods of a connection that run a statement.
-_QUERY_METHODS = ("execute", "executemany", "fetch", "fetchmany", "fetchrow", "fetchval", "prepare")
-_COPY_METHODS = ("copy_from_query", "copy_from_table", "copy_records_to_table", "copy_to_table")
-
-
-def _locate(connection: Any) -> tuple[object, object]:
-    return connection._proxy and connection._proxy._holder._pool, connection._proxy
+from oncekey._drivers.base import (
+    Connection,
+    OwnPool,
+    Pool,
+    TransactionState,
+    ended_by_application,
+    number_placeholders,
+)
 
 
-# Every statement passes through one of these methods.
-refuse_other_connections(asyncpg.Connection, "_check_open", _locate)
-refuse_other_connections(asyncpg.Connection, "_copy_in", _locate)
-refuse_other_connections(asyncpg.prepared_stmt.PreparedStatement, "_check_open", lambda stmt: _locate(stmt._connection))
+def adapt(source: object) -> Connection | Pool | None:
+    # A pool's connections pass this check too.
+    if isinstance(source, asyncpg.Connection):
+        return AsyncpgConnection(source)
+    if isinstance(source, asyncpg.Pool):
+        return AsyncpgPool(source)
+    return None
 
 
-def adapt(source: Any) -> Database | None:
-    if isinstance(source, asyncpg.Connection | asyncpg.pool.PoolConnectionProxy):
-        return SingleConnection(_Connection(source, True), _locate(source)[0], is_enclosed=source.is_in_transaction())
-    if not isinstance(source, asyncpg.Pool):
-        return None
-    pool = Pool(source, source._acquire, source.release, _Connection, _PooledConnection)  # type: ignore[attr-defined]
-    # A pool has `__slots__`, so its methods can only be replaced through its class. Changing the pool
-    # itself, instead of wrapping it, leaves no reference through which a write could escape.
-    members = {"__slots__": (), "_acquire": pool.check_out, "release": pool.check_in, "oncekey_database": pool}
-    source.__class__ = type(type(source).__name__, (type(source),), members)
-    return pool
+def pool_for_url(url: str) -> Pool:
+    async def connect() -> Connection:
+        # Without the cache, no statement outlives its transaction, so any PgBouncer works.
+        return AsyncpgConnection(await asyncpg.connect(url, statement_cache_size=0))
+
+    return OwnPool(connect, is_async=True)
 
 
-class _Connection(Connection):
-    _transaction: Any = None
+class AsyncpgConnection(Connection):
+    is_async = True
 
-    async def begin(self) -> None:
-        if self._transaction is None:
-            self._transaction = self.native.transaction()
-            await self._transaction.start()
+    # oncekey's own transaction or savepoint. Through it, the application's blocks become savepoints.
+    _block: Any = None
+    # Whether the transaction is one that the application began.
+    _is_adopted = False
 
-    async def end(self, *, commit: bool) -> None:
-        transaction, self._transaction = self._transaction, None
-        if transaction is not None and (commit or not self.is_lost()):
-            await (transaction.commit() if commit else transaction.rollback())
+    def in_transaction(self) -> bool:
+        return bool(self.native.is_in_transaction())
 
-    async def execute(self, *statements: str) -> None:
-        await self.native.execute("; ".join(statements))
+    async def begin(self, *, nested: bool = False) -> None:
+        self._is_adopted = self.in_transaction() and not nested
+        if not self._is_adopted:
+            self._block = self.native.transaction()
+            await self._block.start()
+
+    async def prepare_commit(self) -> TransactionState:
+        if not self.native.is_closed() and not self.in_transaction():
+            raise ended_by_application()
+        return TransactionState.INTACT
+
+    async def commit(self) -> None:
+        await self._end(commit=True)
+
+    async def rollback(self) -> None:
+        with suppress(Exception):
+            await self._end(commit=False)
+
+    async def _end(self, *, commit: bool) -> None:
+        block = self._block
+        self._block = None
+        if block is not None:
+            await (block.commit() if commit else block.rollback())
+        elif self._is_adopted:
+            self._is_adopted = False
+            # The application's block has yet to exit, and expects a transaction to end.
+            await self.execute("COMMIT AND CHAIN" if commit else "ROLLBACK AND CHAIN")
+
+    async def execute(self, statement: str) -> None:
+        await self.native.execute(statement)
 
     async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
         return tuple(await self.native.fetchrow(number_placeholders(statement), *parameters))
 
-    def is_lost(self) -> bool:
-        try:
-            return bool(self.native.is_closed())
-        except asyncpg.InterfaceError:  # The pool has taken a lost connection back.
-            return True
+    async def close(self) -> None:
+        await self.native.close(timeout=1)
 
 
-class _PooledConnection(StandIn):
-    def __getattr__(self, name: str) -> Any:
-        attribute = getattr(self._target, name)
-        return partial(self._query, attribute, name) if name in _QUERY_METHODS or name in _COPY_METHODS else attribute
+class AsyncpgPool(Pool):
+    is_async = True
 
-    def _query(self, method: Any, name: str, /, *args: Any, **kwargs: Any) -> Awaitable[Any]:
-        statement = (args[0] if args else kwargs.get("query", "")) if name in _QUERY_METHODS else "COPY"
-        return self._handle.execute(statement, partial(method, *args, **kwargs), autocommit=True)
+    def __init__(self, pool: Any) -> None:
+        self._pool = pool
 
-    def is_in_transaction(self) -> bool:
-        return self._handle.in_transaction
+    async def acquire(self) -> Connection:
+        return AsyncpgConnection(await self._pool.acquire())
 
-    def transaction(self, *, isolation: str | None = None, **_: bool) -> "_Transaction":
-        return _Transaction(self._handle, isolation)
-
-
-class _Transaction:
-    def __init__(self, handle: Handle, isolation: str | None) -> None:
-        self._handle, self._isolation = handle, isolation
-        self._savepoint: str | None = None
-
-    async def start(self) -> None:
-        self._savepoint = await self._handle.begin()
-        if self._isolation is not None:
-            await self._handle.shared.require_isolation_level(self._isolation)
-
-    async def commit(self) -> None:
-        await self._handle.end(self._savepoint, commit=True)
-
-    async def rollback(self) -> None:
-        await self._handle.end(self._savepoint, commit=False)
-
-    __aenter__ = start
-
-    async def __aexit__(self, error_type: type[BaseException] | None, *_: object) -> None:
-        await self._handle.end(self._savepoint, commit=error_type is None)
+    async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
+        await self._pool.release(connection.native)

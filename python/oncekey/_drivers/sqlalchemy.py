@@ -1,199 +1,268 @@
-"""SQLAlchemy engines, synchronous and asynchronous.
+"""SQLAlchemy and SQLModel: sessions, connections, engines and sessionmakers, synchronous and asynchronous."""
 
-The engine's pool is where sessions, `engine.begin()` and SQLModel all get their connections, so that is
-where they are given a handle instead.
-"""
-
-import asyncio
-from collections.abc import Awaitable, Coroutine, Iterator, Sequence
-from contextlib import AbstractAsyncContextManager, closing, contextmanager
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import Any
 
 import sqlalchemy
-from sqlalchemy import Dialect, Engine, QueuePool, event
-from sqlalchemy.orm import Session
-from sqlalchemy.util import await_only, greenlet_spawn
+from sqlalchemy import Engine, event
+from sqlalchemy.orm import Session, SessionTransaction, sessionmaker
 
-from oncekey._database import BlockingLock, Connection, Database, T, number_placeholders, run_sync
-from oncekey._drivers import DbapiConnection, DbapiCursor
-from oncekey._errors import ConfigurationError, TransactionError
-from oncekey._shared import current, is_write, shared_connection
+from oncekey._coroutines import T, resolve
+from oncekey._drivers import not_postgresql
+from oncekey._drivers.base import (
+    COMMIT_ADVICE,
+    Connection,
+    OwnPool,
+    Pool,
+    TransactionState,
+    ended_by_application,
+    number_placeholders,
+)
+from oncekey._errors import TransactionError
 
-
-def adapt(source: object) -> Database | None:
-    engine = getattr(source, "sync_engine", source)
-    if not isinstance(engine, Engine) or hasattr(source, "sync_connection"):
-        return None
-    if engine.dialect.name != "postgresql":
-        raise ConfigurationError(f"oncekey needs PostgreSQL, but this engine uses {engine.dialect.name}")
-    return getattr(engine, "oncekey_database", None) or _Engine(engine)
-
-
-def _intercept_checkouts(engine: Engine) -> None:
-    connect = engine.pool.connect
-
-    def checkout() -> Any:
-        shared = shared_connection(engine.dialect)
-        return connect() if shared is None else _PooledConnection(run_sync(shared.checkout()))
-
-    engine.pool.connect = checkout  # type: ignore[method-assign]
+# The key in `Session.info` of the `OrmSession`s whose transactions are open.
+_WATCHERS = "oncekey"
 
 
-def _intercept_isolation_level(dialect: Dialect) -> None:
-    """Some drivers roll back when the level is set, so that must not reach a connection that holds a claim."""
-    set_level = dialect.set_isolation_level
-
-    def set_or_check_level(dbapi_connection: Any, level: Any) -> None:
-        if (shared := shared_connection(dialect)) is None or not shared.in_transaction:
-            set_level(dbapi_connection, level)
-        else:
-            run_sync(shared.require_isolation_level(level))
-
-    dialect.set_isolation_level = set_or_check_level  # type: ignore[method-assign]
-
-
-def _refuse_outside_write(cursor: object, statement: str, *arguments: Any) -> None:
-    """A session that got its connection before the operation began would write outside it."""
-    if isinstance(cursor, DbapiCursor) or (context := arguments[-1]) is None:
-        return
-    if (shared := shared_connection(context.dialect)) and shared.operation is not None and is_write(statement):
-        raise shared.outside_error()
+def adapt(source: Any) -> Connection | Pool | None:
+    # The asynchronous classes are recognized by their attributes, because importing them needs greenlet.
+    if isinstance(getattr(source, "sync_session", source), Session):
+        return OrmSession(source)
+    if isinstance(getattr(source, "sync_connection", source), sqlalchemy.Connection):
+        return CoreConnection(source)
+    if isinstance(getattr(source, "sync_engine", source), Engine):
+        return EnginePool(source)
+    if isinstance(source, sessionmaker):
+        return SessionPool(source, is_async=False)
+    if any(cls.__name__ == "async_sessionmaker" for cls in type(source).__mro__):
+        return SessionPool(source, is_async=True)
+    return None
 
 
-class _Engine(Database):
-    def __init__(self, engine: Engine) -> None:
-        # The dialect stands for the pool. `dispose` replaces the pool, and `execution_options` copies the engine.
-        super().__init__(engine.dialect, engine.dialect.is_async)
-        self.engine, pool = engine, engine.pool
-        vars(engine)["oncekey_database"] = self
-        if not self.is_async and isinstance(pool, QueuePool) and pool.size() > 0 and pool._max_overflow >= 0:
-            self.capacity = lambda: pool.size() + pool._max_overflow
-        if "set_isolation_level" not in vars(engine.dialect):
-            _intercept_isolation_level(engine.dialect)
-            _intercept_checkouts(engine)
-            event.listen(getattr(engine, "_proxied", engine), "engine_disposed", _intercept_checkouts)
-            for name in ("do_execute", "do_executemany", "do_execute_no_params"):
-                event.listen(engine.dialect, name, _refuse_outside_write)
+class _Text(str):
+    """A parameter that SQLAlchemy's logs and errors do not show, because it may be a key or a response."""
 
-    async def connect(self) -> Connection:
-        token = current.set(None)
-        try:
-            return _Connection(self.engine.connect())
-        finally:
-            current.reset(token)
-
-    async def release(self, connection: "_Connection") -> None:
-        if not connection.is_lost():
-            connection.proxy.close()
-
-    def create_lock(self) -> AbstractAsyncContextManager[Any]:
-        return BlockingLock(asyncio.Lock(), await_only) if self.is_async else super().create_lock()
-
-    def run(self, coroutine: Coroutine[Any, Any, T]) -> Awaitable[T]:
-        # SQLAlchemy makes an asynchronous driver look synchronous inside a greenlet.
-        return greenlet_spawn(run_sync, coroutine) if self.is_async else coroutine
+    def __repr__(self) -> str:
+        return "<hidden>"
 
 
-class _Connection(Connection):
-    def __init__(self, proxy: sqlalchemy.Connection) -> None:
-        super().__init__(proxy.connection)
-        self.proxy = proxy
+class _Bytes(bytes):
+    def __repr__(self) -> str:
+        return "<hidden>"
 
-    def is_lost(self) -> bool:
-        return not self.native.is_valid
 
-    def _usable(self) -> sqlalchemy.Connection:
-        # SQLAlchemy would reconnect, and carry on in a transaction that has neither the claim nor the writes.
-        if self.is_lost():
-            raise ConnectionError("the connection to PostgreSQL was lost")
-        return self.proxy
+def _hide(parameter: object) -> object:
+    if isinstance(parameter, str):
+        return _Text(parameter)
+    if isinstance(parameter, bytes):
+        return _Bytes(parameter)
+    return parameter
 
-    async def begin(self) -> None:
-        if not self.proxy.in_transaction():
-            self._usable().begin()
 
-    async def end(self, *, commit: bool) -> None:
-        if commit:
-            await self.begin()
-            self._usable().commit()
-        elif not self.is_lost():
-            await self.begin()
-            try:
-                self.proxy.rollback()
-            except BaseException:
-                self.proxy.invalidate()  # The pool would hand it out with the transaction still open.
-                raise
+class _SqlalchemyConnection(Connection):
+    """Uses the synchronous API, which `run_sync` provides for an asynchronous session or connection."""
 
-    async def execute(self, *statements: str) -> None:
-        with self._cursor() as cursor:
-            if len(statements) > 1 and self.proxy.dialect.driver == "asyncpg":
-                # SQLAlchemy would prepare the text, which allows only one statement.
-                await_only(self.native.driver_connection.execute("; ".join(statements)))
-            else:
-                cursor.execute("; ".join(statements))
+    def __init__(self, native: Any) -> None:
+        super().__init__(native)
+        self.is_async = hasattr(native, "run_sync")
+
+    async def _call(self, function: Callable[[], T]) -> T:
+        if self.is_async:
+            result: T = await self.native.run_sync(lambda _: function())
+            return result
+        return function()
+
+    def _connection(self) -> sqlalchemy.Connection:
+        raise NotImplementedError
+
+    def in_transaction(self) -> bool:
+        return bool(self.native.in_transaction())
+
+    async def execute(self, statement: str) -> None:
+        options = {"no_parameters": True}
+        await self._call(lambda: self._postgresql().exec_driver_sql(statement, execution_options=options))
 
     async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
-        is_numbered = self.proxy.dialect.paramstyle == "numeric_dollar"
-        with self._cursor() as cursor:
-            cursor.execute(number_placeholders(statement) if is_numbered else statement, parameters)
-            return tuple(cursor.fetchone())
+        def fetch() -> Sequence[Any]:
+            connection = self._postgresql()
+            is_numbered = connection.dialect.paramstyle == "numeric_dollar"
+            text = number_placeholders(statement) if is_numbered else statement
+            return connection.exec_driver_sql(text, tuple(map(_hide, parameters))).one()
 
-    @contextmanager
-    def _cursor(self) -> Iterator[Any]:
-        """Bypasses SQLAlchemy's execution, which is slow and would log the key and the response."""
-        connection = self._usable()
-        try:
-            with closing(self.native.cursor()) as cursor:
-                yield cursor
-        except BaseException as error:
-            if not isinstance(error, Exception):
-                connection.invalidate(error)  # A cancelled statement leaves the connection in an unknown state.
-            elif connection.dialect.is_disconnect(error, self.native.dbapi_connection, None):  # type: ignore[arg-type]
-                # The server may have restarted, so replace the pool's other connections too, as SQLAlchemy does.
-                connection.engine.pool._invalidate(self.native, error)
-                connection.invalidate(error)
-            raise
+        return await self._call(fetch)
+
+    def _postgresql(self) -> sqlalchemy.Connection:
+        connection = self._connection()
+        _check_dialect(connection.dialect)
+        return connection
+
+    async def close(self) -> None:
+        await resolve(self.native.close())
 
 
-class _PooledConnection(DbapiConnection):
-    async def __aexit__(self, *_: object) -> None:
-        await self._handle.close()
+class OrmSession(_SqlalchemyConnection):
+    # The transaction that holds the claim: the session's own, or a savepoint in it.
+    _transaction: SessionTransaction | None = None
+    _was_rolled_back = False
 
-    def cursor(self, *args: Any, **kwargs: Any) -> DbapiCursor:
-        if not self._target.is_valid:
-            raise TransactionError("the operation's connection to PostgreSQL was lost")
-        # Only server-side cursors take arguments.
-        create = _ServerSideCursor if args or kwargs else DbapiCursor
-        return create(self._handle, self._target.cursor(*args, **kwargs))
+    def __init__(self, native: Any) -> None:
+        super().__init__(native)
+        self._session: Session = native.sync_session if self.is_async else native
 
-    def close(self, transaction_reset: bool = False) -> None:
-        run_sync(self._handle.close())
+    def _connection(self) -> sqlalchemy.Connection:
+        return self._session.connection()
 
-    _close_special = close
+    async def begin(self, *, nested: bool = False) -> None:
+        if nested and self.in_transaction():
+            self._transaction = await self._call(self._session.begin_nested)
+        else:
+            self._transaction = self._session.get_transaction() or self._session.begin()
+        self._was_rolled_back = False
+        self._session.info.setdefault(_WATCHERS, []).append(self)
 
-    def invalidate(self, e: BaseException | None = None, soft: bool = False) -> None:
-        self._target.invalidate(e, soft)
-        if not soft:
-            self.close()
+    def on_commit(self) -> None:
+        """Refuses the application's commit, unless it only releases a savepoint of its own."""
+        if self._session.get_nested_transaction() in (None, self._transaction):
+            self.misuse = TransactionError(COMMIT_ADVICE)
+            raise self.misuse
+
+    def on_rollback(self, transaction: SessionTransaction) -> None:
+        if transaction is self._transaction:
+            self._was_rolled_back = True
+
+    async def prepare_commit(self) -> TransactionState:
+        assert self._transaction is not None
+        if not self._session.is_active:
+            return TransactionState.ABORTED
+        if not self._transaction.is_active and not self._was_rolled_back:
+            raise ended_by_application()
+        await self._call(self._session.flush)
+        return TransactionState.RESTARTED if self._was_rolled_back else TransactionState.INTACT
+
+    async def commit(self) -> None:
+        assert self._transaction is not None
+        self._stop_watching()
+        await self._call(self._transaction.commit if self._transaction.nested else self._session.commit)
+        self._transaction = None
+
+    async def rollback(self) -> None:
+        self._stop_watching()
+        transaction = self._transaction
+        self._transaction = None
+        if transaction is not None:
+            with suppress(Exception):
+                await self._call(transaction.rollback if transaction.nested else self._session.rollback)
+
+    def _stop_watching(self) -> None:
+        with suppress(KeyError, ValueError):
+            self._session.info[_WATCHERS].remove(self)
 
 
-class _ServerSideCursor(DbapiCursor):
-    """Fetches through the connection, which another session may be using."""
-
-    def __getattr__(self, name: str) -> Any:
-        attribute = getattr(self._target, name)
-
-        async def fetch(*args: Any, **kwargs: Any) -> Any:
-            async with self._handle.shared.lock:
-                return attribute(*args, **kwargs)
-
-        is_fetch = name in ("fetchone", "fetchmany", "fetchall", "close")
-        return (lambda *args, **kwargs: run_sync(fetch(*args, **kwargs))) if is_fetch else attribute
+@event.listens_for(Session, "before_commit", insert=True)
+def _before_commit(session: Session) -> None:
+    for watcher in session.info.get(_WATCHERS, ()):
+        watcher.on_commit()
 
 
-@event.listens_for(Session, "after_attach")
-@event.listens_for(Session, "after_transaction_create")
-def _watch_session(session: Session, _: object) -> None:
-    """A session sends its changes when it commits. If middleware does that, they would miss the operation."""
-    if session.bind is not None and (shared := shared_connection(session.bind.dialect)) is not None:
-        shared.unflushed_checks[session] = lambda: bool(session.new or session.deleted or session.dirty)
+@event.listens_for(Session, "after_soft_rollback")
+def _after_rollback(session: Session, transaction: SessionTransaction) -> None:
+    for watcher in session.info.get(_WATCHERS, ()):
+        watcher.on_rollback(transaction)
+
+
+class CoreConnection(_SqlalchemyConnection):
+    # The transaction that holds the claim: the connection's own, or a savepoint in it.
+    _transaction: sqlalchemy.Transaction | None = None
+
+    def _connection(self) -> sqlalchemy.Connection:
+        connection: sqlalchemy.Connection = self.native.sync_connection if self.is_async else self.native
+        return connection
+
+    async def begin(self, *, nested: bool = False) -> None:
+        connection = self._connection()
+        if nested and connection.in_transaction():
+            self._transaction = await self._call(connection.begin_nested)
+        else:
+            self._transaction = connection.get_transaction() or await self._call(connection.begin)
+        event.listen(connection, "commit", self._refuse_commit)
+
+    def _refuse_commit(self, connection: sqlalchemy.Connection) -> None:
+        self.misuse = TransactionError(COMMIT_ADVICE)
+        # After a commit has failed, SQLAlchemy takes the transaction for ended and would not roll it back.
+        connection.invalidate()
+        raise self.misuse
+
+    async def prepare_commit(self) -> TransactionState:
+        assert self._transaction is not None
+        return TransactionState.INTACT if self._transaction.is_active else TransactionState.RESTARTED
+
+    async def commit(self) -> None:
+        assert self._transaction is not None
+        self._stop_watching()
+        await self._call(self._end_of(self._transaction).commit)
+        self._transaction = None
+
+    async def rollback(self) -> None:
+        transaction = self._transaction
+        self._transaction = None
+        if transaction is not None:
+            self._stop_watching()
+            with suppress(Exception):
+                await self._call(self._end_of(transaction).rollback)
+
+    def _end_of(self, transaction: sqlalchemy.Transaction) -> sqlalchemy.Transaction | sqlalchemy.Connection:
+        """Returns what to commit or roll back. The application may have begun a new transaction."""
+        return transaction if isinstance(transaction, sqlalchemy.NestedTransaction) else self._connection()
+
+    def _stop_watching(self) -> None:
+        if event.contains(self._connection(), "commit", self._refuse_commit):
+            event.remove(self._connection(), "commit", self._refuse_commit)
+
+
+class EnginePool(Pool):
+    def __init__(self, engine: Any) -> None:
+        self.is_async = not isinstance(engine, Engine)
+        self._engine = engine
+
+    async def acquire(self) -> Connection:
+        return CoreConnection(await resolve(self._engine.connect()))
+
+    async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
+        await connection.close()
+
+    def separate(self) -> Pool:
+        _check_dialect(self._engine.dialect)
+        # Unlike a new engine from the URL, a recreated pool keeps `connect_args` and the event listeners.
+        engine: Any = Engine(self._engine.pool.recreate(), self._engine.dialect, self._engine.url)
+        if self.is_async:
+            engine = type(self._engine)(engine)
+
+        async def connect() -> Connection:
+            connection = await resolve(engine.connect())
+            await resolve(connection.execution_options(isolation_level="READ COMMITTED"))
+            # oncekey's limits apply to the connection, instead of those that the application chose for its pool.
+            (connection.sync_connection if self.is_async else connection).detach()
+            return CoreConnection(connection)
+
+        return OwnPool(connect, is_async=self.is_async)
+
+
+class SessionPool(Pool):
+    def __init__(self, create_session: Any, *, is_async: bool) -> None:
+        self.is_async = is_async
+        self._create_session = create_session
+
+    async def acquire(self) -> Connection:
+        return OrmSession(self._create_session())
+
+    async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
+        await connection.close()
+
+    def separate(self) -> Pool:
+        return EnginePool(self._create_session().bind).separate()
+
+
+def _check_dialect(dialect: sqlalchemy.Dialect) -> None:
+    if dialect.name != "postgresql":
+        raise not_postgresql(f"the engine uses {dialect.name}")

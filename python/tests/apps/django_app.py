@@ -1,4 +1,8 @@
-"""Runs the steps of `steps.py` on Django and REST Framework. `/atomic` is a viewset under `ATOMIC_REQUESTS`."""
+"""Runs the steps of `steps.py` on Django and REST Framework.
+
+Each mode also has a viewset under `ATOMIC_REQUESTS` at `/MODE/atomic`, and functions at `/MODE/function` and
+`/MODE/async`.
+"""
 
 import asyncio
 import json
@@ -13,7 +17,7 @@ from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.conf import settings
 from django.core.asgi import get_asgi_application
 from django.core.wsgi import get_wsgi_application
-from django.db import DataError, IntegrityError, connection, transaction
+from django.db import IntegrityError, connection, transaction
 from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
 from django.urls import path
 from django.utils.decorators import method_decorator, sync_and_async_middleware
@@ -37,6 +41,8 @@ def stall(get_response: Any) -> Any:
 
 
 parameters = conninfo_to_dict(steps.DATABASE_URL)
+options = steps.options()
+is_behind_gateway = options.pop("gateway", False)
 settings.configure(
     ROOT_URLCONF=__name__,
     SECRET_KEY="test",
@@ -53,7 +59,7 @@ settings.configure(
         }
     },
     REST_FRAMEWORK={"UNAUTHENTICATED_USER": None, "DEFAULT_AUTHENTICATION_CLASSES": []},
-    ONCEKEY={name.upper(): value for name, value in steps.options().items()},
+    ONCEKEY={name.upper(): value for name, value in options.items()},
     LOGGING_CONFIG=None,  # Python then prints errors to stderr.
 )
 django.setup()
@@ -82,8 +88,9 @@ class Rollback(Exception):  # noqa: N818
     pass
 
 
-def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any]) -> Any:
-    """Runs steps until one ends the transaction or the handler."""
+def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any], *, has_block: bool) -> Any:
+    """Runs steps until one ends the handler, or the handler's own atomic block."""
+    headers: dict[str, str] = {}
     while script:
         step, argument = script.pop(0)
         match step:
@@ -96,28 +103,26 @@ def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any]) -
             case "violate":
                 with suppress(IntegrityError):
                     execute(steps.VIOLATE)
-            case "commit":
+            case "commit" if has_block:
                 return None
-            case "rollback":
+            case "rollback" if has_block:
                 raise Rollback
+            case "commit" | "rollback":
+                getattr(transaction, step)()
+            case "discard":
+                transaction.set_rollback(True)
             case "close":
                 connection.close()
-            case "call":
-                with connection.cursor() as cursor, suppress(DataError):
-                    cursor.callproc(argument, ["x"])
-            case "copy":
-                with connection.cursor() as cursor, cursor.copy("COPY entries (tag, name) FROM STDIN") as copy:
-                    copy.write_row((tag, argument))
-            case "hook":
-                oncekey.after_commit(lambda: steps.hook(tag))
             case "task":
-                transaction.on_commit(lambda: steps.hook(tag))
+                transaction.on_commit(lambda: steps.task(tag))
             case "derive":
                 result["provider_key"] = oncekey.current_operation().derive_key(argument)
             case "sleep":
                 time.sleep(float(argument))
+            case "header":
+                headers.update([argument.split(":")])
             case "return":
-                return JsonResponse(result, status=int(argument))
+                return JsonResponse(result, status=int(argument), headers=headers)
             case "raise":
                 raise error(int(argument))
             case "crash":
@@ -131,24 +136,32 @@ def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any]) -
     return None
 
 
-def run_without_blocks(body: Any) -> Any:
+def created(result: dict[str, Any]) -> Any:
+    response = Response(result, 201, headers={"Location": "/entries/1"})
+    response.set_cookie("session", "secret")
+    return response
+
+
+def run_without_blocks(body: Any, respond: Any = lambda result: JsonResponse(result, status=201)) -> Any:
     result = {"id": uuid.uuid4().hex, "provider_key": None}
-    return run_steps(body["tag"], steps.parse(body["steps"]), result) or JsonResponse(result, status=201)
+    return run_steps(body["tag"], steps.parse(body["steps"]), result, has_block=False) or respond(result)
+
+
+def account(request: Any) -> str | None:
+    return request.headers.get("X-Account")
 
 
 class Checked(APIView):
-    def initialize_request(self, request: Any, *args: Any, **kwargs: Any) -> Any:
-        assert not hasattr(request, "user"), "session authentication would trust this user"
-        return super().initialize_request(request, *args, **kwargs)
-
     def check_permissions(self, request: Any) -> None:
-        for (what,) in execute(steps.REVOKED.format(request.headers.get("X-Account"))):
+        for (what,) in execute(steps.REVOKED.format(account(request))):
             raise error(401 if what == "login" else 403)
         if "charge" in request.query_params:
             execute(steps.INSERT.format(request.data["tag"], "credit used"))
+        if "tenant" in request.query_params:
+            execute("SELECT set_config('app.tenant', 'acme', true)")
 
     def get_idempotency_scope(self, request: Any) -> str | None:
-        return request.headers.get("X-Account")
+        return account(request)
 
 
 class Plain(Checked):
@@ -156,49 +169,56 @@ class Plain(Checked):
         script, result = steps.parse(request.data["steps"]), {"id": uuid.uuid4().hex, "provider_key": None}
         while script:
             with suppress(Rollback), transaction.atomic(durable=True):
-                if response := run_steps(request.data["tag"], script, result):
+                if response := run_steps(request.data["tag"], script, result, has_block=True):
                     return response
-        response = Response(result, 201, headers={"Location": "/entries/1"})
-        response.set_cookie("session", "secret")
-        return response
+        return created(result)
 
 
-class Protected(IdempotentMixin, Plain):
+class Ordinary(IdempotentMixin, Plain):
     pass
 
 
-class Atomic(IdempotentMixin, ViewSet, Checked):
+class PlainViewSet(ViewSet, Checked):
     def list(self, request: Any) -> Any:
         return Response({"in_atomic_block": connection.in_atomic_block})
 
     def create(self, request: Any) -> Any:
-        return run_without_blocks(request.data)
+        return run_without_blocks(request.data, created)
 
+
+class OrdinaryViewSet(IdempotentMixin, PlainViewSet):
     @method_decorator(idempotent(scope=lambda request: request.headers["X-User"]))
     def personal(self, request: Any) -> Any:
         return run_without_blocks(request.data)
 
 
-@transaction.non_atomic_requests
-@idempotent(scope=lambda request: request.headers.get("X-Account"))
-def autocommit(request: Any) -> Any:
+class TransactionalViewSet(IdempotentMixin, PlainViewSet):
+    idempotency_options = {"transactional": True, "gateway": is_behind_gateway}  # noqa: RUF012
+
+
+def function(request: Any) -> Any:
     return run_without_blocks(request.POST or json.loads(request.body))
 
 
-@transaction.non_atomic_requests
-@idempotent(scope=lambda request: request.headers.get("X-Account"))
 async def asynchronous(request: Any) -> Any:
     return await sync_to_async(run_without_blocks)(json.loads(request.body))
 
 
+ACTIONS = {"get": "list", "post": "create"}
+non_atomic = transaction.non_atomic_requests
 urlpatterns = [
-    path("run", transaction.non_atomic_requests(Protected.as_view())),
-    path("plain", transaction.non_atomic_requests(Plain.as_view())),
-    path("atomic", Atomic.as_view({"get": "list", "post": "create"})),
-    path("personal", Atomic.as_view({"post": "personal"})),
-    path("autocommit", autocommit),
-    path("async", asynchronous),
-    path("metrics", transaction.non_atomic_requests(lambda request: HttpResponse(generate_latest()))),
+    path("plain", non_atomic(Plain.as_view())),
+    path("plain/atomic", PlainViewSet.as_view(ACTIONS)),
+    path("ordinary", non_atomic(Ordinary.as_view())),
+    path("ordinary/atomic", OrdinaryViewSet.as_view(ACTIONS)),
+    path("transactional", non_atomic(TransactionalViewSet.as_view(ACTIONS))),
+    path("transactional/atomic", TransactionalViewSet.as_view(ACTIONS)),
+    path("personal", OrdinaryViewSet.as_view({"post": "personal"})),
+    path("metrics", non_atomic(lambda request: HttpResponse(generate_latest()))),
 ]
+for mode in ("ordinary", "transactional"):
+    protect = idempotent(scope=account, transactional=mode == "transactional")
+    urlpatterns.append(path(f"{mode}/function", non_atomic(protect(function))))
+    urlpatterns.append(path(f"{mode}/async", non_atomic(protect(asynchronous))))
 
 wsgi, asgi = get_wsgi_application(), get_asgi_application()

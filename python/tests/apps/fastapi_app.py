@@ -7,10 +7,10 @@ import uuid
 from contextlib import asynccontextmanager, suppress
 from typing import Annotated, Any
 
+import anyio
 import asyncpg
 import steps
 from fastapi import BackgroundTasks, Depends, FastAPI, Header, HTTPException, Request, Response
-from fastapi.concurrency import run_in_threadpool
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.middleware.gzip import GZipMiddleware
 from fastapi.responses import JSONResponse, StreamingResponse
@@ -27,11 +27,12 @@ from oncekey.fastapi import Idempotency
 DRIVER = os.environ["DRIVER"]
 POOL_SIZE = 3
 IS_ASYNC = "async" in DRIVER
+THREADS = anyio.CapacityLimiter(500)
 
 
 async def call(function: Any, *args: Any) -> Any:
-    """Calls a synchronous driver in a thread, as FastAPI does."""
-    result = function(*args) if IS_ASYNC else await run_in_threadpool(function, *args)
+    """Calls a synchronous driver in a thread. There are enough, so that none waits for another's connection."""
+    result = function(*args) if IS_ASYNC else await anyio.to_thread.run_sync(function, *args, limiter=THREADS)
     return await result if inspect.isawaitable(result) else result
 
 
@@ -43,46 +44,47 @@ class SqlalchemyDb:
         return create(url, pool_size=POOL_SIZE, max_overflow=0)
 
     async def open(self, pool: Any) -> None:
-        self.session = (AsyncSession if IS_ASYNC else Session)(pool)
+        self.native = (AsyncSession if IS_ASYNC else Session)(pool)
 
     async def execute(self, statement: str) -> list[Any]:
-        result = await call(self.session.execute, text(statement))
+        result = await call(self.native.execute, text(statement))
         return result.all() if result.returns_rows else []
 
     async def nested(self, statement: str) -> None:
-        savepoint = await call(self.session.begin_nested)
+        savepoint = await call(self.native.begin_nested)
         await self.execute(statement)
         await call(savepoint.rollback)
 
     async def commit(self) -> None:
-        await call(self.session.commit)
+        await call(self.native.commit)
 
     async def rollback(self) -> None:
-        await call(self.session.rollback)
+        await call(self.native.rollback)
 
     async def close(self) -> None:
-        # Like FastAPI's exit code, this must not wait for one of the handlers' threads.
-        await (self.session.close() if IS_ASYNC else asyncio.to_thread(self.session.close))
+        await call(self.native.close)
 
 
 class AsyncpgDb:
+    """Keeps a transaction open, as `async with connection.transaction(): yield connection` does."""
+
     @staticmethod
     async def create_pool() -> Any:
         return await asyncpg.create_pool(steps.DATABASE_URL, min_size=1, max_size=POOL_SIZE)
 
     async def open(self, pool: Any) -> None:
-        self.pool, self.connection, self.transaction = pool, await pool.acquire(), None
+        self.pool, self.native, self.transaction = pool, await pool.acquire(), None
 
     async def execute(self, statement: str) -> list[Any]:
         if self.transaction is None:
-            self.transaction = self.connection.transaction()
+            self.transaction = self.native.transaction()
             await self.transaction.start()
-        return await self.connection.fetch(statement)
+        return await self.native.fetch(statement)
 
     async def nested(self, statement: str) -> None:
         await self.execute("SELECT")
         with suppress(LookupError):
-            async with self.connection.transaction():
+            async with self.native.transaction():
                 await self.execute(statement)
                 raise LookupError
 
@@ -100,7 +102,7 @@ class AsyncpgDb:
         try:
             await self.rollback()
         finally:
-            await self.pool.release(self.connection)
+            await self.pool.release(self.native)
 
 
 class PsycopgDb:
@@ -111,30 +113,30 @@ class PsycopgDb:
         return pool
 
     async def open(self, pool: Any) -> None:
-        self.pool, self.connection = pool, await call(pool.getconn)
+        self.pool, self.native = pool, await call(pool.getconn)
 
     async def execute(self, statement: str) -> list[Any]:
-        cursor = await call(self.connection.execute, statement)
+        cursor = await call(self.native.execute, statement)
         return await call(cursor.fetchall) if cursor.description else []
 
     async def nested(self, statement: str) -> None:
         await self.execute("SELECT")
-        block = self.connection.transaction(force_rollback=True)
+        block = self.native.transaction(force_rollback=True)
         await call(block.__aenter__ if IS_ASYNC else block.__enter__)
         await self.execute(statement)
         await call(block.__aexit__ if IS_ASYNC else block.__exit__, None, None, None)
 
     async def commit(self) -> None:
-        await call(self.connection.commit)
+        await call(self.native.commit)
 
     async def rollback(self) -> None:
-        await call(self.connection.rollback)
+        await call(self.native.rollback)
 
     async def close(self) -> None:
         try:
             await self.rollback()
         finally:
-            await call(self.pool.putconn, self.connection)
+            await call(self.pool.putconn, self.native)
 
 
 DbClass = SqlalchemyDb if "sqlalchemy" in DRIVER else AsyncpgDb if DRIVER == "asyncpg" else PsycopgDb
@@ -143,7 +145,12 @@ DbClass = SqlalchemyDb if "sqlalchemy" in DRIVER else AsyncpgDb if DRIVER == "as
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> Any:
     app.state.pool = await DbClass.create_pool()
-    idempotency.bind(app.state.pool)
+    if "sqlalchemy" in DRIVER:
+        idempotency.bind(app.state.pool)
+    elif DRIVER == "psycopg":
+        idempotency.bind(await DbClass.create_pool())
+    else:
+        idempotency.bind(steps.DATABASE_URL.replace("postgresql", f"postgresql+{DRIVER.removesuffix('-async')}", 1))
     yield
 
 
@@ -160,6 +167,10 @@ async def get_db(request: Request) -> Any:
 Db = Annotated[Any, Depends(get_db)]
 
 
+async def get_native(db: Db) -> Any:
+    return db.native
+
+
 async def authenticate(db: Db, x_account: Annotated[str | None, Header()] = None) -> str | None:
     if ("login",) in map(tuple, await db.execute(steps.REVOKED.format(x_account))):
         raise HTTPException(401)
@@ -173,9 +184,11 @@ async def authorize(db: Db, account: Annotated[str | None, Depends(authenticate)
 
 app = FastAPI(lifespan=lifespan)
 app.add_middleware(CORSMiddleware, allow_origins=["https://shop.example"])
-app.add_middleware(GZipMiddleware, minimum_size=1)
-idempotency = Idempotency(scope=authenticate, **steps.options())
+options = steps.options()
+is_behind_gateway = options.pop("gateway", False)
+idempotency = Idempotency(scope=authenticate, **options)
 idempotency.init_app(app)
+app.add_middleware(GZipMiddleware, minimum_size=1)
 
 
 class Script(BaseModel):
@@ -188,10 +201,8 @@ class Result(BaseModel):
     provider_key: str | None
 
 
-@app.post("/run", dependencies=[Depends(idempotency), Depends(authorize)], status_code=201, response_model=Result)
-@app.post("/plain", dependencies=[Depends(authorize)], status_code=201, response_model=Result)
 async def run(script: Script, db: Db, response: Response, background: BackgroundTasks) -> Any:
-    provider_key = None
+    provider_key, headers = None, {}
     for step, argument in steps.parse(script.steps):
         match step:
             case "insert":
@@ -203,18 +214,18 @@ async def run(script: Script, db: Db, response: Response, background: Background
                     await db.execute(steps.VIOLATE)
             case "commit" | "rollback":
                 await getattr(db, step)()
-            case "hook":
-                oncekey.after_commit(lambda: steps.hook(script.tag))
             case "task":
-                background.add_task(steps.hook, script.tag)
+                background.add_task(steps.task, script.tag)
             case "derive":
                 provider_key = oncekey.current_operation().derive_key(argument)
             case "sleep":
                 await asyncio.sleep(float(argument))
+            case "header":
+                headers.update([argument.split(":")])
             case "return":
-                return JSONResponse({"id": uuid.uuid4().hex, "provider_key": provider_key}, int(argument))
+                return JSONResponse({"id": uuid.uuid4().hex, "provider_key": provider_key}, int(argument), headers)
             case "raise":
-                raise HTTPException(int(argument), uuid.uuid4().hex)
+                raise HTTPException(int(argument), uuid.uuid4().hex, headers)
             case "crash":
                 raise RuntimeError("crash")
             case "stream":
@@ -226,6 +237,18 @@ async def run(script: Script, db: Db, response: Response, background: Background
     response.set_cookie("session", "secret")
     response.headers["Location"] = "/entries/1"
     return {"id": uuid.uuid4().hex, "provider_key": provider_key, "internal": "removed by the response model"}
+
+
+def run_in_thread(script: Script, db: Db, response: Response, background: BackgroundTasks) -> Any:
+    """A transactional route on a synchronous driver needs a synchronous handler."""
+    return anyio.from_thread.run(run, script, db, response, background)
+
+
+transactional = idempotency.transactional(get_native, gateway=is_behind_gateway)
+for path, protection in [("/plain", []), ("/ordinary", [idempotency]), ("/transactional", [transactional])]:
+    handler = run_in_thread if path == "/transactional" and not IS_ASYNC else run
+    dependencies = [Depends(dependency) for dependency in (authorize, *protection)]
+    app.post(path, dependencies=dependencies, status_code=201, response_model=Result)(handler)
 
 
 @app.get("/metrics")

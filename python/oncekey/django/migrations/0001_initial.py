@@ -3,13 +3,15 @@ from django.db import migrations
 from django.db.backends.base.schema import BaseDatabaseSchemaEditor
 
 import oncekey
-from oncekey.django import _configuration
+from oncekey.django._settings import configuration
 
 
 def install_schema(apps: Apps, schema_editor: BaseDatabaseSchemaEditor) -> None:
-    alias, settings = _configuration()
-    if schema_editor.connection.alias == alias:
-        oncekey.install_schema(schema_editor.connection, schema=settings.schema)
+    config = configuration()
+    connection = schema_editor.connection
+    # On any other database, oncekey can only run disabled. A system check says so.
+    if connection.alias == config.alias and connection.vendor == "postgresql":
+        oncekey.install_schema(connection, schema=config.settings.schema)
 
 
 class Migration(migrations.Migration):

@@ -1,0 +1,178 @@
+"""What oncekey needs from a database driver."""
+
+import time
+from abc import ABC, abstractmethod
+from collections import deque
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
+from enum import Enum, auto
+from functools import cache
+from typing import Any
+
+from oncekey._errors import TransactionError
+from oncekey._options import Settings
+
+COMMIT_ADVICE = (
+    "oncekey commits this transaction together with its key, so a transactional route or a `once` block must not "
+    "commit it. Remove the commit (to get generated IDs, flush instead), or make the route ordinary."
+)
+
+
+class TransactionState(Enum):
+    """What the application has done to a transaction that oncekey began."""
+
+    INTACT = auto()
+    RESTARTED = auto()  # It rolled back. Its later statements are in a new transaction, which has no claim.
+    ABORTED = auto()  # It caught a database error, so the transaction can only be rolled back.
+
+
+class Connection(ABC):
+    """A driver's connection or session, on which oncekey runs one transaction at a time."""
+
+    is_async: bool
+
+    misuse: TransactionError | None = None
+    """An error that was raised in the application, and that fails the operation even if it was caught."""
+
+    def __init__(self, native: Any) -> None:
+        self.native = native
+
+    @abstractmethod
+    def in_transaction(self) -> bool:
+        """Returns whether the application has a transaction open."""
+
+    @abstractmethod
+    async def begin(self, *, nested: bool = False) -> None:
+        """Begins a transaction. If one is open, takes charge of it, or with `nested` sets a savepoint in it."""
+
+    @abstractmethod
+    async def prepare_commit(self) -> TransactionState:
+        """Sends any pending changes. Raises `TransactionError` if the application has ended the transaction."""
+
+    @abstractmethod
+    async def commit(self) -> None: ...
+
+    @abstractmethod
+    async def rollback(self) -> None:
+        """Rolls back unless the transaction has ended. It raises nothing, because a lost connection rolls back too."""
+
+    async def withdraw(self) -> None:
+        """Ends a transaction in which a claim was refused."""
+        await self.rollback()
+
+    @abstractmethod
+    async def execute(self, statement: str) -> None: ...
+
+    @abstractmethod
+    async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
+        """Runs a statement whose placeholders are `%s`, and returns its only row."""
+
+    @abstractmethod
+    async def close(self) -> None: ...
+
+    def explain(self, error: BaseException) -> None:  # noqa: B027, because most drivers need not
+        """Adds the fix to an error with which the driver refused to end the transaction."""
+
+    def default_settings(self) -> Settings:
+        """Returns the settings that the connection's framework has for oncekey."""
+        return Settings()
+
+
+class Pool(ABC):
+    """A source of connections: an engine, a sessionmaker or a driver's pool."""
+
+    is_async: bool
+
+    @abstractmethod
+    async def acquire(self) -> Connection: ...
+
+    @abstractmethod
+    async def release(self, connection: Connection, *, has_failed: bool = False) -> None: ...
+
+    def separate(self) -> "Pool":
+        """Returns a pool with the same settings but other connections, or this one if the driver hides them."""
+        return self
+
+    def has_idle(self, seconds: float) -> bool:
+        """Returns whether oncekey has opened a connection that it has not used for that long."""
+        return False
+
+    async def close_idle(self, seconds: float) -> None:  # noqa: B027, because most pools are not ours to close
+        """Closes those connections."""
+
+
+class OwnPool(Pool):
+    """Keeps oncekey's own connections between calls. The caller limits how many are in use."""
+
+    def __init__(self, connect: Callable[[], Awaitable[Connection]], *, is_async: bool) -> None:
+        self.is_async = is_async
+        self._connect = connect
+        # The most recently used connection is last. Several threads can use a deque without a lock.
+        self._idle: deque[tuple[Connection, float]] = deque()
+
+    async def acquire(self) -> Connection:
+        with suppress(IndexError):
+            return self._idle.pop()[0]
+        return await self._connect()
+
+    async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
+        if has_failed:
+            await _discard(connection)
+        else:
+            self._idle.append((connection, time.monotonic()))
+
+    def separate(self) -> Pool:
+        return OwnPool(self._connect, is_async=self.is_async)
+
+    def has_idle(self, seconds: float) -> bool:
+        with suppress(IndexError):
+            return self._idle[0][1] + seconds <= time.monotonic()
+        return False
+
+    async def close_idle(self, seconds: float) -> None:
+        with suppress(IndexError):
+            while self.has_idle(seconds):
+                await _discard(self._idle.popleft()[0])
+
+
+async def _discard(connection: Connection) -> None:
+    with suppress(Exception):
+        await connection.close()
+
+
+@asynccontextmanager
+async def borrow(source: Connection | Pool) -> AsyncIterator[Connection]:
+    """Yields the connection itself, or one of the pool's."""
+    if isinstance(source, Connection):
+        yield source
+        return
+    connection = await source.acquire()
+    has_failed = True
+    try:
+        yield connection
+        has_failed = False
+    finally:
+        await source.release(connection, has_failed=has_failed)
+
+
+@asynccontextmanager
+async def transaction(source: Connection | Pool) -> AsyncIterator[Connection]:
+    """Runs a block in a transaction, or in a savepoint if the connection has a transaction open."""
+    async with borrow(source) as connection:
+        try:
+            await connection.begin(nested=True)
+            yield connection
+            await connection.commit()
+        except BaseException:
+            await connection.rollback()
+            raise
+
+
+def ended_by_application() -> TransactionError:
+    return TransactionError(f"the transaction was ended or closed too early. {COMMIT_ADVICE}")
+
+
+@cache
+def number_placeholders(statement: str) -> str:
+    """Replaces each `%s` with `$1`, `$2` and so on."""
+    return statement % tuple(f"${number + 1}" for number in range(statement.count("%s")))

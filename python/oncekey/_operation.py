@@ -1,0 +1,105 @@
+"""Operations and their scopes, as the application sees them."""
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from dataclasses import dataclass
+from uuid import UUID, uuid4
+
+from oncekey import _core
+from oncekey._errors import OncekeyError
+
+ScopePart = str | int | UUID
+
+Scope = ScopePart | tuple[ScopePart, ...]
+"""Who owns a key: the ID of an account, or several IDs such as `(tenant, user)`. `7` and `"7"` are the same ID."""
+
+
+class Operation:
+    """One operation, which a scope and a key identify."""
+
+    def __init__(self, operation_id: str, scope: str) -> None:
+        self._id = operation_id
+        self._scope = scope
+
+    @property
+    def id(self) -> UUID:
+        """The ID in the `Oncekey-Operation-Id` header, logs and the dashboard. It is the same for every attempt."""
+        return UUID(self._id)
+
+    def derive_key(self, name: str) -> str:
+        """Returns an idempotency key for one step of the operation, such as a call to a payment provider.
+
+        The key is a UUID. It is the same for every attempt of the operation, and differs for each `name`.
+        """
+        return _core.derive_key(self._id, f"{self._scope}\n{name}")
+
+
+def unrecorded_operation() -> Operation:
+    """Returns the operation of a request while oncekey is disabled. No retry shares it."""
+    return Operation(str(uuid4()), "")
+
+
+@dataclass
+class Slot:
+    """Holds the running operation. Threads and tasks get a copy of the context, but share its slot."""
+
+    operation: Operation | None = None
+
+
+_slot: ContextVar[Slot | None] = ContextVar("oncekey_slot", default=None)
+
+
+@contextmanager
+def operation_slot() -> Iterator[Slot]:
+    """Gives a request or a `once` block an empty slot of its own."""
+    slot = Slot()
+    token = _slot.set(slot)
+    try:
+        yield slot
+    finally:
+        # Copies of the context can outlive the block. uvicorn may even start the next request in one.
+        slot.operation = None
+        with suppress(ValueError):  # FastAPI enters and exits a synchronous dependency in different contexts.
+            _slot.reset(token)
+
+
+def running_operation() -> Operation | None:
+    slot = _slot.get()
+    return None if slot is None else slot.operation
+
+
+def current_operation() -> Operation:
+    """Returns the operation of the innermost protected handler or `once` block.
+
+    With `enabled=False`, each request has an operation with a random ID. Raises `OncekeyError` if there is no
+    operation, as in a request without a key.
+    """
+    operation = running_operation()
+    if operation is None:
+        raise OncekeyError("no operation is running; the request has no key, or its route is not protected")
+    return operation
+
+
+def to_text(name: str, value: object) -> str:
+    """Converts an ID or a key. Other types are refused, because `str` may give many objects the same text."""
+    if isinstance(value, bool) or not isinstance(value, ScopePart):
+        raise TypeError(f"the {name} must be a str, an int or a UUID, not {type(value).__name__}")
+    return str(value)
+
+
+def encode_scope(scope: object) -> str | None:
+    """Returns the stored form of a scope, or None if the caller or a part of the scope is missing.
+
+    A tuple becomes a JSON array. So does a single ID that starts with a bracket, which could imitate one.
+    """
+    parts = scope if isinstance(scope, tuple) else (scope,)
+    if any(part is None for part in parts):
+        return None
+    texts = [to_text("scope", part) for part in parts]
+    if not any(texts):
+        return None
+    if len(texts) == 1 and not texts[0].startswith("["):
+        return texts[0]
+    return json.dumps(texts, separators=(",", ":"), ensure_ascii=False)

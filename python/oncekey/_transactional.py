@@ -1,0 +1,252 @@
+"""Transactional routes: exactly once, for the writes of one transaction.
+
+    BEGIN, claim, the handler's writes, complete, COMMIT │ respond
+
+After a crash, either the writes and the record both exist, or neither does and the key is free.
+"""
+
+import time
+from collections.abc import Coroutine
+from enum import Enum, auto
+from typing import Any
+from uuid import UUID
+
+from oncekey import _metrics
+from oncekey._coroutines import T
+from oncekey._drivers.base import Connection, TransactionState, ended_by_application
+from oncekey._errors import ConfigurationError, TransactionError, describe, is_transient, sqlstate
+from oncekey._exchange import Exchange
+from oncekey._messages import ProblemError, Response
+from oncekey._operation import Operation, encode_scope
+from oncekey._sql import Found
+
+_UNCONFIRMED = "The result of this request could not be confirmed; retry shortly with the same key."
+_IN_FAILED_TRANSACTION = "25P02"
+
+
+class _Ending(Enum):
+    """What becomes of the handler's writes and of its response."""
+
+    COMMIT_AND_RECORD = auto()
+    COMMIT = auto()
+    RECORD = auto()
+    DISCARD = auto()
+
+
+class _AbortedError(Exception):
+    """The handler caught a database error, after which its transaction can only be rolled back."""
+
+
+class TransactionalExchange(Exchange):
+    connection: Connection
+    """The handler's session or connection. The caller sets it before each `start`."""
+
+    is_nested = False
+    """Whether a transaction that is already open belongs to someone else, who will commit it."""
+
+    has_raised = False
+    """Whether the response comes from an exception."""
+
+    _claim: str | None = None
+    _is_open = False
+
+    async def _begin(self, scope: object) -> Found | None:
+        self._claim = None
+        self.has_raised = False
+        if self.settings.gateway and self.settings.enabled:
+            self._adopt_gateway_claim(scope)
+        else:
+            self._identify(scope)
+        return await self._run("claim", self._begin_and_claim())
+
+    def _adopt_gateway_claim(self, scope: object) -> None:
+        try:
+            (line,) = (value for name, value in self.request.headers if name == b"oncekey-claim")
+            self._claim = line.decode()
+            # A claim starts with its operation ID.
+            self.operation = Operation(str(UUID(self._claim[:32])), encode_scope(scope) or "")
+        except ValueError:
+            raise ConfigurationError(
+                f"{self.route} has gateway=True, but the request has no valid Oncekey-Claim header; "
+                "send it through a gateway route with transactional = true"
+            ) from None
+
+    async def _begin_and_claim(self) -> Found | None:
+        await self.connection.begin(nested=self.is_nested)
+        self._is_open = True
+        found = await self._claim_key()
+        if found is not None:
+            self._is_open = False
+            await self.connection.withdraw()
+        return found
+
+    async def _claim_key(self) -> Found | None:
+        """Returns None if the transaction has the claim, or needs none."""
+        if self._identity is None:
+            return None
+        found = await self.store.functions.claim(self.connection, self._identity, self.settings)
+        self._claim = found.claim
+        return None if found.result == "claimed" else found
+
+    def note_exception(self, error: BaseException) -> None:
+        """Called when the handler raises. Its writes will not be committed, whatever the response is."""
+        self.has_raised = True
+        self.connection.explain(error)
+
+    async def roll_back(self) -> None:
+        """Rolls back unless the transaction has ended."""
+        if self._is_open:
+            self._is_open = False
+            await self.store.run_on(self.connection, self.connection.rollback())
+
+    async def abort(self) -> None:
+        await self.roll_back()
+        if self.is_running:
+            self._end_execution()
+            self._count_execution("failed")
+
+    async def finish(self, response: Response) -> Response:
+        """Raises `TransactionError` for misuse, and the driver's error if the writes are invalid."""
+        if self.is_running:
+            self._end_execution()
+            started = time.perf_counter()
+            try:
+                other = await self._end(response)
+            except ProblemError as problem:
+                other = self.reject(problem)
+            except Exception:
+                self._count_execution("failed")
+                raise
+            finally:
+                await self.roll_back()
+                self._observe_overhead(started)
+            if other is not None:
+                return other
+        response.headers = self.client_headers(response.headers)
+        return response
+
+    async def _end(self, response: Response) -> Response | None:
+        """Returns None if the client gets the handler's response."""
+        if self.connection.misuse is not None:
+            raise self.connection.misuse
+        ending = self._choose_ending(response)
+        is_recorded = ending in (_Ending.COMMIT_AND_RECORD, _Ending.RECORD)
+        if ending in (_Ending.COMMIT_AND_RECORD, _Ending.COMMIT):
+            try:
+                found = await self._run("complete", self._commit(response if is_recorded else None))
+            except _AbortedError:
+                if response.status < 400:
+                    raise TransactionError(
+                        f"{self.route} caught a database error and then reported success, but its writes are lost; "
+                        "run a statement that may fail in a nested block (a savepoint)"
+                    ) from None
+            else:
+                if found is None:
+                    self._count_execution("executed" if is_recorded else "failed")
+                    return None
+                await self.roll_back()
+                return await self._answer_from(found) or self.reject(ProblemError("not-committed"))
+        await self.roll_back()
+        if is_recorded and self._identity is not None:
+            return await self._record_alone(response)
+        self._count_execution("failed")
+        return None
+
+    def _choose_ending(self, response: Response) -> _Ending:
+        try:
+            declared = self.settings.recording.declared_outcome(response.headers)
+        except ValueError as error:
+            raise TransactionError(f"{self.route} sent an invalid header: {error}") from None
+        if declared is not None and self.settings.gateway:
+            raise TransactionError(f"{self.route} has gateway=True, so it cannot send Oncekey-Outcome")
+        if declared == "unknown":
+            raise TransactionError(f"{self.route} is transactional, so its outcome cannot be unknown")
+
+        if declared is not None:
+            outcome = "completed" if declared == "completed" else "failed"
+        elif response.status >= 500:
+            outcome = "failed"
+        else:
+            outcome = self.settings.recording.classify(response.status, response.headers)
+        if outcome == "completed":
+            return _Ending.RECORD if self.has_raised else _Ending.COMMIT_AND_RECORD
+        if outcome == "released" and not self.has_raised:
+            return _Ending.COMMIT
+        return _Ending.DISCARD
+
+    async def _commit(self, record: Response | None) -> Found | None:
+        """Commits the writes, with a record or without. Returns what holds the key instead, if anything does."""
+        if not self._is_open:
+            raise ended_by_application()
+        try:
+            state = await self.connection.prepare_commit()
+            if state is TransactionState.ABORTED:
+                raise _AbortedError
+            if state is TransactionState.RESTARTED:
+                # The rollback freed the key. The claim need not precede the writes, only share their commit.
+                found = await self._claim_key()
+                if found is not None:
+                    return found
+            await self._finish_claim(record)
+        except Exception as error:
+            if sqlstate(error) == _IN_FAILED_TRANSACTION:
+                raise _AbortedError from None
+            raise
+        await self.connection.commit()
+        self._is_open = False
+        return None
+
+    async def _finish_claim(self, record: Response | None) -> None:
+        functions = self.store.functions
+        if self._claim is None:
+            return
+        if self.settings.gateway:
+            # Without a record, the gateway goes by the response's status.
+            if record is not None and not await functions.complete(self.connection, self._claim, record, self.settings):
+                raise ProblemError("not-committed")
+        elif record is None:
+            if not await functions.finish(self.connection, self._claim, "released"):
+                raise ended_by_application()
+        elif not await functions.complete(self.connection, self._claim, record, self.settings):
+            raise ended_by_application()
+
+    async def _record_alone(self, response: Response) -> Response | None:
+        """Records the response of a handler whose writes were rolled back, unless a duplicate has taken the key."""
+        identity = self._identity
+        assert identity is not None
+        functions = self.store.functions
+
+        async def claim_and_complete(connection: Connection) -> Found:
+            found = await functions.claim(connection, identity, self.settings)
+            if found.claim is not None:
+                await functions.complete(connection, found.claim, response, self.settings)
+            return found
+
+        while True:
+            found = await self._call_store("complete", claim_and_complete)
+            if found.result == "claimed":
+                self._count_execution("executed")
+                return None
+            other = await self._answer_from(found)
+            if other is not None:
+                return other
+
+    async def _run(self, op: str, step: Coroutine[Any, Any, T]) -> T:
+        """Runs a step on the handler's connection. A failure that a retry may overcome becomes a problem."""
+        try:
+            with _metrics.histogram(_metrics.store_duration, op).time():
+                return await self.store.run_on(self.connection, step)
+        except BaseException as error:
+            await self.roll_back()
+            if not is_transient(error) or (self._identity is None and self._claim is None):
+                raise
+            self._log_store_error(op, describe(error))
+            # A serialization failure or a deadlock.
+            if sqlstate(error).startswith("40"):
+                raise ProblemError("not-committed") from None
+            _metrics.store_errors.inc()
+            raise ProblemError("store-unavailable", _UNCONFIRMED if op == "complete" else None) from None
+
+    def _count_execution(self, outcome: str) -> None:
+        if self._is_protected():
+            self._count(outcome)

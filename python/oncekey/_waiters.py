@@ -1,0 +1,66 @@
+"""Limits how many duplicates wait in this process, and for how long."""
+
+import threading
+import time
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from oncekey import _metrics
+from oncekey._options import Settings
+from oncekey._sql import Identity
+
+_FIRST_DELAY_SECONDS = 0.005
+_LONGEST_DELAY_SECONDS = 0.5
+
+_lock = threading.Lock()
+_by_operation: Counter[str] = Counter()
+_by_scope: Counter[str] = Counter()
+
+
+class TooManyWaitersError(Exception):
+    pass
+
+
+class Wait:
+    """The time that one request may spend waiting, in one or several stretches."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._deadline = time.monotonic() + settings.duplicate_wait.total_seconds()
+        self._delay = _FIRST_DELAY_SECONDS
+
+    def is_over(self) -> bool:
+        return time.monotonic() >= self._deadline
+
+    def next_delay(self) -> float:
+        """Returns the seconds until the next poll. They grow, so that a long wait causes little load."""
+        delay = min(self._delay, self._deadline - time.monotonic())
+        self._delay = min(self._delay * 1.5, _LONGEST_DELAY_SECONDS)
+        return max(delay, 0)
+
+    @contextmanager
+    def take_place(self, identity: Identity) -> Iterator[None]:
+        """Counts the request as a waiter. Raises `TooManyWaitersError` at a limit."""
+        with _lock:
+            # One scope may take half of the places, so that it cannot keep all others from waiting.
+            taken = max(_by_scope.total(), 2 * _by_scope[identity.scope])
+            if taken >= self._settings.max_waiters_total:
+                raise TooManyWaitersError
+            if _by_operation[identity.operation_id] >= self._settings.max_waiters_per_key:
+                raise TooManyWaitersError
+            _by_operation[identity.operation_id] += 1
+            _by_scope[identity.scope] += 1
+        try:
+            with _metrics.waiters.track_inprogress(), _metrics.wait_duration.labels(identity.route).time():
+                yield
+        finally:
+            with _lock:
+                _decrement(_by_operation, identity.operation_id)
+                _decrement(_by_scope, identity.scope)
+
+
+def _decrement(counter: Counter[str], name: str) -> None:
+    counter[name] -= 1
+    if counter[name] == 0:
+        del counter[name]

@@ -1,0 +1,74 @@
+"""System checks, which report a bad configuration before the first request."""
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from django.apps import apps
+from django.conf import settings as django_settings
+from django.core import checks
+from django.db import connections
+from django.urls import URLResolver, get_resolver
+
+from oncekey._drivers.django import check_database
+from oncekey._errors import ConfigurationError
+from oncekey.django._scopes import authenticated_user
+from oncekey.django._settings import configuration
+from oncekey.django._views import Protection, find_protection
+
+_MIDDLEWARE = "oncekey.django.IdempotencyMiddleware"
+
+
+@checks.register()
+def check_configuration(**_: object) -> list[checks.CheckMessage]:
+    try:
+        config = configuration()
+        if config.settings.enabled:
+            check_database(connections[config.alias])
+        scopes = {config.scope} if config.paths else set()
+        for name, protection in _protected_views():
+            protection.settings.check_mode(name)
+            scopes.add(protection.find_scope(name))
+    except ConfigurationError as error:
+        return [checks.Error(str(error), id="oncekey.E001")]
+
+    messages: list[checks.CheckMessage] = []
+    if scopes and _MIDDLEWARE not in django_settings.MIDDLEWARE:
+        message = f"{_MIDDLEWARE} is not in MIDDLEWARE, so no view is protected."
+        messages.append(checks.Error(message, hint="Add it at the end.", id="oncekey.E002"))
+    if _MIDDLEWARE in django_settings.MIDDLEWARE[:-1]:
+        message = f"{_MIDDLEWARE} is not last in MIDDLEWARE, so replays skip the middleware after it."
+        messages.append(checks.Warning(message, hint="Move it to the end.", id="oncekey.W001"))
+    if apps.is_installed("django_tenants") and scopes - {authenticated_user}:
+        message = "All tenants share oncekey's records, and users of different tenants can have the same ID."
+        hint = "Return (connection.schema_name, request.user.pk) from each scope function, then silence this check."
+        messages.append(checks.Warning(message, hint=hint, id="oncekey.W002"))
+    return messages
+
+
+@checks.register(checks.Tags.security, deploy=True)
+def check_deployment(**_: object) -> list[checks.CheckMessage]:
+    try:
+        if configuration().settings.enabled:
+            return []
+    except ConfigurationError:
+        return []  # The other check reports it.
+    message = 'ONCEKEY["ENABLED"] is False, so a retried request executes again.'
+    return [checks.Warning(message, hint="Use that setting only for development and tests.", id="oncekey.W003")]
+
+
+def _protected_views() -> Iterator[tuple[str, Protection]]:
+    if not getattr(django_settings, "ROOT_URLCONF", None):
+        return
+    for view in _views(get_resolver().url_patterns):
+        for method in ("POST", "PUT", "PATCH", "DELETE"):
+            protection = find_protection(view, method)
+            if protection is not None:
+                yield getattr(getattr(view, "cls", view), "__name__", repr(view)), protection
+
+
+def _views(patterns: Sequence[Any]) -> Iterator[Any]:
+    for pattern in patterns:
+        if isinstance(pattern, URLResolver):
+            yield from _views(pattern.url_patterns)
+        else:
+            yield pattern.callback

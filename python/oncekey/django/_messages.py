@@ -1,0 +1,119 @@
+"""Converts Django's requests and responses."""
+
+import json
+from contextlib import suppress
+from functools import cache
+from http.cookies import SimpleCookie
+from typing import Any
+
+from django.conf import settings as django_settings
+from django.contrib.sessions.middleware import SessionMiddleware
+from django.core.exceptions import RequestDataTooBig
+from django.http import HttpRequest, HttpResponse, HttpResponseBase, RawPostDataException
+from django.utils.encoding import escape_uri_path
+from django.utils.module_loading import import_string
+
+from oncekey._messages import Headers, Request, Response
+from oncekey._options import Settings
+
+
+def route_of(request: HttpRequest) -> str:
+    pattern = request.resolver_match.route if request.resolver_match else ""
+    return "/" + pattern.removeprefix("^").removesuffix("$")
+
+
+def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> Request:
+    """`parsed` is the request that the view gets, which may be REST Framework's."""
+    headers = [(name.lower().encode(), value.encode("latin-1", "replace")) for name, value in request.headers.items()]
+    query = request.META.get("QUERY_STRING", "")
+    result = Request(request.method or "", escape_uri_path(request.path), query, headers)
+    if result.may_have_key(settings):
+        result.body = _read_body(request, parsed or request, settings.max_request_size)
+    return result
+
+
+def keep_body(request: HttpRequest, limit: int) -> None:
+    """Reads a small body into memory. Once a parser has consumed the stream, its bytes are gone."""
+    if _content_length(request) <= limit:
+        with suppress(RequestDataTooBig, RawPostDataException):
+            _ = request.body
+
+
+def _content_length(request: HttpRequest) -> int:
+    length = request.META.get("CONTENT_LENGTH") or "0"
+    return int(length) if length.isdecimal() else 0
+
+
+def _read_body(request: HttpRequest, parsed: Any, limit: int) -> bytes | None:
+    """Returns None if the body is too large."""
+    if _content_length(request) > limit:
+        return None
+    body: bytes | None
+    try:
+        body = request.body
+    except (RequestDataTooBig, RawPostDataException):
+        # Django does not keep the bytes of a large upload, or of a body that has been parsed.
+        body = _encode_again(request, parsed)
+    return body if body is not None and len(body) <= limit else None
+
+
+def _encode_again(request: HttpRequest, parsed: Any) -> bytes | None:
+    is_rest_framework = parsed is not request and hasattr(type(parsed), "data")
+    if request.content_type != "multipart/form-data":
+        if not is_rest_framework or "json" not in (request.content_type or ""):
+            return None
+        return json.dumps(parsed.data, default=str).encode()
+    if request.method != "POST" and not is_rest_framework:
+        return None  # Django parses no other form.
+    parts = []
+    for name, values in parsed.POST.lists():
+        parts += [(f'name="{name}"', value.encode()) for value in values]
+    for name, files in parsed.FILES.lists():
+        for file in files:
+            file.seek(0)
+            parts.append((f'name="{name}"; filename="{file.name}"\r\nContent-Type: {file.content_type}', file.read()))
+            file.seek(0)
+    boundary = (request.content_params or {}).get("boundary", "").encode()
+    template = b"--%s\r\nContent-Disposition: form-data; %s\r\n\r\n%s\r\n"
+    return b"".join(template % (boundary, head.encode(), content) for head, content in parts) + b"--%s--" % boundary
+
+
+def to_response(request: HttpRequest, response: HttpResponseBase, settings: Settings) -> Response:
+    headers = [(name.lower().encode(), value.encode("latin-1", "replace")) for name, value in response.items()]
+    body = response.content if isinstance(response, HttpResponse) else None
+    if settings.store_set_cookie:
+        _save_session(request, response)
+        headers += [(b"set-cookie", cookie.OutputString().encode()) for cookie in response.cookies.values()]
+    return Response(response.status_code, headers, body)
+
+
+def _save_session(request: HttpRequest, response: Any) -> None:
+    """Sets the session's cookie now. Its middleware would do so only after the response has been recorded."""
+    if hasattr(request, "session"):
+        for cls in _session_middleware(tuple(django_settings.MIDDLEWARE)):
+            cls(lambda _: response).process_response(request, response)
+
+
+@cache
+def _session_middleware(paths: tuple[str, ...]) -> list[type[SessionMiddleware]]:
+    classes = map(import_string, paths)
+    return [cls for cls in classes if isinstance(cls, type) and issubclass(cls, SessionMiddleware)]
+
+
+def update_headers(response: HttpResponseBase, headers: Headers) -> None:
+    """Applies oncekey's changes to the headers of the view's own response."""
+    wanted = {name.decode(): value.decode("latin-1") for name, value in headers if name != b"set-cookie"}
+    for name in [name for name in response.headers if name.lower() not in (*wanted, "set-cookie")]:
+        del response[name]
+    for name, value in wanted.items():
+        if response.get(name) != value:
+            response[name] = value
+
+
+def from_response(reply: Response) -> HttpResponse:
+    response = HttpResponse(reply.body, status=reply.status)
+    update_headers(response, reply.headers)
+    for name, value in reply.headers:
+        if name == b"set-cookie":
+            response.cookies.update(SimpleCookie(value.decode("latin-1")))
+    return response

@@ -1,0 +1,135 @@
+"""The middleware, which records responses and protects the paths that the settings list."""
+
+import asyncio
+from collections.abc import Callable
+from typing import Any
+
+from asgiref.sync import iscoroutinefunction, markcoroutinefunction, sync_to_async
+from django.core.signals import request_started
+from django.db import connections
+from django.http import HttpRequest, HttpResponse, HttpResponseBase
+
+from oncekey import _metrics
+from oncekey._drivers.django import check_database
+from oncekey._errors import logger
+from oncekey._operation import Slot, encode_scope, operation_slot
+from oncekey._options import SAFE_METHODS
+from oncekey.django import _messages
+from oncekey.django._settings import configuration
+from oncekey.django._store import start_maintenance
+from oncekey.django._views import find_protection
+from oncekey.django._visit import VISIT, Skipped, Visit
+
+# The attribute of a request that has a key, but was let through because it has no scope.
+_IS_UNSCOPED = "oncekey_is_unscoped"
+
+
+class IdempotencyMiddleware:
+    """Records the rendered response of each protected view. It belongs last in `MIDDLEWARE`."""
+
+    sync_capable = True
+    async_capable = True
+
+    def __init__(self, get_response: Callable[[HttpRequest], Any]) -> None:
+        config = configuration()
+        if config.settings.enabled:
+            check_database(connections[config.alias])
+            request_started.connect(start_maintenance)
+        else:
+            logger.warning("oncekey is disabled, so a retried request executes again")
+        self.get_response = get_response
+        self._is_async = iscoroutinefunction(get_response)
+        self._unscoped_routes: set[str] = set()
+        if self._is_async:
+            markcoroutinefunction(self)
+
+    def __call__(self, request: HttpRequest) -> Any:
+        if self._is_async:
+            return self._acall(request)
+        with operation_slot() as slot:
+            if request.method in SAFE_METHODS:
+                return self.get_response(request)
+            visit = self._begin(request, slot)
+            try:
+                with visit.watch_statements():
+                    response = self.get_response(request)
+                return self._finish(request, visit, response)
+            except Skipped as skipped:
+                return skipped.response
+            except BaseException as error:
+                visit.abort(error)
+                raise
+
+    async def _acall(self, request: HttpRequest) -> HttpResponseBase:
+        with operation_slot() as slot:
+            if request.method in SAFE_METHODS:
+                response: HttpResponseBase = await self.get_response(request)
+                return response
+            visit = await sync_to_async(self._begin)(request, slot)
+            task = asyncio.ensure_future(self._aget_response(request, visit))
+            try:
+                return await asyncio.shield(task)
+            except asyncio.CancelledError:
+                # Django cancels a request whose client has disconnected, but an operation must finish.
+                visit.is_cancelled = True
+                if not visit.must_finish:
+                    task.cancel()
+                await asyncio.wait([task])
+                raise
+
+    async def _aget_response(self, request: HttpRequest, visit: Visit) -> HttpResponseBase:
+        try:
+            with visit.watch_statements():
+                response = await self.get_response(request)
+            return await sync_to_async(self._finish)(request, visit, response)
+        except Skipped as skipped:
+            return skipped.response
+        except BaseException as error:
+            await sync_to_async(visit.abort)(error)
+            raise
+
+    def _begin(self, request: HttpRequest, slot: Slot) -> Visit:
+        settings = configuration().settings
+        if settings.enabled and settings.key_header in request.headers:
+            _messages.keep_body(request, settings.max_request_size)
+        visit = Visit(request, slot)
+        setattr(request, VISIT, visit)
+        return visit
+
+    def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: object) -> HttpResponse | None:
+        """Protects a path of `ONCEKEY["PATHS"]`, unless its view has a decorator or a mixin that will."""
+        config = configuration()
+        visit: Visit | None = getattr(request, VISIT, None)
+        method = request.method or ""
+        if visit is None or not config.covers(request.path_info) or find_protection(view, method):
+            return None
+        has_key = _messages.to_request(request, config.settings).may_have_key(config.settings)
+        if not has_key and not config.settings.requires_key(method):
+            return visit.start(config.settings, None)
+        assert config.scope is not None
+        scope = config.scope(request)
+        if encode_scope(scope) is None:
+            # The view knows how to refuse a caller who is not signed in, and some views need no caller.
+            setattr(request, _IS_UNSCOPED, has_key)
+            return None
+        return visit.start(config.settings, scope)
+
+    def process_exception(self, request: HttpRequest, exception: Exception) -> None:
+        visit: Visit | None = getattr(request, VISIT, None)
+        if visit is not None:
+            visit.roll_back()
+
+    def _finish(self, request: HttpRequest, visit: Visit, response: HttpResponseBase) -> HttpResponseBase:
+        if getattr(request, _IS_UNSCOPED, False) and response.status_code < 300:
+            self._report_unscoped(_messages.route_of(request))
+        return visit.finish(response)
+
+    def _report_unscoped(self, route: str) -> None:
+        _metrics.requests.labels(route, "no_scope").inc()
+        if route not in self._unscoped_routes:
+            self._unscoped_routes.add(route)
+            logger.warning(
+                '%s ran unprotected, because ONCEKEY["SCOPE"] found no caller; '
+                'make that function authenticate as the view does, or add the path to ONCEKEY["EXEMPT_PATHS"]',
+                route,
+            )

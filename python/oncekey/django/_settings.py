@@ -1,0 +1,83 @@
+"""The setting `ONCEKEY`."""
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import cache, cached_property
+from typing import Any
+
+from django.conf import settings as django_settings
+from django.core.signals import setting_changed
+from django.db import DEFAULT_DB_ALIAS
+from django.dispatch import receiver
+from django.utils.module_loading import import_string
+
+from oncekey._errors import ConfigurationError
+from oncekey._operation import Scope
+from oncekey._options import Settings
+
+ScopeFunction = Callable[[Any], Scope | None]
+
+
+@dataclass(eq=False)
+class Configuration:
+    alias: str
+    settings: Settings
+    paths: list[re.Pattern[str]]
+    exempt_paths: list[re.Pattern[str]]
+    scope_setting: object
+
+    def covers(self, path: str) -> bool:
+        is_listed = any(pattern.match(path) for pattern in self.paths)
+        return is_listed and not any(pattern.match(path) for pattern in self.exempt_paths)
+
+    @cached_property
+    def scope(self) -> ScopeFunction | None:
+        """It is imported late, because its module may need the models."""
+        scope: Any = self.scope_setting
+        try:
+            scope = import_string(scope) if isinstance(scope, str) else scope
+        except ImportError as error:
+            raise ConfigurationError(f'cannot import ONCEKEY["SCOPE"]: {error}') from error
+        if scope is not None and not callable(scope):
+            raise ConfigurationError(f'ONCEKEY["SCOPE"] must be a function or its dotted path, not {scope!r}')
+        function: ScopeFunction | None = scope
+        return function
+
+
+@cache
+def configuration() -> Configuration:
+    """Raises `ConfigurationError`."""
+    options = {name.lower(): value for name, value in getattr(django_settings, "ONCEKEY", {}).items()}
+    alias = options.pop("database", DEFAULT_DB_ALIAS)
+    if alias not in django_settings.DATABASES:
+        raise ConfigurationError(f'ONCEKEY["DATABASE"] must be an alias in DATABASES, not {alias!r}')
+    paths = _compile("PATHS", options.pop("paths", []))
+    exempt_paths = _compile("EXEMPT_PATHS", options.pop("exempt_paths", []))
+    scope = options.pop("scope", None)
+    settings = Settings().update(options)
+    if paths:
+        settings.check_mode('ONCEKEY["PATHS"]')
+        if scope is None:
+            raise ConfigurationError('ONCEKEY["PATHS"] needs a "SCOPE", such as "oncekey.django.authenticated_user"')
+    return Configuration(alias, settings, paths, exempt_paths, scope)
+
+
+def _compile(name: str, patterns: object) -> list[re.Pattern[str]]:
+    expected = f'ONCEKEY["{name}"] must be a list of regular expressions that start with "/", such as ["/api/"]'
+    if not isinstance(patterns, list | tuple):
+        raise ConfigurationError(f"{expected}, not {patterns!r}")
+    for pattern in patterns:
+        # A pattern in the style of `urlpatterns` would silently match nothing.
+        if not isinstance(pattern, str) or not pattern.removeprefix("^").startswith("/"):
+            raise ConfigurationError(f"{expected}, but it has {pattern!r}")
+    try:
+        return [re.compile(pattern) for pattern in patterns]
+    except re.error as error:
+        raise ConfigurationError(f"{expected}, but it has {error.pattern!r}: {error}") from None
+
+
+@receiver(setting_changed)
+def _reload(*, setting: str, **_: object) -> None:
+    if setting == "ONCEKEY":
+        configuration.cache_clear()

@@ -1,0 +1,46 @@
+"""Adds the key to the OpenAPI document of drf-spectacular, which finds this extension when it is imported."""
+
+from typing import Any
+
+from drf_spectacular.extensions import OpenApiViewExtension
+from drf_spectacular.openapi import AutoSchema
+from drf_spectacular.plumbing import ResolvedComponent
+
+from oncekey import _openapi
+from oncekey._options import SAFE_METHODS
+from oncekey.django._settings import configuration
+from oncekey.django._views import find_handler_protection
+
+
+class _KeySchema(AutoSchema):
+    def get_operation(self, *args: Any, **kwargs: Any) -> Any:
+        operation = super().get_operation(*args, **kwargs)
+        if operation is None or self.method in SAFE_METHODS:
+            return operation
+        handler_name = getattr(self.view, "action", None) or self.method.lower()
+        protection = find_handler_protection(type(self.view), handler_name, vars(self.view))
+        if protection is None and not configuration().covers(self.path):
+            return operation
+        settings = configuration().settings if protection is None else protection.settings
+        _openapi.document_key(operation, self.method, settings)
+        _openapi.document_problems(operation, settings)
+        name = _openapi.PROBLEM_SCHEMA_NAME
+        self.registry.register_on_missing(ResolvedComponent(name, "schemas", _openapi.PROBLEM_SCHEMA, name))
+        return operation
+
+
+class _KeyExtension(OpenApiViewExtension):
+    target_class = "rest_framework.views.APIView"
+    match_subclasses = True
+    priority = -100  # Only one extension applies to a view, and any other knows it better.
+
+    def view_replacement(self) -> Any:
+        view_class: Any = self.target
+        schema_class = type(view_class().schema)
+        if not issubclass(schema_class, AutoSchema):
+            return view_class
+        # The names appear in the document, and the docstring is not inherited.
+        members = {"__module__": view_class.__module__, "__doc__": view_class.__doc__}
+        members["__qualname__"] = view_class.__qualname__
+        members["schema"] = type(schema_class.__name__, (_KeySchema, schema_class), {})()
+        return type(view_class.__name__, (view_class,), members)

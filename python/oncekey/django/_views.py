@@ -1,0 +1,218 @@
+"""The decorator and the mixin that protect a view."""
+
+import inspect
+from collections.abc import Callable, Mapping
+from contextlib import nullcontext, suppress
+from functools import lru_cache, partial, wraps
+from typing import Any, ClassVar, TypeVar, Unpack, cast
+
+from asgiref.sync import iscoroutinefunction, sync_to_async
+from django.db import transaction
+from django.views import View
+
+from oncekey._errors import ConfigurationError
+from oncekey._options import SAFE_METHODS, RouteOptions, Settings
+from oncekey.django._settings import Configuration, ScopeFunction, configuration
+from oncekey.django._visit import VISIT, Skipped, Visit
+
+ViewT = TypeVar("ViewT", bound=Callable[..., Any])
+
+# The attribute of a decorated function that holds its `Protection`. Other decorators copy it with `wraps`.
+_PROTECTION = "oncekey_protection"
+
+
+class ViewOptions(RouteOptions, total=False):
+    """The options of one view."""
+
+    transactional: bool
+    """Whether the view runs in one transaction, which commits together with its response. The default is False."""
+
+
+class _Options(dict[str, Any]):
+    """A view's options as the key of a cache. They can contain lists."""
+
+    def __hash__(self) -> int:  # type: ignore[override]
+        return hash(frozenset(self))
+
+
+@lru_cache(maxsize=1024)
+def _route_settings(config: Configuration | None, options: _Options) -> Settings:
+    """Raises `ConfigurationError`. Without a configuration, it only checks the options."""
+    others = dict(options)
+    transactional = others.pop("transactional", False)
+    if not isinstance(transactional, bool):
+        raise ConfigurationError(f"transactional must be True or False, not {transactional!r}")
+    return (config.settings if config else Settings()).for_route(others, transactional=transactional)
+
+
+class Protection:
+    """How one view is protected."""
+
+    def __init__(self, scope: ScopeFunction | None, options: Mapping[str, Any]) -> None:
+        self.scope = scope
+        self._options = _Options(options)
+
+    @property
+    def settings(self) -> Settings:
+        return _route_settings(configuration(), self._options)
+
+    def find_scope(self, view_name: str) -> ScopeFunction:
+        scope = self.scope or configuration().scope
+        if scope is None:
+            raise ConfigurationError(
+                f"{view_name} has no scope; pass `scope` to @idempotent, define get_idempotency_scope(self, request) "
+                'next to IdempotentMixin, or set ONCEKEY["SCOPE"]'
+            )
+        return scope
+
+    def call(self, view: Callable[..., Any], request: Any, /, *args: Any, **kwargs: Any) -> Any:
+        visit = self._start(request)
+        if visit is not None:
+            with visit.watch_for_exception():
+                return view(request, *args, **kwargs)
+        if self.settings.transactional and request.method not in SAFE_METHODS:
+            with transaction.atomic(using=configuration().alias):
+                return view(request, *args, **kwargs)
+        return view(request, *args, **kwargs)
+
+    async def acall(self, view: Callable[..., Any], request: Any, /, *args: Any, **kwargs: Any) -> Any:
+        visit = await sync_to_async(self._start)(request)
+        with nullcontext() if visit is None else visit.watch_for_exception():
+            return await view(request, *args, **kwargs)
+
+    def _start(self, request: Any) -> Visit | None:
+        """Raises `Skipped` unless the view may run. Returns None for a read, or if there is no middleware."""
+        if request.method in SAFE_METHODS:
+            return None
+        settings = self.settings
+        visit: Visit | None = getattr(request, VISIT, None)
+        if visit is None:
+            # A test's request factory skips the middleware.
+            if settings.requires_key(request.method) or (settings.enabled and settings.key_header in request.headers):
+                raise ConfigurationError(
+                    "add oncekey.django.IdempotencyMiddleware to MIDDLEWARE; in tests with a request factory, "
+                    'use a client instead, or set ONCEKEY = {"ENABLED": False}'
+                )
+            return None
+        reply = visit.start(settings, self.find_scope(request.path)(request), request)
+        if reply is not None:
+            raise Skipped(reply)
+        return visit
+
+
+def idempotent(*, scope: ScopeFunction | None = None, **options: Unpack[ViewOptions]) -> Callable[[ViewT], ViewT]:
+    """Makes a view execute each operation at most once, or with `transactional=True` exactly once.
+
+    `scope` gets the request and returns the `oncekey.Scope` that owns the key, or None to refuse the request.
+    The default is `ONCEKEY["SCOPE"]`.
+
+    A transactional view runs in one transaction, as under `ATOMIC_REQUESTS`, which commits together with its
+    rendered response. That does not suit a view that releases a lock or calls a provider after its writes.
+
+    Put this decorator below those that check access, such as `login_required` and `api_view`, so that they also
+    run before a replay. Apply it to a method with Django's `method_decorator`.
+    """
+    _route_settings(None, _Options(options))
+    protection = Protection(scope, options)
+
+    def decorate(view: ViewT) -> ViewT:
+        # Django's access decorators set `login_url`. Class-based views check access in `dispatch`.
+        if hasattr(view, "login_url") or hasattr(view, "view_class") or getattr(view, "__name__", "") == "dispatch":
+            name = getattr(view, "view_class", view).__name__
+            raise ConfigurationError(
+                f"@idempotent would replay responses before {name} checks access; "
+                "make it the innermost decorator of the function or the `post` method that does the work"
+            )
+
+        def sync_view(request: Any, *args: Any, **kwargs: Any) -> Any:
+            return protection.call(view, request, *args, **kwargs)
+
+        async def async_view(request: Any, *args: Any, **kwargs: Any) -> Any:
+            return await protection.acall(view, request, *args, **kwargs)
+
+        protected = wraps(view)(async_view if iscoroutinefunction(view) else sync_view)
+        setattr(protected, _PROTECTION, protection)
+        _resolve_annotations(protected, view)
+        return cast(ViewT, protected)
+
+    return decorate
+
+
+def _resolve_annotations(wrapper: Any, view: Callable[..., Any]) -> None:
+    """django-ninja would evaluate annotations that are strings in this module, instead of in the view's."""
+    # `method_decorator` passes a partial for each request.
+    if not inspect.isfunction(view):
+        return
+    signature = inspect.signature(view)
+    names = getattr(inspect.unwrap(view), "__globals__", {})
+    parameters = []
+    for parameter in signature.parameters.values():
+        annotation = parameter.annotation
+        if isinstance(annotation, str):
+            with suppress(Exception):  # It may be meant only for a type checker.
+                annotation = eval(annotation, names)
+        parameters.append(parameter.replace(annotation=annotation))
+    wrapper.__signature__ = signature.replace(parameters=parameters)
+
+
+class IdempotentMixin:
+    """Protects the writing methods of a REST Framework view or viewset, as `idempotent` does for a function.
+
+    List it before the view class. Define `get_idempotency_scope(self, request)`, unless `ONCEKEY["SCOPE"]` fits.
+    An action that has its own `idempotent` decorator uses that one's scope and options.
+
+    Authentication, permissions and throttles also run before a replay. Object permissions do not, because the
+    handler checks them.
+    """
+
+    idempotency_options: ClassVar[ViewOptions] = {}
+    """Options that differ from the `ONCEKEY` setting, including `transactional`. An `@action` can replace them."""
+
+    def __init_subclass__(cls, **kwargs: Any) -> None:
+        super().__init_subclass__(**kwargs)
+        _route_settings(None, _Options(cls.idempotency_options))
+        if issubclass(cls, View):
+            api_view = next((base for base in cls.__mro__ if base.__module__ == "rest_framework.views"), None)
+            if api_view is None:
+                raise ConfigurationError(f"{cls.__name__} is not a REST Framework view; use @idempotent instead")
+            if cls.__mro__.index(api_view) < cls.__mro__.index(IdempotentMixin):
+                raise ConfigurationError(f"list IdempotentMixin before the view class in the bases of {cls.__name__}")
+
+    def initial(self, request: Any, *args: Any, **kwargs: Any) -> None:
+        super().initial(request, *args, **kwargs)  # type: ignore[misc]
+        # REST Framework looks the handler up after this method, so it follows a subclass's own checks too.
+        name = request.method.lower()
+        handler = getattr(self, name, None)
+        if request.method not in SAFE_METHODS and handler is not None and not hasattr(handler, _PROTECTION):
+            protection = Protection(getattr(self, "get_idempotency_scope", None), self.idempotency_options)
+            call = protection.acall if iscoroutinefunction(handler) else protection.call
+            setattr(self, name, partial(call, handler))
+
+
+# Schema generators would publish the docstring as the description of every view that has the mixin.
+IdempotentMixin.__doc__ = None
+
+
+def find_protection(view: Any, method: str) -> Protection | None:
+    """Returns how a view of the URL configuration protects a method by itself, as far as that can be seen."""
+    view_class = getattr(view, "cls", None) or getattr(view, "view_class", None)
+    if view_class is None:
+        return getattr(view, _PROTECTION, None)
+    handler_name = getattr(view, "actions", {}).get(method.lower(), method.lower())
+    return find_handler_protection(view_class, handler_name, getattr(view, "initkwargs", {}))
+
+
+def find_handler_protection(view_class: type, handler_name: str, attributes: Mapping[str, Any]) -> Protection | None:
+    """`attributes` are those that `as_view` or `@action` sets on an instance of the class."""
+    handler = getattr(view_class, handler_name, None)
+    if handler is None:
+        return None
+    if view_class.__qualname__ == "WrappedAPIView":
+        # REST Framework's `api_view` keeps the function in its handler's closure.
+        handler = inspect.getclosurevars(handler).nonlocals.get("func", handler)
+    if hasattr(handler, _PROTECTION):
+        return cast(Protection, getattr(handler, _PROTECTION))
+    if not issubclass(view_class, IdempotentMixin):
+        return None
+    options = attributes.get("idempotency_options", view_class.idempotency_options)
+    return Protection(getattr(view_class, "get_idempotency_scope", None), options)

@@ -1,0 +1,105 @@
+"""Idempotency keys for FastAPI.
+
+```python
+idempotency = Idempotency(engine, scope=current_account_id)
+idempotency.init_app(app)
+
+
+@app.post("/refunds", dependencies=[Depends(idempotency)])  # at most once, for any handler
+async def create_refund(refund: NewRefund, db: Db) -> Refund: ...
+
+
+@app.post("/orders", dependencies=[Depends(idempotency.transactional(get_db))])  # exactly once
+async def create_order(order: NewOrder, db: Db) -> Order: ...
+```
+"""
+
+from collections.abc import Callable, Sequence
+from functools import cached_property
+from typing import Any, Unpack
+
+from fastapi import Depends, FastAPI, params
+from fastapi.routing import APIRoute
+
+from oncekey._errors import ConfigurationError, logger
+from oncekey._options import SAFE_METHODS, Options, RouteOptions, Settings
+from oncekey.fastapi._dependency import Dependency
+from oncekey.fastapi._internals import require_fastapi
+from oncekey.fastapi._middleware import install
+from oncekey.fastapi._store import Database
+
+__all__ = ["Idempotency"]
+
+
+class Idempotency(Dependency):
+    """A dependency that makes a route execute each operation at most once. The handler is left as it is.
+
+    `database` is where the keys are kept: the application's SQLAlchemy engine, or a PostgreSQL URL. oncekey opens
+    a few connections of its own to it. An asyncpg or psycopg pool is used as it is, so it must not be the one from
+    which requests take their connections. If the database is known only later, as in a lifespan, call `bind`.
+
+    `scope` is a dependency that authenticates the caller and returns the `oncekey.Scope` that owns the key, or
+    None to refuse the request. It runs before every replay, as do the dependencies that a route lists before
+    this one.
+
+    Invalid options raise `oncekey.ConfigurationError`.
+    """
+
+    def __init__(self, database: object = None, *, scope: Callable[..., Any], **options: Unpack[Options]) -> None:
+        if not callable(scope):
+            raise ConfigurationError(f"scope must be a dependency that returns the caller's ID, not {scope!r}")
+        require_fastapi((0, 110), "oncekey")
+        settings = Settings().update(options)
+        super().__init__(Database(settings), settings, scope)
+        if database is not None:
+            self.bind(database)
+
+    def bind(self, database: object) -> None:
+        """Sets or replaces the engine, URL or pool."""
+        self.database.bind(database)
+
+    def init_app(self, app: FastAPI) -> None:
+        """Prepares `app`, and the applications mounted in it. Call it before the application starts."""
+        if not self.settings.enabled:
+            logger.warning("oncekey is disabled, so a retried request executes again")
+        install(app)
+
+    def with_options(self, **options: Unpack[RouteOptions]) -> Callable[..., Any]:
+        """Returns a dependency for ordinary routes that need other options."""
+        settings = self.settings.for_route(options, transactional=False)
+        return Dependency(self.database, settings, self.scope, root=self)
+
+    def transactional(self, get_db: Callable[..., Any], /, **options: Unpack[RouteOptions]) -> Callable[..., Any]:
+        """Returns a dependency that makes a route execute each operation exactly once.
+
+        `get_db` is the dependency from which the handler gets its SQLAlchemy session or connection, or its asyncpg
+        or psycopg connection. The handler runs in one transaction on that, and must not commit. oncekey commits
+        it together with the response, before it sends the response and before any background task runs.
+
+        This does not suit a handler that releases a lock, queues a task or calls a provider after its writes.
+        """
+        if not callable(get_db):
+            raise ConfigurationError(f"transactional needs the dependency that yields the session, not {get_db!r}")
+        # Before, a dependency closed its session before the response was ready to be recorded.
+        require_fastapi((0, 118), "a transactional route")
+        settings = self.settings.for_route(options, transactional=True)
+        return Dependency(self.database, settings, self.scope, get_db, root=self)
+
+    @cached_property
+    def route_class(self) -> type[APIRoute]:
+        """A class for `APIRouter(route_class=...)` that protects the router's writes and leaves its reads alone.
+
+        A route that has an oncekey dependency of its own keeps that instead.
+        """
+        idempotency = self
+
+        class IdempotentRoute(APIRoute):
+            def __init__(self, *args: Any, dependencies: Sequence[params.Depends] | None = None, **kwargs: Any) -> None:
+                dependencies = list(dependencies or ())
+                methods = {method.upper() for method in kwargs.get("methods") or ()}
+                has_own = any(isinstance(depends.dependency, Dependency) for depends in dependencies)
+                if methods - SAFE_METHODS and not has_own:
+                    dependencies.append(Depends(idempotency))
+                super().__init__(*args, dependencies=dependencies, **kwargs)
+
+        return IdempotentRoute

@@ -1,0 +1,213 @@
+"""The dependency that claims a request's key, and what each route's dependencies mean for it."""
+
+import inspect
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+from typing import Any
+
+from fastapi import Depends, FastAPI
+from fastapi.exceptions import RequestValidationError
+from fastapi.routing import APIRoute
+from starlette.requests import HTTPConnection
+from starlette.types import Scope
+
+from oncekey._drivers import adapt
+from oncekey._drivers.base import Connection
+from oncekey._errors import ConfigurationError
+from oncekey._exchange import Exchange
+from oncekey._options import SAFE_METHODS, Settings
+from oncekey._ordinary import OrdinaryExchange
+from oncekey._transactional import TransactionalExchange
+from oncekey.fastapi._internals import Route, find_routes, is_generator
+from oncekey.fastapi._store import Database
+from oncekey.fastapi._visit import VISIT, Skipped, Visit, to_request
+
+
+class Dependency:
+    """Protects the routes that depend on it. `get_db` makes them transactional."""
+
+    def __init__(
+        self,
+        database: Database,
+        settings: Settings,
+        scope: Callable[..., Any],
+        get_db: Callable[..., Any] | None = None,
+        root: "Dependency | None" = None,
+    ) -> None:
+        self.database = database
+        self.settings = settings
+        self.scope = scope
+        self.get_db = get_db
+        self._root = root or self
+        # FastAPI finds the dependencies of a dependency in its signature.
+        parameters = [
+            inspect.Parameter("request", inspect.Parameter.KEYWORD_ONLY, annotation=HTTPConnection),
+            inspect.Parameter("scope", inspect.Parameter.KEYWORD_ONLY, default=Depends(scope)),
+        ]
+        if get_db is not None:
+            parameters.append(inspect.Parameter("db", inspect.Parameter.KEYWORD_ONLY, default=Depends(get_db)))
+        self.__signature__ = inspect.Signature(parameters)
+
+    def is_turned_off(self, app: FastAPI) -> bool:
+        """Tests turn all routes off by overriding the `Idempotency` from which they come."""
+        return self._root in app.dependency_overrides
+
+    def settings_in(self, app: FastAPI) -> Settings:
+        return self.settings.update({"enabled": False}) if self.is_turned_off(app) else self.settings
+
+    async def __call__(self, *, request: HTTPConnection, scope: object, db: object = None) -> AsyncIterator[None]:
+        """Claims the key. Unless the handler may run, it raises `Skipped`, and the middleware responds."""
+        if request.scope.get("method", "GET") in SAFE_METHODS:
+            yield
+            return
+        visit: Visit | None = request.scope.get(VISIT)
+        if visit is None or visit.app is not request.app:
+            raise ConfigurationError("call `idempotency.init_app(app)` for the application that has this route")
+        route = RouteTable.of(visit.app).find(request.scope)
+        if route is None or self not in route.dependencies:
+            raise ConfigurationError(f"cannot find oncekey among the declared dependencies of {request.url.path}")
+        if route.dependency is not self:
+            yield
+            return
+        errors = route.route.errors_before(self, request, visit.app.dependency_overrides)
+        if errors:
+            # An earlier dependency, which may be an access check, has not run.
+            raise RequestValidationError(errors)
+        visit.has_exit_code = route.has_exit_code
+        async with self._execute(visit, route, request, scope, db):
+            yield
+
+    @asynccontextmanager
+    async def _execute(
+        self, visit: Visit, route: "ProtectedRoute", request: HTTPConnection, scope: object, db: object
+    ) -> AsyncIterator[None]:
+        earlier = visit.call.visit and visit.call.visit.exchange
+        if isinstance(earlier, OrdinaryExchange) and earlier.is_running and earlier.route == route.route.path:
+            # Middleware is calling the route again, as after a deadlock. That is still one execution.
+            exchange: Exchange = earlier
+            visit.exchange = exchange
+        else:
+            # A duplicate that has waited comes here a second time.
+            exchange = visit.exchange or await self._create_exchange(visit, route, request)
+            visit.exchange = exchange
+            if isinstance(exchange, TransactionalExchange):
+                exchange.connection = route.adapt(db)
+            if not await exchange.start(scope):
+                visit.is_skipped = True
+                raise Skipped
+            if earlier:
+                await earlier.abort()
+        visit.call.visit = visit
+        visit.call.slot.operation = exchange.operation
+        try:
+            yield
+        except BaseException as error:
+            visit.error = error
+            if isinstance(exchange, TransactionalExchange):
+                exchange.note_exception(error)
+            raise
+        finally:
+            # The application's dependency exits next, and may commit whatever is left.
+            if isinstance(exchange, TransactionalExchange):
+                await exchange.roll_back()
+
+    async def _create_exchange(self, visit: Visit, route: "ProtectedRoute", request: HTTPConnection) -> Exchange:
+        settings = self.settings_in(visit.app)
+        if settings.enabled:
+            self.database.check()
+        message = to_request(request.scope)
+        if message.may_have_key(settings):
+            message.body = await visit.body.read_all(settings.max_request_size)
+        exchange_class = TransactionalExchange if settings.transactional else OrdinaryExchange
+        return exchange_class(self.database.store(), settings, route.route.path, message)
+
+
+class ProtectedRoute:
+    """A route that has a `Dependency`. Creating it raises `ConfigurationError` if they do not fit together."""
+
+    def __init__(self, route: Route, dependencies: list[Dependency]) -> None:
+        self.route = route
+        self.dependencies = dependencies
+        # If a router and its route both have one, the route's applies.
+        self.dependency = dependencies[-1]
+        others = [other for other in route.dependencies if not isinstance(other, Dependency)]
+        self.has_exit_code = any(map(is_generator, others))
+        self._is_async = inspect.iscoroutinefunction(route.endpoint)
+
+        self.dependency.settings.check_mode(route.path)
+        if any(other.get_db is not None for other in dependencies) and self.dependency.get_db is None:
+            raise ConfigurationError(f"{route.path} is both transactional and ordinary; keep one of them")
+        get_db = self.dependency.get_db
+        if get_db is not None and not route.shares_result(get_db, self.dependency):
+            raise ConfigurationError(
+                f"{route.path} is transactional, so its handler must use the same session as oncekey, until the "
+                'response is sent; declare it with a plain `Depends(get_db)`, without scope="function" or use_cache'
+            )
+
+    def check_at_startup(self) -> None:
+        """Makes the check of `adapt` early, if the engine or the dependency shows that sessions are synchronous."""
+        get_db = self.dependency.get_db
+        if get_db is not None and (self.dependency.database.is_synchronous or inspect.isgeneratorfunction(get_db)):
+            self._refuse_async_handler()
+
+    def adapt(self, db: object) -> Connection:
+        connection = adapt(db)
+        if not isinstance(connection, Connection):
+            raise ConfigurationError(f"{self.route.path} needs a session or a connection, not a {type(db).__name__}")
+        if not connection.is_async:
+            self._refuse_async_handler()
+        return connection
+
+    def _refuse_async_handler(self) -> None:
+        # It would block the event loop while it waits for a lock, and the lock's holder needs the loop to commit.
+        if self._is_async:
+            raise ConfigurationError(
+                f"{self.route.path} is transactional and its session is synchronous, so declare its handler with "
+                "`def` instead of `async def`, or make the route ordinary"
+            )
+
+
+class RouteTable:
+    """The routes of one application."""
+
+    def __init__(self, app: FastAPI) -> None:
+        self._app = app
+        # A router can be included several times, so one of its routes can have several entries.
+        self._entries: dict[int, list[tuple[Route, ProtectedRoute | None]]] = {}
+        self.mounted_apps: list[FastAPI] = []
+
+    @staticmethod
+    def of(app: FastAPI) -> "RouteTable":
+        table: RouteTable = app.state.oncekey_routes
+        return table
+
+    def load(self) -> list[ProtectedRoute]:
+        """Reads the routes again. Returns the protected ones."""
+        entries: dict[int, list[tuple[Route, ProtectedRoute | None]]] = {}
+        mounted_apps = []
+        for route in find_routes(self._app.routes):
+            if isinstance(route, FastAPI):
+                mounted_apps.append(route)
+                continue
+            dependencies = [dependency for dependency in route.dependencies if isinstance(dependency, Dependency)]
+            is_protected = dependencies and route.methods - SAFE_METHODS
+            protected = ProtectedRoute(route, dependencies) if is_protected else None
+            entries.setdefault(id(route.original), []).append((route, protected))
+        self._entries = entries
+        self.mounted_apps = mounted_apps
+        return [protected for routes in entries.values() for _, protected in routes if protected is not None]
+
+    def has_protected_routes(self) -> bool:
+        return bool(self.load()) or any(RouteTable(app).has_protected_routes() for app in self.mounted_apps)
+
+    def find(self, scope: Scope) -> ProtectedRoute | None:
+        """Returns the route that the router has chosen for a request, if it is protected."""
+        if not isinstance(scope.get("route"), APIRoute) or scope["app"] is not self._app:
+            return None
+        for is_reloaded in (False, True):
+            if is_reloaded:
+                self.load()  # The route was added after the application started.
+            for route, protected in self._entries.get(id(scope["route"]), ()):
+                if route.matches(scope):
+                    return protected
+        return None

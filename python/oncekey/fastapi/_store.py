@@ -1,0 +1,150 @@
+"""oncekey's own connections, on an event loop."""
+
+import asyncio
+from collections.abc import Awaitable, Coroutine
+from contextlib import suppress
+from contextvars import Context
+from typing import Any
+
+import anyio
+
+from oncekey._coroutines import T, run_sync
+from oncekey._drivers import adapt, pool_for_url
+from oncekey._drivers.base import Connection, Pool, transaction
+from oncekey._errors import ConfigurationError
+from oncekey._options import Settings
+from oncekey._store import IDLE_SECONDS, Store, Work
+
+# oncekey does not use FastAPI's threads. A commit must not queue behind handlers that wait for its connection.
+_MAX_THREADS = 1000
+
+
+class Database:
+    """The database of one `Idempotency`. Connections belong to an event loop, so each loop gets its own store."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._pool: Pool | None = None
+        self._stores: dict[asyncio.AbstractEventLoop, LoopStore] = {}
+
+    @property
+    def is_synchronous(self) -> bool:
+        return self._pool is not None and not self._pool.is_async
+
+    def bind(self, source: object) -> None:
+        if not self._settings.enabled:
+            return
+        pool = pool_for_url(source) if isinstance(source, str) else adapt(source)
+        if not isinstance(pool, Pool):
+            raise ConfigurationError("concurrent requests cannot share one connection; pass an engine or a URL")
+        self._pool = pool.separate()
+        while self._stores:
+            loop, store = self._stores.popitem()
+            with suppress(RuntimeError):  # The loop has been closed.
+                loop.call_soon_threadsafe(store.stop)
+
+    def store(self) -> "LoopStore":
+        """Returns the running loop's store, and starts it if necessary."""
+        loop = asyncio.get_running_loop()
+        store = self._stores.get(loop)
+        if store is None or store.is_stopped:
+            # Test clients create many loops.
+            self._stores = {other: store for other, store in self._stores.items() if not other.is_closed()}
+            store = self._stores[loop] = LoopStore(self._settings, self._pool and self._pool.separate())
+        return store
+
+    def check(self) -> None:
+        if self._settings.enabled and self._pool is None:
+            raise ConfigurationError("oncekey has no database; pass one to `Idempotency`, or call `bind` at startup")
+
+    async def close(self) -> None:
+        store = self._stores.pop(asyncio.get_running_loop(), None)
+        if store is not None:
+            await store.close()
+
+
+class LoopStore(Store):
+    """Runs a synchronous driver in threads, so that the loop never waits for the database."""
+
+    def __init__(self, settings: Settings, pool: Pool | None) -> None:
+        """Without a pool, it can only run steps on the application's connections."""
+        super().__init__(settings)
+        self._pool = pool
+        self._places = asyncio.Semaphore(settings.max_connections)
+        self._threads = anyio.CapacityLimiter(_MAX_THREADS)
+        self._transactions: set[asyncio.Task[Any]] = set()
+        self._maintenance = asyncio.create_task(self._maintain_until_stopped(), context=Context()) if pool else None
+
+    @property
+    def is_stopped(self) -> bool:
+        return self._maintenance is not None and self._maintenance.done()
+
+    def stop(self) -> None:
+        if self._maintenance is not None:
+            self._maintenance.cancel()
+
+    async def close(self) -> None:
+        self.stop()
+        if self._maintenance is not None:
+            await asyncio.wait([self._maintenance], timeout=2 * self.settings.store_timeout.total_seconds())
+
+    async def _maintain_until_stopped(self) -> None:
+        """Without a lifespan, it is the loop that cancels this task when it ends."""
+        try:
+            await self.maintain()
+        finally:
+            await self.flush_backlog()
+            await self._close_idle_connections(0)
+
+    async def _close_idle_connections(self, seconds: float = IDLE_SECONDS) -> None:
+        assert self._pool is not None
+        if self._pool.has_idle(seconds):
+            await self._drive(self._pool.close_idle(seconds), is_async=self._pool.is_async)
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    async def _transact(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+        pool = self._pool
+        assert pool is not None
+
+        async def run() -> T:
+            async with transaction(pool) as connection:
+                return await work(connection)
+
+        async def drive() -> T:
+            return await self._drive(run(), is_async=pool.is_async)
+
+        async with asyncio.timeout(timeout):
+            await self._places.acquire()
+            # In a task of its own, the driver can take its time to clean up after a timeout.
+            task = asyncio.create_task(drive())
+            self._transactions.add(task)
+            task.add_done_callback(self._on_transaction_end)
+            try:
+                return await asyncio.shield(task)
+            finally:
+                if pool.is_async:
+                    task.cancel()
+
+    def _on_transaction_end(self, task: asyncio.Task[Any]) -> None:
+        self._transactions.remove(task)
+        self._places.release()
+        if not task.cancelled():
+            task.exception()  # After a timeout, nobody else retrieves it.
+
+    def _drive(self, step: Coroutine[Any, Any, T], *, is_async: bool) -> Awaitable[T]:
+        return step if is_async else anyio.to_thread.run_sync(run_sync, step, limiter=self._threads)
+
+    async def run_on(self, connection: Connection, step: Coroutine[Any, Any, T]) -> T:
+        """Finishes the step even if the request is cancelled, so that nothing else uses the connection meanwhile."""
+        with anyio.CancelScope(shield=True):
+            if connection.is_async:
+                return await step
+            task = asyncio.ensure_future(self._drive(step, is_async=False))
+            try:
+                return await asyncio.shield(task)
+            except asyncio.CancelledError:
+                await asyncio.wait([task])
+                raise
+        raise AssertionError("nothing cancels the scope")
