@@ -10,6 +10,24 @@ use crate::{Result, tools};
 /// The code that ruff checks, relative to the package's directory.
 const SOURCES: [&str; 4] = [".", "../examples/django", "../examples/fastapi", "../crates/bench/apps"];
 
+/// Further environments for the tests, as names and the packages that replace the pinned ones.
+const OTHER_VERSIONS: [(&str, &[&str]); 3] = [
+    (
+        "oldest",
+        &[
+            "fastapi==0.118.0",
+            "Django==4.2",
+            "djangorestframework==3.15.0",
+            "SQLAlchemy==2.0.36",
+            "asyncpg==0.29.0",
+            "psycopg[binary]==3.1.18",
+        ],
+    ),
+    // The version in FastAPI's official project template.
+    ("template", &["fastapi==0.141.1"]),
+    ("newest", &["fastapi==0.168.5"]),
+];
+
 /// Copies the library that Cargo has built to where Python imports it.
 pub(crate) fn place_extension() -> Result {
     let library = built_file("lib_core.so")?;
@@ -22,13 +40,29 @@ pub(crate) fn place_extension() -> Result {
 /// Runs ruff, mypy and pytest. The workspace must have been built.
 pub(crate) fn check() -> Result {
     let programs = tools::install_python_apps()?.join("bin");
-    let scratch = root().join("target/python");
     for arguments in [&["format", "--check"][..], &["check"]] {
         let mut ruff = command(&programs.join("ruff"));
         run(ruff.args(arguments).args(["--no-cache", "--config", "pyproject.toml"]).args(SOURCES))?;
     }
-    run(command(&programs.join("mypy")).arg("--cache-dir").arg(scratch.join("mypy")))?;
-    run(command(&built_file("with-servers")?).arg(scratch.join("server-logs")).arg(programs.join("pytest")))
+    run(command(&programs.join("mypy")).arg("--cache-dir").arg(root().join("target/python/mypy")))?;
+    pytest(&programs)
+}
+
+/// Runs pytest with other versions of the frameworks and drivers. The workspace must have been built.
+pub(crate) fn test_other_versions() -> Result {
+    let mut failed = Vec::new();
+    for (name, overrides) in OTHER_VERSIONS {
+        println!("{name}: {}", overrides.join(" "));
+        if let Err(error) = pytest(&tools::install_python_variant(name, overrides)?.join("bin")) {
+            failed.push(format!("{name}: {error}"));
+        }
+    }
+    if failed.is_empty() { Ok(()) } else { Err(failed.join("\n").into()) }
+}
+
+fn pytest(programs: &Path) -> Result {
+    let mut command = command(&built_file("with-servers")?);
+    run(command.arg(root().join("target/python/server-logs")).arg(programs.join("python")).args(["-m", "pytest"]))
 }
 
 fn command(program: &Path) -> Command {

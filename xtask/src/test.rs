@@ -51,7 +51,7 @@ struct Step {
     run: fn(&Options) -> Result,
 }
 
-const STEPS: [Step; 10] = [
+const STEPS: [Step; 11] = [
     Step { name: "fmt", tier: Tier::Quick, run: |_| workspace::run(cargo().args(["fmt", "--all", "--check"])) },
     Step { name: "tidy", tier: Tier::Quick, run: |_| tidy::run() },
     Step { name: "deny", tier: Tier::Default, run: |_| deny() },
@@ -62,6 +62,7 @@ const STEPS: [Step; 10] = [
     Step { name: "doctests", tier: Tier::Default, run: |_| doctests() },
     Step { name: "doc", tier: Tier::Full, run: |_| doc() },
     Step { name: "features", tier: Tier::Full, run: |_| features() },
+    Step { name: "versions", tier: Tier::Full, run: |_| python::test_other_versions() },
 ];
 
 /// The arguments of `cargo xtask test`.
@@ -109,7 +110,7 @@ impl<'a> Options<'a> {
 
     fn includes(&self, step: &Step) -> bool {
         match self.only {
-            Some(name @ ("clippy" | "tests" | "python")) => ["build", name].contains(&step.name),
+            Some(name @ ("clippy" | "tests" | "python" | "versions")) => ["build", name].contains(&step.name),
             Some(name) => step.name == name,
             None => step.tier <= self.tier,
         }
@@ -119,7 +120,7 @@ impl<'a> Options<'a> {
 /// Runs the selected steps and prints how long each one took.
 pub(crate) fn run(options: &Options) -> Result {
     // Install first, so that a password prompt or a missing package does not wait for the build.
-    if matches!(options.only, None | Some("tests" | "python")) {
+    if matches!(options.only, None | Some("tests" | "python" | "versions")) {
         match options.tier {
             Tier::Quick => drop(tools::nextest()?),
             Tier::Default | Tier::Full => tools::install_all()?,
@@ -292,13 +293,14 @@ mod tests {
 
     #[test]
     fn arguments_select_steps() {
-        let cases: [(&[&str], &str); 7] = [
+        let cases: [(&[&str], &str); 8] = [
             (&["--quick"], "fmt tidy build tests"),
             (&[], "fmt tidy deny build clippy tests python doctests"),
-            (&["--full"], "fmt tidy deny build clippy tests python doctests doc features"),
+            (&["--full"], "fmt tidy deny build clippy tests python doctests doc features versions"),
             (&["--only", "features"], "features"),
             (&["--only=tests"], "build tests"),
             (&["--only", "python"], "build python"),
+            (&["--only", "versions"], "build versions"),
             (&["--full", "-E", "test(x)"], "build tests"),
         ];
         for (args, expected) in cases {

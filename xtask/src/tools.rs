@@ -141,6 +141,19 @@ pub(crate) fn install_python_apps() -> Result<PathBuf> {
     })
 }
 
+/// Returns an environment like that of [`install_python_apps`], in which `overrides` replace some packages.
+pub(crate) fn install_python_variant(name: &str, overrides: &[&str]) -> Result<PathBuf> {
+    const PACKAGES: &str = "lib/python3.12/site-packages";
+    let pinned = install_python_apps()?;
+    install_once(&format!("python-{name}"), (&pinned, overrides), |directory| {
+        let mut pip = create_venv(&pinned.join("bin/python"), directory)?;
+        // Python looks in the directory that this file names after the environment's own packages.
+        fs::write(directory.join(PACKAGES).join("pinned.pth"), pinned.join(PACKAGES).as_os_str().as_encoded_bytes())?;
+        // Some pinned packages, such as type stubs, ask for other versions.
+        run(pip.arg("--no-warn-conflicts").args(overrides))
+    })
+}
+
 /// Installs promtool, and a Python environment with the Kubernetes schemas and PyYAML. Returns that environment.
 pub(crate) fn install_manifest_validators() -> Result<PathBuf> {
     apt_install(&[PROMTOOL])?;

@@ -61,5 +61,5 @@ def create_order(request):
     )
 
 
-view = idempotent(scope=current_account)(create_order) if orders.KEYS == "oncekey" else create_order
+view = idempotent(scope=current_account, transactional=True)(create_order) if orders.KEYS == "oncekey" else create_order
 urlpatterns = [path("orders", view), path("health", lambda request: HttpResponse())]

@@ -58,8 +58,6 @@ async def lifespan(app):
         pool = asyncpg.create_pool(orders.DATABASE_URL, min_size=POOL_SIZE, max_size=POOL_SIZE)
         await stack.enter_async_context(pool)
         match orders.KEYS:
-            case "oncekey":
-                idempotency.bind(pool)
             case "fastapi-idempotency":
                 url = f"{orders.DATABASE_URL}?minsize={POOL_SIZE}&maxsize={POOL_SIZE}"
                 models = {"models": [TortoiseStore.__module__]}
@@ -82,6 +80,18 @@ async def place_order(order: NewOrder, account_id: Account, request: Request):
         return await create_order(connection, account_id, order)
 
 
+async def get_connection(request: Request):
+    async with request.state.pool.acquire() as connection:
+        yield connection
+
+
+async def place_order_with_oncekey(
+    order: NewOrder, account_id: Account, connection: Annotated[asyncpg.Connection, Depends(get_connection)]
+):
+    """oncekey begins and commits the transaction."""
+    return await create_order(connection, account_id, order)
+
+
 async def place_order_with_own_keys(order: NewOrder, account_id: Account, request: Request):
     identity = account_id, request.headers["Idempotency-Key"]
     request_hash = hashlib.sha256(await request.body()).digest()
@@ -102,9 +112,10 @@ match orders.KEYS:
     case "own":
         endpoint = place_order_with_own_keys
     case "oncekey":
-        idempotency = Idempotency(scope=current_account)
+        idempotency = Idempotency(orders.DATABASE_URL, scope=current_account)
         idempotency.init_app(app)
-        dependencies = [Depends(idempotency)]
+        endpoint = place_order_with_oncekey
+        dependencies = [Depends(idempotency.transactional(get_connection))]
     case "fastapi-idempotency":
         app.add_middleware(fastapi_idempotency.IdempotencyMiddleware, store=TortoiseStore(), scope=account_of)
     case "idemgate":

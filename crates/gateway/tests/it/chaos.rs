@@ -82,7 +82,7 @@ impl Topology {
             let is_last = history.now().as_secs() >= seconds;
             // A lost record shows only when its key is sent again.
             clients.retry(if is_last { 0 } else { first_key }, blocked.is_empty()).await;
-            let report = checker::check(&history, &deployment.ledger().await, self.promise, &slow_nodes, &blocked);
+            let report = checker::check(&history, &deployment.ledger().await, &self, &slow_nodes, &blocked);
             if is_last || !report.violations.is_empty() {
                 return Report { seed, ..report };
             }
@@ -159,6 +159,10 @@ fn exactly_once(service: Service) -> Topology {
     Topology { service, ..Topology::new(synchronous_postgres, ExactlyOnce) }
 }
 
+fn at_most_once(service: Service) -> Topology {
+    Topology { service, ..Topology::new(synchronous_postgres, AtMostOnce) }
+}
+
 topologies! {
     sqlite: Topology::new(|| Ok(vec![Sqlite::create()?]), AtMostOnce);
     postgres_sync: Topology::new(synchronous_postgres, AtMostOnce);
@@ -171,6 +175,8 @@ topologies! {
     transactional: exactly_once(Service::TransactionalRoute);
     fastapi: exactly_once(Service::Instances(Example::FastApiInWorker));
     django: exactly_once(Service::Instances(Example::Django));
+    fastapi_ordinary: at_most_once(Service::Instances(Example::OrdinaryFastApi));
+    django_ordinary: at_most_once(Service::Instances(Example::OrdinaryDjango));
     // node-postgres cannot choose between two hosts.
     express: Topology { stores: single_postgres, ..exactly_once(Service::Instances(Example::Express)) };
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use oncekey_core::GuaranteeLevel::{self, AtMostOnce, ExactlyOnce};
 
+use super::Topology;
 use super::history::{Event, History, Log, Seen};
 use super::nodes::{Ledger, RECORD_TIMEOUT};
 
@@ -40,17 +41,17 @@ pub(super) struct Report {
 pub(super) fn check(
     history: &History,
     ledger: &Ledger,
-    promise: GuaranteeLevel,
+    topology: &Topology,
     slow_nodes: &[String],
     blocked: &[String],
 ) -> Report {
     let log = history.log();
     let mut violations: Vec<_> = slow_nodes.iter().map(|node| (Check::NodesRecover, node.clone())).collect();
-    let (mut unknown, mut excused) = (0, 0);
+    let (mut unknown, mut errors, mut excused) = (0, 0, 0);
     for (key, events) in &log.keys {
         let key = key.to_string();
         let executions = ledger.get(&key).map_or(&[][..], Vec::as_slice);
-        let operation = Operation::new(&log, events, promise);
+        let operation = Operation::new(&log, events, topology);
         let mut failed = operation.failed_checks(executions, blocked.contains(&key));
         // The lower levels allow a failover to lose a record, but never to block its key.
         if operation.met_failover && operation.level < AtMostOnce {
@@ -58,21 +59,23 @@ pub(super) fn check(
             failed.retain(|check| *check == Check::NoKeyIsBlocked);
         }
         unknown += usize::from(events.last().is_some_and(|event| event.seen == Seen::Unknown));
+        errors += usize::from(events.last().is_some_and(|event| event.seen == Seen::RecordedError));
         violations.extend(failed.into_iter().map(|check| {
             let heading = format!("{key}, held to {}, has the executions {executions:?}", operation.level);
             (check, events.iter().fold(heading, |text, event| format!("{text}\n  {event}")))
         }));
     }
     // A gateway that never executed anything would pass the other checks.
-    if unknown > log.keys.len() / 2 {
-        violations.push((Check::NoKeyIsBlocked, "most outcomes are unknown".to_owned()));
+    if unknown + errors > log.keys.len() / 2 {
+        violations.push((Check::NoKeyIsBlocked, "most outcomes are unknown or errors".to_owned()));
     }
     let mut summary =
         format!("{:.0?}, {} faults, {} failovers, ", history.now(), log.faults.len(), log.failovers.len());
     let (keys, recovery) = (log.keys.len(), log.slowest_recovery);
     let _ = write!(
         summary,
-        "{keys} keys, {unknown} unknown, {excused} lost as the level allows, recovery in {recovery:.1?}"
+        "{keys} keys, {unknown} unknown, {errors} errors, {excused} lost as the level allows, \
+         recovery in {recovery:.1?}"
     );
     Report { seed: 0, violations, summary, faults: log.faults.clone() }
 }
@@ -84,10 +87,13 @@ struct Operation<'a> {
     level: GuaranteeLevel,
     /// Whether a failover may have lost one of the operation's writes.
     met_failover: bool,
+    /// On an ordinary route of the Python package, a fault can make the handler fail, and its 500 is recorded.
+    /// A response is also sent before its outcome is known to be recorded.
+    is_on_ordinary_application: bool,
 }
 
 impl<'a> Operation<'a> {
-    fn new(log: &Log, events: &'a [Event], promise: GuaranteeLevel) -> Self {
+    fn new(log: &Log, events: &'a [Event], topology: &Topology) -> Self {
         let start = events.iter().map(|event| event.time.start).min().unwrap_or_default();
         // An unknown outcome can still change, so a response counts first.
         let created = events.iter().find(|event| matches!(event.seen, Seen::Created { .. }));
@@ -95,7 +101,8 @@ impl<'a> Operation<'a> {
         let end = ended.map_or(Duration::MAX, |event| event.time.end);
         let levels = events.iter().filter(|event| event.time.start <= end).filter_map(|event| event.level);
         let met_failover = log.failovers.iter().any(|failover| failover.start <= end && start <= failover.end);
-        Self { events, level: levels.fold(promise, Ord::max), met_failover }
+        let is_on_ordinary_application = topology.service.is_ordinary_application();
+        Self { events, level: levels.fold(topology.promise, Ord::max), met_failover, is_on_ordinary_application }
     }
 
     fn failed_checks(&self, executions: &[String], is_processing: bool) -> BTreeSet<Check> {
@@ -103,7 +110,9 @@ impl<'a> Operation<'a> {
         let has_ended = self.events.last().is_some_and(|event| event.seen.is_final()) && !is_processing;
         let was_lost = saw(|seen| matches!(seen, Seen::Polled(status) if status == "missing" || status == "failed"));
         let is_wrongly_unknown = self.level == ExactlyOnce && saw(|seen| *seen == Seen::Unknown);
-        let is_answered = has_ended && !is_wrongly_unknown && !saw(|seen| matches!(seen, Seen::Unexpected(_)));
+        let is_unexpected = saw(|seen| matches!(seen, Seen::Unexpected(_)))
+            || (!self.is_on_ordinary_application && saw(|seen| *seen == Seen::RecordedError));
+        let is_answered = has_ended && !is_wrongly_unknown && !is_unexpected;
         let passed = BTreeMap::from([
             (Check::OneExecution, executions.len() <= 1),
             (Check::EqualReplays, self.has_equal_replays(executions)),
@@ -123,10 +132,12 @@ impl<'a> Operation<'a> {
         // An outcome is recorded before its response is sent, unless that takes too long. It is not
         // replicated first.
         let may_be_unrecorded = self.met_failover
+            || self.is_on_ordinary_application
             || originals.iter().any(|(event, _, _)| event.time.end >= event.time.start + RECORD_TIMEOUT);
         let became_unknown =
             self.events.iter().any(|event| event.seen == Seen::Unknown && event.time.start > first.time.end);
         created.clone().all(|(_, other, _)| other == order)
+            && self.events.iter().all(|event| event.seen != Seen::RecordedError)
             && originals.len() <= 1
             && executions.contains(&order.id)
             && (may_be_unrecorded || !became_unknown)

@@ -59,6 +59,8 @@ pub(super) enum Seen {
         is_replay: bool,
     },
     Unknown,
+    /// The replay of a handler's 500.
+    RecordedError,
     /// A 202 for a queued operation, with its `Location`.
     Accepted(String),
     /// The `status` of a queued operation, or `missing`.
@@ -83,6 +85,7 @@ impl Seen {
         match (response.status.as_u16(), response.problem()) {
             (_, Some("outcome-unknown")) => Self::Unknown,
             (_, Some(problem @ "in-progress")) | (500.., Some(problem)) => Self::Nothing(problem.to_owned()),
+            (500, None) if response.is_replay() => Self::RecordedError,
             (status @ 500.., None) => Self::Nothing(status.to_string()),
             (200, None) => Self::Polled(response.json()["status"].as_str().unwrap_or_default().to_owned()),
             (404, _) => Self::Polled("missing".to_owned()),
@@ -98,7 +101,7 @@ impl Seen {
     }
 
     pub(super) fn is_final(&self) -> bool {
-        matches!(self, Self::Created { .. } | Self::Unknown | Self::Unexpected(_))
+        matches!(self, Self::Created { .. } | Self::Unknown | Self::RecordedError | Self::Unexpected(_))
     }
 }
 

@@ -50,6 +50,13 @@ pub(super) enum Service {
     Instances(Example),
 }
 
+impl Service {
+    /// Returns whether the clients call an ordinary route of the Python package.
+    pub(super) fn is_ordinary_application(self) -> bool {
+        matches!(self, Self::Instances(example) if example.is_ordinary())
+    }
+}
+
 pub(super) struct Deployment {
     /// The nodes that clients call, followed by the application behind them, if any.
     nodes: Vec<Node>,
@@ -117,7 +124,8 @@ impl Deployment {
                     if index == 0 {
                         example.migrate(&store_url).await;
                     }
-                    Node::application(stores, example, free_address().expect("allocate port"), &[]).await
+                    let variables = &[("LEASE_SECONDS", "2")];
+                    Node::application(stores, example, free_address().expect("allocate port"), variables).await
                 }
             });
         }
@@ -197,8 +205,8 @@ impl Deployment {
         slow_nodes.into_iter().map(describe).collect()
     }
 
-    /// Returns the keys whose records are still `processing` after [`SETTLING_TIME`]. The claims of an
-    /// application are invisible, so only a retry shows that one is blocked.
+    /// Returns the keys whose records are still `processing` after [`SETTLING_TIME`]. An application has
+    /// no admin API, so only a retry shows that one of its keys is blocked.
     pub(super) async fn wait_for_records_to_end(&self) -> Vec<String> {
         let mut blocked = Vec::new();
         wait_at_most(SETTLING_TIME, async || {

@@ -16,6 +16,7 @@ const TEST_APPS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../testkit/apps");
 /// gunicorn imports the application once, so it replaces a killed worker in a fraction of a second.
 const GUNICORN: &str = "-m gunicorn --preload --no-control-socket";
 const UVICORN_WORKER: &str = "--worker-class uvicorn.workers.UvicornWorker";
+const THREADED_WORKER: &str = "--threads 16";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Example {
@@ -25,18 +26,27 @@ pub(crate) enum Example {
     FastApiInWorker,
     /// Like `FastApiInWorker`, without oncekey.
     UnprotectedFastApi,
+    /// Like `FastApiInWorker`, with an ordinary route. `LEASE_SECONDS` sets its lease.
+    OrdinaryFastApi,
     Django,
+    /// Like `Django`, with an ordinary route. `LEASE_SECONDS` sets its lease.
+    OrdinaryDjango,
     Express,
 }
 
 impl Example {
     pub(super) fn directory(self) -> String {
         let name = match self {
-            Self::FastApi | Self::FastApiInWorker | Self::UnprotectedFastApi => "fastapi",
-            Self::Django => "django",
+            Self::FastApi | Self::FastApiInWorker | Self::UnprotectedFastApi | Self::OrdinaryFastApi => "fastapi",
+            Self::Django | Self::OrdinaryDjango => "django",
             Self::Express => "express",
         };
         format!("{EXAMPLES}/{name}")
+    }
+
+    /// Returns whether the Python package protects the orders with an ordinary route.
+    pub(crate) fn is_ordinary(self) -> bool {
+        matches!(self, Self::OrdinaryFastApi | Self::OrdinaryDjango)
     }
 
     pub(crate) fn read(self, file: &str) -> String {
@@ -45,13 +55,16 @@ impl Example {
 
     /// Returns the SQL expression for the first item's name in a row of `orders`.
     pub(crate) fn sku(self) -> &'static str {
-        if self == Self::Django { "items #>> '{0,sku}'" } else { "content::json #>> '{items,0,sku}'" }
+        match self {
+            Self::Django | Self::OrdinaryDjango => "items #>> '{0,sku}'",
+            _ => "content::json #>> '{items,0,sku}'",
+        }
     }
 
     /// Prepares an empty database as the example's README says. The FastAPI example does that itself.
     pub(crate) async fn migrate(self, database: &str) {
         match self {
-            Self::Django => {
+            Self::Django | Self::OrdinaryDjango => {
                 for arguments in ["manage.py makemigrations --check", "manage.py migrate"] {
                     run(python(arguments).current_dir(self.directory()).env("DATABASE_URL", database)).await;
                 }
@@ -60,7 +73,7 @@ impl Example {
                 run(oncekey().args(["migrate", "--store", database])).await;
                 Sql::connect(database).await.execute(&self.read("schema.sql")).await;
             }
-            Self::FastApi | Self::FastApiInWorker | Self::UnprotectedFastApi => {}
+            Self::FastApi | Self::FastApiInWorker | Self::UnprotectedFastApi | Self::OrdinaryFastApi => {}
         }
     }
 
@@ -73,15 +86,18 @@ impl Example {
     }
 
     pub(crate) fn command(self, address: SocketAddr, database: &str, variables: &[(&str, &str)]) -> Command {
+        let test_app = |worker: &str, module: &str| {
+            let mut command = python(&format!("{GUNICORN} {worker} --bind {address} {module}:app"));
+            command.args(["--pythonpath", TEST_APPS]);
+            command
+        };
         let mut command = match self {
             Self::FastApi => python("main.py"),
-            Self::FastApiInWorker | Self::UnprotectedFastApi => {
-                let module = if self == Self::FastApiInWorker { "preloaded_app" } else { "unprotected_app" };
-                let mut command = python(&format!("{GUNICORN} {UVICORN_WORKER} --bind {address} {module}:app"));
-                command.args(["--pythonpath", TEST_APPS]);
-                command
-            }
-            Self::Django => python(&format!("{GUNICORN} --threads 16 --bind {address} shop.wsgi")),
+            Self::FastApiInWorker => test_app(UVICORN_WORKER, "preloaded_app"),
+            Self::UnprotectedFastApi => test_app(UVICORN_WORKER, "unprotected_app"),
+            Self::OrdinaryFastApi => test_app(UVICORN_WORKER, "ordinary_fastapi_app"),
+            Self::Django => python(&format!("{GUNICORN} {THREADED_WORKER} --bind {address} shop.wsgi")),
+            Self::OrdinaryDjango => test_app(THREADED_WORKER, "ordinary_django_app"),
             Self::Express => {
                 let mut command = node().expect("Node.js");
                 command.arg("app.js");

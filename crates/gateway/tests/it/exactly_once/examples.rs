@@ -146,6 +146,16 @@ async fn django_passes_verify() {
 }
 
 #[tokio::test]
+async fn ordinary_fastapi_route_passes_verify() {
+    assert_passes_verify(Example::OrdinaryFastApi).await;
+}
+
+#[tokio::test]
+async fn ordinary_django_route_passes_verify() {
+    assert_passes_verify(Example::OrdinaryDjango).await;
+}
+
+#[tokio::test]
 async fn express_passes_verify() {
     assert_passes_verify(Example::Express).await;
 }

@@ -1,0 +1,23 @@
+"""The Django example's `POST /orders` as an ordinary route."""
+
+import os
+from datetime import timedelta
+
+# This import sets Django up, so it comes first.
+from shop.wsgi import application as app  # noqa: F401
+
+from django.conf import settings
+from django.urls import path
+
+from oncekey.django import ViewOptions
+from shop.views import OrderViewSet
+
+LEASE = timedelta(seconds=int(os.environ.get("LEASE_SECONDS", "300")))
+
+
+class OrdinaryOrderViewSet(OrderViewSet):
+    idempotency_options = ViewOptions(lease=LEASE)
+
+
+settings.ROOT_URLCONF = __name__
+urlpatterns = [path("orders", OrdinaryOrderViewSet.as_view({"post": "create"}))]

@@ -1,0 +1,17 @@
+"""The FastAPI example's `POST /orders` as an ordinary route, whose handler commits."""
+
+import os
+from datetime import timedelta
+
+from fastapi import Depends, FastAPI
+
+import unprotected_app
+from dependencies import idempotency
+from main import lifespan
+
+LEASE = timedelta(seconds=int(os.environ.get("LEASE_SECONDS", "300")))
+
+app = FastAPI(lifespan=lifespan)
+idempotency.init_app(app)
+at_most_once = idempotency.with_options(lease=LEASE)
+app.post("/orders", dependencies=[Depends(at_most_once)])(unprotected_app.place_order)
