@@ -127,7 +127,7 @@ class TransactionalExchange(Exchange):
 
     async def _end(self, response: Response) -> Response | None:
         """Returns None if the client gets the handler's response."""
-        if self.connection.misuse is not None:
+        if self.connection.misuse is not None and response.status < 500:
             raise self.connection.misuse
         ending = self._choose_ending(response)
         is_recorded = ending in (_Ending.COMMIT_AND_RECORD, _Ending.RECORD)

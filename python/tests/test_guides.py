@@ -3,6 +3,7 @@
 import re
 import subprocess
 import sys
+from collections.abc import AsyncIterator
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Annotated, Any
@@ -12,23 +13,28 @@ from fastapi import Depends, FastAPI
 from fastapi.testclient import TestClient
 from harness import APPS, PACKAGE, Database, is_replay
 from sqlalchemy import NullPool, create_engine
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 import oncekey
 
 ROOT = PACKAGE.parent
-GUIDE = ROOT / "docs/guides/python.md"
+GUIDES = ROOT / "docs/guides"
+CONSUMERS = GUIDES / "consumers-and-payments.md"
 
 # What the samples assume that the reader has.
 CONTEXT = """\
 # mypy: allow-untyped-defs, allow-untyped-decorators, allow-subclassing-any, disable-error-code="empty-body"
-from functools import partial
+from datetime import timedelta
 from typing import Annotated, Any
 from django.contrib.auth.decorators import login_required
-from fastapi import Depends, FastAPI
+from django.http import JsonResponse
+from fastapi import APIRouter, Depends, FastAPI, HTTPException
 from sqlalchemy import Engine
 import oncekey
+import oncekey.fastapi
+from oncekey.django import idempotent
 class User: id: int
-class NewOrder: ...
+class NewOrder: sku: str
 class Order: ...
 class Db: ...
 app: FastAPI
@@ -37,8 +43,9 @@ MIDDLEWARE: list[str]
 """
 NAMES = {
     **dict.fromkeys(["engine", "test_engine"], "Engine"),
-    **dict.fromkeys(["ModelViewSet", "celery", "create_invoice", "order", "send_receipt", "stripe"], "Any"),
-    **dict.fromkeys(["current_account_id", "current_user"], "Any"),
+    **dict.fromkeys(["ModelViewSet", "NewPayment", "NewRefund", "OrderRow", "Refund", "celery", "stripe"], "Any"),
+    **dict.fromkeys(["current_account_id", "current_user", "get_db", "new_session", "send_receipt"], "Any"),
+    **dict.fromkeys(["charge", "create_invoice", "place_order", "save_order", "save_payment"], "Any"),
     "idempotency": "oncekey.fastapi.Idempotency",
 }
 
@@ -58,27 +65,38 @@ def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     control = "oncekey.once(engine, account='a', key='b')"
     for number, sample in enumerate([control, *found]):
         names = [f"{name}: {kind}\n" for name, kind in NAMES.items() if f"def {name}(" not in sample]
-        (tmp_path / f"sample_{number}.py").write_text(f"{CONTEXT}import oncekey.fastapi\n{''.join(names)}{sample}")
+        (tmp_path / f"sample_{number}.py").write_text(f"{CONTEXT}{''.join(names)}{sample}")
     mypy = [sys.executable, "-m", "mypy", "--cache-dir", ROOT / "target/python/mypy", tmp_path]
     report = subprocess.run(mypy, cwd=PACKAGE, capture_output=True, text=True).stdout
     assert set(re.findall(r"(\w+)\.py:\d+: error", report)) == {"sample_0"}, report
 
 
-@pytest.mark.parametrize(("page", "heading"), [(GUIDE, "FastAPI"), (ROOT / "README.md", "")])
-def test_fastapi_sample_replays(database: Database, page: Path, heading: str) -> None:
-    names: dict[str, Any] = {"Annotated": Annotated, "Depends": Depends, "app": FastAPI()}
-    names |= {"User": Any, "NewOrder": dict, "Order": Any, "Db": Annotated[None, Depends(lambda: None)]}
+@pytest.mark.parametrize(
+    ("page", "heading", "path"),
+    [(GUIDES / "fastapi.md", "Set up", "/refunds"), (ROOT / "README.md", "", "/orders")],
+)
+def test_fastapi_sample_replays(database: Database, page: Path, heading: str, path: str) -> None:
+    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+    async_engine = create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool)
+
+    async def get_db() -> AsyncIterator[AsyncSession]:
+        async with AsyncSession(async_engine) as session:
+            yield session
+
+    names: dict[str, Any] = {"Annotated": Annotated, "Depends": Depends, "app": FastAPI(), "get_db": get_db}
+    names |= {"User": Any, "NewOrder": dict, "Order": Any, "NewRefund": dict, "Refund": Any}
     names |= {"current_user": lambda: SimpleNamespace(id=7), "current_account_id": lambda: 7}
-    names["engine"] = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+    names |= {"Db": Annotated[Any, Depends(get_db)], "engine": engine if path == "/refunds" else async_engine}
     exec(samples(page, heading)[0], names)
     with TestClient(names["app"]) as client:
-        responses = [client.post("/orders", json={}, headers={"Idempotency-Key": "k"}) for _ in range(2)]
+        responses = [client.post(path, json={}, headers={"Idempotency-Key": "k"}) for _ in range(2)]
     assert [(response.status_code, is_replay(response)) for response in responses] == [(200, False), (200, True)]
 
 
-def test_django_samples_replay() -> None:
-    url = Database.create(install=False).url()
-    subprocess.run([sys.executable, APPS / "django_guide.py", url, *samples(GUIDE, "Django")], check=True)
+def test_django_samples_replay_and_commit_the_job_with_the_order() -> None:
+    url, guide = Database.create(install=False).url(), GUIDES / "django.md"
+    found = [*samples(guide, "Set up"), *samples(guide, "Mark a view"), *samples(CONSUMERS, "Work after the commit")]
+    subprocess.run([sys.executable, APPS / "django_guide.py", url, *found], check=True)
 
 
 def test_celery_sample_runs_once(database: Database) -> None:
@@ -86,5 +104,5 @@ def test_celery_sample_runs_once(database: Database) -> None:
     names: dict[str, Any] = {"oncekey": oncekey, "create_invoice": lambda *_: next(invoices)}
     names["celery"] = SimpleNamespace(task=lambda **_: lambda function: function)
     names["engine"] = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
-    exec(samples(GUIDE, "Queue consumers and Celery tasks")[0], names)
+    exec(samples(CONSUMERS, "A queue consumer")[0], names)
     assert [names["bill"](order, 1200) for order in (7, 7, 8)] == [1, 1, 2]

@@ -66,7 +66,7 @@ class Dependency:
         route = RouteTable.of(visit.app).find(request.scope)
         if route is None or self not in route.dependencies:
             raise ConfigurationError(f"cannot find oncekey among the declared dependencies of {request.url.path}")
-        if route.dependency is not self:
+        if route.dependency is not self or visit.call.visit is visit:
             yield
             return
         errors = route.route.errors_before(self, request, visit.app.dependency_overrides)
@@ -81,12 +81,15 @@ class Dependency:
     async def _execute(
         self, visit: Visit, route: "ProtectedRoute", request: HTTPConnection, scope: object, db: object
     ) -> AsyncIterator[None]:
-        earlier = visit.call.visit and visit.call.visit.exchange
+        earlier = visit.call.visit.exchange if visit.call.visit else None
         if isinstance(earlier, OrdinaryExchange) and earlier.is_running and earlier.route == route.route.path:
             # Middleware is calling the route again, as after a deadlock. That is still one execution.
             exchange: Exchange = earlier
             visit.exchange = exchange
         else:
+            if earlier:
+                visit.call.visit = None
+                await earlier.abort()
             # A duplicate that has waited comes here a second time.
             exchange = visit.exchange or await self._create_exchange(visit, route, request)
             visit.exchange = exchange
@@ -95,8 +98,6 @@ class Dependency:
             if not await exchange.start(scope):
                 visit.is_skipped = True
                 raise Skipped
-            if earlier:
-                await earlier.abort()
         visit.call.visit = visit
         visit.call.slot.operation = exchange.operation
         try:

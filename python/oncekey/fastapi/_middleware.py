@@ -155,6 +155,7 @@ class _Pass:
         if visit.delivery is None and visit.call.visit is visit:
             assert visit.exchange is not None
             visit.delivery = deliver(visit.exchange, self._send)
+            visit.error = None  # An exception that has become this response cannot undo it.
         await (self._send if visit.delivery is None else visit.delivery.send)(message)
 
 

@@ -94,5 +94,5 @@ class Visit:
     is_skipped: bool = False  # Whether the handler was kept from running.
     is_over: bool = False
     has_exit_code: bool = False  # Whether the route has other `yield` dependencies than oncekey's.
-    error: BaseException | None = None  # An exception that passed through the route's dependencies.
+    error: BaseException | None = None  # An exception that the route raised instead of a response, or after it.
     delivery: Delivery | None = None

@@ -1,4 +1,4 @@
-"""Builds a project from the guide's Django samples, which are its arguments after the database's URL."""
+"""Builds a project from the guides' Django samples, which are its arguments after the database's URL."""
 
 import sys
 from typing import Any
@@ -6,7 +6,8 @@ from typing import Any
 import django
 from django.conf import settings
 from django.core.management import call_command
-from django.http import HttpResponse
+from django.db import connection
+from django.http import HttpResponse, JsonResponse
 from django.test import Client
 from django.urls import path
 from psycopg.conninfo import conninfo_to_dict
@@ -20,6 +21,7 @@ project: dict[str, Any] = {
         "django.contrib.auth.middleware.AuthenticationMiddleware",
     ],
 }
+project["INSTALLED_APPS"].append("procrastinate.contrib.django")
 exec(settings_sample, {}, project)
 database = {"ENGINE": "django.db.backends.postgresql", "NAME": parameters.pop("dbname"), "OPTIONS": parameters}
 settings.configure(
@@ -30,6 +32,8 @@ call_command("migrate", verbosity=0)
 
 from django.contrib.auth.decorators import login_required  # noqa: E402
 from django.contrib.auth.models import Group, User  # noqa: E402
+from procrastinate.contrib.django import app as queue  # noqa: E402
+from procrastinate.contrib.django.models import ProcrastinateJob  # noqa: E402
 from rest_framework.serializers import ModelSerializer  # noqa: E402
 from rest_framework.viewsets import ModelViewSet  # noqa: E402
 
@@ -42,17 +46,43 @@ class GroupSerializer(ModelSerializer):
         fields = ("name",)
 
 
-views: dict[str, Any] = {"ModelViewSet": ModelViewSet, "login_required": login_required, "HttpResponse": HttpResponse}
-views["__name__"] = __name__
+class Plain(ModelViewSet):
+    """Only the settings protect it."""
+
+    serializer_class = GroupSerializer
+
+
+@queue.task(name="send_receipt")
+def send_receipt(order_id: int) -> None: ...
+
+
+def save_order(request: Any) -> int:
+    return Group.objects.create(name=request.POST["name"]).pk
+
+
+views: dict[str, Any] = {"ModelViewSet": ModelViewSet, "login_required": login_required, "__name__": __name__}
+views |= {"HttpResponse": HttpResponse, "JsonResponse": JsonResponse}
+views |= {"save_order": save_order, "send_receipt": send_receipt}
 exec("\n".join(view_samples).replace(": ...", ": return HttpResponse(status=201)"), views)
 urlpatterns = [
-    path("orders", views["OrderViewSet"].as_view({"post": "create"}, serializer_class=GroupSerializer)),
+    path("api/groups", Plain.as_view({"post": "create"})),
+    path("api/orders", views["OrderViewSet"].as_view({"post": "create"}, serializer_class=GroupSerializer)),
     path("orders/<order_id>/pay", views["pay"]),
+    path("orders", views["create_order"]),
 ]
 
-client = Client()
+client = Client(raise_request_exception=False)
 client.force_login(User.objects.create(username="alice"))
-for target in ("/orders", "/orders/1/pay"):
+
+# If the record cannot be written, neither the order nor its job is committed.
+with connection.cursor() as cursor:
+    cursor.execute("ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT refuse CHECK (status <> 'completed')")
+    assert client.post("/orders", {"name": "/orders"}, headers={"Idempotency-Key": "/orders"}).status_code == 500
+    assert (Group.objects.count(), ProcrastinateJob.objects.count()) == (0, 0)
+    cursor.execute("ALTER TABLE oncekey.idempotency_keys DROP CONSTRAINT refuse")
+
+for target in ("/api/groups", "/api/orders", "/orders/1/pay", "/orders"):
     for replayed in (None, "true"):
-        response = client.post(target, {"name": "tea"}, headers={"Idempotency-Key": target})
+        response = client.post(target, {"name": target}, headers={"Idempotency-Key": target})
         assert (response.status_code, response.get("Idempotent-Replayed")) == (201, replayed), response.content
+assert [job.args for job in ProcrastinateJob.objects.all()] == [{"order_id": Group.objects.get(name="/orders").pk}]
