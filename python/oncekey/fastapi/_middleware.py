@@ -270,6 +270,8 @@ class _Ending:
         visit = self._call.visit
         if visit is None or visit.exchange is None or not visit.exchange.is_running:
             return
+        if visit.exchange.settings.transactional and not visit.is_over:
+            return  # Middleware has stopped waiting for the handler, which still ends its own transaction.
         with anyio.CancelScope(shield=True):
             response = self._response_to_record(visit, error)
             if response is None:
