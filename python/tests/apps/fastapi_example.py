@@ -1,0 +1,50 @@
+"""The FastAPI example for `gunicorn --preload`, with its handler also on an ordinary route.
+
+That route prints a line for each execution.
+"""
+
+import asyncio
+import os
+from datetime import timedelta
+
+from fastapi import Depends, Request, Response
+
+import main
+import oncekey
+from database import Db, engine
+from dependencies import Account, idempotency
+
+
+async def prepare_database() -> None:
+    async with main.lifespan(main.app):
+        pass
+
+
+async def skip(*_: object) -> None:
+    pass
+
+
+# Workers must be able to start while the test holds locks or cuts connections.
+asyncio.run(prepare_database())
+main.create_tables = oncekey.ainstall_schema = skip
+
+app = main.app
+at_most_once = idempotency.with_options(duplicate_wait=timedelta(seconds=0.1))
+
+
+@app.post("/ordinary/orders", dependencies=[Depends(at_most_once)])
+async def place_order(request: Request, account_id: Account, db: Db) -> Response:
+    os.write(1, f"executing {request.headers['Idempotency-Key']}\n".encode())
+    response = await main.place_order(request, account_id, db)
+    await db.commit()
+    return response
+
+
+@app.get("/pid")
+async def pid() -> int:
+    return os.getpid()
+
+
+@app.get("/connections")
+async def connections_in_use() -> int:
+    return engine.pool.checkedout()

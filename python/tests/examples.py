@@ -1,0 +1,47 @@
+"""Runs the example applications, and makes them fail."""
+
+import os
+import signal
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from harness import PACKAGE, Database, Server, gunicorn, wait_until
+
+EXAMPLES = Path(__file__).parents[2] / "examples"
+
+_SESSIONS = (
+    "pg_stat_activity WHERE datname = current_database() "
+    "AND backend_type = 'client backend' AND application_name <> 'test'"
+)
+
+
+def start_example(framework: str, **environment: str) -> Server:
+    """gunicorn replaces a killed worker quickly, and keeps the listening socket open meanwhile."""
+    if framework == "fastapi":
+        command = [*gunicorn("fastapi_example:app"), "--worker-class", "uvicorn.workers.UvicornWorker"]
+    else:
+        command = gunicorn("django_example:application")
+    environment["PYTHONPATH"] = os.pathsep.join([str(PACKAGE), str(EXAMPLES / framework)])
+    return Server(Database.create(install=False), [*command, "--preload"], environment)
+
+
+def worker_id(server: Server) -> int:
+    return server.client.get("/pid").raise_for_status().json()
+
+
+def kill(worker: int) -> None:
+    os.kill(worker, signal.SIGKILL)
+
+
+def cut_connections(database: Database) -> None:
+    database.execute(f"SELECT pg_terminate_backend(pid) FROM {_SESSIONS}")
+
+
+@contextmanager
+def holding(database: Database, lock: str, *parameters: object) -> Iterator[Callable[[], list[int]]]:
+    """Holds a statement's locks. Yields a function that waits for sessions that they block, and returns their IDs."""
+    with database.connect() as connection, connection.transaction():
+        connection.execute(lock, parameters or None)
+        blocked = f"SELECT pid FROM {_SESSIONS} AND {connection.info.backend_pid} = ANY(pg_blocking_pids(pid))"
+        yield lambda: [pid for (pid,) in wait_until("a blocked statement", lambda: database.execute(blocked))]
