@@ -162,6 +162,9 @@ class Exchange(ABC):
             limit = self.settings.max_request_size
             return _core.Request(request.method, request.path, request.query, request.headers, request.body, limit)
         except ValueError as error:
+            keys = [value for name, value in request.headers if name in self.settings.key_headers]
+            if not all(key.decode("latin-1").isprintable() for key in keys):
+                raise ProblemError("key-invalid") from None
             raise ProblemError("request-invalid", f"Send a well-formed request: {error}.") from None
 
     def _read_key(self, request: _core.Request) -> str | None:
