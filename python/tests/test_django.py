@@ -1,89 +1,116 @@
 """What is particular to Django. `apps/django_tests.py` has the tests that run under its own test runner."""
 
-import json
 import os
-import socket
 import subprocess
 import sys
 
 import pytest
-from harness import APPS, PACKAGE, Database, Server, is_replay, problem, unique, wait_until
+from harness import APPS, PACKAGE, Database, Route, Server, in_background, is_replay, problem, unique, wait_until
+
+SEES_TENANT = "sql INSERT INTO entries (tag) SELECT 'a' WHERE current_setting('app.tenant') <> 'acme'"
 
 
-@pytest.mark.parametrize(
-    ("path", "steps", "status", "entries"),
-    [
-        ("/atomic", "insert a", 201, ["a"]),
-        ("/atomic", "insert a, nested b, insert c", 201, ["a", "c"]),
+@pytest.mark.parametrize("query", ["", "?charge", "?tenant"])
+def test_atomic_requests_keeps_what_it_would_without_oncekey(django_server: Server, mode: str, query: str) -> None:
+    """With a query, the permission check writes or sets something in the view's transaction before the claim."""
+    database, route = django_server.database, Route(django_server, f"/{mode}/atomic")
+    for steps in [
+        "insert a, nested b, insert c",
         # REST Framework calls `set_rollback` for an exception, but not for a returned error.
-        ("/atomic", "insert a, raise 402", 402, []),
-        ("/atomic", "insert a, return 402", 402, ["a"]),
-        ("/atomic", "insert a, violate, raise 409", 409, []),
-        ("/atomic", "copy a, raise 400", 400, []),
-        ("/atomic?charge", "insert a", 201, ["credit used", "a"]),
-        ("/atomic?charge", "insert a, raise 400", 400, []),
-        ("/autocommit", "insert a, close, call int4, copy b", 201, ["a", "b"]),
-        ("/autocommit", "insert a, violate, insert b, nested c, return 409", 409, ["a", "b"]),
-        ("/async", "insert a, violate, insert b", 201, ["a", "b"]),
-    ],
-)
-def test_views_keep_their_transaction_semantics(
-    django_server: Server, path: str, steps: str, status: int, entries: list[str]
-) -> None:
-    key = unique()
-    first, retry = django_server.post(key, steps, path), django_server.post(key, steps, path)
-    assert (first.status_code, retry.status_code, retry.content, is_replay(retry)) == (
-        status,
-        status,
-        first.content,
-        True,
-    )
-    assert django_server.database.entries(key) == entries
+        "insert a, raise 402",
+        "insert a, return 402",
+        "insert a, violate, raise 409",
+        "insert a, discard, return 409",
+        "insert a, task",
+        *([f"insert a, {SEES_TENANT}"] if query == "?tenant" else []),
+    ]:
+        key, plain_key = unique(), unique()
+        plain = django_server.post(f"/plain/atomic{query}", plain_key, steps)
+        first = route.post(key, steps, query)
+        assert first.status_code == plain.status_code < 500, steps
+        assert database.entries(key) == database.entries(plain_key), steps
+        retry = route.post(key, steps, query)
+        assert (retry.status_code, retry.content, is_replay(retry)) == (first.status_code, first.content, True), steps
+        assert database.entries(key) == database.entries(plain_key), steps
 
 
-@pytest.mark.parametrize("path", ["/atomic", "/autocommit", "/async"])
-def test_error_undoes_what_the_view_committed(django_server: Server, path: str) -> None:
-    key = unique()
-    assert django_server.post(key, "insert a, return 500", path).status_code == 500
-    assert django_server.database.entries(key) == []
+@pytest.mark.parametrize("query", ["", "?charge"])
+def test_claim_is_committed_before_the_transaction_of_atomic_requests(django_server: Server, query: str) -> None:
+    database, key = django_server.database, unique()
+    with database.gate() as wait_for_handler:
+        request = in_background(django_server.post, f"/ordinary/atomic{query}", key, "insert a, wait, crash")
+        wait_for_handler()
+        assert (database.record(key), database.entries(key)) == ("processing", [])
+    assert request.result().status_code == 500
+    assert (database.record(key), database.entries(key)) == ("completed", [])
+
+
+@pytest.mark.parametrize("query", ["", "?charge"])
+def test_waiter_under_atomic_requests_writes_nothing(django_server: Server, mode: str, query: str) -> None:
+    route, key, steps = Route(django_server, f"/{mode}/atomic"), unique(), "insert a, wait"
+    with route.database.gate() as wait_for_handler:
+        first = in_background(route.post, key, steps, query)
+        wait_for_handler()
+        second = in_background(route.post, key, steps, query)
+        wait_until("the waiter", lambda: django_server.metric("oncekey_waiters") == 1)
+    assert (second.result().content, is_replay(second.result())) == (first.result().content, True)
+    assert route.database.entries(key) == (["credit used", "a"] if query else ["a"])
+
+
+def test_failed_commit_of_atomic_requests_is_never_a_success(django_server: Server, mode: str) -> None:
+    route, key = Route(django_server, f"/{mode}/atomic"), unique()
+    assert [route.post(key, "insert a, orphan").status_code for _ in range(2)] == [500, 500]
+    assert route.database.entries(key) == []
+
+
+@pytest.mark.parametrize("view", ["function", "async"])
+def test_only_a_transactional_function_rolls_back_after_an_error(django_server: Server, mode: str, view: str) -> None:
+    route, key, failed = Route(django_server, f"/{mode}/{view}"), unique(), unique()
+    assert [is_replay(route.post(key, "insert a, derive charge")) for _ in range(2)] == [False, True]
+    assert route.database.entries(key) == ["a"]
+    assert [route.post(failed, "insert a, crash").status_code for _ in range(2)] == [500, 500]
+    assert route.database.entries(failed) == (["a"] if mode == "ordinary" else [])
+
+
+def test_ordinary_view_can_close_its_connection(django_server: Server) -> None:
+    route, key = Route(django_server, "/ordinary/function"), unique()
+    assert [is_replay(route.post(key, "insert a, close, violate, insert b")) for _ in range(2)] == [False, True]
+    assert route.database.entries(key) == ["a", "b"]
 
 
 def test_action_with_its_own_decorator_uses_its_own_scope(django_server: Server) -> None:
     key = unique()
-    responses = [django_server.post(key, "insert a", "/personal", x_user=user) for user in "aba"]
+    responses = [django_server.post("/personal", key, "insert a", x_user=user) for user in "aba"]
     assert [is_replay(response) for response in responses] == [False, False, True]
 
 
-def test_hooks_run_if_the_client_disconnects_after_the_commit(database: Database) -> None:
-    body = json.dumps({"tag": "key", "steps": "insert a, task"})
-    head = "POST /run HTTP/1.1\r\nHost: a\r\nX-Account: alice\r\nIdempotency-Key: key\r\nX-Stall: 1\r\n"
-    with Server.django(database, "uvicorn") as server:
-        with socket.create_connection(server.address) as client:
-            client.sendall(
-                f"{head}Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
-            )
-            wait_until("the commit", lambda: database.entries("key") == ["a"])
-        wait_until("the hook", lambda: database.entries("key") == ["a", "hook saw 1"])
+@pytest.mark.parametrize("django_server", ["uvicorn"], indirect=True)
+def test_record_and_hooks_do_not_wait_for_outer_middleware(django_server: Server, mode: str) -> None:
+    route, key = Route(django_server, f"/{mode}"), unique()
+    with route.send(key, "insert a, task", "X-Stall: 1\r\n"):
+        route.database.wait_for_record(key, "completed")
+    wait_until("the hook", lambda: route.database.entries(key) == ["a", "task saw 1"])
 
 
-def test_reads_on_a_viewset_keep_atomic_requests(django_server: Server) -> None:
-    assert django_server.client.get("/atomic").json() == {"in_atomic_block": True}
+def test_reads_on_a_viewset_keep_atomic_requests(django_server: Server, mode: str) -> None:
+    assert django_server.client.get(f"/{mode}/atomic").json() == {"in_atomic_block": True}
 
 
 def test_forms_are_compared_by_their_fields(django_server: Server) -> None:
     headers = {"X-Account": "alice", "Idempotency-Key": unique()}
     first, retry, other = (
         django_server.client.post(
-            "/autocommit", headers=headers, data={"tag": tag, "steps": "insert a"}, files={"f": bytes(200_000)}
+            "/ordinary/function", headers=headers, data={"tag": tag, "steps": "insert a"}, files={"f": bytes(200_000)}
         )
         for tag in "aab"
     )
     assert (first.status_code, is_replay(retry), problem(other)) == (201, True, (409, "key-reused"))
 
 
-def test_djangos_test_runner_migrates_and_replays() -> None:
-    database = Database.create(install=False)
-    environment = {**os.environ, "PYTHONPATH": str(PACKAGE), "DATABASE_URL": database.url()}
+@pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])
+def test_project_passes_under_djangos_test_runner(vendor: str) -> None:
+    environment = {**os.environ, "PYTHONPATH": str(PACKAGE)}
+    environment["DATABASE_URL"] = Database.create(install=False).url() if vendor == "postgresql" else ""
     result = subprocess.run(
         [sys.executable, "django_tests.py"], cwd=APPS, env=environment, capture_output=True, text=True
     )

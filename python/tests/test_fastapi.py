@@ -1,25 +1,20 @@
 """What is particular to FastAPI and its drivers."""
 
-import asyncio
-import contextvars
+import logging
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from datetime import timedelta
 from typing import Annotated, Any
 
 import asyncpg
-import psycopg
 import pytest
-from fastapi import APIRouter, Depends, FastAPI, Header, HTTPException, Request, Response, UploadFile
+from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, Form, Header, HTTPException, Request, UploadFile
+from fastapi.middleware.cors import CORSMiddleware
 from fastapi.responses import JSONResponse
 from fastapi.testclient import TestClient
 from harness import Database, Server, in_background, is_replay, problem, unique
-from psycopg.rows import dict_row
-from psycopg_pool import ConnectionPool
 from sqlalchemy import Engine, NullPool, create_engine, text
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlmodel import Field, Session, SQLModel
-from starlette.background import BackgroundTask
 
 import oncekey
 from oncekey.fastapi import Idempotency
@@ -38,278 +33,98 @@ def account(x_account: Annotated[str, Header()] = "alice") -> str:
     return x_account
 
 
+def get_session(request: Request) -> Iterator[Session]:
+    with Session(request.app.state.engine) as session:
+        yield session
+        session.commit()
+
+
+Db = Annotated[Session, Depends(get_session)]
+
+
+@pytest.fixture(scope="module")
+def shared_database() -> Database:
+    return Database.create()
+
+
+@pytest.fixture
+def database(shared_database: Database) -> Database:
+    shared_database.execute("DELETE FROM entries; DELETE FROM oncekey.idempotency_keys")
+    return shared_database
+
+
 @pytest.fixture
 def engine(database: Database) -> Iterator[Engine]:
-    engine = create_engine(database.url("postgresql+psycopg"), pool_size=1, max_overflow=0, pool_timeout=5)
+    """It has a single connection, so a request fails if oncekey takes one too."""
+    engine = create_engine(database.url("postgresql+psycopg"), pool_size=1, max_overflow=0)
     yield engine
     engine.dispose()
 
 
-def protect(source: object, handler: Callable[..., Any], **options: Any) -> FastAPI:
+def protect(
+    engine: object, handler: Callable[..., Any], mode: str = "ordinary", scope: Any = account, **options: Any
+) -> FastAPI:
     """Returns an application that has `handler` at `POST /`."""
-    app, idempotency = FastAPI(), Idempotency(source, scope=account, **options)
+    app, idempotency = FastAPI(), Idempotency(engine, scope=scope, **options)
+    app.state.engine, app.state.idempotency = engine, idempotency
     idempotency.init_app(app)
-    app.post("/", dependencies=[Depends(idempotency)])(handler)
+    app.post("/", dependencies=[Depends(dependency(app, mode))])(handler)
     return app
 
 
+def dependency(app: FastAPI, mode: str) -> Callable[..., Any]:
+    return app.state.idempotency if mode == "ordinary" else app.state.idempotency.transactional(get_session)
+
+
+def send_twice(app: FastAPI, **request: Any) -> list[Any]:
+    with TestClient(app, raise_server_exceptions=False) as client:
+        return [client.post("/", **{"headers": KEY, **request}) for _ in range(2)]
+
+
 def post_twice(app: FastAPI, status: int = 200) -> Any:
-    client = TestClient(app)
-    first, retry = client.post("/", headers=KEY), client.post("/", headers=KEY)
-    assert (first.status_code, retry.status_code, retry.content, is_replay(retry)) == (
-        status,
-        status,
-        first.content,
-        True,
-    )
+    first, retry = send_twice(app)
+    assert (first.status_code, is_replay(first)) == (status, False)
+    assert (retry.status_code, retry.content, is_replay(retry)) == (status, first.content, True)
     return first
 
 
-def add(engine: Engine, name: str) -> None:
-    with Session(engine) as session:
-        session.add(Entry(name=name))
-        session.commit()
+def create_order(session: Db) -> Entry:
+    entry = Entry(name="order")
+    session.add(entry)
+    session.flush()
+    return entry
 
 
-def test_sqlmodel_handler_is_unchanged(database: Database, engine: Engine) -> None:
-    def get_session() -> Iterator[Session]:
-        with Session(engine) as session:
-            yield session
+def crash(session: Db) -> None:
+    create_order(session)
+    raise LookupError
 
-    def create(session: Annotated[Session, Depends(get_session)]) -> Entry:
-        entry = Entry(name="order")
-        session.add(entry)
-        session.commit()
-        session.refresh(entry)
-        return entry
 
-    assert post_twice(protect(engine, create)).json() == {"id": 1, "tag": "key", "name": "order"}
+def test_sqlmodel_handler_works_in_both_modes(database: Database, engine: Engine, mode: str) -> None:
+    assert post_twice(protect(engine, create_order, mode)).json()["name"] == "order"
     assert database.entries("key") == ["order"]
 
 
-def test_commit_in_exit_code_is_part_of_the_operation(database: Database) -> None:
-    engine = create_async_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+@pytest.mark.parametrize("is_async", [False, True])
+def test_response_of_a_custom_exception_handler_is_replayed(engine: Engine, is_async: bool) -> None:
+    def handle(request: Request, error: Exception) -> JSONResponse:
+        return JSONResponse({"incident": unique()}, 500)
 
-    async def get_session() -> AsyncIterator[Any]:
-        async with async_sessionmaker(engine)() as session:
-            yield session
-            await session.commit()
+    async def ahandle(request: Request, error: Exception) -> JSONResponse:
+        return handle(request, error)
 
-    seen = []
-
-    async def create(session: Annotated[Any, Depends(get_session)]) -> Response:
-        session.add(Entry(name="order"))
-        return Response(background=BackgroundTask(lambda: seen.extend(database.entries("key"))))
-
-    post_twice(protect(engine, create))
-    assert seen == database.entries("key") == ["order"]
+    app = protect(engine, crash)
+    app.add_exception_handler(Exception, ahandle if is_async else handle)
+    assert post_twice(app, 500).json().keys() == {"incident"}
 
 
-def test_sessions_and_connections_of_the_handlers_own_join(database: Database, engine: Engine) -> None:
-    def create() -> None:
-        with Session(engine) as reader:
-            reader.exec(text("SELECT 1"))
-            add(engine, "session")
-            with engine.begin() as connection:
-                connection.execute(text("INSERT INTO entries (tag, name) VALUES ('key', 'core')"))
-        with Session(engine) as writer:
-            writer.add(Entry(name="outer"))
-            writer.flush()
-            with Session(engine) as reader:
-                reader.exec(text("SELECT 1"))
-            add(engine, "inner")
-            writer.commit()
-        assert database.entries("key") == []
-
-    post_twice(protect(engine, create))
-    assert database.entries("key") == ["session", "core", "outer", "inner"]
+def test_unhandled_exception_still_reaches_the_server(engine: Engine, mode: str) -> None:
+    with pytest.raises(LookupError):
+        TestClient(protect(engine, crash, mode)).post("/", headers=KEY)
 
 
-def test_overlapping_sessions_commit_and_roll_back_independently(database: Database, engine: Engine) -> None:
-    database.execute(
-        "CREATE FUNCTION add(text) RETURNS int LANGUAGE sql AS "
-        "$$ INSERT INTO entries (tag, name) VALUES ('key', $1) RETURNING id $$"
-    )
-    insert = "INSERT INTO entries (tag, name) VALUES ('key', 'rolled back')"
-
-    def create() -> None:
-        with Session(engine) as reader, Session(engine) as writer:
-            # A SELECT can write, and a WITH can be a read.
-            reader.exec(text("WITH one AS (SELECT 1) SELECT * FROM one"))
-            writer.exec(text("SELECT add('function')"))
-            writer.commit()
-            reader.rollback()
-            # Reads of another session, even failed ones, do not keep a session from rolling back.
-            for statement in (insert, insert):
-                writer.exec(text(statement))
-                reader.exec(text("SELECT count(*) FROM entries"))
-            with suppress(Exception):
-                reader.exec(text("SELECT 1 / 0"))
-            reader.rollback()
-            reader.exec(text("SELECT 1"))
-            writer.rollback()
-            # The later of two writers can roll back.
-            writer.exec(text(insert.replace("rolled back", "first")))
-            reader.exec(text(insert))
-            reader.rollback()
-            writer.commit()
-
-    post_twice(protect(engine, create))
-    assert database.entries("key") == ["function", "first"]
-
-
-def test_write_through_a_function_is_never_undone_by_another_session(database: Database, engine: Engine) -> None:
-    database.execute(
-        "CREATE FUNCTION add() RETURNS int LANGUAGE sql AS $$ INSERT INTO taken VALUES ('a') RETURNING 1 $$"
-    )
-
-    def create() -> None:
-        with Session(engine) as first, Session(engine) as second:
-            first.exec(text("DELETE FROM entries"))
-            second.exec(text("SELECT add()"))
-            second.commit()
-
-    with pytest.raises(oncekey.TransactionError, match="precede those of another session"):
-        TestClient(protect(engine, create)).post("/", headers=KEY)
-    assert engine.pool.checkedout() == 0
-
-
-def test_rollback_includes_the_uncommitted_writes_of_authentication(database: Database, engine: Engine) -> None:
-    def get_session() -> Iterator[Session]:
-        with Session(engine) as session:
-            yield session
-            session.commit()
-
-    def authenticate(session: Annotated[Session, Depends(get_session)]) -> str:
-        session.add(Entry(name="credit used"))
-        session.flush()
-        return "alice"
-
-    def create() -> None:
-        raise HTTPException(400, unique())
-
-    app, idempotency = FastAPI(), Idempotency(engine, scope=authenticate)
-    idempotency.init_app(app)
-    app.post("/", dependencies=[Depends(idempotency)])(create)
-    post_twice(app, 400)
-    assert database.entries("key") == []
-
-
-def test_session_that_connected_before_the_operation_cannot_write(database: Database) -> None:
-    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
-    with Session(engine) as session:
-        session.exec(text("SELECT 1"))
-
-        def create() -> None:
-            session.add(Entry(name="order"))
-            session.commit()
-
-        with pytest.raises(oncekey.TransactionError, match="before the operation began"):
-            TestClient(protect(engine, create)).post("/", headers=KEY)
-    assert database.entries("key") == []
-
-
-def test_connection_that_middleware_holds_is_refused(database: Database) -> None:
-    with ConnectionPool(database.url(), min_size=2) as pool:
-
-        def create(request: Request) -> None:
-            request.state.connection.execute("SELECT 1")
-
-        app = protect(pool, create)
-
-        @app.middleware("http")
-        async def connection_per_request(request: Request, call_next: Any) -> Any:
-            with pool.connection() as request.state.connection:
-                return await call_next(request)
-
-        with pytest.raises(oncekey.TransactionError, match="before the operation began"):
-            TestClient(app).post("/", headers=KEY)
-
-
-def test_tasks_share_the_connection(database: Database) -> None:
-    engine = create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool)
-    sessions, tasks = async_sessionmaker(engine), []
-
-    async def total() -> int:
-        async with sessions() as session:
-            return sum(
-                [number async for number in await session.stream_scalars(text("SELECT generate_series(1, 500)"))]
-            )
-
-    async def audit(has_written: asyncio.Event) -> None:
-        async with sessions.begin() as session:
-            await session.execute(text("INSERT INTO entries (tag, name) VALUES ('key', 'audit')"))
-            has_written.set()
-            await asyncio.sleep(0.01)
-
-    async def create() -> list[int]:
-        totals, has_written = await asyncio.gather(total(), total(), total()), asyncio.Event()
-        tasks.append(asyncio.create_task(audit(has_written)))
-        await has_written.wait()
-        return list(totals)
-
-    assert post_twice(protect(engine, create)).json() == [125250] * 3
-    assert database.entries("key") == ["audit"]
-
-
-@pytest.mark.parametrize("to_savepoint", [False, True])
-def test_rollback_across_another_sessions_commit_is_an_error(
-    database: Database, engine: Engine, to_savepoint: bool
-) -> None:
-    def create() -> None:
-        with suppress(Exception), Session(engine) as session:
-            transaction = session.begin_nested() if to_savepoint else session.begin()
-            session.add(Entry(name="order"))
-            session.flush()
-            add(engine, "audit")
-            transaction.rollback()
-            session.commit()
-
-    with pytest.raises(oncekey.TransactionError, match="precede those of another session"):
-        TestClient(protect(engine, create)).post("/", headers=KEY)
-    assert database.entries("key") == []
-
-
-def test_work_that_outlives_a_failed_handler_cannot_commit(database: Database, engine: Engine) -> None:
-    contexts = []
-
-    def create() -> None:
-        contexts.append(contextvars.copy_context())  # As a task or `asyncio.to_thread` does.
-        raise HTTPException(504)
-
-    assert TestClient(protect(engine, create)).post("/", headers=KEY).status_code == 504
-    with pytest.raises(oncekey.TransactionError, match="was rolled back"):
-        contexts[0].run(add, engine, "late")
-    assert database.entries("key") == []
-
-
-@pytest.mark.parametrize("flush", [False, True])
-def test_commit_in_middleware_is_an_error(database: Database, engine: Engine, flush: bool) -> None:
-    def create(request: Request) -> None:
-        request.state.session.add(Entry(name="order"))
-        if flush:
-            request.state.session.flush()
-
-    app = protect(engine, create)
-
-    @app.middleware("http")
-    async def session_per_request(request: Request, call_next: Any) -> Any:
-        with Session(engine) as request.state.session:
-            response = await call_next(request)
-            request.state.session.commit()
-        return response
-
-    with pytest.raises(oncekey.TransactionError, match="uncommitted writes"):
-        TestClient(app).post("/", headers=KEY)
-    assert database.entries("key") == []
-
-
-def test_exception_that_middleware_handles_is_recorded(database: Database, engine: Engine) -> None:
-    def create() -> None:
-        add(engine, "declined")
-        raise LookupError
-
-    app = protect(engine, create)
+def test_exception_that_middleware_handles_is_recorded(database: Database, engine: Engine, mode: str) -> None:
+    app = protect(engine, crash, mode)
 
     @app.middleware("http")
     async def handle_errors(request: Request, call_next: Any) -> Any:
@@ -319,82 +134,161 @@ def test_exception_that_middleware_handles_is_recorded(database: Database, engin
             return JSONResponse({"error": unique()}, 402)
 
     post_twice(app, 402)
-    assert database.entries("key") == ["declined"]
+    assert database.entries("key") == []
 
 
-def test_middleware_can_retry_after_an_exception(database: Database, engine: Engine) -> None:
-    attempts = iter(["failed", "order"])
+def test_success_that_middleware_replaces_with_an_error_is_unknown(engine: Engine) -> None:
+    app = protect(engine, create_order)
 
-    def create() -> None:
-        add(engine, name := next(attempts))
-        if name == "failed":
-            raise LookupError
+    @app.middleware("http")
+    async def fail_to_commit(request: Request, call_next: Any) -> Any:
+        response = await call_next(request)
+        return JSONResponse({}, 409) if response.status_code == 200 else response
 
-    def retry(route: Any) -> Any:
+    assert [problem(response) for response in send_twice(app)] == [(409, None), (504, "outcome-unknown")]
+
+
+def test_failed_background_task_is_unknown_only_if_a_dependency_may_roll_back(
+    database: Database, engine: Engine
+) -> None:
+    def without_session(tasks: BackgroundTasks) -> None:
+        tasks.add_task(int, "not a number")
+
+    def with_session(tasks: BackgroundTasks, session: Db) -> None:
+        without_session(tasks)
+
+    post_twice(protect(engine, without_session))
+    responses = send_twice(protect(engine, with_session), headers={"Idempotency-Key": "other"})
+    assert [problem(response) for response in responses] == [(200, None), (504, "outcome-unknown")]
+
+
+def test_middleware_can_retry_after_an_exception(database: Database, engine: Engine, mode: str) -> None:
+    attempts = iter([crash, create_order])
+
+    def create(session: Db) -> Any:
+        return next(attempts)(session)
+
+    def retry(app: Any) -> Any:
         async def middleware(scope: Any, receive: Any, send: Any) -> None:
             async def no_body() -> dict[str, str]:
                 return {"type": "http.request"}
 
             try:
-                await route(scope, no_body, send)
+                await app(scope, no_body if scope["type"] == "http" else receive, send)
             except LookupError:
-                await route(scope, no_body, send)
+                await app(scope, no_body, send)
 
         return middleware
 
-    app = protect(engine, create)
+    app = protect(engine, create, mode)
     app.add_middleware(retry)
     post_twice(app)
     assert database.entries("key") == ["order"]
 
 
-def test_dependencies_neither_repeat_their_writes_nor_hide_the_replay(database: Database, engine: Engine) -> None:
-    def charge_quota() -> None:
-        add(engine, "quota")
+def test_session_of_middleware_can_also_authenticate(database: Database, engine: Engine, mode: str) -> None:
+    """R11."""
 
-    def require_unpaid() -> None:
-        if "paid" in database.entries("key"):
+    def get_own_session(request: Request) -> Session:
+        return request.state.session
+
+    def create(request: Request) -> str:
+        request.state.session.add(Entry(name="order"))
+        return unique()
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=account)
+    idempotency.init_app(app)
+    protection = idempotency if mode == "ordinary" else idempotency.transactional(get_own_session)
+    app.post("/", dependencies=[Depends(protection)])(create)
+
+    @app.middleware("http")
+    async def session_per_request(request: Request, call_next: Any) -> Any:
+        with Session(engine) as request.state.session:
+            request.state.session.exec(text("SELECT 'the caller'"))
+            response = await call_next(request)
+            request.state.session.commit()
+        return response
+
+    post_twice(app)
+    assert database.entries("key") == ["order"]
+
+
+def test_earlier_access_check_without_its_header_gets_no_replay(engine: Engine, mode: str) -> None:
+    """FastAPI skips a dependency whose parameters are invalid, and runs the next one."""
+
+    def check_access(x_secret: Annotated[str, Header()]) -> None: ...
+
+    app, router = protect(engine, create_order, mode), APIRouter()
+    router.post("/orders", dependencies=[Depends(dependency(app, mode))])(create_order)
+    app.include_router(router, dependencies=[Depends(check_access)])
+    with TestClient(app) as client:
+        responses = [client.post("/orders", headers={**KEY, **extra}) for extra in ({}, {"X-Secret": "a"}) * 2]
+    assert [(r.status_code, is_replay(r)) for r in responses] == [(422, False), (200, False), (422, False), (200, True)]
+
+
+def test_later_dependencies_neither_repeat_nor_hide_the_replay(database: Database, engine: Engine, mode: str) -> None:
+    def require_no_order() -> None:
+        if database.entries("key"):
             raise HTTPException(409)
 
-    def pay(quota: Annotated[None, Depends(charge_quota)], unpaid: Annotated[None, Depends(require_unpaid)]) -> None:
-        add(engine, "paid")
+    def create(session: Db, _: Annotated[None, Depends(require_no_order)]) -> Entry:
+        return create_order(session)
 
-    post_twice(protect(engine, pay))
-    assert database.entries("key") == ["quota", "paid"]
-
-
-def test_refusal_keeps_what_authentication_committed(database: Database, engine: Engine) -> None:
-    def refuse() -> str:
-        add(engine, "failed login")
-        raise HTTPException(400)
-
-    app, idempotency = FastAPI(), Idempotency(engine, scope=refuse)
-    idempotency.init_app(app)
-    app.post("/", dependencies=[Depends(idempotency)])(lambda: None)
-    assert [TestClient(app).post("/", headers=KEY).status_code for _ in range(2)] == [400, 400]
-    assert database.entries("key") == ["failed login"] * 2
+    post_twice(protect(engine, create, mode))
 
 
-def test_scope_is_also_an_argument_and_can_be_overridden(engine: Engine) -> None:
-    def create(caller: Annotated[str, Depends(account)]) -> str:
+def test_rollback_includes_the_uncommitted_writes_of_authentication(
+    database: Database, engine: Engine, mode: str
+) -> None:
+    def authenticate(session: Db) -> str:
+        session.add(Entry(name="credit used"))
+        session.flush()
+        return "alice"
+
+    def create() -> None:
+        raise HTTPException(400, unique())
+
+    post_twice(protect(engine, create, mode, authenticate), 400)
+    assert database.entries("key") == []
+
+
+def test_scope_is_also_an_argument_and_can_be_overridden_with_a_tuple(engine: Engine) -> None:
+    def create(caller: Annotated[Any, Depends(account)]) -> Any:
         return caller
 
     app = protect(engine, create)
     assert post_twice(app).json() == "alice"
-    app.dependency_overrides[account] = lambda: "bob"
-    assert post_twice(app).json() == "bob"
+    app.dependency_overrides[account] = lambda: ("acme", "alice")
+    assert post_twice(app).json() == ["acme", "alice"]
+    app.dependency_overrides[account] = lambda: ("acme", None)
+    assert problem(TestClient(app).post("/", headers=KEY)) == (400, "scope-missing")
 
 
-def test_overriding_the_dependency_turns_it_off() -> None:
-    app, idempotency = FastAPI(), Idempotency(scope=account)
-    idempotency.init_app(app)
+@pytest.mark.parametrize("how", ["override", "option"])
+def test_oncekey_can_be_turned_off_without_postgresql(mode: str, how: str, tmp_path: Any) -> None:
+    sqlite = create_engine(f"sqlite:///{tmp_path}/db", poolclass=NullPool)
+    SQLModel.metadata.create_all(sqlite, [Entry.__table__])
+    app = protect(None, create_order, mode) if how == "override" else protect(sqlite, create_order, mode, enabled=False)
+    app.state.engine = sqlite
+    if how == "override":
+        app.dependency_overrides[app.state.idempotency] = lambda: None
+    with TestClient(app) as client:
+        assert [client.post("/", headers=headers).json()["id"] for headers in ({}, KEY, KEY)] == [1, 2, 3]
 
-    @app.post("/", dependencies=[Depends(idempotency)])
-    def create(caller: Annotated[str, Depends(account)]) -> str:
-        return caller
 
-    app.dependency_overrides[idempotency] = lambda: None
-    assert [TestClient(app).post("/", headers=headers).json() for headers in ({}, KEY)] == ["alice", "alice"]
+def test_overridden_session_carries_the_transaction(database: Database, engine: Engine) -> None:
+    """A test suite binds its sessions to a transaction that it rolls back."""
+    app = protect(engine, create_order, "transactional")
+    with engine.connect() as connection, connection.begin() as outer:
+
+        def get_test_session() -> Iterator[Session]:
+            with Session(connection, join_transaction_mode="create_savepoint") as session:
+                yield session
+
+        app.dependency_overrides[get_session] = get_test_session
+        post_twice(app)
+        outer.rollback()
+    assert (database.entries("key"), database.record("key")) == ([], None)
 
 
 def test_routers_mounts_and_route_options(database: Database, engine: Engine) -> None:
@@ -420,6 +314,25 @@ def test_routers_mounts_and_route_options(database: Database, engine: Engine) ->
     assert database.execute(lifetimes) == [(timedelta(hours=1),)]
 
 
+def test_route_class_leaves_a_public_read_alone(engine: Engine) -> None:
+    """R9."""
+
+    def signed_in(x_account: Annotated[str, Header()]) -> str:
+        return x_account
+
+    app = protect(engine, create_order, scope=signed_in)
+    router = APIRouter(route_class=app.state.idempotency.route_class)
+    router.get("/orders")(unique)
+    router.post("/orders")(unique)
+    router.post("/exact", dependencies=[Depends(dependency(app, "transactional"))])(create_order)
+    app.include_router(router, prefix="/v1")
+    with TestClient(app) as client:
+        assert client.get("/v1/orders").status_code == 200
+        for path in ("/v1/orders", "/v1/exact"):
+            headers = {"Idempotency-Key": unique(), "X-Account": "alice"}
+            assert [is_replay(client.post(path, headers=headers)) for _ in range(2)] == [False, True]
+
+
 def test_upload_is_compared_without_its_boundary(engine: Engine) -> None:
     def upload(file: UploadFile) -> int:
         return len(file.file.read())
@@ -429,22 +342,77 @@ def test_upload_is_compared_without_its_boundary(engine: Engine) -> None:
     assert (responses[0].json(), is_replay(responses[1]), problem(responses[2])) == (3, True, (422, "key-reused"))
 
 
-def test_openapi_has_the_key_and_the_problems(engine: Engine) -> None:
-    app = protect(engine, lambda: None)
+def test_form_can_carry_the_key_and_its_cookie_can_be_replayed(engine: Engine, mode: str) -> None:
+    """R6."""
+
+    def sign_up(name: Annotated[str, Form()]) -> JSONResponse:
+        return JSONResponse(name, headers={"Set-Cookie": f"session={unique()}"})
+
+    app = protect(engine, sign_up, mode, key_from=["form:key"], store_set_cookie=True)
+    first, retry = send_twice(app, headers={}, data={"key": "key", "name": "alice"})
+    assert (is_replay(retry), retry.headers["set-cookie"]) == (True, first.headers["set-cookie"])
+
+
+def test_secrets_stay_out_of_records_and_logged_statements(
+    database: Database, engine: Engine, mode: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    """R7."""
+
+    def issue_token() -> JSONResponse:
+        return JSONResponse("secret-body", headers={"X-Token": "secret-header"})
+
+    first, retry = send_twice(protect(engine, issue_token, mode, store_body=False, drop_headers=["X-Token"]))
+    assert (first.headers["x-token"], problem(retry)) == ("secret-header", (409, "response-not-stored"))
+    assert "secret" not in str(database.execute("SELECT response_headers, response_body FROM oncekey.idempotency_keys"))
+    with caplog.at_level(logging.INFO, "sqlalchemy.engine"):
+        assert is_replay(send_twice(protect(engine, issue_token, mode), headers={"Idempotency-Key": "secret-key"})[1])
+    assert "oncekey" in caplog.text
+    assert "secret" not in caplog.text
+
+
+def test_replay_gets_cors_headers_for_its_own_origin(engine: Engine, mode: str) -> None:
+    app = protect(engine, create_order, mode)
+    app.add_middleware(CORSMiddleware, allow_origins=["https://a.example", "https://b.example"])
+    with TestClient(app) as client:
+        _, retry = (client.post("/", headers={**KEY, "Origin": f"https://{host}.example"}) for host in "ab")
+    assert (is_replay(retry), retry.headers["access-control-allow-origin"]) == (True, "https://b.example")
+
+
+def test_openapi_has_the_key_and_the_problems(engine: Engine, mode: str) -> None:
+    app = protect(engine, lambda: None, mode)
     app.post("/plain")(lambda: None)
     app.openapi()
     paths = app.openapi()["paths"]
     headers = [(header["name"], header["required"]) for header in paths["/"]["post"]["parameters"]]
     assert headers == [("x-account", False), ("Idempotency-Key", True)]
     responses = paths["/"]["post"]["responses"]
-    assert responses.keys() == {"200", "202", "400", "409", "413", "422", "503"}
+    assert responses.keys() == {"200", "400", "409", "413", "422", "503", "504" if mode == "ordinary" else "202"}
     assert responses["409"]["description"].count("key-reused") == 1
-    assert responses["409"]["content"]["application/problem+json"]["example"]["code"] == "key-reused"
+    assert "application/problem+json" in responses["409"]["content"]
     assert paths["/plain"]["post"]["responses"].keys() == {"200"}
 
 
+def test_routes_that_cannot_work_fail_the_startup(engine: Engine) -> None:
+    async def blocks_the_loop(session: Db) -> None: ...
+
+    def closes_early(session: Annotated[Session, Depends(get_session, scope="function")]) -> None: ...
+
+    def has_another_session(session: Annotated[Session, Depends(get_session, use_cache=False)]) -> None: ...
+
+    for app, message in [
+        (protect(engine, blocks_the_loop, "transactional"), "instead of `async def`"),
+        (protect(engine, closes_early, "transactional"), "the same session"),
+        (protect(engine, has_another_session, "transactional"), "the same session"),
+        (protect(engine, create_order, gateway=True), "needs a transactional route"),
+        (protect(None, create_order), "call `bind`"),
+    ]:
+        with pytest.raises(oncekey.ConfigurationError, match=message), TestClient(app):
+            pass
+    post_twice(protect(engine, blocks_the_loop))
+
+
 def test_misuse_is_reported(engine: Engine) -> None:
-    with pytest.raises(oncekey.ConfigurationError, match="needs PostgreSQL, but this engine uses sqlite"):
+    with pytest.raises(oncekey.ConfigurationError, match=r"the engine uses sqlite.*enabled=False"):
         Idempotency(create_engine("sqlite://"), scope=account)
     with pytest.raises(oncekey.ConfigurationError, match=r"ttl must be a positive datetime\.timedelta .*, not 48"):
         Idempotency(engine, scope=account, ttl=48)
@@ -452,7 +420,7 @@ def test_misuse_is_reported(engine: Engine) -> None:
         Idempotency(engine, scope=account, wait=1)
     with pytest.raises(oncekey.ConfigurationError, match="max_request_size cannot differ between routes"):
         Idempotency(engine, scope=account).with_options(max_request_size=1)
-    with pytest.raises(oncekey.ConfigurationError, match=r"idempotency\.bind"):
+    with pytest.raises(oncekey.ConfigurationError, match="call `bind`"):
         TestClient(protect(None, lambda: None)).post("/", headers=KEY)
 
     app, idempotency = FastAPI(), Idempotency(engine, scope=lambda: object())
@@ -465,92 +433,39 @@ def test_misuse_is_reported(engine: Engine) -> None:
         TestClient(app).post("/", headers=KEY)
 
 
-def test_engine_in_autocommit_mode_commits_nothing(database: Database) -> None:
+def test_engine_in_autocommit_mode_suits_only_an_ordinary_route(database: Database) -> None:
     engine = create_engine(database.url("postgresql+psycopg"), isolation_level="AUTOCOMMIT", poolclass=NullPool)
     with pytest.raises(oncekey.ConfigurationError, match="autocommit"):
-        TestClient(protect(engine, lambda: add(engine, "order"))).post("/", headers=KEY)
-    assert database.entries("key") == []
+        TestClient(protect(engine, create_order, "transactional")).post("/", headers=KEY)
+    post_twice(protect(engine, create_order))
+    assert database.entries("key") == ["order"]
 
 
-def test_isolation_level_is_never_silently_lowered(database: Database, engine: Engine) -> None:
+def test_handler_keeps_its_isolation_level(engine: Engine, mode: str) -> None:
+    def show(session: Db) -> str:
+        return session.scalar(text("SHOW transaction_isolation"))
+
     serializable = engine.execution_options(isolation_level="SERIALIZABLE")
-
-    def create() -> str:
-        with serializable.begin() as connection:
-            return connection.scalar(text("SHOW transaction_isolation"))
-
-    with pytest.raises(oncekey.TransactionError, match="isolation level SERIALIZABLE"):
-        TestClient(protect(engine, create)).post("/", headers=KEY)
-    assert post_twice(protect(serializable, create)).json() == "serializable"
+    assert post_twice(protect(serializable, show, mode)).json() == "serializable"
 
 
-def test_asyncpg_statements_commit_by_themselves(database: Database) -> None:
+def test_asyncpg_pool_can_be_bound_in_the_lifespan(database: Database) -> None:
     idempotency = Idempotency(scope=account)
 
     @asynccontextmanager
-    async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Any]]:
+    async def lifespan(app: FastAPI) -> AsyncIterator[None]:
         async with asyncpg.create_pool(database.url(), min_size=1, max_size=1) as pool:
             idempotency.bind(pool)
-            yield {"pool": pool}
+            yield
 
     app = FastAPI(lifespan=lifespan)
     idempotency.init_app(app)
-
-    @app.post("/", dependencies=[Depends(idempotency)])
-    async def create(request: Request) -> None:
-        pool, insert = request.state.pool, "INSERT INTO entries (tag, name) VALUES ('key', $1)"
-        await asyncio.gather(pool.execute(insert, "a"), pool.execute(insert, "a"))
-        with suppress(asyncpg.UniqueViolationError):
-            await pool.execute("INSERT INTO taken VALUES ('taken')")
-        async with pool.acquire() as connection:
-            await connection.copy_records_to_table("entries", records=[("key", "b")], columns=["tag", "name"])
-            with suppress(LookupError):
-                async with connection.transaction():
-                    await (await connection.prepare(insert)).fetch("rolled back")
-                    assert [row async for row in connection.cursor("SELECT 1")]
-                    raise LookupError
-        raise HTTPException(402)
-
-    with TestClient(app) as client:
-        assert [is_replay(client.post("/", headers=KEY)) for _ in range(2)] == [False, True]
-    assert database.entries("key") == ["a", "a", "b"]
-
-
-@pytest.mark.parametrize("autocommit", [False, True])
-def test_psycopg_idioms_keep_their_meaning(database: Database, autocommit: bool) -> None:
-    def create() -> None:
-        with pool.connection() as connection:
-            with connection.transaction(), connection.cursor() as cursor:
-                cursor.executemany("INSERT INTO entries (tag, name) VALUES ('key', %s)", [["a"], ["b"]])
-                with cursor.copy("COPY entries (tag, name) FROM STDIN") as copy:
-                    copy.write_row(("key", "c"))
-                assert list(cursor.execute("SELECT 1 AS one")) == [{"one": 1}]
-            with connection.transaction():
-                connection.execute("DELETE FROM entries")
-                raise psycopg.Rollback
-            raise HTTPException(402)
-
-    with ConnectionPool(database.url(), min_size=1, kwargs={"autocommit": autocommit, "row_factory": dict_row}) as pool:
-        post_twice(protect(pool, create), 402)
-    assert database.entries("key") == ["a", "b", "c"]
+    app.post("/", dependencies=[Depends(idempotency)])(unique)
+    post_twice(app)
 
 
 def test_more_requests_than_threads_do_not_deadlock_a_synchronous_pool(database: Database) -> None:
-    with Server.fastapi(database, "sqlalchemy+psycopg") as server:
-        requests = [in_background(server.post, unique(), "insert order, commit") for _ in range(120)]
+    with Server.start(database, "sqlalchemy+psycopg", store_timeout=60) as server:
+        paths = ["/ordinary", "/transactional"] * 50
+        requests = [in_background(server.post, path, unique(), "insert order") for path in paths]
         assert {request.result().status_code for request in requests} == {201}
-
-
-@pytest.mark.parametrize("kind", ["sqlalchemy+psycopg2", "gunicorn"])
-def test_pgbouncer_in_transaction_mode_works(database: Database, kind: str) -> None:
-    with Server.start(database.through_pgbouncer(), kind) as server:
-        requests = [in_background(server.post, key, "insert order, commit") for key in "ab" * 8]
-        assert len({request.result().content for request in requests}) == 2
-    assert database.entries("a") == database.entries("b") == ["order"]
-
-
-def test_replay_gets_cors_headers_for_its_own_origin(database: Database) -> None:
-    with Server.fastapi(database, "asyncpg") as server:
-        server.post("key", "insert order")
-        retry = server.post("key", "insert order", origin="https://shop.example")
-    assert (is_replay(retry), retry.headers["access-control-allow-origin"]) == (True, "https://shop.example")

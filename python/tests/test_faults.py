@@ -1,147 +1,299 @@
-"""Crashes, pauses, limits and options, which each need a server of their own."""
+"""Crashes, pauses, limits and options, which need servers of their own."""
 
 import hashlib
 import signal
 import uuid
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 import httpx
 import pytest
-from harness import Database, Server, in_background, is_replay, problem, unique, wait_until
+from harness import Database, Route, Server, in_background, is_replay, problem, unique, wait_until
 
-pytestmark = pytest.mark.parametrize("kind", ["sqlalchemy+asyncpg", "gunicorn"])
-
-
-def test_commit_precedes_the_response(database: Database, kind: str) -> None:
-    """The handler's rows are committed by exit code, which FastAPI would run after responding."""
-    key = unique()
-    with Server.start(database, kind) as server:
-        # Make the commit wait, by means of a deferred trigger.
-        database.execute(
-            "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS "
-            "'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN NULL; END';"
-            "CREATE CONSTRAINT TRIGGER wait AFTER INSERT ON entries INITIALLY DEFERRED "
-            "FOR EACH ROW EXECUTE FUNCTION wait()"
-        )
-        with database.gate() as wait_for_commit:
-            request = in_background(server.post, key, "insert order")
-            wait_for_commit()
-            assert not request.done()
-            # A commit that fails is never a success.
-            database.execute(
-                "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
-                "WHERE datname = current_database() AND wait_event = 'advisory'"
-            )
-            assert problem(request.result()) == (503, "store-unavailable")
-        first = server.post(key, "insert order")
-        server.signal(signal.SIGKILL)
-    with Server.start(database, kind) as server:
-        retry = server.post(key, "insert order")
-    assert (first.status_code, retry.content, is_replay(retry)) == (201, first.content, True)
-    assert database.entries(key) == ["order"]
+MODES = ["/ordinary", "/transactional"]
+BLOCKED = "pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'"
 
 
-def test_killed_worker_frees_its_key_and_leaves_no_row(database: Database, kind: str) -> None:
-    key, steps = unique(), "insert order, commit, wait"
-    with Server.start(database, kind) as server, database.gate() as wait_for_handler:
-        request = in_background(server.post, key, steps)
-        wait_for_handler()
-        server.signal(signal.SIGKILL)
-        assert isinstance(request.exception(), httpx.TransportError)
-    with Server.start(database, kind) as server:
-        retry = server.post(key, steps)
-    assert (retry.status_code, is_replay(retry), database.entries(key)) == (201, False, ["order"])
+@pytest.fixture(scope="module", params=["sqlalchemy+asyncpg", "gunicorn"])
+def kind(request: pytest.FixtureRequest) -> str:
+    return request.param
 
 
-def test_frozen_worker_is_reported_and_loses_its_key(database: Database, kind: str) -> None:
-    key, steps = unique(), "insert order, commit, wait"
-    with (
-        Server.start(database, kind, idle_timeout=2) as frozen,
-        Server.start(database, kind, sweep_interval=0.05) as other,
-    ):
+@pytest.fixture(scope="module")
+def tuned(kind: str) -> Iterator[Server]:
+    """A server with several options, for the tests that leave it alive."""
+    options = {"on_unknown": "retry", "max_attempts": 3, "duplicate_wait": 0.1, "sweep_interval": 0.2}
+    with Server.start(Database.create(), kind, fingerprint_headers=["X-Region"], **options) as server:
+        yield server
+
+
+@contextmanager
+def commits_wait(database: Database, table: str, event: str) -> Iterator[None]:
+    """Makes the commit of such a write wait at the gate, by means of a deferred trigger."""
+    database.execute(
+        "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS "
+        "'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN NULL; END';"
+        f"CREATE CONSTRAINT TRIGGER wait AFTER {event} ON {table} INITIALLY DEFERRED "
+        "FOR EACH ROW EXECUTE FUNCTION wait()"
+    )
+    try:
+        yield
+    finally:
+        database.execute("DROP FUNCTION wait CASCADE")
+
+
+def cut_blocked_connections(database: Database) -> None:
+    database.execute(f"SELECT pg_terminate_backend(pid, 60000) FROM {BLOCKED}")
+
+
+def test_killed_worker_leaves_an_ordinary_key_unknown_and_a_transactional_one_free(
+    database: Database, kind: str
+) -> None:
+    requests = {"/ordinary": ("held", "insert order, commit, wait"), "/transactional": ("free", "insert order, wait")}
+    with Server.start(database, kind, fingerprint_ignore=["query:sent_at"]) as server:
+        done = server.post("/transactional?sent_at=1", "done", "insert order")
+        with database.gate():
+            futures = [in_background(server.post, path, *request) for path, request in requests.items()]
+            wait_until("both handlers", lambda: database.count(BLOCKED) == 2)
+            server.signal(signal.SIGKILL)
+            assert all(isinstance(future.exception(), httpx.TransportError) for future in futures)
+    wait_until("the end of all transactions", lambda: database.open_transactions() == 0)
+
+    with Server.start(database, kind, duplicate_wait=0, sweep_interval=0.1) as server:
+        # The record keeps the fingerprint settings with which it was made.
+        assert server.post("/transactional?sent_at=2", "done", "insert order").content == done.content
+        assert problem(server.post("/transactional", "done", "insert other")) == (409, "key-reused")
+
+        retry = server.post("/transactional", *requests["/transactional"])
+        assert (retry.status_code, is_replay(retry)) == (201, False)
+
+        assert problem(server.post("/ordinary", *requests["/ordinary"])) == (409, "in-progress")
+        database.pass_time("held", "5 minutes")
+        wait_until("the gauge", lambda: server.metric("oncekey_records", state="unknown") == 1)
+        assert problem(server.post("/ordinary", *requests["/ordinary"])) == (504, "outcome-unknown")
+    assert [database.entries(key) for key in ("done", "held", "free")] == [["order"]] * 3
+
+
+def test_frozen_worker_is_reported_and_loses_its_transaction(tuned: Server, kind: str) -> None:
+    database, key, steps = tuned.database, unique(), "insert order, wait"
+    with Server.start(database, kind, idle_timeout=2) as frozen:
         with database.gate() as wait_for_handler:
-            request = in_background(frozen.post, key, steps)
+            request = in_background(frozen.post, "/transactional", key, steps)
             wait_for_handler()
             frozen.signal(signal.SIGSTOP)
-            wait_until("the gauge", lambda: other.metric("oncekey_processing_oldest_age_seconds") > 0)
-        assert other.post(key, steps).status_code == 201
+            wait_until("the gauge", lambda: tuned.metric("oncekey_processing_oldest_age_seconds") > 0)
+        wait_until("a success", lambda: tuned.post("/transactional", key, steps).status_code == 201)
         frozen.signal(signal.SIGCONT)
         assert request.result().status_code >= 500
-        wait_until("the gauge to clear", lambda: other.metric("oncekey_processing_oldest_age_seconds") == 0)
+        wait_until("the gauge to clear", lambda: tuned.metric("oncekey_processing_oldest_age_seconds") == 0)
     assert database.entries(key) == ["order"]
 
 
-def test_wait_ends_with_202(database: Database, kind: str) -> None:
-    with Server.start(database, kind, duplicate_wait=0.1) as server, database.gate() as wait_for_handler:
-        in_background(server.post, "key", "wait")
+def test_transactional_commit_precedes_the_response(tuned: Server) -> None:
+    route, database, key = Route(tuned, "/transactional"), tuned.database, unique()
+    with commits_wait(database, "entries", "INSERT"), database.gate() as wait_for_commit:
+        request = in_background(route.post, key, "insert order")
+        wait_for_commit()
+        assert not request.done()
+        cut_blocked_connections(database)
+        assert problem(request.result()) == (503, "store-unavailable")
+    assert (route.post(key, "insert order").status_code, database.entries(key)) == (201, ["order"])
+
+
+def test_record_is_written_again_after_a_lost_connection(tuned: Server) -> None:
+    route, database, key = Route(tuned, "/ordinary"), tuned.database, unique()
+    with commits_wait(database, "oncekey.idempotency_keys", "UPDATE"), database.gate() as wait_for_commit:
+        request = in_background(route.post, key, "insert order")
+        wait_for_commit()
+        cut_blocked_connections(database)
+        wait_for_commit()
+        assert database.record(key) == "processing"
+    database.wait_for_record(key, "completed")
+    assert (request.result().status_code, route.post(key, "insert order").content) == (201, request.result().content)
+    assert database.entries(key) == ["order"]
+
+
+def test_client_gets_its_response_while_the_record_cannot_be_written(tuned: Server) -> None:
+    route, database, key = Route(tuned, "/ordinary"), tuned.database, unique()
+    database.execute(
+        f"ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT fault CHECK (idempotency_key <> '{key}' "
+        "OR status = 'processing')"
+    )
+    errors = tuned.metric("oncekey_store_errors_total")
+    first = route.post(key, "insert order")
+    wait_until("two failed writes", lambda: tuned.metric("oncekey_store_errors_total") >= errors + 2)
+    database.execute("ALTER TABLE oncekey.idempotency_keys DROP CONSTRAINT fault")
+    database.wait_for_record(key, "completed")
+    assert (first.status_code, route.post(key, "insert order").content) == (201, first.content)
+
+
+@pytest.mark.parametrize("driver", ["sqlalchemy+asyncpg", "sqlalchemy+psycopg"])
+def test_slow_claim_gets_503_and_is_abandoned(database: Database, driver: str) -> None:
+    with Server.start(database, driver, store_timeout=1) as server:
+        route = Route(server, "/ordinary")
+        wait_until("a first success", lambda: route.post(unique(), "return 200").is_success)
+        with commits_wait(database, "oncekey.idempotency_keys", "INSERT"), database.gate():
+            assert problem(route.post("key", "insert order")) == (503, "store-unavailable")
+        assert database.entries("key") == []
+        wait_until("a success", lambda: route.post("key", "insert order").status_code == 201)
+    assert database.entries("key") == ["order"]
+
+
+def test_blocked_claim_in_django_gets_503(database: Database) -> None:
+    """With `?charge`, the claim goes through a connection of oncekey's own."""
+    paths = ["/ordinary", "/ordinary/atomic", "/ordinary/atomic?charge"]
+    with Server.start(database, "gunicorn", store_timeout=1) as server:
+        with database.connect() as connection, connection.transaction():
+            connection.execute("LOCK oncekey.idempotency_keys")
+            requests = [in_background(server.post, path, path, "insert order") for path in paths]
+            assert [problem(request.result()) for request in requests] == [(503, "store-unavailable")] * 3
+        assert database.count("entries") == 0
+        for path in paths:
+            wait_until("a success", lambda path=path: server.post(path, path, "insert order").status_code == 201)
+
+
+def test_claim_is_made_again_after_a_lost_connection(tuned: Server) -> None:
+    """Django never replaces the request's connection, so it leaves the retry to the client."""
+    route, database, key = Route(tuned, "/ordinary"), tuned.database, unique()
+    with commits_wait(database, "oncekey.idempotency_keys", "INSERT"), database.gate() as wait_for_commit:
+        request = in_background(route.post, key, "insert order")
+        wait_for_commit()
+        cut_blocked_connections(database)
+    if tuned.kind == "gunicorn":
+        assert problem(request.result()) == (503, "store-unavailable")
+        request = in_background(route.post, key, "insert order")
+    assert (request.result().status_code, is_replay(request.result())) == (201, False)
+    wait_until("one row", lambda: database.entries(key) == ["order"])
+    database.wait_for_record(key, "completed")
+
+
+def test_retry_takes_over_an_expired_claim_with_the_same_derived_key(tuned: Server) -> None:
+    route, database, key, steps = Route(tuned, "/ordinary"), tuned.database, unique(), "derive charge, wait"
+    takeovers = tuned.metric("oncekey_takeovers_total")
+    with database.gate() as wait_for_handler:
+        first = in_background(route.post, key, steps)
         wait_for_handler()
-        response = server.post("key", "wait")
-    assert (problem(response), response.headers["retry-after"]) == ((202, "in-progress"), "2")
-    operation_id = response.headers["oncekey-operation-id"]
-    assert response.json() == {"detail": "Processing", "status": "processing", "operation_id": operation_id}
+        database.pass_time(key, "5 minutes")
+        second = in_background(route.post, key, steps)
+        wait_until("the second execution", lambda: database.count(BLOCKED) == 2)
+    assert first.result().json()["provider_key"] == second.result().json()["provider_key"]
+    database.wait_for_record(key, "completed")
+    assert route.post(key, steps).content == second.result().content != first.result().content
+    assert tuned.metric("oncekey_takeovers_total") == takeovers + 1
 
 
-def test_waiters_are_bounded(database: Database, kind: str) -> None:
-    options = {"max_waiters_per_key": 1, "duplicate_wait": 60}
-    with Server.start(database, kind, **options) as server, database.gate() as wait_for_handler:
-        in_background(server.post, "key", "wait")
+def test_unknown_outcome_is_retried_only_within_its_limits(tuned: Server) -> None:
+    route, steps = Route(tuned, "/ordinary"), "insert attempt, commit, return 502"
+    often, late = unique(), unique()
+    assert [problem(route.post(often, steps)) for _ in range(4)] == [(502, None)] * 3 + [(504, "outcome-unknown")]
+    route.post(late, steps)
+    route.database.pass_time(late, "22 hours")
+    assert problem(route.post(late, steps)) == (502, None)
+    route.database.pass_time(late, "1 hour")
+    assert problem(route.post(late, steps)) == (504, "outcome-unknown")
+    assert (len(route.database.entries(often)), len(route.database.entries(late))) == (3, 2)
+
+
+@pytest.mark.parametrize(
+    ("ending", "state"),
+    [
+        ("return 402", "unknown"),
+        ("return 401", "unknown"),
+        ("header Oncekey-Outcome:completed, return 402", "completed"),
+    ],
+)
+def test_failure_after_a_takeover_is_final_only_if_the_handler_says_so(tuned: Server, ending: str, state: str) -> None:
+    """It does not disprove the effect of the first attempt (E14)."""
+    route, database, key, steps = Route(tuned, "/ordinary"), tuned.database, unique(), f"wait, {ending}"
+    with database.gate() as wait_for_handler:
+        first = in_background(route.post, key, steps)
         wait_for_handler()
-        in_background(server.post, "key", "wait")
-        wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
-        assert problem(server.post("key", "wait")) == (503, "overloaded")
+        database.pass_time(key, "5 minutes")
+        second = in_background(route.post, key, steps)
+        wait_until("the second execution", lambda: database.count(BLOCKED) == 2)
+    assert first.result().status_code == second.result().status_code == int(ending[-3:])
+    database.wait_for_record(key, state)
 
 
-def test_expired_records_are_swept_without_traffic(database: Database, kind: str) -> None:
-    with Server.start(database, kind, ttl=0.2, sweep_interval=0.05) as server:
-        server.post("key", "insert order")
-        wait_until("the sweep", lambda: server.metric("oncekey_records_deleted_total") == 1)
-        assert database.count("oncekey.idempotency_keys") == 0
-        wait_until("the gauges", lambda: server.metric("oncekey_store_size_bytes") > 0)
-        assert server.metric("oncekey_store_up") == server.metric("oncekey_build_info") == 1
+@pytest.mark.parametrize(("path", "status"), [("/ordinary", 409), ("/transactional", 202)])
+def test_wait_ends_with_in_progress(tuned: Server, path: str, status: int) -> None:
+    key = unique()
+    with tuned.database.gate() as wait_for_handler:
+        first = in_background(tuned.post, path, key, "wait")
+        wait_for_handler()
+        response = tuned.post(path, key, "wait")
+    assert (problem(response), response.headers["retry-after"]) == ((status, "in-progress"), "2")
+    assert response.json()["operation_id"] == first.result().headers["oncekey-operation-id"]
 
 
-def test_changed_fingerprint_settings_keep_retries_working(database: Database, kind: str) -> None:
-    with Server.start(database, kind, fingerprint_ignore=["query:sent_at"]) as server:
-        server.post("key", "insert order", "/run?sent_at=1", x_region="eu")
-    with Server.start(database, kind, fingerprint_headers=["X-Region"]) as server:
-        assert is_replay(server.post("key", "insert order", "/run?sent_at=2", x_region="us"))
-        assert problem(server.post("key", "insert other")) == (409, "key-reused")
+def test_chosen_header_is_part_of_the_fingerprint(tuned: Server) -> None:
+    key = unique()
+    responses = [tuned.post("/transactional", key, "insert order", x_region=region) for region in ("eu", "us")]
+    assert problem(responses[1]) == (409, "key-reused")
+
+
+def test_expired_records_are_swept_without_traffic(tuned: Server) -> None:
+    key = unique()
+    tuned.post("/transactional", key, "insert order")
+    tuned.database.pass_time(key, "49 hours")
+    tuned.database.wait_for_record(key, None)
+    wait_until("the counter", lambda: tuned.metric("oncekey_records_deleted_total") >= 1)
+    wait_until("the gauges", lambda: tuned.metric("oncekey_store_size_bytes") and tuned.metric("oncekey_store_up"))
+    assert tuned.metric("oncekey_build_info") == 1
+
+
+@pytest.mark.parametrize("path", MODES)
+def test_lost_connections_are_replaced(tuned: Server, path: str) -> None:
+    key = unique()
+    tuned.post(path, unique(), "insert order")
+    tuned.database.execute(
+        "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity "
+        "WHERE datname = current_database() AND pid <> pg_backend_pid()"
+    )
+    wait_until("a success", lambda: tuned.post(path, key, "insert order").status_code == 201)
+    wait_until("one row", lambda: tuned.database.entries(key) == ["order"])
 
 
 def test_unusable_schema_gives_a_clear_error(kind: str) -> None:
     database = Database.create(install=False)
     with Server.start(database, kind) as server:
-        assert server.post("key", "insert order, commit").status_code == 500
+        assert [server.post(path, "key", "insert order").status_code for path in MODES] == [500, 500]
         wait_until("the error", lambda: "the schema oncekey is missing or outdated; install it" in server.log())
-        database.execute("CREATE SCHEMA oncekey; CREATE FUNCTION oncekey.schema_version() RETURNS int RETURN 3")
-        assert server.post("key", "insert order, commit").status_code == 500
-        wait_until("the error", lambda: "the schema oncekey has version 3" in server.log())
     assert database.entries("key") == []
 
 
-def test_lost_connections_are_replaced(database: Database, kind: str) -> None:
-    with Server.start(database, kind) as server:
-        server.post("first", "insert order")
-        database.execute(
-            "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity "
-            "WHERE datname = current_database() AND pid <> pg_backend_pid()"
-        )
-        wait_until("a success", lambda: server.post("second", "insert order").status_code == 201)
-    assert database.entries("second") == ["order"]
+def test_serializable_transactions_work_and_waiters_are_bounded(database: Database, kind: str) -> None:
+    database.execute(f"ALTER DATABASE {database.name} SET default_transaction_isolation = 'serializable'")
+    with Server.start(database, kind, max_waiters_per_key=1, duplicate_wait=60) as server:
 
-
-@pytest.mark.parametrize("level", ["repeatable read", "serializable"])
-def test_stricter_isolation_levels_work(database: Database, kind: str, level: str) -> None:
-    database.execute(f"ALTER DATABASE {database.name} SET default_transaction_isolation = '{level}'")
-    with Server.start(database, kind) as server:
-
-        def place(key: str) -> bytes:
+        def place(path: str, key: str) -> bytes:
             # A serialization failure is a 5xx, after which clients retry.
-            return wait_until("a success", lambda: (r := server.post(key, "insert order")).is_success and r.content)
+            steps = "insert order, commit" if path == "/ordinary" else "insert order"
+            return wait_until("a success", lambda: (r := server.post(path, key, steps)).is_success and r.content)
 
-        requests = {key: [in_background(place, key) for _ in range(3)] for key in ("a", "b", "c")}
+        keys = {unique(): path for path in MODES * 2}
+        requests = {key: [in_background(place, path, key) for _ in range(3)] for key, path in keys.items()}
         for key, futures in requests.items():
             assert len({future.result() for future in futures}) == 1
             assert database.entries(key) == ["order"]
+
+        with database.gate() as wait_for_handler:
+            in_background(server.post, "/ordinary", "key", "wait")
+            wait_for_handler()
+            in_background(server.post, "/ordinary", "key", "wait")
+            wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
+            assert problem(server.post("/ordinary", "key", "wait")) == (503, "overloaded")
+
+
+@pytest.mark.parametrize("driver", ["sqlalchemy+psycopg2", "gunicorn"])
+def test_pgbouncer_in_transaction_mode_works(database: Database, driver: str) -> None:
+    with Server.start(database.through_pgbouncer(), driver, duplicate_wait=60) as server:
+        for path in MODES:
+            keys = [unique(), unique()]
+            requests = [in_background(server.post, path, key, "insert order") for key in keys * 4]
+            assert {request.result().status_code for request in requests} == {201}
+            assert len({request.result().content for request in requests}) == 2
+            assert [database.entries(key) for key in keys] == [["order"]] * 2
 
 
 def test_gateway_option_completes_the_gateways_claim(database: Database, kind: str) -> None:
@@ -155,9 +307,12 @@ def test_gateway_option_completes_the_gateways_claim(database: Database, kind: s
     prefix = f"{operation.hex}:1024::"
     claim = prefix + hashlib.sha256(token + prefix.encode()).hexdigest()
     with Server.start(database, kind, gateway=True) as server:
-        assert server.post("direct", "insert order, commit").status_code == 500
+        route = Route(server, "/transactional")
+        assert route.post("direct", "insert order").status_code == 500
         wait_until("the error", lambda: "has no valid Oncekey-Claim header" in server.log())
-        first = server.post("key", "insert order, commit", oncekey_claim=claim)
-        assert problem(server.post("key", "insert order, commit", oncekey_claim=claim)) == (503, "not-committed")
+        declared = "insert order, header Oncekey-Outcome:completed, return 200"
+        assert route.post("key", declared, oncekey_claim=claim).status_code == 500
+        first = route.post("key", "insert order", oncekey_claim=claim)
+        assert problem(route.post("key", "insert order", oncekey_claim=claim)) == (503, "not-committed")
     assert database.execute("SELECT response_body FROM oncekey.idempotency_keys") == [(first.content,)]
     assert (database.entries("direct"), database.entries("key")) == ([], ["order"])

@@ -1,211 +1,270 @@
-"""`oncekey.once`, for queue consumers."""
+"""`oncekey.once`, for queue consumers. `apps/django_tests.py` has its tests for Django."""
 
 import asyncio
-import io
 from collections.abc import Iterator
-from contextlib import suppress
-from datetime import timedelta
+from contextlib import AsyncExitStack, ExitStack, suppress
+from datetime import UTC, date, datetime, timedelta
+from decimal import Decimal
 from functools import partial
 from typing import Any
+from uuid import uuid4
 
 import asyncpg
 import psycopg
 import pytest
-from harness import Database, in_background, wait_until
+from fastapi import Depends, FastAPI
+from fastapi.testclient import TestClient
+from harness import Database, in_background, unique, wait_until
 from prometheus_client import REGISTRY
-from psycopg_pool import ConnectionPool
-from sqlalchemy import Engine, create_engine, text
-from sqlalchemy.ext.asyncio import create_async_engine
-from sqlalchemy.orm import Session
+from psycopg_pool import AsyncConnectionPool, ConnectionPool
+from sqlalchemy import Engine, NullPool, create_engine, text
+from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
+from sqlalchemy.orm import Session, sessionmaker
 
 import oncekey
+from oncekey.fastapi import Idempotency
 
-INSERT = "INSERT INTO entries (tag, name) VALUES ('key', 'invoice')"
-MESSAGE = {"scope": "billing", "key": "key"}
+INSERT = "INSERT INTO entries (tag, name) VALUES ('{}', '{}') RETURNING id"
+CONNECTIONS = ["session", "connection", "psycopg connection"]
+POOLS = ["engine", "sessionmaker", "psycopg pool"]
+
+
+@pytest.fixture(scope="module")
+def database() -> Database:
+    return Database.create()
+
+
+@pytest.fixture
+def key() -> str:
+    return unique()
 
 
 @pytest.fixture
 def engine(database: Database) -> Iterator[Engine]:
     engine = create_engine(database.url("postgresql+psycopg"))
     yield engine
+    assert engine.pool.checkedout() == 0
     engine.dispose()
 
 
-def consume(engine: Engine, **options: Any) -> tuple[bool, Any]:
-    with oncekey.once(engine, **MESSAGE, **options) as job:
+@pytest.fixture
+def source(request: pytest.FixtureRequest, database: Database, engine: Engine) -> Iterator[Any]:
+    with ExitStack() as stack:
+        yield {
+            "session": lambda: stack.enter_context(Session(engine)),
+            "connection": lambda: stack.enter_context(engine.connect()),
+            "psycopg connection": lambda: stack.enter_context(psycopg.connect(database.url())),
+            "engine": lambda: engine,
+            "sessionmaker": lambda: sessionmaker(engine),
+            "psycopg pool": lambda: stack.enter_context(ConnectionPool(database.url(), min_size=1)),
+        }[request.param]()
+
+
+def execute(db: Any, statement: str) -> Any:
+    return db.execute(text(statement) if type(db).__module__.startswith("sqlalchemy") else statement)
+
+
+def consume(source: Any, key: str, *, then: Any = lambda db: None, **options: Any) -> tuple[bool, Any]:
+    with oncekey.once(source, scope="billing", key=key, **options) as job:
         if not job.is_replay:
-            with Session(engine) as session:
-                job.result = {"id": session.scalar(text(f"{INSERT} RETURNING id"))}
-                session.commit()
+            job.result = {"id": execute(job.db, INSERT.format(key, "invoice")).fetchone()[0]}
+            then(job.db)
     return job.is_replay, job.result
 
 
-def test_redeliveries_get_the_first_result(database: Database, engine: Engine) -> None:
-    deliveries = [in_background(consume, engine, payload={"a": 1, "b": 2}) for _ in range(8)]
-    assert sorted(delivery.result()[0] for delivery in deliveries) == [False] + [True] * 7
-    assert consume(engine, payload={"b": 2.0, "a": 1}) == (True, {"id": 1})
-    with pytest.raises(oncekey.KeyReusedError):
-        consume(engine, payload=b"other")
-    assert database.entries("key") == ["invoice"]
+def fail(db: Any) -> None:
+    raise LookupError
 
 
-def test_options_apply_and_can_change_between_deliveries(engine: Engine) -> None:
-    with pytest.raises(oncekey.ResponseError, match="exceeds 2 bytes"):
-        consume(engine, max_response_size=2)
-    assert consume(engine, payload={"a": 1, "sent_at": 1}, fingerprint_ignore=["/sent_at"])[0] is False
-    assert consume(engine, payload={"a": 1, "sent_at": 2})[0] is True
-
-
-@pytest.mark.parametrize("option", ["ttl", "duplicate_wait", "idle_timeout", "sweep_interval"])
-def test_durations_are_limited_to_what_works(engine: Engine, option: str) -> None:
-    longest = timedelta(days=36000 if option == "ttl" else 24)
-    with pytest.raises(oncekey.ConfigurationError, match=f"{option} must be .* at most {longest.days} days"):
-        consume(engine, **{option: longest + timedelta(seconds=1)})
-    # Another schema keeps a long `sweep_interval` from postponing the sweeps of other tests.
-    oncekey.install_schema(engine, schema="limits")
-    assert consume(engine, schema="limits", **{option: longest})[0] is False
-
-
-def test_block_that_ignores_is_replay_still_writes_once(database: Database, engine: Engine) -> None:
-    seen = []
-    for _ in range(2):
-        with oncekey.once(engine, **MESSAGE), engine.begin() as connection:
-            connection.execute(text(INSERT))
-            oncekey.after_commit(lambda: seen.append(database.entries("key")))
-    assert seen == [database.entries("key")] == [["invoice"]]
-
-
-def test_exception_rolls_back_and_frees_the_key(database: Database, engine: Engine) -> None:
-    def fail() -> None:
-        with oncekey.once(engine, **MESSAGE):
-            with engine.begin() as connection:
-                connection.execute(text(INSERT))
-            raise LookupError
-
+@pytest.mark.parametrize("source", CONNECTIONS + POOLS, indirect=True)
+def test_block_commits_once_and_an_exception_frees_the_key(database: Database, source: Any, key: str) -> None:
     with pytest.raises(LookupError):
-        fail()
-    assert consume(engine)[0] is False
-    assert database.entries("key") == ["invoice"]
+        consume(source, key, then=fail)
+    is_replay, result = consume(source, key)
+    assert (is_replay, database.entries(key)) == (False, ["invoice"])
+    assert consume(source, key) == (True, result)
+    assert database.open_transactions() == 0
 
 
-def test_duplicate_waits_and_then_gives_up(engine: Engine) -> None:
-    with oncekey.once(engine, **MESSAGE):
-        impatient = in_background(consume, engine, duplicate_wait=timedelta(milliseconds=50))
+@pytest.mark.parametrize(
+    "kind", [*CONNECTIONS, *POOLS, "asyncpg connection", "asyncpg pool"], ids=lambda kind: f"async {kind}"
+)
+def test_asynchronous_block_commits_once(database: Database, kind: str, key: str) -> None:
+    url, engine = database.url(), create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool)
+
+    async def open_source(stack: AsyncExitStack) -> Any:
+        if kind in ("engine", "sessionmaker"):
+            return engine if kind == "engine" else async_sessionmaker(engine)
+        if kind in ("asyncpg connection", "psycopg connection"):
+            connection = await (asyncpg if "asyncpg" in kind else psycopg.AsyncConnection).connect(url)
+            stack.push_async_callback(connection.close)
+            return connection
+        create = {
+            "session": partial(AsyncSession, engine),
+            "connection": engine.connect,
+            "psycopg pool": partial(AsyncConnectionPool, url, min_size=1, open=False),
+            "asyncpg pool": partial(asyncpg.create_pool, url, min_size=1),
+        }[kind]
+        return await stack.enter_async_context(create())
+
+    async def main() -> None:
+        async with AsyncExitStack() as stack:
+            source = await open_source(stack)
+            await oncekey.ainstall_schema(source, schema="keys")
+            replays = []
+            for name in ("failed", "invoice", "replay"):
+                with suppress(LookupError):
+                    async with oncekey.once(source, scope="billing", key=key, schema="keys") as job:
+                        await execute(job.db, INSERT.format(key, name))
+                        if name == "failed":
+                            raise LookupError
+                replays.append(job.is_replay)
+            assert (replays, database.entries(key)) == ([False, False, True], ["invoice"])
+
+    asyncio.run(main())
+    assert database.count("keys.idempotency_keys WHERE idempotency_key = %s", key) == 1
+
+
+def test_concurrent_deliveries_get_the_first_result(database: Database, engine: Engine, key: str) -> None:
+    options = {"payload": {"a": 1, "b": 2}, "duplicate_wait": timedelta(minutes=1)}
+    deliveries = [in_background(consume, engine, key, **options) for _ in range(8)]
+    assert sorted(delivery.result()[0] for delivery in deliveries) == [False] + [True] * 7
+    assert consume(engine, key, payload={"b": 2.0, "a": 1}) == (True, deliveries[0].result()[1])
+    with pytest.raises(oncekey.KeyReusedError):
+        consume(engine, key, payload=b"other")
+    assert database.entries(key) == ["invoice"]
+
+
+def test_duplicate_waits_and_then_gives_up(engine: Engine, key: str) -> None:
+    with oncekey.once(engine, scope="billing", key=key):
+        impatient = in_background(consume, engine, key, duplicate_wait=timedelta(milliseconds=50))
         assert isinstance(impatient.exception(), oncekey.InProgressError)
-        patient = in_background(consume, engine, duplicate_wait=timedelta(minutes=1))
+        patient = in_background(consume, engine, key, duplicate_wait=timedelta(minutes=1))
         wait_until("the waiter", lambda: REGISTRY.get_sample_value("oncekey_waiters") == 1)
     assert patient.result() == (True, None)
 
 
-def test_single_connection_cannot_commit_early(database: Database) -> None:
-    with psycopg.connect(database.url()) as connection:
+@pytest.mark.parametrize("source", CONNECTIONS, indirect=True)
+def test_open_transaction_is_refused_unless_the_block_joins_it(database: Database, source: Any, key: str) -> None:
+    execute(source, INSERT.format(key, "rolled back"))
+    with pytest.raises(oncekey.TransactionError, match="join=True"):
+        consume(source, key)
+    assert consume(source, key, join=True)[0] is False
+    source.rollback()
 
-        def consume(*, commit: bool) -> None:
-            with oncekey.once(connection, **MESSAGE):
-                connection.execute(INSERT)
-                if commit:
-                    connection.execute("COMMIT")
-
-        with pytest.raises(psycopg.errors.InvalidTransactionTermination):
-            consume(commit=True)
-        assert database.entries("key") == []
-        consume(commit=False)
-        consume(commit=False)
-        assert database.entries("key") == ["invoice"]
-
-
-def test_other_connection_of_a_psycopg_pool_is_refused(database: Database) -> None:
-    """The key would commit without the row."""
-    with ConnectionPool(database.url(), min_size=2) as pool, pool.connection() as connection:
-        with (
-            pytest.raises(oncekey.TransactionError, match="before the operation began"),
-            oncekey.once(pool, **MESSAGE),
-            suppress(oncekey.TransactionError),
-        ):
-            connection.execute(INSERT)
-        assert database.count("oncekey.idempotency_keys") == 0
-        with (
-            pytest.raises(oncekey.TransactionError, match="not part of the operation"),
-            oncekey.once(connection, **MESSAGE),
-            pool.connection() as other,
-        ):
-            other.execute(INSERT)
-        with oncekey.once(connection, **MESSAGE):
-            connection.execute(INSERT)
-    assert database.entries("key") == ["invoice"]
+    execute(source, INSERT.format(key, "outer"))
+    with pytest.raises(LookupError):
+        consume(source, key, join=True, then=fail)
+    assert [consume(source, key, join=True)[0] for _ in range(2)] == [False, True]
+    assert (database.entries(key), database.record(key)) == ([], None)
+    source.commit()
+    assert (database.entries(key), database.record(key)) == (["outer", "invoice"], "completed")
 
 
-def test_other_connection_of_an_asyncpg_pool_is_refused(database: Database) -> None:
-    """The row would commit without the key."""
+@pytest.mark.parametrize("source", POOLS, indirect=True)
+@pytest.mark.parametrize("ending", ["commit", "COMMIT", "rollback", "caught error"])
+def test_block_that_ends_its_transaction_commits_nothing(
+    database: Database, source: Any, key: str, ending: str
+) -> None:
+    def end(db: Any) -> None:
+        if ending == "caught error":
+            with suppress(Exception):
+                execute(db, "SELECT 1 / 0")
+        elif ending == "COMMIT":
+            execute(db, ending)
+        else:
+            getattr(db, ending)()
 
-    async def main() -> None:
-        async with asyncpg.create_pool(database.url(), min_size=2) as pool, pool.acquire() as connection:
-            prepared, row = await connection.prepare(INSERT), io.BytesIO(b"1\tkey\tinvoice\n")
-            for source, write in [
-                (pool, partial(connection.execute, INSERT)),
-                (pool, prepared.fetch),
-                (pool, partial(connection.copy_to_table, "entries", source=row)),
-                (connection, partial(pool.execute, INSERT)),
-            ]:
-                with pytest.raises(oncekey.TransactionError, match="not part of the operation"):
-                    async with oncekey.once(source, **MESSAGE):
-                        await write()
-            assert await connection.fetchval("SELECT count(*) FROM entries") == 0
-
-    asyncio.run(main())
-
-
-def test_callback_never_runs_before_the_callers_commit(database: Database) -> None:
-    seen = []
-    with psycopg.connect(database.url()) as connection:
-
-        def consume() -> None:
-            with oncekey.once(connection, **MESSAGE):
-                connection.execute(INSERT)
-                oncekey.after_commit(lambda: seen.append(database.entries("key")))
-
-        connection.execute("SELECT 1")
-        with pytest.raises(oncekey.TransactionError, match="already open"):
-            consume()
-        connection.commit()
-        consume()
-    assert seen == [["invoice"]]
+    with pytest.raises(Exception, match=r"(?i)transaction|nothing was committed|complete"):
+        consume(source, key, then=end)
+    assert (database.entries(key), database.record(key)) == ([], None)
+    assert consume(source, key)[0] is False
 
 
-@pytest.mark.parametrize("driver", ["asyncpg connection", "asyncpg pool", "psycopg connection", "sqlalchemy"])
-def test_asynchronous_drivers(driver: str) -> None:
-    database = Database.create(install=False)
+def test_handlers_and_a_webhook_share_one_block(database: Database, engine: Engine, key: str) -> None:
+    """The requests use the block's scope and key as their own, and still do not collide with it (R3)."""
 
-    async def main() -> None:
-        source = await {
-            "asyncpg connection": asyncpg.connect,
-            "asyncpg pool": lambda url: asyncpg.create_pool(url, min_size=1),
-            "psycopg connection": psycopg.AsyncConnection.connect,
-            "sqlalchemy": lambda _: asyncio.sleep(0, create_async_engine(database.url("postgresql+asyncpg"))),
-        }[driver](database.url())
-        await oncekey.ainstall_schema(source, schema="keys")
-        for is_replay in (False, True):
-            async with oncekey.once(source, **MESSAGE, schema="keys") as job:
-                assert job.is_replay == is_replay
-                if driver == "sqlalchemy":
-                    async with source.begin() as connection:
-                        await connection.execute(text(INSERT))
-                else:
-                    await source.execute(INSERT)
-        await (source.dispose() if driver == "sqlalchemy" else source.close())
+    def get_db() -> Iterator[Session]:
+        with Session(engine) as session:
+            yield session
 
-    asyncio.run(main())
-    assert (database.entries("key"), database.count("keys.idempotency_keys")) == (["invoice"], 1)
+    def checkout(db: Session = Depends(get_db)) -> Any:  # noqa: B008
+        operation = oncekey.current_operation()
+        _, order = consume(db, key, join=db.in_transaction())
+        assert oncekey.current_operation() is operation
+        return order
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=lambda: "billing")
+    idempotency.init_app(app)
+    app.post("/transactional", dependencies=[Depends(idempotency.transactional(get_db))])(checkout)
+    app.post("/ordinary", dependencies=[Depends(idempotency)])(checkout)
+    with TestClient(app) as client:
+        first = client.post("/transactional", headers={"Idempotency-Key": key})
+        second = client.post("/ordinary", headers={"Idempotency-Key": unique()})
+    assert consume(engine, key) == (True, first.json()) == (True, second.json())
+    assert database.entries(key) == ["invoice"]
 
 
-def test_misuse_is_reported(engine: Engine) -> None:
-    with pytest.raises(oncekey.ConfigurationError, match=r"not sqlalchemy\.orm\.session\.Session"):
-        oncekey.once(Session(engine), **MESSAGE)
+def test_payload_and_result_can_have_values_that_json_lacks(engine: Engine, key: str) -> None:
+    """R12."""
+    value = {"id": uuid4(), "on": date(2030, 1, 2), "at": datetime.now(UTC), "sum": Decimal("1.50"), "$type": {1: 2}}
+    for payload, is_replay in [(value, False), ({**value, "id": str(value["id"]), "sum": Decimal("1.5")}, True)]:
+        with oncekey.once(engine, scope="billing", key=key, payload=payload) as job:
+            job.result = None if is_replay else value
+        assert (job.is_replay, job.result) == (is_replay, value)
+    with oncekey.once(engine, scope="billing", key=unique()) as job, pytest.raises(TypeError, match="contain a set"):
+        job.result = {1}
+
+
+def test_different_tuple_scopes_never_collide(engine: Engine, key: str) -> None:
+    def is_replay(scope: Any) -> bool:
+        with oncekey.once(engine, scope=scope, key=key) as job:
+            return job.is_replay
+
+    assert not any(map(is_replay, [("a", 1), ("a1",), ("a,1",), ("a", "1", ""), ("", "a1"), '["a","1"]', (1, "a")]))
+    assert all(map(is_replay, [("a", "1"), "a1"]))
+
+
+def test_options_apply_and_can_change_between_deliveries(engine: Engine, key: str) -> None:
+    with pytest.raises(ValueError, match="exceeds max_response_size"):
+        consume(engine, key, max_response_size=2)
+    assert consume(engine, key, payload={"a": 1, "sent_at": 1}, fingerprint_ignore=["/sent_at"])[0] is False
+    assert consume(engine, key, payload={"a": 1, "sent_at": 2})[0] is True
+
+
+@pytest.mark.parametrize("option", ["ttl", "duplicate_wait", "idle_timeout", "sweep_interval"])
+def test_durations_are_limited_to_what_works(engine: Engine, key: str, option: str) -> None:
+    longest = timedelta(days=36000 if option == "ttl" else 24)
+    with pytest.raises(oncekey.ConfigurationError, match=f"{option} must be .* at most {longest.days} days"):
+        consume(engine, key, **{option: longest + timedelta(seconds=1)})
+    # Another schema keeps a long `sweep_interval` from postponing the sweeps of other tests.
+    oncekey.install_schema(engine, schema="limits")
+    assert consume(engine, key, schema="limits", **{option: longest})[0] is False
+
+
+def test_disabled_block_needs_no_postgresql() -> None:
+    engine = create_engine("sqlite://")
+    with engine.begin() as connection:
+        execute(connection, "CREATE TABLE entries (id integer PRIMARY KEY, tag, name)")
+    assert [consume(engine, "key", enabled=False) for _ in range(2)] == [(False, {"id": 1}), (False, {"id": 2})]
+    with pytest.raises(oncekey.ConfigurationError, match="enabled=False"):
+        consume(engine, "key")
+    engine.dispose()
+
+
+def test_misuse_is_reported(database: Database, engine: Engine, key: str) -> None:
+    with pytest.raises(oncekey.ConfigurationError, match=r"not builtins\.str"):
+        consume(database.url(), key)
+    with pytest.raises(oncekey.ConfigurationError, match="use `async with"):
+        consume(create_async_engine(database.url("postgresql+asyncpg")), key)
+    with pytest.raises(oncekey.ConfigurationError, match="autocommit"):
+        consume(engine.execution_options(isolation_level="AUTOCOMMIT"), key)
     with pytest.raises(ValueError, match="invalid character"):
         oncekey.once(engine, scope="billing", key="a b")
+    with pytest.raises(ValueError, match="contain None"):
+        oncekey.once(engine, scope=("billing", None), key=key)
     with pytest.raises(TypeError, match="the key must be"):
         oncekey.once(engine, scope="billing", key=None)
-    with oncekey.once(engine, **MESSAGE), pytest.raises(oncekey.ConfigurationError, match="inside another"):
-        consume(engine)
     with pytest.raises(oncekey.OncekeyError, match="no operation is running"):
         oncekey.current_operation()
+    assert database.entries(key) == []

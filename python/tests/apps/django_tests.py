@@ -1,130 +1,416 @@
-"""Tests as a Django project would write them. The runner creates its database with oncekey's migration."""
+"""A small project and its tests, as its authors would write them.
 
+The runner creates the database with oncekey's migration. If `DATABASE_URL` is empty, the project uses SQLite.
+"""
+
+from __future__ import annotations
+
+import os
 import sys
+import uuid
 from contextlib import suppress
+from functools import partial
+from typing import Any
+from unittest import mock
 
-import django_app  # It configures the settings, which REST Framework reads on import.
+import django
+from django.conf import settings
+from psycopg.conninfo import conninfo_to_dict
 
-# isort: split
+MIDDLEWARE = "oncekey.django.IdempotencyMiddleware"
+ONCEKEY = {"PATHS": ["/api/"], "EXEMPT_PATHS": ["/api/exempt"], "SCOPE": "oncekey.django.authenticated_user"}
+
+parameters = conninfo_to_dict(os.environ["DATABASE_URL"])
+if parameters:
+    database = {"ENGINE": "django.db.backends.postgresql", "NAME": parameters.pop("dbname"), "OPTIONS": parameters}
+else:
+    database = {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}
+settings.configure(
+    ROOT_URLCONF=__name__,
+    SECRET_KEY="test",
+    INSTALLED_APPS=[
+        "django.contrib.auth",
+        "django.contrib.contenttypes",
+        "django.contrib.sessions",
+        "drf_spectacular",
+        "oncekey.django",
+        "rest_framework.authtoken",
+    ],
+    MIDDLEWARE=[
+        "django.contrib.sessions.middleware.SessionMiddleware",
+        "django.contrib.auth.middleware.AuthenticationMiddleware",
+        MIDDLEWARE,
+    ],
+    DATABASES={"default": {**database, "ATOMIC_REQUESTS": True}},
+    REST_FRAMEWORK={
+        "DEFAULT_AUTHENTICATION_CLASSES": [
+            "rest_framework.authentication.TokenAuthentication",
+            "rest_framework.authentication.SessionAuthentication",
+        ],
+        "DEFAULT_PERMISSION_CLASSES": ["rest_framework.permissions.IsAuthenticated"],
+        "DEFAULT_SCHEMA_CLASS": "drf_spectacular.openapi.AutoSchema",
+    },
+    ONCEKEY={**ONCEKEY, "ENABLED": bool(parameters), "SWEEP_INTERVAL": None},
+)
+django.setup()
+
+# ruff: noqa: E402
+from django.apps import apps
+from django.contrib.auth import login
 from django.contrib.auth.decorators import login_required
+from django.contrib.auth.models import Group, User
 from django.core.checks import run_checks
 from django.db import connection, transaction
-from django.test import TestCase, TransactionTestCase, modify_settings, override_settings
+from django.http import HttpResponseRedirect, JsonResponse
+from django.test import Client, TestCase, TransactionTestCase, modify_settings, override_settings
 from django.test.runner import DiscoverRunner
+from django.test.utils import CaptureQueriesContext
+from django.urls import path
 from django.views import View
+from drf_spectacular.generators import SchemaGenerator
+from ninja import NinjaAPI, Schema
+from ninja.errors import HttpError
+from rest_framework import serializers
+from rest_framework.authtoken.models import Token
 from rest_framework.decorators import api_view
+from rest_framework.exceptions import ValidationError
+from rest_framework.generics import ListCreateAPIView
 from rest_framework.views import APIView
 
 import oncekey
-from oncekey.django import IdempotentMixin, idempotent
-
-TABLES = """
-    CREATE TABLE entries (id serial, tag text, name text); CREATE TABLE revoked (account text, what text);
-    CREATE TABLE taken (name text PRIMARY KEY); INSERT INTO taken VALUES ('taken')
-"""
+from oncekey.django import IdempotentMixin, authenticated_user, idempotent
 
 
 def entries() -> list[str]:
-    return [name for (name,) in django_app.execute("SELECT name FROM entries ORDER BY id")]
+    return [name.partition(":")[0] for name in Group.objects.order_by("id").values_list("name", flat=True)]
 
 
-def insert(name: str) -> None:
-    django_app.execute(f"INSERT INTO entries (name) VALUES ('{name}')")
+def insert(name: str) -> int:
+    return Group.objects.create(name=f"{name}:{uuid.uuid4()}").pk
 
 
-def request(steps: str, key: str = "key") -> dict:
-    headers = {"X-Account": "alice", "Idempotency-Key": key}
-    return {"data": {"tag": key, "steps": steps}, "content_type": "application/json", "headers": headers}
+class EntrySerializer(serializers.Serializer):
+    name = serializers.CharField()
+
+    def create(self, validated_data: Any) -> Any:
+        name = validated_data["name"]
+        insert(name)
+        transaction.on_commit(lambda: None)
+        if name == "declined":
+            raise ValidationError(str(uuid.uuid4()))
+        if name == "crash":
+            raise RuntimeError
+        return {"name": str(uuid.uuid4())}
 
 
-class InTestCase(TestCase):
+class ThirdParty(ListCreateAPIView):
+    serializer_class = EntrySerializer
+    queryset = Group.objects.none()
+
+
+class Ordinary(IdempotentMixin, ThirdParty):
+    pass
+
+
+class Transactional(IdempotentMixin, ThirdParty):
+    idempotency_options = {"transactional": True}  # noqa: RUF012
+
+
+@idempotent(scope=lambda request: "visitors", key_from=["form:key"], store_set_cookie=True)
+def sign_up(request: Any) -> Any:
+    login(request, User.objects.create(username=request.POST["username"]))
+    return HttpResponseRedirect("/welcome")
+
+
+def issue_token(request: Any) -> Any:
+    return JsonResponse({"token": "secret-body"}, headers={"X-Token": "secret-header", "X-Kept": "kept"})
+
+
+def fulfill(checkout_id: str, *, join: bool = False) -> int:
+    with oncekey.once(connection, scope="checkouts", key=checkout_id, join=join) as job:
+        if not job.is_replay:
+            job.result = insert("order")
+    return job.result
+
+
+@transaction.non_atomic_requests
+@idempotent()
+def checkout(request: Any) -> Any:
+    return JsonResponse({"order": fulfill("checkout")})
+
+
+class NewEntry(Schema):
+    name: str
+
+
+def create_entry(request: Any, entry: NewEntry) -> int:
+    entry_id = insert(entry.name)
+    if entry.name == "declined":
+        raise HttpError(402, str(uuid.uuid4()))
+    return entry_id
+
+
+def wrap_in_transaction(get_response: Any) -> Any:
+    return transaction.atomic(get_response)
+
+
+ninja = NinjaAPI()
+ninja.post("/ordinary")(idempotent()(create_entry))
+ninja.post("/transactional")(idempotent(transactional=True)(create_entry))
+
+urlpatterns = [
+    path("api/entries", ThirdParty.as_view()),
+    path("api/exempt", ThirdParty.as_view()),
+    path("api/function", lambda request: JsonResponse({"id": insert("a")})),
+    path("api/transactional", Transactional.as_view()),
+    path("ordinary", Ordinary.as_view()),
+    path("transactional", Transactional.as_view()),
+    path("sign-up", sign_up),
+    path("token/bodiless", idempotent(store_body=False, drop_headers=["X-Token"])(issue_token)),
+    path("token/ordinary", idempotent(drop_headers=["X-Token"])(issue_token)),
+    path("token/transactional", idempotent(drop_headers=["X-Token"], transactional=True)(issue_token)),
+    path("checkout", checkout),
+    path("ninja/", ninja.urls),
+]
+
+
+def is_replay(response: Any) -> bool:
+    return response.get("Idempotent-Replayed") == "true"
+
+
+def failed_checks(**options: Any) -> list[str]:
+    return [message.id for message in run_checks(**options) if message.id.startswith("oncekey")]
+
+
+class SignedIn:
     def setUp(self) -> None:
-        django_app.execute(TABLES)
+        self.user = User.objects.create(username="alice")
+        self.token = Token.objects.create(user=self.user)
+        self.client.force_login(self.user)
 
-    def check_retry(self, path: str, steps: str, status: int, expected: list[str]) -> None:
-        """Every test uses the same key, so this also shows that records are rolled back with the test."""
-        first, retry = (self.client.post(path, **request(steps)) for _ in range(2))
-        assert (first.status_code, first.has_header("Idempotent-Replayed")) == (status, False)
-        assert (retry.status_code, retry["Idempotent-Replayed"], retry.content) == (status, "true", first.content)
+    def post(self, url: str, name: str = "a", key: str | None = "key", token: Token | None = None) -> Any:
+        headers = {"Idempotency-Key": key} if key else {}
+        client = self.client if token is None else Client(headers={"Authorization": f"Token {token.key}"})
+        return client.post(url, {"name": name}, content_type="application/json", headers=headers)
+
+
+class Requests(SignedIn):
+    """These must pass with and without the transaction of a `TestCase`. They all use the same key."""
+
+    def check_retry(self, url: str, name: str, status: int, expected: list[str]) -> None:
+        first, retry = self.post(url, name), self.post(url, name)
+        assert (first.status_code, is_replay(first)) == (status, False), first.content
+        assert (retry.status_code, is_replay(retry), retry.content) == (status, True, first.content)
         assert entries() == expected
 
-    def test_durable_blocks(self) -> None:
-        self.check_retry("/run", "insert a, commit, insert b, raise 402", 402, ["a"])
+    def test_ordinary_view_is_replayed(self) -> None:
+        self.check_retry("/ordinary", "a", 201, ["a"])
 
-    def test_set_rollback(self) -> None:
-        self.check_retry("/atomic", "insert a, raise 402", 402, [])
+    def test_transactional_view_is_replayed(self) -> None:
+        self.check_retry("/transactional", "a", 201, ["a"])
 
-    def test_rollback_includes_the_writes_of_permissions(self) -> None:
-        self.check_retry("/atomic?charge", "insert a, raise 402", 402, [])
+    def test_ordinary_record_survives_the_views_rollback(self) -> None:
+        self.check_retry("/ordinary", "declined", 400, [])
 
-    def test_caught_integrity_error(self) -> None:
-        self.check_retry("/autocommit", "insert a, violate, insert b", 201, ["a", "b"])
+    def test_transactional_record_survives_the_views_rollback(self) -> None:
+        self.check_retry("/transactional", "declined", 400, [])
 
-    async def test_async_client(self) -> None:
-        first, retry = [await self.async_client.post("/async", **request("insert a")) for _ in range(2)]
-        assert (retry["Idempotent-Replayed"], retry.content) == ("true", first.content)
-
-    def test_error_rolls_back_only_the_request(self) -> None:
+    def test_crash_rolls_back_only_the_request(self) -> None:
         insert("fixture")
-        with suppress(RuntimeError), self.assertLogs("django.request"):
-            self.client.post("/run", **request("insert a, commit, crash"))
+        self.client.raise_request_exception = False
+        for url, is_recorded in [("/ordinary", True), ("/transactional", False), ("/api/entries", True)]:
+            with self.assertLogs("django.request"):
+                first, retry = (self.post(url, "crash", key=url) for _ in range(2))
+            assert (first.status_code, retry.status_code, is_replay(retry)) == (500, 500, is_recorded), url
         assert entries() == ["fixture"]
 
-    def test_callback_of_a_failed_request_is_dropped(self) -> None:
-        with self.assertLogs("django.request"), self.captureOnCommitCallbacks() as callbacks:
-            self.client.post("/run", **request("insert a, task, commit, return 500"))
-        assert (callbacks, entries()) == ([], [])
+    def test_listed_path_is_protected_for_each_token_until_it_is_revoked(self) -> None:
+        """R1."""
+        other = Token.objects.create(user=User.objects.create(username="bob"))
+        responses = [self.post("/api/entries", token=token) for token in (self.token, other, self.token)]
+        assert [(r.status_code, is_replay(r)) for r in responses] == [(201, False), (201, False), (201, True)]
+        Token.objects.filter(user=self.user).delete()
+        assert self.post("/api/entries", token=self.token).status_code == 401
+        assert entries() == ["a", "a"]
 
-    def test_unprotected_view_is_unaffected(self) -> None:
-        with self.assertLogs("django.request"):
-            self.client.post("/plain", **request("insert a, commit, return 500"))
-        assert entries() == ["a"]
+    def test_listed_path_needs_a_key_unless_it_is_exempt_or_read(self) -> None:
+        assert self.post("/api/entries", key=None)["Oncekey-Problem"] == "key-missing"
+        assert self.client.get("/api/entries").status_code == 200
+        assert [self.post("/api/exempt", key=key).status_code for key in (None, "key", "key")] == [201] * 3
+        assert entries() == ["a"] * 3
+
+    def test_listed_function_is_protected_for_the_sessions_user(self) -> None:
+        self.check_retry("/api/function", "a", 200, ["a"])
+        self.client.logout()
+        with self.assertLogs("oncekey") as logs:
+            assert not is_replay(self.post("/api/function"))
+        assert "ran unprotected" in logs.output[0]
+
+    def test_listed_view_keeps_its_own_mode(self) -> None:
+        self.check_retry("/api/transactional", "a", 201, ["a"])
+
+    def test_session_gets_no_replay_without_its_csrf_token(self) -> None:
+        self.check_retry("/api/entries", "a", 201, ["a"])
+        self.client = Client(enforce_csrf_checks=True)
+        self.client.force_login(self.user)
+        assert self.post("/api/entries").status_code == 403
+
+    def test_double_click_on_a_form_signs_up_once_and_signs_in(self) -> None:
+        """R6. The browser keeps only the second response."""
+        browser = Client()
+        first, second = (c.post("/sign-up", {"key": "key", "username": "carol"}) for c in (Client(), browser))
+        assert (first.status_code, second.status_code, second["Location"]) == (302, 302, "/welcome")
+        assert is_replay(second)
+        assert second.cookies["sessionid"].value == first.cookies["sessionid"].value
+        assert second.cookies["sessionid"]["httponly"]
+        assert browser.get("/ordinary").wsgi_request.user.username == "carol"
+        assert browser.post("/sign-up", {"username": "dave"})["Oncekey-Problem"] == "key-missing"
+
+    def test_secrets_stay_out_of_records_and_statements(self) -> None:
+        """R7."""
+        first, retry = self.post("/token/bodiless"), self.post("/token/bodiless")
+        assert (first["X-Token"], retry["Oncekey-Problem"]) == ("secret-header", "response-not-stored")
+        with connection.cursor() as cursor:
+            cursor.execute("SELECT response_headers, response_body FROM oncekey.idempotency_keys")
+            assert "secret" not in str(cursor.fetchall())
+        for mode in ("ordinary", "transactional"):
+            with CaptureQueriesContext(connection) as queries:
+                first, retry = (self.post(f"/token/{mode}", key=f"secret-{mode}") for _ in range(2))
+            assert (retry.content, retry["X-Kept"], retry.get("X-Token")) == (first.content, "kept", None)
+            assert "secret" not in str(queries.captured_queries)
+
+    def test_ordinary_ninja_operation_with_postponed_annotations_is_replayed(self) -> None:
+        """R10."""
+        self.check_retry("/ninja/ordinary", "a", 200, ["a"])
+
+    def test_transactional_ninja_operation_rolls_back_after_an_exception(self) -> None:
+        self.check_retry("/ninja/transactional", "declined", 402, [])
+
+    def test_view_and_webhook_share_one_block(self) -> None:
+        """R3."""
+        assert self.post("/checkout").json() == {"order": fulfill("checkout")}
+        assert entries() == ["order"]
+
+    def test_once_refuses_an_open_transaction_unless_it_joins(self) -> None:
+        with suppress(LookupError), transaction.atomic():
+            with self.assertRaisesMessage(oncekey.TransactionError, "join=True"):
+                fulfill("key")
+            fulfill("key", join=True)
+            raise LookupError
+        assert entries() == []
+        with transaction.atomic():
+            order = fulfill("key", join=True)
+        assert (fulfill("key"), entries()) == (order, ["order"])
+
+    @modify_settings(MIDDLEWARE={"prepend": f"{__name__}.wrap_in_transaction"})
+    def test_transaction_of_middleware_suits_only_a_transactional_view(self) -> None:
+        """P18."""
+        self.check_retry("/transactional", "a", 201, ["a"])
+        with self.assertRaisesMessage(oncekey.ConfigurationError, "ATOMIC_REQUESTS"), self.assertLogs("django.request"):
+            self.post("/ordinary", key="other")
+
+
+class InTestCase(Requests, TestCase):
+    async def test_async_client_is_replayed(self) -> None:
+        await self.async_client.aforce_login(self.user)
+        for url in ("/ordinary", "/transactional", "/api/entries"):
+            post = partial(self.async_client.post, url, {"name": "a"}, headers={"Idempotency-Key": url})
+            first, retry = await post(), await post()
+            assert (first.status_code, is_replay(retry), retry.content) == (201, True, first.content)
 
     def test_on_commit_callbacks_can_be_captured(self) -> None:
-        with self.captureOnCommitCallbacks() as callbacks:
-            for _ in range(2):
-                self.client.post("/run", **request("task, commit, task, rollback"))
-        assert len(callbacks) == 1
+        for url in ("/ordinary", "/transactional"):
+            with self.captureOnCommitCallbacks() as callbacks:
+                for name in ("a", "a", "declined"):
+                    self.post(url, name, key=url + name)
+            assert len(callbacks) == 1
 
-    def test_once(self) -> None:
-        for _ in range(2):
-            with oncekey.once(connection, scope="billing", key=1), transaction.atomic(durable=True):
-                insert("invoice")
-        assert entries() == ["invoice"]
+    def test_openapi_has_the_key_and_not_our_docstring(self) -> None:
+        """R10."""
+        document = SchemaGenerator().get_schema(public=True)
+        for url in ("/ordinary", "/transactional", "/api/entries"):
+            operations = document["paths"][url]
+            assert [parameter["name"] for parameter in operations["post"]["parameters"]] == ["Idempotency-Key"]
+            assert "409" in operations["post"]["responses"]
+            assert not operations["post"].get("description")
+            assert "parameters" not in operations["get"]
+        assert "parameters" not in document["paths"]["/api/exempt"]["post"]
+        assert "IdempotencyProblem" in document["components"]["schemas"]
 
-    @modify_settings(MIDDLEWARE={"remove": "oncekey.django.IdempotencyMiddleware"})
+    def test_tenants_have_separate_scopes_and_other_scopes_get_a_warning(self) -> None:
+        """R4."""
+        for tenant, expected in [("acme", False), ("globex", False), ("acme", True)]:
+            with mock.patch.object(transaction.get_connection(), "schema_name", tenant, create=True):
+                assert is_replay(self.post("/ordinary")) == expected
+        with mock.patch.object(apps, "is_installed", return_value=True):
+            assert failed_checks() == ["oncekey.W002"]
+
+    def test_system_checks_report_bad_settings(self) -> None:
+        assert failed_checks(include_deployment_checks=True) == []
+        for setting, text in [
+            ({**ONCEKEY, "TTL": 48}, "ttl must be"),
+            ({**ONCEKEY, "TRANSACTIONAL": True}, "each route must ask"),
+            ({**ONCEKEY, "PATHS": ["api/"]}, 'start with "/"'),
+            ({**ONCEKEY, "SCOPE": "no.such"}, "cannot import"),
+            ({"PATHS": ["/api/"]}, 'needs a "SCOPE"'),
+            ({}, "Transactional has no scope"),
+        ]:
+            with override_settings(ONCEKEY=setting):
+                (error,) = run_checks()
+            assert (error.id, text in error.msg) == ("oncekey.E001", True), error
+        with modify_settings(MIDDLEWARE={"append": "django.middleware.gzip.GZipMiddleware"}):
+            assert failed_checks() == ["oncekey.W001"]
+
+    @modify_settings(MIDDLEWARE={"remove": MIDDLEWARE})
     def test_missing_middleware_is_reported(self) -> None:
+        assert failed_checks() == ["oncekey.E002"]
         with self.assertRaisesMessage(oncekey.ConfigurationError, "to MIDDLEWARE"), self.assertLogs("django.request"):
-            self.client.post("/run", **request("insert a"))
-
-    @override_settings(ONCEKEY={"TTL": 48})
-    def test_invalid_setting_fails_the_system_check(self) -> None:
-        assert [error.id for error in run_checks()] == ["oncekey.E001"]
+            self.post("/ordinary")
 
     def test_order_that_would_skip_protection_or_access_checks_is_refused(self) -> None:
         for bases in [(APIView, IdempotentMixin), (IdempotentMixin, View)]:
             with self.assertRaisesMessage(oncekey.ConfigurationError, "Orders"):
                 type("Orders", bases, {})
-        for check in (login_required, api_view(["POST"])):
+        for view in (login_required(issue_token), api_view(["POST"])(issue_token), View.dispatch):
             with self.assertRaisesMessage(oncekey.ConfigurationError, "innermost"):
-                idempotent(scope=str)(check(lambda request: None))
-        with self.assertRaisesMessage(oncekey.ConfigurationError, "innermost"):
-            idempotent(scope=str)(View.dispatch)
+                idempotent(scope=authenticated_user)(view)
 
 
-class OutsideTestCase(TransactionTestCase):
-    def test_once_defers_on_commit_until_the_real_commit(self) -> None:
-        django_app.execute(TABLES)
+class OutsideTestCase(Requests, TransactionTestCase):
+    def tearDown(self) -> None:
+        with connection.cursor() as cursor:
+            cursor.execute("DELETE FROM oncekey.idempotency_keys")
+
+    def test_once_runs_hooks_after_its_commit(self) -> None:
         calls = []
         for fails in (True, False, False):
             with suppress(LookupError), oncekey.once(connection, scope="billing", key="a") as job:
                 insert("invoice")
                 transaction.on_commit(lambda: calls.append(connection.connection.info.transaction_status.name))
-                job.result = job.result or len(calls) + 10
+                job.result = len(calls) + 10
                 if fails:
                     raise LookupError
         assert (entries(), calls, job.is_replay, job.result) == (["invoice"], ["IDLE"], True, 10)
 
 
+class OnSqlite(SignedIn, TestCase):
+    """R5."""
+
+    def test_disabled_views_run_every_time_and_keep_their_transactions(self) -> None:
+        with self.assertLogs("oncekey"):
+            for url in ("/ordinary", "/transactional", "/api/entries"):
+                assert [self.post(url, key=key).status_code for key in (None, "key", "key")] == [201] * 3
+        assert self.post("/ninja/transactional", "declined").status_code == 402
+        assert entries() == ["a"] * 9
+        assert fulfill("key") != fulfill("key")
+
+    def test_checks_name_the_setting_and_warn_about_deploying_it(self) -> None:
+        assert (failed_checks(), failed_checks(include_deployment_checks=True)) == ([], ["oncekey.W003"])
+        with override_settings(ONCEKEY=ONCEKEY):
+            (error,) = run_checks()
+        assert '{"ENABLED": False}' in error.msg
+
+
 if __name__ == "__main__":
-    sys.exit(DiscoverRunner(interactive=False).run_tests(["django_tests"]))
+    cases = [InTestCase, OutsideTestCase] if parameters else [OnSqlite]
+    sys.exit(DiscoverRunner(interactive=False).run_tests([f"{__name__}.{case.__name__}" for case in cases]))
