@@ -185,7 +185,8 @@ def test_waiting_duplicates_keep_the_role_that_middleware_has_set(handlers: Hand
         f"CREATE ROLE {role} IN ROLE pg_read_all_data, pg_write_all_data;"
         f"GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}"
     )
-    copies = [handlers.start("secret", key=handlers.tag, headers={"X-Role": role}) for _ in range(4)]
+    waiters = 0 if handlers.prefix == "plain" else 3
+    copies = [handlers.start("secret", key=handlers.tag, headers={"X-Role": role}, waiters=waiters) for _ in range(4)]
     assert [copy.result().status_code for copy in copies] == [403] * 4
     assert result(handlers.post("secret")) == "secret"
 
@@ -257,8 +258,10 @@ def test_instrumentation_added_after_init_app_traces_requests(handlers: Handlers
 
 
 @pytest.mark.parametrize("commit", ["before", "after"])
-def test_success_is_replayed_once_middleware_has_committed(committing_middleware: Server, commit: str) -> None:
-    handlers = Handlers(committing_middleware, "ordinary")
+def test_success_is_replayed_once_middleware_has_committed(
+    committing_middleware: Server, mode: str, commit: str
+) -> None:
+    handlers = Handlers(committing_middleware, mode)
     first, retry = (handlers.post("write", handlers.tag, commit=commit, parent="taken") for _ in range(2))
     assert (first.status_code, retry.status_code, is_replay(retry)) == (200, 200, True)
     assert handlers.entries() == ["order"]
@@ -274,6 +277,15 @@ def test_success_is_never_replayed_if_middleware_fails_to_commit(
     retry = ordinary.post("write", ordinary.tag, commit=commit, parent="missing")
     assert (retry.status_code, retry.headers.get("oncekey-problem")) == (504, "outcome-unknown")
     assert plain.entries() == ordinary.entries() == []
+
+
+@pytest.mark.parametrize("commit", ["before", "after"])
+def test_failed_commit_of_a_middlewares_session_frees_a_transactional_key(
+    committing_middleware: Server, commit: str
+) -> None:
+    handlers = Handlers(committing_middleware, "transactional")
+    assert handlers.post("write", handlers.tag, commit=commit, parent="missing").status_code == 500
+    assert (handlers.entries(), committing_middleware.database.record(handlers.tag)) == ([], None)
 
 
 def test_ordinary_route_inside_atomic_middleware_fails_and_names_the_fix(atomic_middleware: Server) -> None:

@@ -19,6 +19,7 @@ from django.http import JsonResponse
 from django.urls import path
 from django.utils import translation
 from meetings import meet, pause
+from prometheus_client import REGISTRY
 from psycopg.conninfo import conninfo_to_dict
 
 from oncekey.django import idempotent
@@ -65,6 +66,7 @@ settings.configure(
     LOGGING_CONFIG=None,  # Python then prints errors to stderr.
 )
 thread_lock = threading.Lock()
+started: set[str] = set()
 
 
 @contextmanager
@@ -96,8 +98,11 @@ def provider(tag: str, parties: str) -> None:
     pause(tag, int(parties))
 
 
-def secret(tag: str) -> str:
-    time.sleep(0.1)  # Makes the duplicates wait.
+def secret(tag: str, waiters: str = "0") -> str:
+    """The first execution lasts until that many duplicates are waiting for it."""
+    while tag not in started and REGISTRY.get_sample_value("oncekey_waiters") < int(waiters):
+        time.sleep(0.01)
+    started.add(tag)
     if value := execute("SELECT value FROM secrets"):
         return value
     raise PermissionDenied

@@ -243,10 +243,14 @@ async def commit_before_response(request: Request, call_next: Any) -> Any:
     return response
 
 
-def write_without_commit(request: Request, tag: str, parent: str) -> None:
+def get_middleware_db(request: Request) -> Session:
+    return request.scope["db"]
+
+
+def write_without_commit(tag: str, parent: str, db: Annotated[Session, Depends(get_middleware_db)]) -> None:
     """The commit fails unless the parent exists."""
-    request.scope["db"].execute(INSERT, {"tag": tag})
-    request.scope["db"].execute(text("INSERT INTO children VALUES (:parent)"), {"parent": parent})
+    db.execute(INSERT, {"tag": tag})
+    db.execute(text("INSERT INTO children VALUES (:parent)"), {"parent": parent})
 
 
 # Its middleware commits the handler's session.
@@ -256,4 +260,6 @@ idempotency.init_app(committing_app)
 committing_app.add_middleware(CommitAfterResponse)
 committing_app.post("/plain/write")(write_without_commit)
 committing_app.post("/ordinary/write", dependencies=[Depends(idempotency)])(write_without_commit)
+transactional = idempotency.transactional(get_middleware_db)
+committing_app.post("/transactional/write", dependencies=[Depends(transactional)])(write_without_commit)
 committing_app.get("/metrics")(lambda: None)
