@@ -65,8 +65,10 @@ pub(super) fn check(
             (check, events.iter().fold(heading, |text, event| format!("{text}\n  {event}")))
         }));
     }
-    // A gateway that never executed anything would pass the other checks.
-    if unknown + errors > log.keys.len() / 2 {
+    // A gateway that never executed anything would pass the other checks. On an ordinary application, every
+    // fault of the store also interrupts the handlers, so more keys end without an order.
+    let max_percent = if topology.service.is_ordinary_application() { 80 } else { 50 };
+    if unknown + errors > log.keys.len() * max_percent / 100 {
         violations.push((Check::NoKeyIsBlocked, "most outcomes are unknown or errors".to_owned()));
     }
     let mut summary =
