@@ -174,6 +174,7 @@ def test_retry_takes_over_an_expired_claim_with_the_same_derived_key(tuned: Serv
         first = in_background(route.post, key, steps)
         wait_for_handler()
         database.pass_time(key, "5 minutes")
+        database.wait_for_record(key, "unknown")  # A retry cannot take over while the sweep locks the record.
         second = in_background(route.post, key, steps)
         wait_until("the second execution", lambda: database.count(BLOCKED) == 2)
     assert first.result().json()["provider_key"] == second.result().json()["provider_key"]
@@ -209,6 +210,7 @@ def test_failure_after_a_takeover_is_final_only_if_the_handler_says_so(tuned: Se
         first = in_background(route.post, key, steps)
         wait_for_handler()
         database.pass_time(key, "5 minutes")
+        database.wait_for_record(key, "unknown")  # A retry cannot take over while the sweep locks the record.
         second = in_background(route.post, key, steps)
         wait_until("the second execution", lambda: database.count(BLOCKED) == 2)
     assert first.result().status_code == second.result().status_code == int(ending[-3:])
