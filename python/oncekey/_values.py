@@ -41,8 +41,10 @@ def _payload_value(value: Any) -> object:
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return dataclasses.asdict(value)
     if hasattr(value, "model_dump"):
-        # A Pydantic model. Its defaults are left out, because one such as `now` would differ in a retry.
-        return value.model_dump(exclude_unset=True)
+        # A Pydantic model. A SQLModel row that has expired is empty until its fields are read.
+        for name in type(value).model_fields:
+            getattr(value, name)
+        return value.model_dump(mode="json")
     raise TypeError(
         f"a payload cannot contain a {type(value).__name__}; use JSON values, UUIDs, decimals, dates, times, "
         "enums, dataclasses and Pydantic models"

@@ -8,6 +8,7 @@ The setting `ONCEKEY` is a dictionary of `oncekey.Options` in upper case. It can
 - `PATHS` and `EXEMPT_PATHS`: regular expressions for the starts of the paths to protect as ordinary routes.
 - `SCOPE`: the scope function for those paths, and the default for views. It can be a dotted path.
 - `DATABASE`: the alias of the database to use.
+- `CLAIM_DATABASE`: another alias of that same database, for oncekey's own connections.
 """
 
 from oncekey.django._middleware import IdempotencyMiddleware

@@ -32,11 +32,16 @@ def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> 
     return result
 
 
-def keep_body(request: HttpRequest, limit: int) -> None:
-    """Reads a small body into memory. Once a parser has consumed the stream, its bytes are gone."""
-    if _content_length(request) <= limit:
-        with suppress(RequestDataTooBig, RawPostDataException):
+def keep_body(request: HttpRequest, limit: int) -> bool:
+    """Reads a small body into memory, because a parser would consume it. Returns False if it is too large."""
+    if _content_length(request) > limit:
+        return False
+    try:
+        with suppress(RawPostDataException):
             _ = request.body
+    except RequestDataTooBig:
+        return False
+    return True
 
 
 def _content_length(request: HttpRequest) -> int:

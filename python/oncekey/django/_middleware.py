@@ -1,7 +1,9 @@
 """The middleware, which records responses and protects the paths that the settings list."""
 
 import asyncio
+import sys
 from collections.abc import Callable
+from contextvars import Context, copy_context
 from typing import Any
 
 from asgiref.sync import iscoroutinefunction, markcoroutinefunction, sync_to_async
@@ -51,9 +53,7 @@ class IdempotencyMiddleware:
                 return self.get_response(request)
             visit = self._begin(request, slot)
             try:
-                with visit.watch_statements():
-                    response = self.get_response(request)
-                return self._finish(request, visit, response)
+                return self._finish(request, visit, self.get_response(request))
             except Skipped as skipped:
                 return skipped.response
             except BaseException as error:
@@ -66,7 +66,8 @@ class IdempotencyMiddleware:
                 response: HttpResponseBase = await self.get_response(request)
                 return response
             visit = await sync_to_async(self._begin)(request, slot)
-            task = asyncio.ensure_future(self._aget_response(request, visit))
+            context = _task_context()
+            task = asyncio.create_task(self._aget_response(request, visit), context=context)
             try:
                 return await asyncio.shield(task)
             except asyncio.CancelledError:
@@ -76,11 +77,12 @@ class IdempotencyMiddleware:
                     task.cancel()
                 await asyncio.wait([task])
                 raise
+            finally:
+                _adopt_variables(context)
 
     async def _aget_response(self, request: HttpRequest, visit: Visit) -> HttpResponseBase:
         try:
-            with visit.watch_statements():
-                response = await self.get_response(request)
+            response = await self.get_response(request)
             return await sync_to_async(self._finish)(request, visit, response)
         except Skipped as skipped:
             return skipped.response
@@ -133,3 +135,18 @@ class IdempotencyMiddleware:
                 'make that function authenticate as the view does, or add the path to ONCEKEY["EXEMPT_PATHS"]',
                 route,
             )
+
+
+def _task_context() -> Context:
+    """The view must share its context variables, such as the active language, with the middleware around it."""
+    task = asyncio.current_task()
+    if sys.version_info >= (3, 12) and task is not None:
+        return task.get_context()
+    return copy_context()
+
+
+def _adopt_variables(context: Context) -> None:
+    """Python 3.11 can only give the view a copy of the context."""
+    if sys.version_info < (3, 12):
+        for variable, value in context.items():
+            variable.set(value)

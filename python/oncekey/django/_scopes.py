@@ -5,10 +5,12 @@ from typing import Any
 
 from django.apps import apps
 from django.contrib.auth import get_user_model
+from django.core.exceptions import PermissionDenied
 from django.db import connections
-from django.http import HttpRequest
+from django.http import Http404, HttpRequest
 
 from oncekey._operation import Scope, ScopePart
+from oncekey.django._messages import keep_body
 from oncekey.django._settings import configuration
 
 
@@ -44,10 +46,19 @@ def _rest_framework_user(request: Any) -> Any:
     match = request.resolver_match
     view = match.func.cls(**match.func.initkwargs)
     view.action_map = getattr(match.func, "actions", {})
+    is_body_kept = keep_body(request, configuration().settings.max_request_size)
     # Authentication sets `user` on the request, and the view's session authentication would then trust that.
-    view.setup(copy.copy(request), *match.args, **match.kwargs)
-    view.request = view.initialize_request(view.request, *match.args, **match.kwargs)
+    duplicate = copy.copy(request)
+    if not is_body_kept:
+        duplicate.META = {**request.META, "CONTENT_LENGTH": "0"}  # The stream can be read only once, by the view.
+    view.setup(duplicate, *match.args, **match.kwargs)
+    view.request = api_request = view.initialize_request(duplicate, *match.args, **match.kwargs)
     try:
-        return view.request.user
-    except APIException:
-        return None
+        # These steps precede authentication in the view's `initial`.
+        view.format_kwarg = view.get_format_suffix(**match.kwargs)
+        api_request.accepted_renderer, api_request.accepted_media_type = view.perform_content_negotiation(api_request)
+        version = view.determine_version(api_request, *match.args, **match.kwargs)
+        api_request.version, api_request.versioning_scheme = version
+        return api_request.user
+    except (APIException, Http404, PermissionDenied):
+        return None  # The view will raise it too.

@@ -22,6 +22,7 @@ ScopeFunction = Callable[[Any], Scope | None]
 @dataclass(eq=False)
 class Configuration:
     alias: str
+    claim_alias: str  # For oncekey's own connections.
     settings: Settings
     paths: list[re.Pattern[str]]
     exempt_paths: list[re.Pattern[str]]
@@ -49,9 +50,8 @@ class Configuration:
 def configuration() -> Configuration:
     """Raises `ConfigurationError`."""
     options = {name.lower(): value for name, value in getattr(django_settings, "ONCEKEY", {}).items()}
-    alias = options.pop("database", DEFAULT_DB_ALIAS)
-    if alias not in django_settings.DATABASES:
-        raise ConfigurationError(f'ONCEKEY["DATABASE"] must be an alias in DATABASES, not {alias!r}')
+    alias = _check_alias("DATABASE", options.pop("database", DEFAULT_DB_ALIAS))
+    claim_alias = _check_alias("CLAIM_DATABASE", options.pop("claim_database", alias))
     paths = _compile("PATHS", options.pop("paths", []))
     exempt_paths = _compile("EXEMPT_PATHS", options.pop("exempt_paths", []))
     scope = options.pop("scope", None)
@@ -60,7 +60,13 @@ def configuration() -> Configuration:
         settings.check_mode('ONCEKEY["PATHS"]')
         if scope is None:
             raise ConfigurationError('ONCEKEY["PATHS"] needs a "SCOPE", such as "oncekey.django.authenticated_user"')
-    return Configuration(alias, settings, paths, exempt_paths, scope)
+    return Configuration(alias, claim_alias, settings, paths, exempt_paths, scope)
+
+
+def _check_alias(name: str, alias: str) -> str:
+    if alias not in django_settings.DATABASES:
+        raise ConfigurationError(f'ONCEKEY["{name}"] must be an alias in DATABASES, not {alias!r}')
+    return alias
 
 
 def _compile(name: str, patterns: object) -> list[re.Pattern[str]]:

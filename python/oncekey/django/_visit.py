@@ -1,7 +1,7 @@
 """The state of one request, which the middleware shares with the view's decorator or mixin."""
 
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import contextmanager
 from typing import Any
 
 from django.db import connections
@@ -18,7 +18,7 @@ from oncekey._ordinary import OrdinaryExchange
 from oncekey._transactional import TransactionalExchange
 from oncekey.django import _messages
 from oncekey.django._settings import configuration
-from oncekey.django._store import get_store, watch_transaction
+from oncekey.django._store import get_store
 
 VISIT = "oncekey_visit"  # The attribute of a request.
 
@@ -45,17 +45,11 @@ class Visit:
         self._exchange: Exchange | None = None
         self._scope: object = None
         self._is_from_settings = False
+        self._is_in_handler = False
         self._connection = DjangoConnection(connections[configuration().alias])
         # Only before the view can the atomic blocks of other middleware be told from those of the view.
         self._is_enclosed = self._connection.in_transaction()
         self._is_in_test_case = self._connection.native.in_atomic_block and not self._is_enclosed
-
-    def watch_statements(self) -> AbstractContextManager[None]:
-        """Surrounds the view, so that the store can tell whether its transaction has done anything yet."""
-        wrapper = self._connection.native
-        if wrapper.settings_dict["ATOMIC_REQUESTS"] and not self._is_enclosed:
-            return watch_transaction(wrapper)
-        return nullcontext()
 
     def start(self, settings: Settings, scope: object, view_request: Any = None) -> HttpResponse | None:
         """Claims the request's key. Returns None if the view may run, and otherwise the response to send instead.
@@ -112,12 +106,19 @@ class Visit:
     @contextmanager
     def watch_for_exception(self) -> Iterator[None]:
         """Surrounds the handler, because REST Framework and django-ninja turn its exceptions into responses."""
+        exchange = self._exchange
+        if not isinstance(exchange, TransactionalExchange) or self._is_in_handler:
+            yield  # The handler decides what an exception means in a view that it calls.
+            return
+        self._is_in_handler = True
+        exchange.has_raised = False  # A decorator may be calling the handler again.
         try:
             yield
         except Exception as error:
-            if isinstance(self._exchange, TransactionalExchange):
-                self._exchange.note_exception(error)
+            exchange.note_exception(error)
             raise
+        finally:
+            self._is_in_handler = False
 
     def roll_back(self) -> None:
         """Ends the transaction before other middleware and the error views use the connection."""

@@ -91,7 +91,8 @@ class Idempotency(Dependency):
 
         A route that has an oncekey dependency of its own keeps that instead.
         """
-        idempotency = self
+        fallback = Dependency(self.database, self.settings, self.scope, root=self)
+        fallback.is_fallback = True
 
         class IdempotentRoute(APIRoute):
             def __init__(self, *args: Any, dependencies: Sequence[params.Depends] | None = None, **kwargs: Any) -> None:
@@ -99,7 +100,7 @@ class Idempotency(Dependency):
                 methods = {method.upper() for method in kwargs.get("methods") or ()}
                 has_own = any(isinstance(depends.dependency, Dependency) for depends in dependencies)
                 if methods - SAFE_METHODS and not has_own:
-                    dependencies.append(Depends(idempotency))
+                    dependencies.append(Depends(fallback))
                 super().__init__(*args, dependencies=dependencies, **kwargs)
 
         return IdempotentRoute

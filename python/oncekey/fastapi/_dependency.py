@@ -26,6 +26,9 @@ from oncekey.fastapi._visit import VISIT, Skipped, Visit, to_request
 class Dependency:
     """Protects the routes that depend on it. `get_db` makes them transactional."""
 
+    is_fallback = False
+    """Whether it applies only to a route that has no other."""
+
     def __init__(
         self,
         database: Database,
@@ -81,23 +84,24 @@ class Dependency:
     async def _execute(
         self, visit: Visit, route: "ProtectedRoute", request: HTTPConnection, scope: object, db: object
     ) -> AsyncIterator[None]:
-        earlier = visit.call.visit.exchange if visit.call.visit else None
-        if isinstance(earlier, OrdinaryExchange) and earlier.is_running and earlier.route == route.route.path:
-            # Middleware is calling the route again, as after a deadlock. That is still one execution.
-            exchange: Exchange = earlier
-            visit.exchange = exchange
+        # A duplicate that has waited comes here a second time, with its exchange.
+        exchange = visit.exchange or await self._create_exchange(visit, route, request)
+        earlier = visit.call.visit
+        if earlier is not None and earlier.exchange is not None and earlier.is_retried_by(exchange, scope):
+            exchange = visit.exchange = earlier.exchange
         else:
-            if earlier:
-                visit.call.visit = None
-                await earlier.abort()
-            # A duplicate that has waited comes here a second time.
-            exchange = visit.exchange or await self._create_exchange(visit, route, request)
             visit.exchange = exchange
+            if earlier is not None and earlier.exchange is not None and earlier.is_over:
+                visit.call.visit = None
+                await earlier.exchange.abort()
+            elif earlier is not None:
+                raise ConfigurationError("one request cannot run two protected routes at the same time")
             if isinstance(exchange, TransactionalExchange):
                 exchange.connection = route.adapt(db)
             if not await exchange.start(scope):
                 visit.is_skipped = True
                 raise Skipped
+        visit.scope = scope
         visit.call.visit = visit
         visit.call.slot.operation = exchange.operation
         try:
@@ -130,7 +134,8 @@ class ProtectedRoute:
         self.route = route
         self.dependencies = dependencies
         # If a router and its route both have one, the route's applies.
-        self.dependency = dependencies[-1]
+        explicit = [dependency for dependency in dependencies if not dependency.is_fallback]
+        self.dependency = (explicit or dependencies)[-1]
         others = [other for other in route.dependencies if not isinstance(other, Dependency)]
         self.has_exit_code = any(map(is_generator, others))
         self._is_async = inspect.iscoroutinefunction(route.endpoint)
@@ -138,7 +143,18 @@ class ProtectedRoute:
         self.dependency.settings.check_mode(route.path)
         if any(other.get_db is not None for other in dependencies) and self.dependency.get_db is None:
             raise ConfigurationError(f"{route.path} is both transactional and ordinary; keep one of them")
+        ignores_body = any(not name.startswith("query:") for name in self.dependency.settings.fingerprint_ignore)
+        if ignores_body and route.reads_body_before(self.dependency):
+            raise ConfigurationError(
+                f"a dependency of {route.path} reads the body before oncekey, and FastAPI would skip it for a retry "
+                "that omits an ignored value; remove fingerprint_ignore, or move the value to a header"
+            )
         get_db = self.dependency.get_db
+        if get_db is not None and is_generator(route.endpoint):
+            raise ConfigurationError(
+                f"{route.path} is transactional, but its handler has `yield`, so it would run only after the commit; "
+                "do the writes first and return a StreamingResponse, or make the route ordinary"
+            )
         if get_db is not None and not route.shares_result(get_db, self.dependency):
             raise ConfigurationError(
                 f"{route.path} is transactional, so its handler must use the same session as oncekey, until the "

@@ -9,6 +9,7 @@ Routes are only read. `check_assumptions` runs at startup, so that a version tha
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
+from itertools import takewhile
 from typing import Annotated, Any, SupportsIndex
 
 import fastapi
@@ -72,6 +73,11 @@ class Route:
                     errors += request_params_to_args(fields, values)[1]
         return errors
 
+    def reads_body_before(self, dependency: Function) -> bool:
+        """Returns whether a dependency that precedes `dependency` has parameters that `errors_before` cannot check."""
+        earlier = takewhile(lambda other: other.call is not dependency, _in_solving_order(self._root, None, dependency))
+        return any(dependant.body_params for dependant in earlier)
+
     def shares_result(self, get_db: Function, dependency: Function) -> bool:
         """Returns whether the handler gets the result of `get_db` that `dependency` gets, until the response."""
         owner = next(dependant for dependant in self._solved if dependant.call is dependency)
@@ -99,7 +105,7 @@ def _in_solving_order(
 
 
 def is_generator(dependency: Any) -> bool:
-    """Returns whether a dependency has exit code."""
+    """Returns whether a dependency or a handler has `yield`."""
     candidates = (dependency, inspect.unwrap(dependency), type(dependency).__call__)
     return any(inspect.isgeneratorfunction(call) or inspect.isasyncgenfunction(call) for call in candidates)
 

@@ -31,6 +31,7 @@ from oncekey.fastapi._visit import VISIT, Body, Call, Skipped, Visit, to_request
 
 # Keys of the ASGI scope.
 _CALL = "oncekey.call"
+_ENTERED_APPS = "oncekey.entered_apps"
 _UNANSWERED = "oncekey.unanswered"
 
 
@@ -175,8 +176,11 @@ class OuterMiddleware:
         if not self._is_prepared:
             self._prepare()
         enclosing: Call | None = scope.get(_CALL)
-        if enclosing is not None and (enclosing.visit is None or enclosing.visit.is_over):
-            # This application is mounted in another one, whose outer middleware serves both.
+        entered_apps = scope.get(_ENTERED_APPS, ())
+        scope[_ENTERED_APPS] = (*entered_apps, self._owner)
+        if enclosing is not None and enclosing.visit is None and self._owner not in entered_apps:
+            # This application is mounted in another one, whose outer middleware serves both. A request that enters
+            # an application a second time, as from a batch endpoint, is a call of its own.
             await self.app(scope, receive, send)
             return
         with operation_slot() as slot:

@@ -11,6 +11,7 @@ from starlette.types import Message, Receive, Scope
 from oncekey._exchange import Exchange
 from oncekey._messages import Request
 from oncekey._operation import Slot
+from oncekey._ordinary import OrdinaryExchange
 from oncekey.fastapi._delivery import Delivery
 
 VISIT = "oncekey.visit"
@@ -91,8 +92,17 @@ class Visit:
     app: FastAPI
     body: Body
     exchange: Exchange | None = None
+    scope: object = None
     is_skipped: bool = False  # Whether the handler was kept from running.
     is_over: bool = False
     has_exit_code: bool = False  # Whether the route has other `yield` dependencies than oncekey's.
     error: BaseException | None = None  # An exception that the route raised instead of a response, or after it.
     delivery: Delivery | None = None
+
+    def is_retried_by(self, other: Exchange, scope: object) -> bool:
+        """Returns whether middleware is repeating this request after an error, which is still one execution."""
+        if not isinstance(self.exchange, OrdinaryExchange) or not self.exchange.is_running or not self.is_over:
+            return False
+        response = self.delivery.response if self.delivery else None
+        has_failed = response is None or response.status >= 400
+        return has_failed and other.request == self.exchange.request and scope == self.scope
