@@ -35,7 +35,7 @@ def test_atomic_requests_keeps_what_it_would_without_oncekey(django_server: Serv
 
 
 @pytest.mark.parametrize("query", ["", "?charge"])
-def test_claim_is_committed_before_the_transaction_of_atomic_requests(django_server: Server, query: str) -> None:
+def test_claim_is_committed_outside_the_transaction_of_atomic_requests(django_server: Server, query: str) -> None:
     database, key = django_server.database, unique()
     with database.gate() as wait_for_handler:
         request = in_background(django_server.post, f"/ordinary/atomic{query}", key, "insert a, wait, crash")

@@ -399,7 +399,11 @@ def test_routes_that_cannot_work_fail_the_startup(engine: Engine) -> None:
 
     def has_another_session(session: Annotated[Session, Depends(get_session, use_cache=False)]) -> None: ...
 
+    def streams(session: Db) -> Iterator[int]:
+        yield 1
+
     for app, message in [
+        (protect(engine, streams, "transactional"), "has `yield`"),
         (protect(engine, blocks_the_loop, "transactional"), "instead of `async def`"),
         (protect(engine, closes_early, "transactional"), "the same session"),
         (protect(engine, has_another_session, "transactional"), "the same session"),
@@ -409,6 +413,55 @@ def test_routes_that_cannot_work_fail_the_startup(engine: Engine) -> None:
         with pytest.raises(oncekey.ConfigurationError, match=message), TestClient(app):
             pass
     post_twice(protect(engine, blocks_the_loop))
+
+
+def test_check_that_reads_an_ignored_value_of_the_body_is_refused(engine: Engine) -> None:
+    def check_code(code: Annotated[str, Form()]) -> None: ...
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=account, fingerprint_ignore=["form:code"])
+    idempotency.init_app(app)
+    app.post("/", dependencies=[Depends(check_code), Depends(idempotency)])(lambda: None)
+    with pytest.raises(oncekey.ConfigurationError, match="reads the body before oncekey"), TestClient(app):
+        pass
+
+
+def test_route_class_yields_to_the_options_of_include_router(engine: Engine) -> None:
+    app, idempotency = FastAPI(), Idempotency(engine, scope=account)
+    idempotency.init_app(app)
+    router = APIRouter(route_class=idempotency.route_class)
+    router.post("/")(lambda: "secret")
+    app.include_router(router, dependencies=[Depends(idempotency.with_options(store_body=False))])
+    assert problem(send_twice(app)[1]) == (409, "response-not-stored")
+
+
+def test_each_request_of_a_batch_has_its_own_claim(engine: Engine) -> None:
+    app = protect(engine, lambda: unique())
+
+    @app.post("/batch")
+    async def batch(request: Request) -> list[str]:
+        bodies = []
+
+        async def receive() -> dict[str, Any]:
+            return {"type": "http.request"}
+
+        async def send(message: Any) -> None:
+            bodies.extend([message["body"].decode()] if "body" in message else [])
+
+        for key in (b"a", b"b"):
+            changes = {"path": "/", "raw_path": b"/", "headers": [(b"idempotency-key", key)]}
+            await app({**request.scope, **changes}, receive, send)
+        return bodies
+
+    with TestClient(app) as client:
+        bodies = client.post("/batch").json()
+        assert [client.post("/", headers={"Idempotency-Key": key}).text for key in "ab"] == bodies
+
+
+def test_outcome_that_is_raised_is_not_taken_for_a_later_failure(engine: Engine) -> None:
+    def decline(session: Db) -> None:
+        raise HTTPException(402, unique(), headers={"Oncekey-Outcome": "completed"})
+
+    post_twice(protect(engine, decline), 402)
 
 
 def test_misuse_is_reported(engine: Engine) -> None:

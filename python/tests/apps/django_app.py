@@ -158,7 +158,8 @@ class Checked(APIView):
         if "charge" in request.query_params:
             execute(steps.INSERT.format(request.data["tag"], "credit used"))
         if "tenant" in request.query_params:
-            execute("SELECT set_config('app.tenant', 'acme', true)")
+            with connection.cursor() as cursor:
+                cursor.callproc("set_config", ["app.tenant", "acme", True])
 
     def get_idempotency_scope(self, request: Any) -> str | None:
         return account(request)

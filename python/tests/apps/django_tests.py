@@ -139,6 +139,18 @@ def checkout(request: Any) -> Any:
     return JsonResponse({"order": fulfill("checkout")})
 
 
+@idempotent(transactional=True)
+def find_nothing(request: Any) -> Any:
+    raise LookupError
+
+
+@idempotent(transactional=True)
+def batch(request: Any) -> Any:
+    with suppress(LookupError):
+        find_nothing(request)
+    return JsonResponse({"id": insert("a")})
+
+
 class NewEntry(Schema):
     name: str
 
@@ -170,6 +182,7 @@ urlpatterns = [
     path("token/ordinary", idempotent(drop_headers=["X-Token"])(issue_token)),
     path("token/transactional", idempotent(drop_headers=["X-Token"], transactional=True)(issue_token)),
     path("checkout", checkout),
+    path("batch", batch),
     path("ninja/", ninja.urls),
 ]
 
@@ -214,6 +227,9 @@ class Requests(SignedIn):
 
     def test_transactional_record_survives_the_views_rollback(self) -> None:
         self.check_retry("/transactional", "declined", 400, [])
+
+    def test_caught_exception_of_an_inner_view_rolls_nothing_back(self) -> None:
+        self.check_retry("/batch", "a", 200, ["a"])
 
     def test_crash_rolls_back_only_the_request(self) -> None:
         insert("fixture")
