@@ -18,7 +18,8 @@ const OTHER_VERSIONS: [(&str, &[&str]); 3] = [
             "fastapi==0.118.0",
             "Django==4.2",
             "djangorestframework==3.15.0",
-            "SQLAlchemy==2.0.36",
+            // In 2.0.36, a connection from `engine.execution_options(...)` rejects event listeners.
+            "SQLAlchemy==2.0.38",
             "asyncpg==0.29.0",
             "psycopg[binary]==3.1.18",
         ],

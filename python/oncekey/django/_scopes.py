@@ -1,6 +1,5 @@
 """A scope function for Django's and REST Framework's users."""
 
-import copy
 from typing import Any
 
 from django.apps import apps
@@ -48,7 +47,9 @@ def _rest_framework_user(request: Any) -> Any:
     view.action_map = getattr(match.func, "actions", {})
     is_body_kept = keep_body(request, configuration().settings.max_request_size)
     # Authentication sets `user` on the request, and the view's session authentication would then trust that.
-    duplicate = copy.copy(request)
+    # `copy.copy` would drop the request's `environ` in Django 4.2.0.
+    duplicate = object.__new__(type(request))
+    vars(duplicate).update(vars(request))
     if not is_body_kept:
         duplicate.META = {**request.META, "CONTENT_LENGTH": "0"}  # The stream can be read only once, by the view.
     view.setup(duplicate, *match.args, **match.kwargs)

@@ -116,8 +116,10 @@ def idempotent(*, scope: ScopeFunction | None = None, **options: Unpack[ViewOpti
     protection = Protection(scope, options)
 
     def decorate(view: ViewT) -> ViewT:
-        # Django's access decorators set `login_url`. Class-based views check access in `dispatch`.
-        if hasattr(view, "login_url") or hasattr(view, "view_class") or getattr(view, "__name__", "") == "dispatch":
+        # Django's access decorators set `login_url` only since 5.1. Class-based views check access in `dispatch`.
+        defining_module = getattr(view, "__globals__", {}).get("__name__")
+        checks_access = hasattr(view, "login_url") or defining_module == "django.contrib.auth.decorators"
+        if checks_access or hasattr(view, "view_class") or getattr(view, "__name__", "") == "dispatch":
             name = getattr(view, "view_class", view).__name__
             raise ConfigurationError(
                 f"@idempotent would replay responses before {name} checks access; "
