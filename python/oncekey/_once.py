@@ -52,14 +52,15 @@ class Job(Operation):
         """A value that the block may set, and that replays get too. The default is None.
 
         It can contain JSON values, UUIDs, decimals, dates and times. Anything else raises `TypeError`. A tuple
-        becomes a list, for the first execution as well.
+        becomes a list when the block ends, for the first execution as well.
         """
         return self._result
 
     @result.setter
     def result(self, value: object) -> None:
         if not self.is_replay:
-            self._result = _values.decode_result(_values.encode_result(value))
+            _values.encode_result(value)  # Fails where the mistake is.
+            self._result = value
 
 
 class once:  # noqa: N801, because it is used like a function, as `contextlib.suppress` is
@@ -188,6 +189,7 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
         if connection.misuse is not None:
             raise connection.misuse
         body = _values.encode_result(job.result)
+        job.result = _values.decode_result(body)
         if len(body) > self._settings.max_response_size:
             raise ValueError(f"the result exceeds max_response_size ({self._settings.max_response_size} bytes)")
         if await connection.prepare_commit() is not TransactionState.INTACT:

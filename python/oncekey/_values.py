@@ -3,9 +3,10 @@
 import dataclasses
 import json
 from collections.abc import Callable
-from datetime import date, datetime, time
+from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
+from ipaddress import IPv4Address, IPv6Address
 from typing import Any
 from uuid import UUID
 
@@ -40,15 +41,33 @@ def _payload_value(value: Any) -> object:
         return value.value
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return dataclasses.asdict(value)
-    if hasattr(value, "model_dump"):
-        # A Pydantic model. A SQLModel row that has expired is empty until its fields are read.
-        for name in type(value).model_fields:
-            getattr(value, name)
-        return value.model_dump(mode="json")
+    if isinstance(value, set | frozenset):
+        return sorted(value, key=encode_payload)
+    if hasattr(value, "get_secret_value"):
+        return value.get_secret_value()  # Only its hash is stored.
+    if hasattr(type(value), "model_fields"):
+        return _model_fields(value)
+    if type(value).__module__.startswith("pydantic") or isinstance(
+        value, bytes | timedelta | IPv4Address | IPv6Address
+    ):
+        return str(value)  # Further types that the fields of a model can have, such as URLs.
     raise TypeError(
         f"a payload cannot contain a {type(value).__name__}; use JSON values, UUIDs, decimals, dates, times, "
         "enums, dataclasses and Pydantic models"
     )
+
+
+def _model_fields(model: Any) -> dict[str, object]:
+    """Leaves out generated defaults, such as the current time, because they would differ in a retry."""
+    values = dict(getattr(model, "model_extra", None) or {})
+    is_stored = hasattr(model, "__table__")  # The values of a SQLModel row come from the database.
+    for name, field in type(model).model_fields.items():
+        value = getattr(model, name)
+        is_default = field.default_factory is not None and name not in model.model_fields_set
+        # A list may have been filled in place, which does not count as setting it.
+        if is_stored or not is_default or not isinstance(value, str | int | float | UUID | date | time):
+            values[name] = value
+    return values
 
 
 def encode_result(result: object) -> bytes:

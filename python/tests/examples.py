@@ -3,9 +3,10 @@
 import os
 import signal
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
+import psycopg
 from harness import PACKAGE, Database, Server, gunicorn, wait_until
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
@@ -36,6 +37,21 @@ def kill(worker: int) -> None:
 
 def cut_connections(database: Database) -> None:
     database.execute(f"SELECT pg_terminate_backend(pid) FROM {_SESSIONS}")
+
+
+def crash_postgresql(database: Database) -> None:
+    """Kills one backend, after which the server ends all others, recovers from its log and starts again."""
+    with database.connect() as connection, suppress(psycopg.OperationalError):
+        connection.execute(f"COPY (SELECT) TO PROGRAM 'kill -9 {connection.info.backend_pid}'")
+        raise AssertionError("the backend has survived")
+
+    def has_recovered() -> bool:
+        with suppress(psycopg.OperationalError):
+            # A session from before the crash may still be able to run one statement, but not this long.
+            return bool(database.execute("SELECT pg_sleep(0.2)"))
+        return False
+
+    wait_until("PostgreSQL to recover", has_recovered)
 
 
 @contextmanager

@@ -1,6 +1,7 @@
 """The examples' orders survive concurrent duplicates, killed workers and cut database connections.
 
-With `ONCEKEYTEST_TIER=full`, each test places 10,000 orders and kills 200 workers.
+With `ONCEKEYTEST_TIER=full`, each test places 10,000 orders, kills 200 workers and crashes PostgreSQL 10 times. It
+must then have the server to itself.
 """
 
 import os
@@ -15,10 +16,11 @@ from itertools import islice
 
 import httpx
 import pytest
-from examples import cut_connections, holding, kill, start_example, worker_id
+from examples import crash_postgresql, cut_connections, holding, kill, start_example, worker_id
 from harness import TIMEOUT, Server, is_replay, problem, unique
 
-ROUNDS, ORDERS_PER_ROUND = (200, 50) if os.environ.get("ONCEKEYTEST_TIER") == "full" else (3, 34)
+IS_FULL = os.environ.get("ONCEKEYTEST_TIER") == "full"
+ROUNDS, ORDERS_PER_ROUND = (200, 50) if IS_FULL else (3, 34)
 COPIES = 2
 CLIENTS = 8
 
@@ -65,7 +67,10 @@ class Shop:
                     wait_for_some(requests, 0.1, 0.4)
                     kill(worker)
                 wait_for_some(requests, 0.5, 0.8)
-                cut_connections(self.database)
+                if IS_FULL and number % 20 == 1:
+                    crash_postgresql(self.database)
+                else:
+                    cut_connections(self.database)
                 for request in requests:
                     request.result()
 

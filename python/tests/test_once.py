@@ -1,6 +1,7 @@
 """`oncekey.once`, for queue consumers. `apps/django_tests.py` has its tests for Django."""
 
 import asyncio
+import uuid
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, ExitStack, suppress
 from datetime import UTC, date, datetime, timedelta
@@ -11,6 +12,7 @@ from uuid import uuid4
 
 import asyncpg
 import psycopg
+import pydantic
 import pytest
 from fastapi import Depends, FastAPI
 from fastapi.testclient import TestClient
@@ -268,3 +270,21 @@ def test_misuse_is_reported(database: Database, engine: Engine, key: str) -> Non
     with pytest.raises(oncekey.OncekeyError, match="no operation is running"):
         oncekey.current_operation()
     assert database.entries(key) == []
+
+
+def test_model_is_compared_by_what_its_sender_chose(database: Database) -> None:
+    class Cart(pydantic.BaseModel):
+        request_id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
+        items: list[str] = pydantic.Field(default_factory=list)
+        code: pydantic.SecretStr = pydantic.SecretStr("a")
+
+    def is_replay(cart: Cart) -> bool:
+        with database.connect() as connection, oncekey.once(connection, scope="carts", key=1, payload=cart) as job:
+            return job.is_replay
+
+    assert [is_replay(Cart()) for _ in range(2)] == [False, True]
+    filled = Cart()
+    filled.items.append("tea")
+    for other in (filled, Cart(code="b"), Cart(request_id=uuid.uuid4())):
+        with pytest.raises(oncekey.KeyReusedError):
+            is_replay(other)

@@ -83,17 +83,16 @@ def _encode_again(request: HttpRequest, parsed: Any) -> bytes | None:
     return b"".join(template % (boundary, head.encode(), content) for head, content in parts) + b"--%s--" % boundary
 
 
-def to_response(request: HttpRequest, response: HttpResponseBase, settings: Settings) -> Response:
+def to_response(response: HttpResponseBase, settings: Settings) -> Response:
     headers = [(name.lower().encode(), value.encode("latin-1", "replace")) for name, value in response.items()]
     body = response.content if isinstance(response, HttpResponse) else None
     if settings.store_set_cookie:
-        _save_session(request, response)
         headers += [(b"set-cookie", cookie.OutputString().encode()) for cookie in response.cookies.values()]
     return Response(response.status_code, headers, body)
 
 
-def _save_session(request: HttpRequest, response: Any) -> None:
-    """Sets the session's cookie now. Its middleware would do so only after the response has been recorded."""
+def save_session(request: HttpRequest, response: Any) -> None:
+    """Saves the session and sets its cookie. Its middleware would do so only after the response is recorded."""
     if hasattr(request, "session"):
         for cls in _session_middleware(tuple(django_settings.MIDDLEWARE)):
             cls(lambda _: response).process_response(request, response)

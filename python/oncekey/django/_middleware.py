@@ -105,8 +105,10 @@ class IdempotencyMiddleware:
         method = request.method or ""
         if visit is None or not config.covers(request.path_info) or find_protection(view, method):
             return None
-        has_key = _messages.to_request(request, config.settings).may_have_key(config.settings)
-        if not has_key and not config.settings.requires_key(method):
+        message = _messages.to_request(request, config.settings)
+        has_key = message.may_have_key(config.settings)
+        # The scope does not matter for a request that needs no key, or that is too large. It may be in the body.
+        if message.body is None or (not has_key and not config.settings.requires_key(method)):
             return visit.start(config.settings, None)
         assert config.scope is not None
         scope = config.scope(request)

@@ -134,12 +134,21 @@ class Visit:
             exchange.has_raised = True  # REST Framework has handled one from outside the protected function.
         if isinstance(exchange, OrdinaryExchange) and exchange.is_running and self._is_in_test_case:
             run_sync(exchange.restore_claim())
-        own = _messages.to_response(self._request, response, exchange.settings)
+        if self._needs_session(exchange) and response.status_code < 400:
+            _messages.save_session(self._request, response)
+        own = _messages.to_response(response, exchange.settings)
         reply = run_sync(exchange.finish(own))
         if reply is not own:
             return _messages.from_response(reply)
         _messages.update_headers(response, reply.headers)
         return response
+
+    def _needs_session(self, exchange: Exchange) -> bool:
+        """Whether the record depends on the session: for its cookie, or because a failed save undoes the success."""
+        if exchange.operation is None or not exchange.settings.enabled:
+            return False
+        is_modified = getattr(getattr(self._request, "session", None), "modified", False)
+        return exchange.settings.store_set_cookie or (is_modified and not exchange.settings.transactional)
 
     def abort(self, error: BaseException) -> None:
         exchange = self._exchange

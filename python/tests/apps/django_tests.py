@@ -151,6 +151,11 @@ def batch(request: Any) -> Any:
     return JsonResponse({"id": insert("a")})
 
 
+def fill_cart(request: Any) -> Any:
+    request.session["cart"] = 1
+    return JsonResponse({})
+
+
 class NewEntry(Schema):
     name: str
 
@@ -183,6 +188,7 @@ urlpatterns = [
     path("token/transactional", idempotent(drop_headers=["X-Token"], transactional=True)(issue_token)),
     path("checkout", checkout),
     path("batch", batch),
+    path("api/cart", fill_cart),
     path("ninja/", ninja.urls),
 ]
 
@@ -230,6 +236,18 @@ class Requests(SignedIn):
 
     def test_caught_exception_of_an_inner_view_rolls_nothing_back(self) -> None:
         self.check_retry("/batch", "a", 200, ["a"])
+
+    def test_success_whose_session_was_not_saved_is_not_replayed(self) -> None:
+        self.client.raise_request_exception = False
+        failure = mock.patch("django.contrib.sessions.backends.db.SessionStore.save", side_effect=OSError)
+        with self.assertLogs("django.request"):
+            with failure:
+                assert self.post("/api/cart").status_code == 500
+            assert self.post("/api/cart").status_code == 500
+
+    def test_large_body_is_refused_even_if_its_caller_is_unknown(self) -> None:
+        self.client.logout()
+        assert self.post("/api/function", "a" * 2**20)["Oncekey-Problem"] == "body-too-large"
 
     def test_crash_rolls_back_only_the_request(self) -> None:
         insert("fixture")
