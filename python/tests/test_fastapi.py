@@ -1,5 +1,6 @@
 """What is particular to FastAPI and its drivers."""
 
+import inspect
 import logging
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager
@@ -395,7 +396,10 @@ def test_openapi_has_the_key_and_the_problems(engine: Engine, mode: str) -> None
 def test_routes_that_cannot_work_fail_the_startup(engine: Engine) -> None:
     async def blocks_the_loop(session: Db) -> None: ...
 
-    def closes_early(session: Annotated[Session, Depends(get_session, scope="function")]) -> None: ...
+    # Before FastAPI 0.121, a dependency cannot end early.
+    early = {"scope": "function"} if "scope" in inspect.signature(Depends).parameters else {"use_cache": False}
+
+    def closes_early(session: Annotated[Session, Depends(get_session, **early)]) -> None: ...
 
     def has_another_session(session: Annotated[Session, Depends(get_session, use_cache=False)]) -> None: ...
 

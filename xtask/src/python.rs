@@ -46,7 +46,7 @@ pub(crate) fn check() -> Result {
         run(ruff.args(arguments).args(["--no-cache", "--config", "pyproject.toml"]).args(SOURCES))?;
     }
     run(command(&programs.join("mypy")).arg("--cache-dir").arg(root().join("target/python/mypy")))?;
-    pytest(&programs)
+    run(&mut pytest(&programs)?)
 }
 
 /// Runs pytest with other versions of the frameworks and drivers. The workspace must have been built.
@@ -54,16 +54,23 @@ pub(crate) fn test_other_versions() -> Result {
     let mut failed = Vec::new();
     for (name, overrides) in OTHER_VERSIONS {
         println!("{name}: {}", overrides.join(" "));
-        if let Err(error) = pytest(&tools::install_python_variant(name, overrides)?.join("bin")) {
+        if let Err(error) = run(&mut pytest(&tools::install_python_variant(name, overrides)?.join("bin"))?) {
             failed.push(format!("{name}: {error}"));
         }
     }
     if failed.is_empty() { Ok(()) } else { Err(failed.join("\n").into()) }
 }
 
-fn pytest(programs: &Path) -> Result {
+/// Runs the long form of the crash tests. They crash the shared PostgreSQL server, so they run one at a time.
+pub(crate) fn test_crashes() -> Result {
+    let mut command = pytest(&tools::install_python_apps()?.join("bin"))?;
+    run(command.args(["--numprocesses=0", "tests/test_crashes.py"]).env("ONCEKEYTEST_TIER", "full"))
+}
+
+fn pytest(programs: &Path) -> Result<Command> {
     let mut command = command(&built_file("with-servers")?);
-    run(command.arg(root().join("target/python/server-logs")).arg(programs.join("python")).args(["-m", "pytest"]))
+    command.arg(root().join("target/python/server-logs")).arg(programs.join("python")).args(["-m", "pytest"]);
+    Ok(command)
 }
 
 fn command(program: &Path) -> Command {

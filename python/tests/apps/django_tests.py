@@ -55,6 +55,7 @@ settings.configure(
 django.setup()
 
 # ruff: noqa: E402
+from asgiref.sync import sync_to_async
 from django.apps import apps
 from django.contrib.auth import login
 from django.contrib.auth.decorators import login_required
@@ -346,7 +347,7 @@ class Requests(SignedIn):
 
 class InTestCase(Requests, TestCase):
     async def test_async_client_is_replayed(self) -> None:
-        await self.async_client.aforce_login(self.user)
+        await sync_to_async(self.async_client.force_login)(self.user)
         for url in ("/ordinary", "/transactional", "/api/entries"):
             post = partial(self.async_client.post, url, {"name": "a"}, headers={"Idempotency-Key": url})
             first, retry = await post(), await post()
