@@ -468,6 +468,35 @@ def test_outcome_that_is_raised_is_not_taken_for_a_later_failure(engine: Engine)
     post_twice(protect(engine, decline), 402)
 
 
+@pytest.mark.parametrize("status", [200, 404])
+def test_middleware_can_read_the_user_after_a_rollback(database: Database, engine: Engine, status: int) -> None:
+    database.execute("INSERT INTO entries (id, tag, name) VALUES (-1, 'users', 'alice')")
+
+    def get_db() -> Iterator[Session]:
+        with Session(engine, expire_on_commit=False) as session:
+            yield session
+
+    def authenticate(request: Request, session: Annotated[Session, Depends(get_db)]) -> str:
+        request.state.user = session.get_one(Entry, -1)
+        return request.state.user.name
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=authenticate)
+    idempotency.init_app(app)
+
+    @app.post("/", dependencies=[Depends(idempotency.transactional(get_db))])
+    def create() -> None:
+        if status != 200:
+            raise HTTPException(status)
+
+    @app.middleware("http")
+    async def log_user(request: Request, call_next: Any) -> Any:
+        response = await call_next(request)
+        assert request.state.user.name == "alice"
+        return response
+
+    post_twice(app, status)
+
+
 def test_misuse_is_reported(engine: Engine) -> None:
     with pytest.raises(oncekey.ConfigurationError, match=r"the engine uses sqlite.*enabled=False"):
         Idempotency(create_engine("sqlite://"), scope=account)

@@ -7,6 +7,7 @@ from typing import Any
 import sqlalchemy
 from sqlalchemy import Engine, event
 from sqlalchemy.orm import Session, SessionTransaction, sessionmaker
+from sqlalchemy.orm.attributes import set_committed_value
 
 from oncekey._coroutines import T, resolve
 from oncekey._drivers import not_postgresql
@@ -23,6 +24,8 @@ from oncekey._errors import TransactionError
 
 # The key in `Session.info` of the `OrmSession`s whose transactions are open.
 _WATCHERS = "oncekey"
+# The key of a mark that the session's open transaction has written objects.
+_HAS_FLUSHED = "oncekey.has_flushed"
 
 
 def adapt(source: Any) -> Connection | Pool | None:
@@ -109,6 +112,7 @@ class OrmSession(_SqlalchemyConnection):
     def __init__(self, native: Any) -> None:
         super().__init__(native)
         self._session: Session = native.sync_session if self.is_async else native
+        self._loaded: list[tuple[object, str, object]] = []
 
     def _connection(self) -> sqlalchemy.Connection:
         return self._session.connection()
@@ -119,6 +123,7 @@ class OrmSession(_SqlalchemyConnection):
         else:
             self._transaction = self._session.get_transaction() or self._session.begin()
         self._was_rolled_back = False
+        self._loaded = _loaded_attributes(self._session)
         self._session.info.setdefault(_WATCHERS, []).append(self)
 
     def on_commit(self) -> None:
@@ -153,10 +158,43 @@ class OrmSession(_SqlalchemyConnection):
         if transaction is not None:
             with suppress(Exception):
                 await self._call(transaction.rollback if transaction.nested else self._session.rollback)
+                # A rollback expires every object. The application may still read those that it had loaded
+                # before, such as the user, after the session has closed or where it cannot await.
+                for instance, name, value in self._loaded:
+                    set_committed_value(instance, name, value)
 
     def _stop_watching(self) -> None:
         with suppress(KeyError, ValueError):
             self._session.info[_WATCHERS].remove(self)
+
+
+def _loaded_attributes(session: Session) -> list[tuple[object, str, object]]:
+    """Returns the attributes that a commit would keep, and whose values a rollback cannot change."""
+    if session.expire_on_commit or session.info.get(_HAS_FLUSHED):
+        return []
+    loaded: list[tuple[object, str, object]] = []
+    for instance in session.identity_map.values():
+        state: Any = sqlalchemy.inspect(instance)
+        if state.modified:
+            continue
+        for name in state.mapper.column_attrs.keys():  # noqa: SIM118, because iterating gives the values
+            if name in state.dict:
+                loaded.append((instance, name, state.dict[name]))
+        for name, relationship in state.mapper.relationships.items():
+            if name in state.dict and not isinstance(state.dict[name], dict):
+                loaded.append((instance, name, list(state.dict[name]) if relationship.uselist else state.dict[name]))
+    return loaded
+
+
+@event.listens_for(Session, "after_flush")
+def _after_flush(session: Session, _: object) -> None:
+    session.info[_HAS_FLUSHED] = True
+
+
+@event.listens_for(Session, "after_transaction_end")
+def _after_transaction(session: Session, transaction: SessionTransaction) -> None:
+    if transaction.parent is None:
+        session.info.pop(_HAS_FLUSHED, None)
 
 
 @event.listens_for(Session, "before_commit", insert=True)

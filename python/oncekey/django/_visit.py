@@ -135,7 +135,8 @@ class Visit:
         if isinstance(exchange, OrdinaryExchange) and exchange.is_running and self._is_in_test_case:
             run_sync(exchange.restore_claim())
         if self._needs_session(exchange) and response.status_code < 400:
-            _messages.save_session(self._request, response)
+            # A cookie that is not recorded is left to the session's middleware, which may choose another lifetime.
+            _messages.save_session(self._request, response if exchange.settings.store_set_cookie else HttpResponse())
         own = _messages.to_response(response, exchange.settings)
         reply = run_sync(exchange.finish(own))
         if reply is not own:

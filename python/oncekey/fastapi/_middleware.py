@@ -202,7 +202,8 @@ class OuterMiddleware:
     def _prepare(self) -> None:
         if not _internals.is_outermost(self._owner, OuterMiddleware):
             raise ConfigurationError("other middleware was put in front of oncekey's; call `init_app` after that")
-        _check_routes(self._owner)
+        if not _check_routes(self._owner):
+            logger.warning("no route is protected; `route_class` does not apply to the routers that a router includes")
         error_middleware = _internals.find_error_middleware(self._owner)
         if error_middleware is not None and not error_middleware.debug:
             error_middleware.handler = partial(_answer_exception, error_middleware.handler)
