@@ -10,6 +10,7 @@ from django.conf import settings as django_settings
 from django.contrib.sessions.middleware import SessionMiddleware
 from django.core.exceptions import RequestDataTooBig
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, RawPostDataException
+from django.http.request import HttpHeaders
 from django.utils.encoding import escape_uri_path
 from django.utils.module_loading import import_string
 
@@ -24,12 +25,18 @@ def route_of(request: HttpRequest) -> str:
 
 def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> Request:
     """`parsed` is the request that the view gets, which may be REST Framework's."""
-    headers = [(name.lower().encode(), value.encode("latin-1", "replace")) for name, value in request.headers.items()]
+    # `request.headers` is cached, so reading it would hide later changes to `META` from the view.
+    lines = HttpHeaders(request.META).items()
+    headers = [(name.lower().encode(), value.encode("latin-1", "replace")) for name, value in lines]
     query = request.META.get("QUERY_STRING", "")
     result = Request(request.method or "", escape_uri_path(request.path), query, headers)
     if result.may_have_key(settings):
         result.body = _read_body(request, parsed or request, settings.max_request_size)
     return result
+
+
+def has_key_header(request: HttpRequest, settings: Settings) -> bool:
+    return HttpHeaders.to_wsgi_name(settings.key_header) in request.META
 
 
 def keep_body(request: HttpRequest, limit: int) -> bool:

@@ -92,7 +92,7 @@ class IdempotencyMiddleware:
 
     def _begin(self, request: HttpRequest, slot: Slot) -> Visit:
         settings = configuration().settings
-        if settings.enabled and settings.key_header in request.headers:
+        if settings.enabled and _messages.has_key_header(request, settings):
             _messages.keep_body(request, settings.max_request_size)
         visit = Visit(request, slot)
         setattr(request, VISIT, visit)

@@ -152,6 +152,11 @@ def batch(request: Any) -> Any:
     return JsonResponse({"id": insert("a")})
 
 
+def strip_role(request: Any) -> Any:
+    del request.META["HTTP_X_ROLE"]
+    return JsonResponse({"role": request.headers.get("X-Role")})
+
+
 def fill_cart(request: Any) -> Any:
     request.session["cart"] = 1
     return JsonResponse({})
@@ -190,6 +195,7 @@ urlpatterns = [
     path("checkout", checkout),
     path("batch", batch),
     path("api/cart", fill_cart),
+    path("api/role", strip_role),
     path("ninja/", ninja.urls),
 ]
 
@@ -249,6 +255,10 @@ class Requests(SignedIn):
     def test_large_body_is_refused_even_if_its_caller_is_unknown(self) -> None:
         self.client.logout()
         assert self.post("/api/function", "a" * 2**20)["Oncekey-Problem"] == "body-too-large"
+
+    def test_header_can_still_be_removed_after_the_claim(self) -> None:
+        response = self.client.post("/api/role", headers={"Idempotency-Key": "key", "X-Role": "admin"})
+        assert response.json() == {"role": None}
 
     def test_crash_rolls_back_only_the_request(self) -> None:
         insert("fixture")
