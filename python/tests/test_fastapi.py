@@ -403,7 +403,7 @@ def test_routes_that_cannot_work_fail_the_startup(engine: Engine) -> None:
 
     def has_another_session(session: Annotated[Session, Depends(get_session, use_cache=False)]) -> None: ...
 
-    def streams(session: Db) -> Iterator[int]:
+    def streams(session: Db) -> Any:
         yield 1
 
     for app, message in [
