@@ -4,11 +4,34 @@
 //! Statements are written for the default schema, and [`Schema::qualify`] adapts them to another.
 
 use std::borrow::Cow;
-use std::fmt;
+use std::fmt::{self, Write as _};
 use std::str::FromStr;
 
-/// The schema version. Versions 1 to 12 belong to development builds and are refused.
-pub const VERSION: u32 = 13;
+/// The schema version that this release needs. It also works with a later one, unless that declares it too old.
+pub const VERSION: u32 = version_after(UPGRADES);
+
+/// The version that `tables.sql` and `functions.sql` create. Earlier ones belong to development builds and are refused.
+pub const FIRST_VERSION: u32 = 14;
+
+/// The changes since the first version, in order.
+const UPGRADES: &[Upgrade] = &[];
+
+/// A change that raises the schema's version by one.
+///
+/// The previous release's processes keep running during and after it. So it may add tables, functions and
+/// nullable columns, and replace the bodies of functions. Only a later release may remove what they use.
+#[derive(Clone, Copy, Debug)]
+pub struct Upgrade {
+    /// PL/pgSQL statements, each with its semicolon. They name their objects as `oncekey.NAME`.
+    pub statements: &'static str,
+    /// The oldest version whose processes still work afterwards.
+    pub oldest_supported_version: u32,
+}
+
+#[allow(clippy::cast_possible_truncation, reason = "there are few versions")]
+const fn version_after(upgrades: &[Upgrade]) -> u32 {
+    FIRST_VERSION + upgrades.len() as u32
+}
 
 /// The scope source of the records that `oncekey.claim` creates.
 pub const SCOPE_SOURCE: &str = "sql";
@@ -37,56 +60,60 @@ impl Schema {
         }
     }
 
-    /// Returns one statement that installs the schema, or does nothing if it is installed.
+    /// Returns one statement that installs or upgrades the schema. It leaves a current or later version alone.
     ///
-    /// Concurrent runs are safe. It changes nothing and fails with SQLSTATE 55000 if it finds another
-    /// version of the schema, or an old version in any other schema, whose records would be ignored.
+    /// Concurrent runs are safe. It changes nothing and fails with SQLSTATE 55000 if:
+    ///
+    /// - another role, which is no superuser, owns the schema or can create functions in it;
+    /// - the schema no longer supports [`VERSION`], or cannot be upgraded;
+    /// - another schema has a development build's records, which would be ignored.
     pub fn install_statement(&self) -> String {
-        let (tables, functions) = (include_str!("sql/tables.sql"), include_str!("sql/functions.sql"));
-        // The checks query `pg_class`, because `to_regclass` could answer from a cache that is older than the lock.
-        let statement = format!(
-            "DO $install$
-DECLARE
-    installed integer;
-    other name;
-BEGIN
-PERFORM pg_advisory_xact_lock({INSTALL_LOCK});
-IF EXISTS (
-    SELECT FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
-    WHERE relname = 'oncekey_schema' AND nspname = '{self}'
-) THEN
-    -- An application's role may only be allowed to call the functions.
-    IF has_table_privilege('oncekey.oncekey_schema', 'SELECT') THEN
-        SELECT version INTO installed FROM oncekey.oncekey_schema;
-    ELSE
-        installed := oncekey.schema_version();
-    END IF;
-    IF installed IS DISTINCT FROM {VERSION} THEN
-        RAISE object_not_in_prerequisite_state USING MESSAGE = format(
-            'oncekey: the schema {self} has version %s, but this release needs version {VERSION}', installed),
-            HINT = 'Use the release that created it, or drop it once its records are no longer needed.';
-    END IF;
-    RETURN;
-END IF;
-SELECT nspname INTO other FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
-WHERE relname = 'oncekey_schema'
-    AND NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = relnamespace AND proname = 'schema_version');
-IF FOUND THEN
-    RAISE object_not_in_prerequisite_state
-        USING MESSAGE = format('oncekey: the schema %I has records in an older format', other),
-        HINT = 'Use the release that created them, or drop the tables once the records are no longer needed.';
-END IF;
--- CREATE SCHEMA IF NOT EXISTS would need the CREATE privilege on the database even if the schema exists.
-IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '{self}') THEN
-    CREATE SCHEMA \"{self}\";
-END IF;
+        self.install_statement_with(UPGRADES)
+    }
 
-{tables}
-{functions}
-INSERT INTO oncekey.oncekey_schema (version) VALUES ({VERSION});
-END $install$"
-        );
+    /// Returns the [`install_statement`](Self::install_statement) of a release that has these upgrades.
+    pub fn install_statement_with(&self, upgrades: &[Upgrade]) -> String {
+        let mut steps = String::new();
+        for (version, Upgrade { statements, oldest_supported_version }) in (FIRST_VERSION + 1..).zip(upgrades) {
+            let _ = writeln!(
+                steps,
+                "IF installed < {version} THEN\n{statements}\nUPDATE oncekey.oncekey_schema \
+                 SET version = {version}, oldest_supported_version = {oldest_supported_version};\nEND IF;"
+            );
+        }
+        let creators = "SELECT grantee FROM aclexplode(nspacl) WHERE privilege_type = 'CREATE' \
+            UNION SELECT proowner FROM pg_proc WHERE pronamespace = n.oid";
+        let statement = include_str!("sql/install.sql")
+            .trim_end()
+            .replace("{INSTALL_LOCK}", &INSTALL_LOCK.to_string())
+            .replace("{NAME}", &self.0)
+            .replace("{FIRST_VERSION}", &FIRST_VERSION.to_string())
+            .replace("{VERSION}", &version_after(upgrades).to_string())
+            .replace("{UNTRUSTED_OWNER}", &self.untrusted_owner_query())
+            .replace("{UNTRUSTED_CREATOR}", &self.untrusted_role_query(creators))
+            .replace("{OBJECTS}", concat!(include_str!("sql/tables.sql"), "\n", include_str!("sql/functions.sql")))
+            .replace("{UPGRADES}", &steps);
         self.qualify(&statement).into_owned()
+    }
+
+    /// Returns a query for the name of an owner of the schema whom the installer does not trust. It has no row if
+    /// there is none. It reads only the catalog, because even reading that owner's tables could run its code.
+    pub fn untrusted_owner_query(&self) -> String {
+        self.untrusted_role_query(
+            "SELECT nspowner UNION SELECT relowner FROM pg_class WHERE relnamespace = n.oid AND relname = 'oncekey_schema'",
+        )
+    }
+
+    /// `roles` selects role IDs for the schema `n`. A role that can create nothing there is not installing, so
+    /// it may check a schema that belongs to anyone.
+    fn untrusted_role_query(&self, roles: &str) -> String {
+        format!(
+            "SELECT coalesce(rolname, 'PUBLIC') FROM pg_namespace AS n CROSS JOIN LATERAL ({roles}) AS roles (id)
+    LEFT JOIN pg_roles AS r ON r.oid = CASE WHEN id <> 'pg_database_owner'::regrole::oid THEN id
+        ELSE (SELECT datdba FROM pg_database WHERE datname = current_database()) END
+    WHERE nspname = '{self}' AND has_schema_privilege(n.oid, 'CREATE')
+        AND rolname IS DISTINCT FROM current_user AND rolsuper IS NOT TRUE LIMIT 1"
+        )
     }
 }
 

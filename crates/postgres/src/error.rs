@@ -29,12 +29,26 @@ pub enum SchemaError {
          role's name, or run `oncekey migrate` as another role"
     )]
     NotCreatable(String),
-    /// A newer version of oncekey has migrated the schema.
-    #[error("schema version {found} is newer than the supported version {known}; upgrade oncekey")]
+    /// Another role, which is no superuser, owns the schema. It would gain the privileges of the installing role.
+    #[error(
+        "schema {schema} belongs to the role {owner}, which would gain the privileges of the role that installs into \
+         it; connect as {owner}, or select another schema with `oncekey_schema` in the URL"
+    )]
+    Untrusted {
+        /// The schema's name.
+        schema: String,
+        /// The role's name.
+        owner: String,
+    },
+    /// The installer found another reason not to run. The text gives it.
+    #[error("{0}")]
+    Refused(String),
+    /// A newer version of oncekey has migrated the schema, and declared this version too old for it.
+    #[error("schema version {found} is newer than version {known}, and no longer supports it; upgrade oncekey")]
     Newer {
         /// The version in the database.
         found: u32,
-        /// The newest supported version.
+        /// The version of this build.
         known: u32,
     },
     /// A development build created the tables in a format that cannot be upgraded. They are not
@@ -44,7 +58,7 @@ pub enum SchemaError {
          them until they are no longer needed, then drop its tables, or use another database"
     )]
     Unsupported(String),
-    /// The schema is missing.
+    /// The schema is missing, or needs an upgrade.
     #[error("schema version {found} is older than the required version {known}; run `oncekey migrate`")]
     Older {
         /// The version in the database, or 0 if there is no schema.

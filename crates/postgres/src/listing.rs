@@ -20,7 +20,7 @@ use crate::types::{Param, micros};
 static MATCHES_FILTER: Statement = Statement::new(|| {
     format!(
         "namespace = $3
-         AND ($4 IS NULL OR k.account_id = $4)
+         AND ($4 IS NULL OR k.scope = $4)
          AND ($5 IS NULL OR k.idempotency_key = $5)
          AND ($6 IS NULL OR k.route = $6)
          AND ($7 IS NULL OR k.started_at <= {NOW} - $7 * {MICROSECOND})
@@ -46,7 +46,7 @@ static LIST: Statement = Statement::new(|| {
         "WITH page AS (
              (SELECT * FROM oncekey.idempotency_keys AS k
               WHERE {IS_NOT_RUNNING} AND k.claim_no < $2
-                  AND CASE WHEN ($8 IS NULL OR k.status = $8) AND {matches_filter} THEN true END
+                  AND CASE WHEN ($8 IS NULL OR k.state = $8) AND {matches_filter} THEN true END
               ORDER BY k.claim_no DESC LIMIT (SELECT $9))
              UNION ALL
              SELECT * FROM oncekey.idempotency_keys AS k
@@ -65,7 +65,7 @@ static LIST_PROCESSING_OR_UNKNOWN: Statement = Statement::new(|| {
     format!(
         "WITH candidates AS MATERIALIZED (
              ({running_ids})
-             UNION SELECT id FROM oncekey.idempotency_keys WHERE $8 = 'unknown' AND status = 'unknown'
+             UNION SELECT id FROM oncekey.idempotency_keys WHERE $8 = 'unknown' AND state = 'unknown'
              UNION SELECT id FROM oncekey.idempotency_queue WHERE $8 = 'processing' AND $10 IS NULL
          )
          SELECT {RECORD_COLUMNS}

@@ -20,13 +20,13 @@ use tokio_postgres::types::Type;
 use crate::connection::{Server, Session};
 use crate::error::PgError;
 use crate::row::{self, RECORD_COLUMNS};
-use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NO_OWNER, NOW, QUEUED_LIFETIME, Statement, is_not_held};
+use crate::sql::{FEW_ROWS_HINT, MICROSECOND, NOW, QUEUED_LIFETIME, Statement, is_not_held};
 use crate::types::{Param, PgId, PgTimestamp, micros};
 
 /// Whether record `k` is the unfinished record of the request `queued`. A record that is newer than
 /// the request belongs to a later operation that reuses the key.
 const OWNS_REQUEST: &str =
-    "k.id = queued.id AND k.status IN ('processing', 'unknown') AND k.created_at <= queued.enqueued_at";
+    "k.id = queued.id AND k.state IN ('processing', 'unknown') AND k.created_at <= queued.enqueued_at";
 
 /// Maximum operations per reservation.
 const MAX_RESERVED: u32 = 1000;
@@ -80,16 +80,16 @@ static RESERVE: Statement = Statement::new(|| {
 static RESERVE_EXCEPT: Statement = Statement::new(|| {
     reserve_sql(
         "ready AS NOT MATERIALIZED (
-             SELECT id, namespace, scope, enqueued_at FROM oncekey.idempotency_queue WHERE due_at IS NULL
+             SELECT id, namespace, scope_hash, enqueued_at FROM oncekey.idempotency_queue WHERE due_at IS NULL
          ), candidates AS MATERIALIZED (
              (SELECT * FROM ready WHERE (namespace, enqueued_at) >= ($6, $5) AND namespace <= $6
               ORDER BY namespace, enqueued_at LIMIT (SELECT 64))
-             UNION (SELECT * FROM ready WHERE scope < hashtextextended($7, 0) ORDER BY scope, enqueued_at LIMIT (SELECT 64))
-             UNION (SELECT * FROM ready WHERE scope > hashtextextended($7, 0) ORDER BY scope, enqueued_at LIMIT (SELECT 64))
+             UNION (SELECT * FROM ready WHERE scope_hash < hashtextextended($7, 0) ORDER BY scope_hash, enqueued_at LIMIT (SELECT 64))
+             UNION (SELECT * FROM ready WHERE scope_hash > hashtextextended($7, 0) ORDER BY scope_hash, enqueued_at LIMIT (SELECT 64))
          ), locked AS MATERIALIZED (
              SELECT id, enqueued_at, due_at FROM oncekey.idempotency_queue
              WHERE id = ANY (ARRAY(
-                 SELECT id FROM candidates WHERE namespace = $6 AND scope <> hashtextextended($7, 0)
+                 SELECT id FROM candidates WHERE namespace = $6 AND scope_hash <> hashtextextended($7, 0)
                  ORDER BY enqueued_at LIMIT $2))
              FOR UPDATE SKIP LOCKED
          ), chosen AS (SELECT * FROM locked WHERE due_at IS NULL)",
@@ -102,7 +102,7 @@ const QUEUED_BYTES: &str = "WITH scale AS MATERIALIZED ( \
         SELECT greatest(1, pg_relation_size('oncekey.idempotency_queue') / (current_setting('block_size')::bigint * 500.0))) \
     SELECT (coalesce(sum(octet_length(request)), 0) * (TABLE scale))::bigint \
     FROM oncekey.idempotency_queue TABLESAMPLE SYSTEM (100 / (TABLE scale)) \
-    WHERE namespace = $1 AND ($2 IS NULL OR scope = hashtextextended($2, 0))";
+    WHERE namespace = $1 AND ($2 IS NULL OR scope_hash = hashtextextended($2, 0))";
 
 /// Deletes requests that have no unfinished record, unless they were enqueued again meanwhile.
 static DELETE_ORPHANS: Statement = Statement::new(|| {
@@ -123,9 +123,9 @@ static RESCHEDULE: Statement = Statement::new(|| {
     format!(
         "WITH requeued AS (
              UPDATE oncekey.idempotency_keys AS k
-             SET owner = {NO_OWNER}, transactional = false, attempts = $4,
+             SET owner = NULL, transactional = false, attempts = $4,
                  started_at = {NOW}, deadline = {NOW} + {QUEUED_LIFETIME}
-             WHERE k.id = $2 AND k.token = $3 AND k.status = 'processing' AND {is_not_held}
+             WHERE k.id = $2 AND k.token = $3 AND k.state = 'processing' AND {is_not_held}
                  AND EXISTS (SELECT FROM oncekey.idempotency_queue WHERE id = $2)
              RETURNING k.id
          ), delayed AS (
@@ -262,7 +262,7 @@ impl Queue {
         Ok(u64::try_from(bytes).unwrap_or(0))
     }
 
-    /// Returns the text whose hash is stored in the `scope` column.
+    /// Returns the text whose hash is stored in the `scope_hash` column.
     fn scope_name(&self, scope: &Scope) -> String {
         format!("{} {} {}", self.session.server().namespace().as_str(), scope.source(), scope.value())
     }

@@ -37,7 +37,7 @@ pub(crate) async fn get_with_responses(
 ) -> Result<Vec<Result<Option<RecordSnapshot>, PgError>>, PgError> {
     static SELECT: Statement = Statement::new(|| {
         format!(
-            "SELECT {RECORD_COLUMNS}, k.response_headers, k.response_body,
+            "SELECT {RECORD_COLUMNS}, k.response_head, k.response_body,
                  current_setting('synchronous_standby_names') <> '' AS has_sync_standbys
              FROM oncekey.idempotency_keys AS k LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner)
              WHERE k.id = ANY ($2)"
@@ -148,7 +148,7 @@ pub(crate) async fn add_replays(session: &Session, replays: &[(RecordId, u32)]) 
         format!(
             "UPDATE oncekey.idempotency_keys AS k SET replays = coalesce(k.replays, 0) + added.replays
              FROM unnest($1::uuid[], $2::bigint[]) WITH ORDINALITY AS added (id, replays, ordinal)
-             WHERE {FEW_ROWS_HINT} AND k.id = added.id AND NOT (k.transactional AND k.status = 'processing')"
+             WHERE {FEW_ROWS_HINT} AND k.id = added.id AND NOT (k.transactional AND k.state = 'processing')"
         )
     });
     let mut sums = BTreeMap::<[u8; 16], i64>::new();

@@ -16,8 +16,8 @@ use crate::types::{PgId, PgTimestamp};
 /// `lease`. The time is taken before the rows are read, so a concurrently renewed lease cannot appear
 /// expired.
 pub(crate) const RECORD_COLUMNS: &str = "\
-    k.id, k.claim_no, k.namespace, k.scope_source, k.account_id, k.idempotency_key, k.status, k.token, k.owner,
-    k.request_hash, k.recipe, k.route, k.method, k.path, k.claim_ttl_micros, k.ttl_micros, k.unknown_ttl_micros,
+    k.id, k.claim_no, k.namespace, k.scope_source, k.scope, k.idempotency_key, k.state, k.token, k.owner,
+    k.fingerprint, k.recipe, k.route, k.method, k.path, k.claim_ttl_micros, k.ttl_micros, k.unknown_ttl_micros,
     k.created_at, k.started_at, k.completed_at, k.deadline, k.expires_at, k.response_status, k.attempts,
     k.replays, k.cause, k.transactional, coalesce($1, statement_timestamp()) AS now, lease.alive_until";
 
@@ -33,7 +33,7 @@ pub(crate) fn decode(row: &Row) -> Result<RecordSnapshot, PgError> {
     stored::decode_record(id, columns).map_err(|reason| PgError::Corrupt { id, reason })
 }
 
-/// Decodes the [`RECORD_COLUMNS`] followed by `response_headers` and `response_body`.
+/// Decodes the [`RECORD_COLUMNS`] followed by `response_head` and `response_body`.
 pub(crate) fn decode_with_response(row: &Row) -> Result<RecordSnapshot, PgError> {
     let found = decode(row)?;
     let body = row.try_get::<_, Option<Vec<u8>>>(COLUMN_COUNT + 1)?.map(Into::into);

@@ -3,7 +3,7 @@
 pub(crate) mod functions;
 pub(crate) mod preflight;
 
-use oncekey_core::sql::VERSION;
+use oncekey_core::sql::{FIRST_VERSION, VERSION};
 use oncekey_store::StoreError;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
@@ -55,37 +55,41 @@ pub fn migration_sql(options: &PostgresOptions) -> String {
     format!("{};\n", options.schema.install_statement())
 }
 
-/// Installs the schema if it does not exist.
+/// Installs or upgrades the schema. It leaves a later version alone.
 ///
 /// Repeated and concurrent calls are safe. If the schema is up to date, the role needs only read access.
 ///
 /// # Errors
 ///
 /// Returns `Misconfigured` with a [`SchemaError`], and changes nothing, if another program uses one
-/// of the table names, the database has records in another format, or the role cannot create or use
-/// the schema.
+/// of the table names, the database has records in another format, the schema belongs to a role
+/// that is no superuser, or the role cannot create or use the schema.
 pub async fn migrate(options: &PostgresOptions) -> Result<MigrationReport, StoreError> {
     let server = Server::new(options.clone()).map_err(PgError::into_open_error)?;
     install(&Session::without_timeout(&server)).await.map_err(PgError::into_open_error)
 }
 
 async fn install(session: &Session) -> Result<MigrationReport, PgError> {
-    let from = current_version(session).await?;
-    if from == VERSION {
-        return Ok(MigrationReport { from, to: VERSION });
-    }
     let schema = &session.server().options().schema;
+    if let Some(row) = session.read(&schema.untrusted_owner_query(), &[]).await?.first() {
+        return Err(PgError::Schema(SchemaError::Untrusted { schema: schema.to_string(), owner: row.try_get(0)? }));
+    }
+    let from = current_version(session).await?;
+    if from >= VERSION {
+        return Ok(MigrationReport { from, to: from });
+    }
     session.batch(&schema.install_statement()).await.map_err(|failure| match failure.rejection_code() {
         Some(&SqlState::INSUFFICIENT_PRIVILEGE) => PgError::Schema(SchemaError::NotCreatable(schema.to_string())),
+        Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE) => PgError::Schema(SchemaError::Refused(failure.to_string())),
         _ => failure,
     })?;
     Ok(MigrationReport { from, to: current_version(session).await? })
 }
 
-/// Fails unless the database has exactly the required schema version.
+/// Fails unless the database has the required schema version, or a later one that supports it.
 pub(crate) async fn check(session: &Session) -> Result<(), PgError> {
     match current_version(session).await? {
-        VERSION => Ok(()),
+        VERSION.. => Ok(()),
         found => Err(PgError::Schema(SchemaError::Older { found, known: VERSION })),
     }
 }
@@ -96,10 +100,10 @@ async fn current_version(session: &Session) -> Result<u32, PgError> {
     let rows = session.read(SURVEY, &[(&schema, Type::TEXT), (&&TABLES[..], Type::TEXT_ARRAY)]).await?;
     let row = rows.first().ok_or(PgError::Other("schema query returned no rows"))?;
     let error = match (row.try_get(0)?, row.try_get(1)?, row.try_get::<_, Option<&str>>(2)?) {
-        (Some(true), ..) => match stored_version(session).await? {
-            VERSION => return Ok(VERSION),
-            found if found > VERSION => SchemaError::Newer { found, known: VERSION },
-            _ => SchemaError::Unsupported(schema),
+        (Some(true), ..) => match stored_version(session, "version").await? {
+            ..FIRST_VERSION => SchemaError::Unsupported(schema),
+            found if stored_version(session, "oldest_supported_version").await? <= VERSION => return Ok(found),
+            found => SchemaError::Newer { found, known: VERSION },
         },
         (Some(false), ..) => SchemaError::Inaccessible(schema),
         // Starting with an empty store would execute those operations again.
@@ -110,8 +114,8 @@ async fn current_version(session: &Session) -> Result<u32, PgError> {
     Err(PgError::Schema(error))
 }
 
-async fn stored_version(session: &Session) -> Result<u32, PgError> {
-    let rows = session.read("SELECT version FROM oncekey.oncekey_schema", &[]).await?;
+async fn stored_version(session: &Session, column: &str) -> Result<u32, PgError> {
+    let rows = session.read(&format!("SELECT {column} FROM oncekey.oncekey_schema"), &[]).await?;
     let found = rows.first().map_or(Ok(0), |row| row.try_get::<_, i32>(0))?;
     Ok(u32::try_from(found).unwrap_or(0))
 }

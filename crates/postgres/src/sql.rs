@@ -24,10 +24,6 @@ pub(crate) const NOW: &str = "coalesce($1, statement_timestamp())";
 /// Converts a number of microseconds to an interval by multiplication.
 pub(crate) const MICROSECOND: &str = "interval '1 microsecond'";
 
-/// The owner of a queued record.
-pub(crate) const NO_OWNER: &str = "'accepted, queued'";
-const _: () = assert!(matches!(OwnerId::UNASSIGNED.as_bytes(), b"accepted, queued"), "must match `NO_OWNER`");
-
 /// The owner of a claim that an application made with `oncekey.claim`. It counts as alive without a lease.
 pub(crate) const APPLICATION: &str = r"'\x00000000000000000000000000000000'::bytea";
 const _: () = assert!(u128::from_be_bytes(*OwnerId::APPLICATION.as_bytes()) == 0, "must match `APPLICATION`");
@@ -37,16 +33,16 @@ pub(crate) const QUEUED_LIFETIME: &str = "interval '2190000 hours'";
 const _: () = assert!(FOREVER.as_secs() == 2_190_000 * 3600, "must match `QUEUED_LIFETIME`");
 
 /// Whether record `k` is waiting for a worker.
-pub(crate) const IS_QUEUED: &str = "(k.status = 'processing' AND k.owner = 'accepted, queued')";
+pub(crate) const IS_QUEUED: &str = "(k.state = 'processing' AND k.owner IS NULL)";
 
 /// Whether a node has claimed record `k` and not finished it. The claim may have expired.
 ///
 /// This is the condition of the index `idempotency_keys_running`. Statements that look up records by
 /// ID must not use it, or the planner could choose that index instead of the primary key.
-pub(crate) const IS_RUNNING: &str = "(k.status = 'processing' AND k.owner <> 'accepted, queued')";
+pub(crate) const IS_RUNNING: &str = "(k.state = 'processing' AND k.owner IS NOT NULL)";
 
 /// The opposite of [`IS_RUNNING`], and the condition of the index `idempotency_keys_not_running`.
-pub(crate) const IS_NOT_RUNNING: &str = "(k.status <> 'processing' OR k.owner = 'accepted, queued')";
+pub(crate) const IS_NOT_RUNNING: &str = "(k.state <> 'processing' OR k.owner IS NULL)";
 
 /// The SQL form of [`oncekey_core::Record::is_safe_to_retry`] for record `k`.
 pub(crate) const IS_SAFE_TO_RETRY: &str = "(k.transactional AND k.cause IS NULL)";
@@ -60,8 +56,8 @@ pub(crate) const FEW_ROWS_HINT: &str = "ordinal BETWEEN 1 AND 1000000";
 /// An always-true condition that sets the lock timeout to `$2`, once and before the first row.
 pub(crate) const SET_LOCK_TIMEOUT: &str = "(SELECT set_config('lock_timeout', $2, true)) IS NOT NULL";
 
-/// The value of the queue's `scope` column, for a row with the identity columns of a record.
-pub(crate) const SCOPE_HASH: &str = "hashtextextended(concat_ws(' ', namespace, scope_source, account_id), 0)";
+/// The value of the queue's `scope_hash` column, for a row with the identity columns of a record.
+pub(crate) const SCOPE_HASH: &str = "hashtextextended(concat_ws(' ', namespace, scope_source, scope), 0)";
 
 /// Makes an insert into the queue replace a request that an earlier operation left behind.
 pub(crate) const REPLACE_REQUEST: &str = "ON CONFLICT (id) DO UPDATE SET \
@@ -77,7 +73,7 @@ pub(crate) const REPLACE_REQUEST: &str = "ON CONFLICT (id) DO UPDATE SET \
 /// a table scan would lock unrelated records.
 pub(crate) fn is_not_held(id: &str) -> String {
     format!(
-        "(NOT k.transactional OR k.status <> 'processing' OR EXISTS (
+        "(NOT k.transactional OR k.state <> 'processing' OR EXISTS (
              SELECT FROM oncekey.idempotency_keys AS unlocked WHERE unlocked.id = {id} FOR UPDATE SKIP LOCKED))"
     )
 }

@@ -49,8 +49,8 @@ fn statements(session: &Session, counting: Counting, queue_start: Timestamp) -> 
     format!(
         "SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;
 
-         SELECT (count(*) FILTER (WHERE status = 'completed') * {keys_scale})::bigint,
-             (count(*) FILTER (WHERE status = 'failed') * {keys_scale})::bigint,
+         SELECT (count(*) FILTER (WHERE state = 'completed') * {keys_scale})::bigint,
+             (count(*) FILTER (WHERE state = 'failed') * {keys_scale})::bigint,
              CASE WHEN {keys_scale} = 1 THEN count(*) FILTER (WHERE {IS_QUEUED}) END,
              pg_total_relation_size('oncekey.idempotency_keys') + pg_total_relation_size('oncekey.idempotency_nodes')
                  + pg_total_relation_size('oncekey.idempotency_audit') + pg_total_relation_size('oncekey.idempotency_queue')
@@ -64,7 +64,7 @@ fn statements(session: &Session, counting: Counting, queue_start: Timestamp) -> 
                  is_safe OR (deadline > {now} AND (owner = {APPLICATION} OR lease.alive_until > {now})) IS TRUE AS is_live
              FROM running LEFT JOIN oncekey.idempotency_nodes AS lease USING (owner) WHERE {visible}
          ), unknown AS (
-             SELECT FROM oncekey.idempotency_keys WHERE status = 'unknown' AND ({visible}) IS TRUE LIMIT {max_unknown}
+             SELECT FROM oncekey.idempotency_keys WHERE state = 'unknown' AND ({visible}) IS TRUE LIMIT {max_unknown}
          )
          SELECT count(*) FILTER (WHERE is_live), count(*) FILTER (WHERE NOT is_live) + (SELECT count(*) FROM unknown),
              {oldest_claim}

@@ -79,9 +79,9 @@ pub enum Error {
         /// The key prefix.
         prefix: String,
     },
-    /// The store was written with a later layout version.
+    /// The store was written with a later layout version, which declared this one too old.
     #[error(
-        "the store has layout {found}, but this version supports layout {supported}; use the oncekey version \
+        "the store has layout {found}, which no longer supports layout {supported}; use the oncekey version \
          that created it, or another `prefix`"
     )]
     NewerLayout {

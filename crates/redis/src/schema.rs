@@ -17,9 +17,12 @@ use crate::keys::{BUCKETS, SHARED_BUCKET};
 use crate::scripts::SET_COPY_MARKER;
 
 /// The layout version of this build.
-const LAYOUT_VERSION: u32 = 5;
+const LAYOUT_VERSION: u32 = 6;
 
 const LAYOUT_KEY: &str = "layout";
+
+/// The oldest layout version whose processes can still use the store. A later layout sets it to refuse this one.
+const OLDEST_SUPPORTED_KEY: &str = "oldest-supported-layout";
 
 /// The number of buckets, which depends on whether the store was created in a cluster.
 const BUCKETS_KEY: &str = "buckets";
@@ -41,11 +44,11 @@ pub struct MigrationReport {
 
 /// Writes the layout version of a new store. Safe to repeat and to run concurrently.
 ///
-/// Returns `Misconfigured` if the store has another layout.
+/// Returns `Misconfigured` if the store has an earlier layout, or a later one that no longer supports this one.
 pub async fn migrate(options: RedisOptions) -> Result<MigrationReport, StoreError> {
     let client = RedisClient::new(options)?;
     let from = check(&client).await?;
-    if from != LAYOUT_VERSION {
+    if from == 0 {
         let buckets = u32::from(client.keys().buckets().end);
         for (name, value) in [(BUCKETS_KEY, buckets), (LAYOUT_KEY, LAYOUT_VERSION)] {
             client
@@ -54,7 +57,7 @@ pub async fn migrate(options: RedisOptions) -> Result<MigrationReport, StoreErro
         }
     }
     register(&client, client.keys().namespace()).await;
-    Ok(MigrationReport { from, to: LAYOUT_VERSION })
+    Ok(MigrationReport { from, to: from.max(LAYOUT_VERSION) })
 }
 
 /// Fails unless this build can read the store's records. Returns the layout version, or 0 if there is
@@ -63,9 +66,11 @@ pub(crate) async fn check(client: &RedisClient) -> Result<u32, Error> {
     let older = || Error::OlderLayout { prefix: client.keys().prefix().to_owned() };
     let version = match read_number(client, LAYOUT_KEY).await? {
         None => 0,
-        Some(found) if found == i64::from(LAYOUT_VERSION) => LAYOUT_VERSION,
         Some(found) if found < i64::from(LAYOUT_VERSION) => return Err(older()),
-        Some(found) => return Err(Error::NewerLayout { found, supported: LAYOUT_VERSION }),
+        Some(found) if read_number(client, OLDEST_SUPPORTED_KEY).await? > Some(LAYOUT_VERSION.into()) => {
+            return Err(Error::NewerLayout { found, supported: LAYOUT_VERSION });
+        }
+        Some(found) => u32::try_from(found).map_err(|_| Error::UnexpectedReply)?,
     };
     let buckets = read_number(client, BUCKETS_KEY).await?;
     if buckets.is_some_and(|buckets| buckets != i64::from(client.keys().buckets().end)) {

@@ -15,8 +15,8 @@ pub enum SchemaError {
     /// The file belongs to another program and was not modified.
     #[error("{0} is not a oncekey database")]
     Foreign(PathBuf),
-    /// A later version of oncekey has migrated the database.
-    #[error("{path} has schema version {found}, but this version supports {supported}; upgrade oncekey")]
+    /// A later version of oncekey has migrated the database, and declared this version too old for it.
+    #[error("{path} has schema version {found}, which no longer supports version {supported}; upgrade oncekey")]
     Newer {
         /// The database file.
         path: PathBuf,

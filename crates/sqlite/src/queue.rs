@@ -152,7 +152,7 @@ pub(crate) fn reschedule(
     let (started, deadline) = (record.times.started.as_micros(), record.times.deadline.as_micros());
     connection
         .prepare_cached("UPDATE records SET owner = ?2, started = ?3, deadline = ?4, attempts = ?5 WHERE seq = ?1")?
-        .execute(params![seq, record.owner.as_bytes(), started, deadline, record.attempts])?;
+        .execute(params![seq, record.owner.as_column(), started, deadline, record.attempts])?;
     Ok(true)
 }
 
@@ -246,11 +246,11 @@ mod tests {
             }
         });
         // The backlog spans two namespaces and 100 scopes. Half of it is ready and half is delayed.
-        // The owner's bytes are `OwnerId::UNASSIGNED`, which marks a record as queued.
+        // A record without an owner is queued.
         let fill = format!(
             "WITH RECURSIVE n(n) AS (SELECT 1000 UNION ALL SELECT n + 1 FROM n LIMIT {backlog})
              INSERT INTO records SELECT n, randomblob(16), 'n', 's', 's', n, 'processing', zeroblob(16), \
-                 CAST('accepted, queued' AS BLOB), zeroblob(32), 'v3', '/', 'POST', '/', 1, 1, 1, 1, 1, NULL, {far}, \
+                 NULL, zeroblob(32), 'v3', '/', 'POST', '/', 1, 1, 1, 1, 1, NULL, {far}, \
                  NULL, NULL, 0, 0, NULL FROM n;
              INSERT INTO queue SELECT seq, id, token, {far}, iif(seq % 3, 'default', 'n'), seq % 100, 0, \
                  iif(seq % 2, NULL, {far} + seq) FROM records WHERE seq >= 1000;",

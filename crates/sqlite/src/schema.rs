@@ -12,8 +12,8 @@ use crate::error::{Error, SchemaError};
 /// `PRAGMA application_id` of an oncekey database: "okey".
 const APPLICATION_ID: i64 = 0x6f6b_6579;
 
-/// The schema version. Versions 1 to 8 belong to development builds and are refused.
-pub(crate) const VERSION: u32 = 9;
+/// The schema version. Versions 1 to 9 belong to development builds and are refused.
+pub(crate) const VERSION: u32 = 10;
 
 /// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,13 +52,14 @@ fn create_schema(connection: &Connection, database: &DatabaseFile) -> Result<Mig
     let from = read_version(connection, database)?;
     if from == 0 {
         connection.execute_batch(include_str!("schema/tables.sql"))?;
+        connection.execute("INSERT INTO compatibility VALUES (?1)", [VERSION])?;
         connection.pragma_update(None, "application_id", APPLICATION_ID)?;
         connection.pragma_update(None, "user_version", VERSION)?;
     }
-    Ok(MigrationReport { from, to: VERSION })
+    Ok(MigrationReport { from, to: from.max(VERSION) })
 }
 
-/// Locates the database and fails unless its schema version is [`VERSION`].
+/// Locates the database and fails unless its schema is of [`VERSION`], or of a later one that supports it.
 pub(crate) fn check(options: &SqliteOptions) -> Result<DatabaseFile, Error> {
     let older = |path, found| SchemaError::Older { path, found, supported: VERSION };
     let database = match DatabaseFile::find(&options.path) {
@@ -74,7 +75,7 @@ pub(crate) fn check(options: &SqliteOptions) -> Result<DatabaseFile, Error> {
     Ok(database)
 }
 
-/// Returns the schema version, or 0 for an empty database. Rejects foreign databases and other versions.
+/// Returns the schema version, or 0 for an empty database. Rejects foreign databases and unusable versions.
 fn read_version(connection: &Connection, database: &DatabaseFile) -> Result<u32, Error> {
     // One statement, so that a concurrent migration cannot commit between the reads.
     let select = "SELECT user_version, application_id, (SELECT count(*) FROM sqlite_schema) \
@@ -89,7 +90,11 @@ fn read_version(connection: &Connection, database: &DatabaseFile) -> Result<u32,
     let path = database.path.clone();
     match found {
         0 | VERSION => Ok(found),
-        _ if found > VERSION => Err(SchemaError::Newer { path, found, supported: VERSION }.into()),
+        _ if found > VERSION => {
+            let select = "SELECT oldest_supported_version <= ?1 FROM compatibility";
+            let is_supported = connection.query_row(select, [VERSION], |row| row.get(0))?;
+            if is_supported { Ok(found) } else { Err(SchemaError::Newer { path, found, supported: VERSION }.into()) }
+        }
         _ => Err(SchemaError::Unsupported { path, found }.into()),
     }
 }

@@ -151,12 +151,11 @@ mod tests {
             read(&connection, &Namespace::default(), &path, Timestamp::from_micros(0), 1_000_000).expect("gauges");
         assert_eq!((exact.stats.records["completed"], exact.stats.records["failed"]), (179_995, 20_000));
 
-        // Turn every sixth record into a queued operation. The owner's bytes are
-        // `OwnerId::UNASSIGNED`.
+        // Turn every sixth record into a queued operation.
         connection
             .execute_batch(
                 "UPDATE records SET state = 'processing', ended = NULL, expires = NULL, \
-                     owner = CAST('accepted, queued' AS BLOB) WHERE seq % 6 = 1;
+                     owner = NULL WHERE seq % 6 = 1;
                  INSERT INTO queue SELECT seq, id, token, 1, 'default', 's s', 0, NULL FROM records WHERE is_queued",
             )
             .expect("enqueue");

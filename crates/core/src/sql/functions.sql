@@ -9,6 +9,9 @@
 -- another role can write to. They disable sequential scans, because a plan that was cached while the
 -- table was small would scan it forever. Functions whose names start with an underscore are
 -- internal. They run with their caller's privileges and settings, so granting them gives nothing away.
+--
+-- PL/pgSQL prepares each operator and each call again in every transaction, which costs more than
+-- evaluating them. `claim_new` and `complete_raw` serve a first request with as few as possible.
 
 -- Raises the error for an invalid argument. The message omits the value, which may be confidential.
 CREATE FUNCTION oncekey._reject(argument text, requirement text) RETURNS boolean LANGUAGE plpgsql AS $$
@@ -17,28 +20,31 @@ BEGIN
 END
 $$;
 
--- Derives the operation ID in the same way as `Identity::id`.
+-- Derives the operation ID in the same way as `Identity::id`. A caller could supply it for less, but a
+-- wrong ID would make the record unreadable.
 CREATE FUNCTION oncekey._operation_id(namespace text, scope text, key text) RETURNS uuid LANGUAGE plpgsql AS $$
 DECLARE
-    scope_bytes bytea := convert_to(scope, 'UTF8');
-    hash bytea := sha256('oncekey/operation/v1'::bytea
-        || int8send(length(namespace)) || convert_to(namespace, 'UTF8') || int8send(3) || 'sql'::bytea
-        || int8send(length(scope_bytes)) || scope_bytes || int8send(length(key)) || convert_to(key, 'UTF8'));
+    -- Each field follows its length in 8 bytes. An array's binary form gives each element a length in 4
+    -- bytes, so an empty one supplies the other 4. The label replaces the array's header of 20 bytes.
+    hash bytea := sha256(overlay(array_send(ARRAY[
+        '', convert_to(namespace, 'UTF8'), '', 'sql', '', convert_to(scope, 'UTF8'), '', convert_to(key, 'UTF8')
+    ]) PLACING 'oncekey/operation/v1' FROM 1));
 BEGIN
     -- Set the version to 8 and the variant to that of RFC 9562.
-    hash := set_byte(set_byte(hash, 6, get_byte(hash, 6) & 15 | 128), 8, get_byte(hash, 8) & 63 | 128);
-    RETURN encode(substr(hash, 1, 16), 'hex')::uuid;
+    RETURN encode(substr(set_byte(set_byte(hash, 6, get_byte(hash, 6) & 15 | 128), 8, get_byte(hash, 8) & 63 | 128), 1, 16), 'hex');
 END
 $$;
 
--- Converts a JSON object of headers to the stored form of a response's head, without the headers
--- that are never recorded and those in `dropped`.
-CREATE FUNCTION oncekey._encode_head(status integer, headers jsonb, has_body boolean, dropped text[]) RETURNS bytea
-LANGUAGE plpgsql AS $$
+-- Converts a JSON object of headers to `name:value` lines, without the headers that are never recorded
+-- and those in `dropped`.
+CREATE FUNCTION oncekey._encode_headers(headers jsonb, dropped text[]) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
-    head text := '1 ' || status::text || CASE WHEN has_body THEN E' stored\n' ELSE E' not-stored\n' END;
+    lines text := '';
     header record;
 BEGIN
+    IF jsonb_typeof(headers) IS DISTINCT FROM 'object' THEN
+        PERFORM oncekey._reject('headers', 'a JSON object');
+    END IF;
     FOR header IN
         SELECT lower(member.key COLLATE "C") AS name, jsonb_typeof(line) AS type, line #>> '{}' AS value
         FROM jsonb_each(headers) AS member, jsonb_array_elements('[]'::jsonb || member.value) AS line
@@ -53,17 +59,22 @@ BEGIN
         CONTINUE WHEN header.name ^@ 'oncekey-' OR header.name ^@ 'proxy-' OR header.name = ANY (dropped)
             OR header.name IN ('age', 'alt-svc', 'authentication-info', 'connection', 'content-length', 'date',
                 'idempotent-replayed', 'keep-alive', 'te', 'trailer', 'transfer-encoding', 'upgrade', 'www-authenticate');
-        head := head || header.name || ':' || btrim(header.value, E' \t') || E'\n';
-        IF octet_length(head) > 65536 THEN
+        lines := lines || header.name || ':' || btrim(header.value, E' \t') || E'\n';
+        IF octet_length(lines) > 65536 THEN
             PERFORM oncekey._reject('headers', 'at most 64 KiB');
         END IF;
     END LOOP;
-    RETURN convert_to(head || E'\n', 'UTF8');
+    RETURN lines;
 END
 $$;
 
--- The inverse of `_encode_head`. A repeated header becomes an array. An operator's response may have
--- trailers after the empty line, which are left out.
+-- Returns the stored form of a response's head, like `RecordedResponse::encode_head`.
+CREATE FUNCTION oncekey._encode_head(status integer, header_lines text, body bytea) RETURNS bytea LANGUAGE sql STABLE AS $$
+    SELECT convert_to(format(CASE WHEN body IS NULL THEN E'1 %s not-stored\n%s\n' ELSE E'1 %s stored\n%s\n' END, status, header_lines), 'UTF8')
+$$;
+
+-- Returns the headers of a stored head as a JSON object. A repeated header becomes an array. An operator's
+-- response may have trailers after the empty line, which are left out.
 CREATE FUNCTION oncekey._decode_headers(head bytea) RETURNS jsonb LANGUAGE plpgsql AS $$
 BEGIN
     RETURN (
@@ -79,14 +90,10 @@ BEGIN
 END
 $$;
 
--- Shortens the time that the caller's transaction may stay idle. Returns false if it is already shorter.
-CREATE FUNCTION oncekey._limit_idle_time(timeout interval) RETURNS boolean LANGUAGE plpgsql AS $$
-BEGIN
-    IF current_setting('idle_in_transaction_session_timeout')::interval BETWEEN '1ms' AND timeout THEN
-        RETURN false;
-    END IF;
-    RETURN set_config('idle_in_transaction_session_timeout', ceil(date_part('epoch', timeout) * 1000)::text, true) IS NOT NULL;
-END
+-- Shortens the time that the caller's transaction may stay idle, unless it is shorter already. Returns true.
+CREATE FUNCTION oncekey._limit_idle_time(timeout interval) RETURNS boolean LANGUAGE sql AS $$
+    SELECT set_config('idle_in_transaction_session_timeout', (1000 * date_part('epoch',
+        least(timeout, nullif(current_setting('idle_in_transaction_session_timeout'), '0')::interval)))::text, true) IS NOT NULL
 $$;
 
 -- Makes the caller's commit as durable as the server can, whatever the session's default is. Returns true.
@@ -99,8 +106,9 @@ $$;
 -- is `unknown`, and an expired record is `absent`.
 CREATE FUNCTION oncekey._state(k oncekey.idempotency_keys, at timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
     SELECT CASE
+        WHEN k.expires_at IS NOT NULL AND k.completed_at IS NULL THEN 'processing'
         WHEN k.expires_at <= at THEN 'absent'
-        WHEN k.status <> 'processing' OR k.transactional OR k.deadline > at THEN k.status
+        WHEN k.state <> 'processing' OR k.deadline > at THEN k.state
         WHEN k.deadline + k.unknown_ttl_micros * interval '1 microsecond' > at THEN 'unknown'
         ELSE 'absent' END
 $$;
@@ -114,7 +122,7 @@ BEGIN
     RETURN CASE
         WHEN state = 'absent' THEN 'free'
         WHEN state = 'processing' AND k.transactional THEN 'in_progress'
-        WHEN k.request_hash <> fingerprint THEN 'key_reused'
+        WHEN k.fingerprint <> fingerprint THEN 'key_reused'
         WHEN state = 'processing' THEN 'in_progress'
         WHEN state = 'failed' THEN 'free'
         ELSE state END;
@@ -123,51 +131,65 @@ $$;
 
 -- Inserts the record of a new claim in place of `replaced`, whose ID is null if there is none. Returns
 -- false instead of waiting if another transaction is using the record, or has changed it.
+--
+-- No other transaction ever sees a claim without a lease. So its row gets the state and the expiry that it
+-- will have when it commits, and adding the response changes no index.
 CREATE FUNCTION oncekey._insert_claim(
     id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text,
-    ttl interval, route text, method text, path text, lease interval, token uuid, unknown_ttl interval
+    ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval
 ) RETURNS boolean LANGUAGE plpgsql AS $$
 #variable_conflict use_variable
 DECLARE
     started timestamptz := clock_timestamp();
-    run_micros bigint := coalesce(date_part('epoch', lease) * 1e6, 0);
-    created timestamptz := started;
-    attempt integer := 1;
+    created timestamptz;
+    attempts integer;
+    deadline timestamptz;
+    lease_micros bigint;
+    expires timestamptz;
 BEGIN
     -- The insert would wait for another transaction's insert. This lock detects one without waiting.
     IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(id, 0)) THEN
         RETURN false;
+    ELSIF lease IS NULL THEN
+        -- The margin is for the work. If that takes longer, `complete_raw` moves the expiry.
+        expires := started + ttl + least(ttl / 1000, '1 second');
+    ELSIF EXISTS (SELECT FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token) THEN
+        RETURN false;
+    ELSE
+        deadline := started + lease;
+        lease_micros := date_part('epoch', lease) * 1e6;
     END IF;
     IF replaced.id IS NOT NULL THEN
         DELETE FROM oncekey.idempotency_keys AS k WHERE k.id = (
             SELECT unchanged.id FROM oncekey.idempotency_keys AS unchanged
-            WHERE unchanged.id = id AND unchanged.token = replaced.token AND unchanged.status = replaced.status
+            WHERE unchanged.id = id AND unchanged.token = replaced.token AND unchanged.state = replaced.state
             FOR UPDATE SKIP LOCKED);
         IF NOT FOUND THEN
             RETURN false;
         ELSIF oncekey._state(replaced, started) = 'failed' THEN
             created := replaced.created_at;
-            attempt := replaced.attempts + 1;
+            attempts := replaced.attempts + 1;
         END IF;
     END IF;
     INSERT INTO oncekey.idempotency_keys (
-        id, claim_no, created_at, started_at, deadline, claim_ttl_micros, ttl_micros, unknown_ttl_micros, attempts,
-        transactional, status, token, owner, namespace, scope_source, account_id, idempotency_key, request_hash, recipe,
-        route, method, path
+        id, claim_no, created_at, started_at, deadline, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros,
+        attempts, transactional, state, token, owner, namespace, scope_source, scope, idempotency_key, fingerprint,
+        recipe, route, method, path
     ) VALUES (
-        id, nextval('oncekey.idempotency_claims'), created, started, started + run_micros * interval '1 microsecond',
-        run_micros, date_part('epoch', ttl) * 1e6, date_part('epoch', unknown_ttl) * 1e6, attempt,
-        lease IS NULL, 'processing', uuid_send(token), '\x00000000000000000000000000000000', namespace, 'sql', scope,
-        key, fingerprint, recipe, route, method, path
+        id, nextval('oncekey.idempotency_claims'), coalesce(created, started), started, coalesce(deadline, started),
+        expires, coalesce(lease_micros, 0), date_part('epoch', ttl) * 1e6, date_part('epoch', unknown_ttl) * 1e6,
+        coalesce(attempts, 1), lease IS NULL, CASE WHEN lease IS NULL THEN 'completed' ELSE 'processing' END,
+        uuid_send(token), '\x00000000000000000000000000000000', namespace, 'sql', scope, key, fingerprint,
+        recipe, route, method, path
     ) ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN false;
     ELSIF lease IS NOT NULL THEN
-        RETURN oncekey._commit_durably();
+        RETURN oncekey._commit_durably() AND oncekey._limit_idle_time(least(idle_timeout, lease));
     END IF;
-    -- Other transactions cannot see the row, but they can see locks. This one blocks nobody. It only
-    -- tells `stats` when the claim was made.
-    RETURN pg_try_advisory_xact_lock_shared(
+    -- Without the limit, a frozen client would hold the key for as long as its connection lasts. The second
+    -- lock blocks nobody. It tells `stats`, which cannot see the row, when the claim was made.
+    RETURN oncekey._limit_idle_time(idle_timeout) AND pg_try_advisory_xact_lock_shared(
         hashtext('oncekey.' || namespace), date_part('epoch', started - timestamptz '2026-01-01Z')::integer) IS NOT NULL;
 END
 $$;
@@ -184,7 +206,6 @@ CREATE FUNCTION oncekey.claim(
 DECLARE
     existing oncekey.idempotency_keys;
     is_claimed boolean;
-    is_limited boolean; -- Unused, but an assignment is faster than PERFORM.
 BEGIN
     -- `IS NOT TRUE` also rejects null.
     IF (length(scope) BETWEEN 1 AND 255 AND scope !~ E'[\\x01-\\x1f\\x7f-\\x9f]') IS NOT TRUE THEN
@@ -227,13 +248,13 @@ BEGIN
 
         IF current_setting('transaction_isolation') = 'read committed' THEN
             is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
-                route, method, path, lease, token, unknown_ttl);
+                route, method, path, idle_timeout, lease, token, unknown_ttl);
         ELSE
             -- The snapshot may be too old to show the record. The caller's next transaction will see it.
             -- Catching an error takes a subtransaction, which is why the other branch does without.
             BEGIN
                 is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe,
-                    ttl, route, method, path, lease, token, unknown_ttl);
+                    ttl, route, method, path, idle_timeout, lease, token, unknown_ttl);
             EXCEPTION WHEN serialization_failure THEN
                 RETURN;
             END;
@@ -241,10 +262,7 @@ BEGIN
         EXIT WHEN is_claimed;
     END LOOP;
 
-    IF is_claimed THEN
-        -- A frozen client would otherwise hold the key for as long as its connection lasts.
-        is_limited := oncekey._limit_idle_time(least(idle_timeout, lease));
-    ELSIF result = 'in_progress' AND lease IS NOT NULL AND existing.token = uuid_send(token)
+    IF result = 'in_progress' AND lease IS NOT NULL AND existing.token = uuid_send(token)
         AND oncekey._state(existing, clock_timestamp()) = 'processing' AND NOT existing.transactional
     THEN
         -- The caller never learned that its claim was committed. The standbys may not have it yet.
@@ -255,9 +273,35 @@ BEGIN
         claim := CASE WHEN lease IS NULL THEN 'sql:' || operation_id ELSE 'lease:' || operation_id || ':' || token END;
     ELSIF result = 'completed' THEN
         status := existing.response_status;
-        headers := oncekey._decode_headers(existing.response_headers);
+        headers := oncekey._decode_headers(existing.response_head);
         body := existing.response_body;
     END IF;
+END
+$$;
+
+-- Like `claim`, but cheaper, and only for the usual case: a key that has no record, and valid arguments.
+-- Returns whether it has claimed the key. If not, it has changed nothing, and `claim` tells why.
+CREATE FUNCTION oncekey.claim_new(
+    scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text,
+    recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval
+) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    id uuid := oncekey._operation_id(namespace, scope, key);
+BEGIN
+    PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = id;
+    -- These are the checks of `claim` that keep a record readable. The table refuses nulls.
+    IF NOT FOUND AND current_setting('transaction_isolation') = 'read committed'
+        AND concat_ws(E'\n', scope, key, namespace, recipe)
+            ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3(?: (?:headers|ignore)=[!-~]+)*$'
+        AND greatest(length(scope), length(key)) <= 255 AND length(namespace) <= 64 AND length(fingerprint) = 32
+        AND length(route || method || path) <= 1024
+        AND least(ttl, unknown_ttl, lease) >= '1 millisecond' AND greatest(ttl, unknown_ttl, lease) <= '100 years'
+    THEN
+        RETURN oncekey._insert_claim(id, NULL, namespace, scope, key, fingerprint, recipe, ttl, route, method, path,
+            idle_timeout, lease, token, unknown_ttl);
+    END IF;
+    RETURN false;
 END
 $$;
 
@@ -286,7 +330,7 @@ BEGIN
     END LOOP;
     IF result = 'completed' THEN
         status := existing.response_status;
-        headers := oncekey._decode_headers(existing.response_headers);
+        headers := oncekey._decode_headers(existing.response_head);
         body := existing.response_body;
     END IF;
 END
@@ -321,6 +365,8 @@ BEGIN
     result := 'in_progress';
     IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
         RETURN;
+    ELSIF EXISTS (SELECT FROM oncekey.idempotency_abandoned AS a WHERE a.id = operation_id AND a.token = token) THEN
+        RETURN;
     END IF;
     SELECT * INTO existing FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.scope_source = 'sql' FOR UPDATE SKIP LOCKED;
@@ -340,11 +386,11 @@ BEGIN
     ELSE
         run_micros := date_part('epoch', lease) * 1e6;
         UPDATE oncekey.idempotency_keys AS k
-        SET status = 'processing', token = uuid_send(token), transactional = false, attempts = k.attempts + 1,
-            cause = CASE WHEN k.status = 'unknown' THEN coalesce(k.cause, 'unspecified') ELSE 'owner lost' END,
+        SET state = 'processing', token = uuid_send(token), transactional = false, attempts = k.attempts + 1,
+            cause = CASE WHEN k.state = 'unknown' THEN coalesce(k.cause, 'unspecified') ELSE 'owner lost' END,
             claim_no = nextval('oncekey.idempotency_claims'), started_at = started, claim_ttl_micros = run_micros,
             deadline = started + run_micros * interval '1 microsecond', completed_at = NULL, expires_at = NULL,
-            response_status = NULL, response_headers = NULL, response_body = NULL
+            response_status = NULL, response_head = NULL, response_body = NULL
         WHERE k.id = operation_id;
     END IF;
     PERFORM oncekey._commit_durably(), oncekey._limit_idle_time(lease);
@@ -368,15 +414,20 @@ BEGIN
     ELSIF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
         RETURN false;
     END IF;
+    -- The call that makes the claim may still be on its way.
+    INSERT INTO oncekey.idempotency_abandoned VALUES (operation_id, token, finished + interval '1 day') ON CONFLICT DO NOTHING;
+    DELETE FROM oncekey.idempotency_abandoned AS a WHERE a.ctid = ANY (ARRAY(
+        SELECT expired.ctid FROM oncekey.idempotency_abandoned AS expired WHERE expired.expires_at <= finished
+        ORDER BY expired.expires_at LIMIT 100 FOR UPDATE SKIP LOCKED));
     -- A sweep may have marked the claim as unknown. In a first attempt, nothing else can have run.
     DELETE FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token)
-        AND (k.status = 'processing' AND k.cause IS NULL OR k.status = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
+        AND (k.state = 'processing' AND k.cause IS NULL OR k.state = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
     -- A takeover makes the record unknown again, and does not count as an attempt. The new token ends the claim.
     UPDATE oncekey.idempotency_keys AS k
-    SET status = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
+    SET state = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
         expires_at = finished + k.unknown_ttl_micros * interval '1 microsecond'
-    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.status = 'processing';
+    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state = 'processing';
     RETURN true;
 END
 $$;
@@ -385,7 +436,8 @@ $$;
 CREATE FUNCTION oncekey._require_outcome() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 BEGIN
-    PERFORM FROM oncekey.idempotency_keys AS k WHERE k.ctid = NEW.ctid AND k.status = 'processing';
+    -- Either outcome replaces this version of the row.
+    PERFORM FROM oncekey.idempotency_keys AS k WHERE k.ctid = NEW.ctid;
     IF FOUND THEN
         RAISE invalid_transaction_termination
             USING MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
@@ -397,7 +449,7 @@ END
 $$;
 
 CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_keys DEFERRABLE INITIALLY DEFERRED
-    FOR EACH ROW WHEN (NEW.scope_source = 'sql' AND NEW.transactional) EXECUTE FUNCTION oncekey._require_outcome();
+    FOR EACH ROW WHEN (NEW.expires_at IS NOT NULL AND NEW.completed_at IS NULL) EXECUTE FUNCTION oncekey._require_outcome();
 
 -- Returns the operation ID of a claim, which has one of three forms:
 --
@@ -422,55 +474,85 @@ BEGIN
 END
 $$;
 
--- Records a response, without the headers in `dropped`. A null body is recorded as not stored. Returns
--- false if the claim is no longer current.
-CREATE FUNCTION oncekey._complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[])
-RETURNS boolean LANGUAGE plpgsql AS $$
+-- Records a response whose headers the caller has already chosen and encoded. `token` is null for a claim
+-- without a lease. A null body is recorded as not stored. Returns false if the claim is no longer current.
+CREATE FUNCTION oncekey.complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
 DECLARE
-    kind text := split_part(claim, ':', 1);
-    is_from_gateway boolean := kind NOT IN ('sql', 'lease');
     finished timestamptz := clock_timestamp();
-    head bytea;
 BEGIN
-    IF status IS NULL OR status NOT BETWEEN 200 AND 599 THEN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
         PERFORM oncekey._reject('status', 'between 200 and 599');
-    ELSIF jsonb_typeof(headers) IS DISTINCT FROM 'object' THEN
-        PERFORM oncekey._reject('headers', 'a JSON object');
+    ELSIF (octet_length(header_lines) <= 65536
+        AND header_lines ~ E'^(?:[-!#$%&''*+.^_`|~0-9a-z]+:[^\\x01-\\x08\\x0a-\\x1f\\x7f]*\n)*$') IS NOT TRUE
+    THEN
+        PERFORM oncekey._reject('header_lines', 'at most 64 KiB of lines, each with a lower-case name, a colon, '
+            'a value without control characters and a line feed');
     ELSIF status IN (204, 304) THEN
         body := '';
     END IF;
-    IF NOT is_from_gateway THEN
-        head := oncekey._encode_head(status, headers, body IS NOT NULL, dropped);
-    ELSE
-        -- The gateway's route decides what is recorded.
-        IF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
-            body := NULL;
-        END IF;
-        head := oncekey._encode_head(status, headers, body IS NOT NULL, string_to_array(split_part(claim, ':', 3), '/'));
-        IF split_part(claim, ':', 5) <> '' THEN
-            -- Add a header before the empty line that ends the head.
-            head := substr(head, 1, length(head) - 1)
-                || convert_to('oncekey-request-digest:' || split_part(claim, ':', 4) || E'\n\n', 'UTF8');
-        END IF;
-    END IF;
-
-    -- The row lock orders this update and a gateway's write that ends the attempt. A claim with a lease
-    -- can be completed late, as long as it has not been replaced, because that tells what really happened.
+    -- A claim with a lease can be completed late, as long as it has not been replaced, because that tells
+    -- what really happened.
     UPDATE oncekey.idempotency_keys AS k
-    SET status = 'completed', completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
-        response_status = status, response_headers = head, response_body = body, cause = NULL
-    WHERE k.id = id AND CASE kind
-        WHEN 'sql' THEN k.scope_source = 'sql' AND k.transactional AND k.status = 'processing'
-        WHEN 'lease' THEN k.scope_source = 'sql' AND k.token = uuid_send(right(claim, 36)::uuid) AND k.status <> 'completed'
-        ELSE k.transactional AND k.status = 'processing'
-            AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex') END;
+    SET state = 'completed', completed_at = finished, cause = NULL,
+        expires_at = greatest(CASE WHEN token IS NULL THEN k.expires_at END, finished + k.ttl_micros * interval '1 microsecond'),
+        response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+    WHERE k.id = operation_id AND CASE WHEN token IS NULL THEN k.expires_at IS NOT NULL AND k.completed_at IS NULL
+        ELSE k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state <> 'completed' END;
+    RETURN FOUND AND oncekey._commit_durably();
+END
+$$;
+
+-- Records the response for a gateway's claim, whose route decides what is kept. Returns false if the claim
+-- is no longer current.
+CREATE FUNCTION oncekey._complete_for_gateway(id uuid, claim text, status integer, headers jsonb, body bytea)
+RETURNS boolean LANGUAGE plpgsql AS $$
+#variable_conflict use_variable
+DECLARE
+    header_lines text := oncekey._encode_headers(headers, string_to_array(split_part(claim, ':', 3), '/'));
+    finished timestamptz := clock_timestamp();
+BEGIN
+    IF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
+        PERFORM oncekey._reject('status', 'between 200 and 599');
+    ELSIF status IN (204, 304) THEN
+        body := '';
+    ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
+        body := NULL;
+    END IF;
+    IF split_part(claim, ':', 5) <> '' THEN
+        header_lines := header_lines || 'oncekey-request-digest:' || split_part(claim, ':', 4) || E'\n';
+    END IF;
+    -- The row lock orders this update and a gateway's write that ends the attempt.
+    UPDATE oncekey.idempotency_keys AS k
+    SET state = 'completed', completed_at = finished, cause = NULL,
+        expires_at = finished + k.ttl_micros * interval '1 microsecond',
+        response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+    WHERE k.id = id AND k.transactional AND k.state = 'processing'
+        AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex');
     IF NOT FOUND THEN
         RETURN false;
-    ELSIF is_from_gateway THEN
-        PERFORM oncekey._limit_idle_time('30 seconds');
     END IF;
+    PERFORM oncekey._limit_idle_time('30 seconds');
     RETURN oncekey._commit_durably();
+END
+$$;
+
+-- Returns the token in a claim with a lease, or null for another kind of claim.
+CREATE FUNCTION oncekey._claimed_token(claim text) RETURNS uuid LANGUAGE sql IMMUTABLE AS $$
+    SELECT CASE WHEN claim ^@ 'lease:' THEN right(claim, 36)::uuid END
+$$;
+
+-- Records a response for any kind of claim. Returns false if the claim is no longer current.
+CREATE FUNCTION oncekey._complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[])
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+    IF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
+        RETURN oncekey.complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body);
+    END IF;
+    RETURN oncekey._complete_for_gateway(id, claim, status, headers, body);
 END
 $$;
 
@@ -522,7 +604,7 @@ CREATE FUNCTION oncekey.finish(
 #variable_conflict use_variable
 DECLARE
     id uuid := oncekey._claimed_id(claim);
-    token bytea := CASE WHEN claim ^@ 'lease:' THEN uuid_send(right(claim, 36)::uuid) END;
+    token bytea := uuid_send(oncekey._claimed_token(claim));
     finished timestamptz := clock_timestamp();
     is_finished boolean;
 BEGIN
@@ -531,8 +613,8 @@ BEGIN
     ELSIF outcome = 'released' THEN
         DELETE FROM oncekey.idempotency_keys AS k
         WHERE k.id = id AND k.scope_source = 'sql' AND (
-            claim ^@ 'sql:' AND k.transactional AND k.status = 'processing'
-            OR k.token = token AND k.status IN ('processing', 'unknown'));
+            claim ^@ 'sql:' AND k.completed_at IS NULL AND k.transactional
+            OR k.token = token AND k.state IN ('processing', 'unknown'));
         RETURN FOUND;
     ELSIF (outcome IN ('failed', 'unknown') AND token IS NOT NULL) IS NOT TRUE THEN
         PERFORM oncekey._reject('outcome', 'completed or released, or for a claim with a lease also failed or unknown');
@@ -540,16 +622,16 @@ BEGIN
         PERFORM oncekey._reject('cause', 'at most 255 characters');
     ELSE
         UPDATE oncekey.idempotency_keys AS k
-        SET status = outcome, cause = CASE WHEN outcome = 'unknown' THEN cause END, completed_at = finished,
+        SET state = outcome, cause = CASE WHEN outcome = 'unknown' THEN cause END, completed_at = finished,
             expires_at = finished
                 + CASE WHEN outcome = 'unknown' THEN k.unknown_ttl_micros ELSE k.ttl_micros END * interval '1 microsecond'
-        WHERE k.id = id AND k.scope_source = 'sql' AND k.token = token AND k.status IN ('processing', 'unknown');
+        WHERE k.id = id AND k.scope_source = 'sql' AND k.token = token AND k.state IN ('processing', 'unknown');
         is_finished := FOUND;
     END IF;
     IF is_finished THEN
         RETURN true;
     END IF;
-    RETURN EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = id AND k.token = token AND k.status = outcome);
+    RETURN EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = id AND k.token = token AND k.state = outcome);
 END
 $$;
 
@@ -598,11 +680,10 @@ BEGIN
         PERFORM oncekey._reject('batch_size', 'at least 1');
     END IF;
     UPDATE oncekey.idempotency_keys
-    SET status = 'unknown', cause = 'owner lost', completed_at = deadline,
+    SET state = 'unknown', cause = 'owner lost', completed_at = deadline,
         expires_at = deadline + unknown_ttl_micros * interval '1 microsecond'
     WHERE id = ANY (ARRAY(SELECT id FROM oncekey.idempotency_keys
-        WHERE status = 'processing' AND owner <> 'accepted, queued' AND deadline <= started
-            AND scope_source = 'sql' AND NOT transactional
+        WHERE state = 'processing' AND owner IS NOT NULL AND deadline <= started AND scope_source = 'sql'
         ORDER BY deadline LIMIT batch_size FOR UPDATE SKIP LOCKED));
     expired := ARRAY(SELECT id FROM oncekey.idempotency_keys WHERE expires_at <= started
         ORDER BY expires_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
@@ -650,13 +731,12 @@ BEGIN
         greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
     INTO open_claims, unknown_records, oldest_claim_age_seconds
     FROM oncekey.idempotency_keys AS k
-    WHERE k.status = 'processing' AND k.owner <> 'accepted, queued'
-        AND k.namespace = namespace AND k.scope_source = 'sql' AND NOT k.transactional;
+    WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.namespace = namespace AND k.scope_source = 'sql';
     -- `IS TRUE` keeps the planner on the index of unknown records.
     SELECT unknown_records + count(*) INTO unknown_records
-    FROM oncekey.idempotency_keys AS k WHERE k.status = 'unknown' AND (k.namespace = namespace) IS TRUE;
-    SELECT count(*) FILTER (WHERE k.status = 'completed') / sampled_share,
-        count(*) FILTER (WHERE k.status = 'failed') / sampled_share
+    FROM oncekey.idempotency_keys AS k WHERE k.state = 'unknown' AND (k.namespace = namespace) IS TRUE;
+    SELECT count(*) FILTER (WHERE k.state = 'completed') / sampled_share,
+        count(*) FILTER (WHERE k.state = 'failed') / sampled_share
     INTO completed_records, failed_records
     FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM (100 * sampled_share) WHERE k.namespace = namespace;
     SELECT greatest(date_part('epoch', checked - min(expires_at)), 0) INTO sweep_lag_seconds FROM oncekey.idempotency_keys;
@@ -670,10 +750,17 @@ LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
     SELECT version FROM oncekey.oncekey_schema
 $$;
 
+-- Returns the oldest version whose clients can still use the schema.
+CREATE FUNCTION oncekey.oldest_supported_version() RETURNS integer
+LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+    SELECT oldest_supported_version FROM oncekey.oncekey_schema
+$$;
+
 REVOKE ALL ON FUNCTION
-    oncekey._reject, oncekey._operation_id, oncekey._encode_head, oncekey._decode_headers, oncekey._limit_idle_time,
-    oncekey._commit_durably, oncekey._state, oncekey._result, oncekey._insert_claim, oncekey._require_outcome,
-    oncekey._claimed_id, oncekey._complete,
-    oncekey.claim, oncekey.lookup, oncekey.take_over, oncekey.abandon, oncekey.complete, oncekey.complete_text,
-    oncekey.finish, oncekey.release, oncekey.confirm, oncekey.sweep, oncekey.recipe, oncekey.stats, oncekey.schema_version
+    oncekey._reject, oncekey._operation_id, oncekey._encode_headers, oncekey._encode_head, oncekey._decode_headers,
+    oncekey._limit_idle_time, oncekey._commit_durably, oncekey._state, oncekey._result, oncekey._insert_claim,
+    oncekey._require_outcome, oncekey._claimed_id, oncekey._claimed_token, oncekey._complete_for_gateway, oncekey._complete,
+    oncekey.claim, oncekey.claim_new, oncekey.lookup, oncekey.take_over, oncekey.abandon, oncekey.complete,
+    oncekey.complete_text, oncekey.complete_raw, oncekey.finish, oncekey.release, oncekey.confirm, oncekey.sweep,
+    oncekey.recipe, oncekey.stats, oncekey.schema_version, oncekey.oldest_supported_version
 FROM PUBLIC;

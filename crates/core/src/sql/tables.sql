@@ -4,6 +4,8 @@
 CREATE TABLE oncekey.oncekey_schema (
     one BOOLEAN NOT NULL PRIMARY KEY DEFAULT TRUE CHECK (one),
     version INTEGER NOT NULL,
+    -- The oldest version whose processes can still use this schema.
+    oldest_supported_version INTEGER NOT NULL,
     -- NULL unless the store has taken part in `oncekey copy`.
     copy_marker TEXT
 );
@@ -24,6 +26,7 @@ CREATE TABLE oncekey.idempotency_keys (
     started_at TIMESTAMPTZ NOT NULL,
     deadline TIMESTAMPTZ NOT NULL,
     -- The end of processing and the expiry of the record. Both are NULL while it is `processing`.
+    -- A record that has only an expiry is the uncommitted claim of a transaction (see `_insert_claim`).
     completed_at TIMESTAMPTZ,
     expires_at TIMESTAMPTZ,
     -- The route's lifetimes, so that any process can expire the record without knowing its route.
@@ -38,19 +41,18 @@ CREATE TABLE oncekey.idempotency_keys (
     -- Whether the current attempt commits through `oncekey.complete`.
     transactional BOOLEAN NOT NULL DEFAULT FALSE,
     -- One of `processing`, `completed`, `failed` and `unknown`.
-    status TEXT COLLATE "C" NOT NULL,
-    -- The current claim and the node that made it. Every later write checks the token. The owner of
-    -- a queued record is the 16 bytes `accepted, queued`. A claim of `oncekey.claim` has no node, so
-    -- its owner is 16 zero bytes.
+    state TEXT COLLATE "C" NOT NULL,
+    -- The current claim and the node that made it. Every later write checks the token. A queued record has
+    -- no owner. For a claim of `oncekey.claim`, the owner is 16 zero bytes, which stand for the application.
     token BYTEA NOT NULL,
-    owner BYTEA NOT NULL,
+    owner BYTEA,
 
     namespace TEXT COLLATE "C" NOT NULL,
     scope_source TEXT COLLATE "C" NOT NULL,
-    account_id TEXT COLLATE "C" NOT NULL,
+    scope TEXT COLLATE "C" NOT NULL,
     idempotency_key TEXT COLLATE "C" NOT NULL,
-    -- The fingerprint: a SHA-256 hash and the recipe used to compute it.
-    request_hash BYTEA NOT NULL,
+    -- A SHA-256 hash of the request, and the recipe used to compute it.
+    fingerprint BYTEA NOT NULL,
     recipe TEXT NOT NULL,
     -- Request details shown to operators.
     route TEXT NOT NULL,
@@ -59,9 +61,9 @@ CREATE TABLE oncekey.idempotency_keys (
     -- Why the outcome is unknown. While the record is processing, this refers to an earlier attempt.
     cause TEXT,
 
-    -- The recorded response, with headers in oncekey's encoding. A NULL body with a status means
+    -- The recorded response, with its head in oncekey's encoding. A NULL body with a status means
     -- that the body was streamed and not stored, which differs from an empty body.
-    response_headers BYTEA,
+    response_head BYTEA,
     response_body BYTEA
 ) WITH (
     -- Without free space in reserve, a page could have room for a claim but not for its outcome. The
@@ -85,20 +87,30 @@ CREATE SEQUENCE oncekey.idempotency_claims OWNED BY oncekey.idempotency_keys.cla
 
 -- Running claims, for sweeps, gauges and listings.
 CREATE INDEX idempotency_keys_running ON oncekey.idempotency_keys (deadline)
-    WHERE status = 'processing' AND owner <> 'accepted, queued';
+    WHERE state = 'processing' AND owner IS NOT NULL;
 -- All other records, in the order of listings.
 CREATE INDEX idempotency_keys_not_running ON oncekey.idempotency_keys (claim_no)
-    WHERE status <> 'processing' OR owner = 'accepted, queued';
+    WHERE state <> 'processing' OR owner IS NULL;
 -- Finished records, in the order in which sweeps delete them.
 CREATE INDEX idempotency_keys_expiry ON oncekey.idempotency_keys (expires_at) WHERE expires_at IS NOT NULL;
 -- The few records that need an operator's attention.
-CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys (claim_no) WHERE status = 'unknown';
+CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys (claim_no) WHERE state = 'unknown';
 
 -- Node leases. A missing row is equivalent to an expired lease.
 CREATE TABLE oncekey.idempotency_nodes (
     owner BYTEA NOT NULL PRIMARY KEY CHECK (octet_length(owner) = 16),
     alive_until TIMESTAMPTZ NOT NULL
 ) WITH (fillfactor = 50);
+
+-- The claims passed to `oncekey.abandon`. They are not granted if they arrive later.
+CREATE TABLE oncekey.idempotency_abandoned (
+    id UUID NOT NULL,
+    token UUID NOT NULL,
+    expires_at TIMESTAMPTZ NOT NULL,
+    PRIMARY KEY (id, token)
+);
+
+CREATE INDEX idempotency_abandoned_expiry ON oncekey.idempotency_abandoned (expires_at);
 
 -- The audit log. Each entry is written by the statement that makes the change. It copies the
 -- record's identity because the record may be deleted.
@@ -129,7 +141,7 @@ CREATE TABLE oncekey.idempotency_queue (
     -- Never before the record's `created_at`. A newer record means that the key was reused.
     enqueued_at TIMESTAMPTZ NOT NULL,
     -- A hash of namespace and scope. Colliding scopes share their limits.
-    scope BIGINT NOT NULL,
+    scope_hash BIGINT NOT NULL,
     -- When a worker may take a reserved or rescheduled operation again. NULL for a new operation.
     due_at TIMESTAMPTZ,
     namespace TEXT COLLATE "C" NOT NULL
@@ -152,7 +164,7 @@ ALTER TABLE oncekey.idempotency_queue ALTER COLUMN request SET STORAGE EXTERNAL;
 CREATE INDEX idempotency_queue_new ON oncekey.idempotency_queue (namespace, enqueued_at)
     WITH (deduplicate_items = off) WHERE due_at IS NULL;
 -- Finds operations outside a busy scope.
-CREATE INDEX idempotency_queue_scope ON oncekey.idempotency_queue (scope, enqueued_at) WHERE due_at IS NULL;
+CREATE INDEX idempotency_queue_scope ON oncekey.idempotency_queue (scope_hash, enqueued_at) WHERE due_at IS NULL;
 -- Reserved and rescheduled operations.
 CREATE INDEX idempotency_queue_due ON oncekey.idempotency_queue (namespace, due_at)
     WITH (deduplicate_items = off) WHERE due_at IS NOT NULL;

@@ -9,6 +9,7 @@ mod examples;
 mod express;
 mod protocol;
 mod sql_records;
+mod upgrades;
 
 use oncekey_testkit::{TestRequest, wait_until};
 use tokio::task::JoinSet;

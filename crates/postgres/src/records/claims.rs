@@ -9,8 +9,8 @@ use oncekey_store::Claim;
 use tokio_postgres::types::Type;
 
 use crate::sql::{
-    FEW_ROWS_HINT, MICROSECOND, NO_OWNER, NOW, QUEUED_LIFETIME, REPLACE_REQUEST, SCOPE_HASH, SET_LOCK_TIMEOUT,
-    Statement, is_not_held,
+    FEW_ROWS_HINT, MICROSECOND, NOW, QUEUED_LIFETIME, REPLACE_REQUEST, SCOPE_HASH, SET_LOCK_TIMEOUT, Statement,
+    is_not_held,
 };
 use crate::types::{Params, PgId, micros};
 
@@ -20,9 +20,9 @@ use crate::types::{Params, PgId, micros};
 /// them into a temporary store.
 const CLAIMS: &str = "\
     SELECT unnest($3::uuid[]) AS id, unnest($4::text[]) AS namespace, unnest($5::text[]) AS scope_source,
-        unnest($6::text[]) AS account_id, unnest($7::text[]) AS idempotency_key,
+        unnest($6::text[]) AS scope, unnest($7::text[]) AS idempotency_key,
         unnest($8::bytea[]) AS token, unnest($9::bytea[]) AS owner,
-        unnest($10::bytea[]) AS request_hash, unnest($11::text[]) AS recipe,
+        unnest($10::bytea[]) AS fingerprint, unnest($11::text[]) AS recipe,
         unnest($12::text[]) AS route, unnest($13::text[]) AS method, unnest($14::text[]) AS path,
         unnest($15::bigint[]) AS claim_ttl_micros, unnest($16::bigint[]) AS ttl_micros,
         unnest($17::bigint[]) AS unknown_ttl_micros, unnest($18::boolean[]) AS transactional,
@@ -39,7 +39,7 @@ pub(super) fn add_columns<'a>(params: &mut Params<'a>, claims: &'a [&Claim]) {
     params.column(claims, Type::TEXT_ARRAY, |claim| claim.identity.scope().value());
     params.column(claims, Type::TEXT_ARRAY, |claim| claim.identity.key().as_str());
     params.column(claims, Type::BYTEA_ARRAY, |claim| &claim.token.as_bytes()[..]);
-    params.column(claims, Type::BYTEA_ARRAY, |claim| &claim.owner.as_bytes()[..]);
+    params.column(claims, Type::BYTEA_ARRAY, |claim| claim.owner.as_column());
     params.column(claims, Type::BYTEA_ARRAY, |claim| &claim.fingerprint.digest()[..]);
     params.column(claims, Type::TEXT_ARRAY, |claim| claim.fingerprint.recipe().to_string());
     params.column(claims, Type::TEXT_ARRAY, |claim| &*claim.origin.route);
@@ -66,12 +66,10 @@ pub(super) fn add_expected<'a>(params: &mut Params<'a>, claims: &'a [&Claim]) {
 }
 
 /// Returns the SQL for the time until the deadline of `claim`, and for the number of attempts that it adds.
-fn lifetime_and_attempts() -> (String, String) {
+fn lifetime_and_attempts() -> (String, &'static str) {
     (
-        format!(
-            "CASE WHEN claim.owner = {NO_OWNER} THEN {QUEUED_LIFETIME} ELSE claim.claim_ttl_micros * {MICROSECOND} END"
-        ),
-        format!("(claim.owner <> {NO_OWNER})::integer"),
+        format!("CASE WHEN claim.owner IS NULL THEN {QUEUED_LIFETIME} ELSE claim.claim_ttl_micros * {MICROSECOND} END"),
+        "(claim.owner IS NOT NULL)::integer",
     )
 }
 
@@ -87,10 +85,10 @@ fn insert_sql(source: &str) -> String {
     let (lifetime, attempts) = lifetime_and_attempts();
     format!(
         "INSERT INTO oncekey.idempotency_keys (
-             id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe,
+             id, namespace, scope_source, scope, idempotency_key, token, owner, fingerprint, recipe,
              route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, transactional,
-             status, created_at, started_at, deadline, claim_no, attempts)
-         SELECT id, namespace, scope_source, account_id, idempotency_key, token, owner, request_hash, recipe,
+             state, created_at, started_at, deadline, claim_no, attempts)
+         SELECT id, namespace, scope_source, scope, idempotency_key, token, owner, fingerprint, recipe,
              route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, transactional,
              'processing', {NOW}, {NOW}, {NOW} + {lifetime}, nextval('oncekey.idempotency_claims'), {attempts}
          FROM {source} AS claim
@@ -108,7 +106,7 @@ fn insert_sql(source: &str) -> String {
 fn store_requests_sql(enqueued_at: &str) -> String {
     format!(
         "stored_requests AS (
-             INSERT INTO oncekey.idempotency_queue (namespace, id, token, request, enqueued_at, scope)
+             INSERT INTO oncekey.idempotency_queue (namespace, id, token, request, enqueued_at, scope_hash)
              SELECT namespace, id, token, ($19::bytea[])[ordinal], {enqueued_at}, {SCOPE_HASH} FROM claims
              WHERE ($19::bytea[])[ordinal] IS NOT NULL AND (id IN (SELECT id FROM granted)) IS TRUE
              {REPLACE_REQUEST}
@@ -156,29 +154,29 @@ pub(super) static REPLACE: Statement = Statement::new(|| {
              SELECT * FROM ({CLAIMS}) AS claim WHERE {FEW_ROWS_HINT}
          ), expected AS MATERIALIZED (
              SELECT * FROM unnest($20::bytea[], $21::text[], $22::boolean[], $23::text[])
-                 WITH ORDINALITY AS expected (token, status, had_expired, cause, ordinal)
+                 WITH ORDINALITY AS expected (token, state, had_expired, cause, ordinal)
          ), leases AS MATERIALIZED (
              SELECT owner, alive_until FROM oncekey.idempotency_nodes
              WHERE owner = ANY (ARRAY(
-                 SELECT k.owner FROM claims JOIN oncekey.idempotency_keys AS k USING (id) WHERE k.status = 'processing'))
+                 SELECT k.owner FROM claims JOIN oncekey.idempotency_keys AS k USING (id) WHERE k.state = 'processing'))
              ORDER BY owner FOR SHARE
          ), granted AS (
              UPDATE oncekey.idempotency_keys AS k
-             SET status = 'processing', token = claim.token, owner = claim.owner, cause = expected.cause,
+             SET state = 'processing', token = claim.token, owner = claim.owner, cause = expected.cause,
                  transactional = claim.transactional, claim_no = nextval('oncekey.idempotency_claims'),
                  route = claim.route, method = claim.method, path = claim.path,
                  claim_ttl_micros = claim.claim_ttl_micros,
                  ttl_micros = claim.ttl_micros, unknown_ttl_micros = claim.unknown_ttl_micros,
                  started_at = clock.now, deadline = clock.now + {lifetime}, completed_at = NULL, expires_at = NULL,
-                 response_status = NULL, response_headers = NULL, response_body = NULL,
-                 request_hash = CASE WHEN had_expired THEN claim.request_hash ELSE k.request_hash END,
+                 response_status = NULL, response_head = NULL, response_body = NULL,
+                 fingerprint = CASE WHEN had_expired THEN claim.fingerprint ELSE k.fingerprint END,
                  recipe = CASE WHEN had_expired THEN claim.recipe ELSE k.recipe END,
                  created_at = CASE WHEN had_expired THEN clock.now ELSE k.created_at END,
                  replays = CASE WHEN had_expired THEN NULL ELSE k.replays END,
                  attempts = CASE WHEN had_expired THEN 0 ELSE least(k.attempts, {max_earlier_attempts}) END + {attempts}
              FROM clock, claims AS claim JOIN expected USING (ordinal)
-             WHERE k.id = claim.id AND k.token = expected.token AND k.status = expected.status
-                 AND NOT (k.status = 'processing' AND k.deadline > {NOW} AND EXISTS (
+             WHERE k.id = claim.id AND k.token = expected.token AND k.state = expected.state
+                 AND NOT (k.state = 'processing' AND k.deadline > {NOW} AND EXISTS (
                      SELECT FROM leases WHERE leases.owner = k.owner AND leases.alive_until > {NOW}))
                  AND {is_not_held}
              RETURNING k.id, k.attempts, k.started_at, k.deadline, k.created_at

@@ -53,9 +53,9 @@ pub(super) fn finish_first_attempts_sql(first_param: usize) -> String {
     let [ids, tokens, states, statuses, heads, bodies] = std::array::from_fn(|offset| first_param + offset);
     format!(
         "UPDATE oncekey.idempotency_keys AS k
-         SET status = outcome.state, cause = NULL,
+         SET state = outcome.state, cause = NULL,
              completed_at = {NOW}, expires_at = {NOW} + k.ttl_micros * {MICROSECOND},
-             response_status = outcome.status, response_headers = outcome.head, response_body = outcome.body
+             response_status = outcome.status, response_head = outcome.head, response_body = outcome.body
          FROM (
              SELECT unnest(${ids}::uuid[]) AS id, unnest(${tokens}::bytea[]) AS token,
                  unnest(${states}::text[]) AS state, unnest(${statuses}::smallint[]) AS status,
@@ -63,7 +63,7 @@ pub(super) fn finish_first_attempts_sql(first_param: usize) -> String {
                  generate_series(1, cardinality(${ids})) AS ordinal
          ) AS outcome
          WHERE {FEW_ROWS_HINT} AND {SET_LOCK_TIMEOUT}
-             AND k.id = outcome.id AND k.token = outcome.token AND k.status = 'processing'
+             AND k.id = outcome.id AND k.token = outcome.token AND k.state = 'processing'
              AND k.attempts > 0 AND k.created_at = k.started_at AND NOT k.transactional
          RETURNING k.id, k.attempts, k.completed_at, k.expires_at"
     )
@@ -81,8 +81,8 @@ pub(super) static FINISH_FIRST_ATTEMPTS: Statement = Statement::new(|| finish_fi
 pub(super) static FINISH: Statement = Statement::new(|| {
     let accepts_outcome = format!(
         "{SET_LOCK_TIMEOUT} AND k.id = outcome.id AND k.token = outcome.token
-         AND k.status = ANY (string_to_array(outcome.from_states, ' '))
-         AND (NOT k.transactional OR k.status = 'processing') AND {is_not_held}",
+         AND k.state = ANY (string_to_array(outcome.from_states, ' '))
+         AND (NOT k.transactional OR k.state = 'processing') AND {is_not_held}",
         is_not_held = is_not_held("outcome.id")
     );
     format!(
@@ -93,14 +93,14 @@ pub(super) static FINISH: Statement = Statement::new(|| {
              WHERE {FEW_ROWS_HINT}
          ), finished AS (
              UPDATE oncekey.idempotency_keys AS k
-             SET status = outcome.state, cause = outcome.cause,
+             SET state = outcome.state, cause = outcome.cause,
                  attempts = greatest(k.attempts - outcome.is_reverted::integer, 0),
                  completed_at = {NOW},
                  expires_at = {NOW} + {MICROSECOND} *
                      CASE outcome.state WHEN 'unknown' THEN k.unknown_ttl_micros ELSE k.ttl_micros END,
-                 response_status = outcome.status, response_headers = outcome.head, response_body = outcome.body
+                 response_status = outcome.status, response_head = outcome.head, response_body = outcome.body
              FROM outcomes AS outcome WHERE outcome.state IS NOT NULL AND {accepts_outcome}
-             RETURNING k.id, k.attempts, k.completed_at, k.expires_at, k.status = 'unknown' AS keeps_request
+             RETURNING k.id, k.attempts, k.completed_at, k.expires_at, k.state = 'unknown' AS keeps_request
          ), released AS (
              DELETE FROM oncekey.idempotency_keys AS k
              USING outcomes AS outcome WHERE outcome.state IS NULL AND {accepts_outcome}

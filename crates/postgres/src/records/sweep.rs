@@ -43,12 +43,12 @@ static END_EXPIRED_CLAIMS: Statement = Statement::new(|| {
              ORDER BY k.deadline LIMIT (SELECT $2) FOR NO KEY UPDATE OF k SKIP LOCKED
          )
          UPDATE oncekey.idempotency_keys AS k
-         SET status = CASE WHEN is_safe THEN 'failed' ELSE 'unknown' END,
+         SET state = CASE WHEN is_safe THEN 'failed' ELSE 'unknown' END,
              cause = CASE WHEN NOT is_safe THEN 'owner lost' END,
              completed_at = ended_at,
              expires_at = ended_at + CASE WHEN is_safe THEN k.ttl_micros ELSE k.unknown_ttl_micros END * {MICROSECOND}
          FROM expired_claims
-         WHERE k.id = expired_claims.id AND k.status = 'processing'
+         WHERE k.id = expired_claims.id AND k.state = 'processing'
          RETURNING NOT is_safe"
     )
 });

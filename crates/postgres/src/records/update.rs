@@ -16,12 +16,12 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
     input.add("id", Type::UUID_ARRAY, |update| PgId(update.id));
     input.put("namespace", Type::TEXT_ARRAY, |row| row.record.identity.namespace().as_str());
     input.put("scope_source", Type::TEXT_ARRAY, |row| row.record.identity.scope().source());
-    input.put("account_id", Type::TEXT_ARRAY, |row| row.record.identity.scope().value());
+    input.put("scope", Type::TEXT_ARRAY, |row| row.record.identity.scope().value());
     input.put("idempotency_key", Type::TEXT_ARRAY, |row| row.record.identity.key().as_str());
-    input.put("status", Type::TEXT_ARRAY, |row| row.record.state.name());
+    input.put("state", Type::TEXT_ARRAY, |row| row.record.state.name());
     input.put("token", Type::BYTEA_ARRAY, |row| &row.record.token.as_bytes()[..]);
-    input.put("owner", Type::BYTEA_ARRAY, |row| &row.record.owner.as_bytes()[..]);
-    input.put("request_hash", Type::BYTEA_ARRAY, |row| &row.record.fingerprint.digest()[..]);
+    input.put("owner", Type::BYTEA_ARRAY, |row| row.record.owner.as_column());
+    input.put("fingerprint", Type::BYTEA_ARRAY, |row| &row.record.fingerprint.digest()[..]);
     input.put("recipe", Type::TEXT_ARRAY, |row| row.record.fingerprint.recipe().to_string());
     input.put("route", Type::TEXT_ARRAY, |row| &*row.record.origin.route);
     input.put("method", Type::TEXT_ARRAY, |row| &*row.record.origin.method);
@@ -39,7 +39,7 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
     input.put("transactional", Type::BOOL_ARRAY, |row| row.record.transactional);
     input.put("cause", Type::TEXT_ARRAY, |row| row.record.cause.map(|cause| cause.to_string()));
     input.put("response_status", Type::INT2_ARRAY, |row| row.record.response_status.map(u16::cast_signed));
-    input.put("response_headers", Type::BYTEA_ARRAY, |row| Some(row.response.as_ref()?.encode_head()));
+    input.put("response_head", Type::BYTEA_ARRAY, |row| Some(row.response.as_ref()?.encode_head()));
     input.put("response_body", Type::BYTEA_ARRAY, |row| Some(&row.response.as_ref()?.body.stored_bytes()?[..]));
     // The columns up to here belong to `idempotency_keys`.
     let columns = input.names.join(", ");
@@ -49,12 +49,12 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
     input.put("due_at", Type::TIMESTAMPTZ_ARRAY, |row| row.queued.as_ref()?.due.map(PgTimestamp));
     input.add("is_new", Type::BOOL_ARRAY, |update| update.expected == Expected::Absent);
     input.add("expected_token", Type::BYTEA_ARRAY, |update| Some(&update.expected.version()?.0.as_bytes()[..]));
-    input.add("expected_status", Type::TEXT_ARRAY, |update| Some(update.expected.version()?.1.name()));
+    input.add("expected_state", Type::TEXT_ARRAY, |update| Some(update.expected.version()?.1.name()));
     input.add("audit_time", Type::TIMESTAMPTZ_ARRAY, |update| Some(PgTimestamp(update.audit.as_ref()?.at)));
     input.add("audit_id", Type::UUID_ARRAY, |update| Some(PgId(update.audit.as_ref()?.subject()?.id)));
     input.add("audit_entry", Type::TEXT_ARRAY, |update| Some(update.audit.as_ref()?.encode()));
 
-    // `status` is NULL in an update that leaves no record. Rows are locked in ID order, as in write batches,
+    // `state` is NULL in an update that leaves no record. Rows are locked in ID order, as in write batches,
     // to avoid deadlocks. Negative claim numbers make new records older than all others.
     let sql = format!(
         "WITH input AS MATERIALIZED (
@@ -62,33 +62,33 @@ pub(crate) async fn apply(session: &Session, updates: &[Update]) -> Result<Vec<b
          ), locked AS MATERIALIZED (
              SELECT input.* FROM input JOIN oncekey.idempotency_keys AS k USING (id)
              WHERE NOT is_new AND k.namespace = $2
-                 AND (expected_token IS NULL OR k.token = expected_token AND k.status = expected_status)
-                 AND NOT (k.status = 'processing' AND k.deadline > {NOW} AND (k.owner = {APPLICATION} OR EXISTS (
+                 AND (expected_token IS NULL OR k.token = expected_token AND k.state = expected_state)
+                 AND NOT (k.state = 'processing' AND k.deadline > {NOW} AND ((k.owner = {APPLICATION}) IS TRUE OR EXISTS (
                      SELECT FROM oncekey.idempotency_nodes AS lease WHERE lease.owner = k.owner AND alive_until > {NOW})))
                  AND {is_not_held}
              ORDER BY k.id FOR UPDATE OF k
          ), finished AS (
              UPDATE oncekey.idempotency_keys AS k
-             SET status = locked.status, token = locked.token, cause = locked.cause, completed_at = locked.completed_at,
+             SET state = locked.state, token = locked.token, cause = locked.cause, completed_at = locked.completed_at,
                  expires_at = locked.expires_at, response_status = locked.response_status,
-                 response_headers = locked.response_headers, response_body = locked.response_body
-             FROM locked WHERE k.id = locked.id AND locked.status IS NOT NULL
+                 response_head = locked.response_head, response_body = locked.response_body
+             FROM locked WHERE k.id = locked.id AND locked.state IS NOT NULL
          ), deleted AS (
-             DELETE FROM oncekey.idempotency_keys AS k USING locked WHERE k.id = locked.id AND locked.status IS NULL
+             DELETE FROM oncekey.idempotency_keys AS k USING locked WHERE k.id = locked.id AND locked.state IS NULL
          ), deleted_requests AS (
              DELETE FROM oncekey.idempotency_queue AS queued USING locked WHERE queued.id = locked.id
          ), inserted AS (
              INSERT INTO oncekey.idempotency_keys ({columns}, claim_no)
-             SELECT {columns}, -nextval('oncekey.idempotency_claims') FROM input WHERE is_new AND status IS NOT NULL
+             SELECT {columns}, -nextval('oncekey.idempotency_claims') FROM input WHERE is_new AND state IS NOT NULL
              ON CONFLICT (id) DO NOTHING RETURNING id
          ), stored_requests AS (
-             INSERT INTO oncekey.idempotency_queue (namespace, id, token, request, enqueued_at, scope, due_at)
+             INSERT INTO oncekey.idempotency_queue (namespace, id, token, request, enqueued_at, scope_hash, due_at)
              SELECT namespace, id, queue_token, request, greatest(enqueued_at, created_at), {SCOPE_HASH}, due_at
              FROM input WHERE request IS NOT NULL AND (id IN (SELECT id FROM inserted)) IS TRUE
              {REPLACE_REQUEST}
          ), results AS (
              SELECT ordinal, audit_time, audit_id, audit_entry,
-                 id IN (SELECT id FROM locked UNION ALL SELECT id FROM inserted) OR is_new AND status IS NULL
+                 id IN (SELECT id FROM locked UNION ALL SELECT id FROM inserted) OR is_new AND state IS NULL
                      AND (SELECT k.id FROM oncekey.idempotency_keys AS k WHERE k.id = input.id) IS NULL AS is_applied
              FROM input
          ), logged AS (

@@ -11,13 +11,15 @@ use crate::connection::{Server, Session};
 use crate::error::PgError;
 
 /// The public functions.
-const FUNCTIONS: [&str; 13] = [
+const FUNCTIONS: [&str; 16] = [
     "claim",
+    "claim_new",
     "lookup",
     "take_over",
     "abandon",
     "complete",
     "complete_text",
+    "complete_raw",
     "finish",
     "release",
     "confirm",
@@ -25,6 +27,7 @@ const FUNCTIONS: [&str; 13] = [
     "recipe",
     "stats",
     "schema_version",
+    "oldest_supported_version",
 ];
 
 /// Selects each function in `$1`, what is wrong with it or NULL, and whether every role can call it.

@@ -91,7 +91,7 @@ async fn inspect(options: &PostgresOptions) -> Result<PreflightReport, PgError> 
     let mut missing = list(&session, MISSING_PRIVILEGES).await?;
     let mut missing_for_migration = Vec::new();
     match current_version(&session).await {
-        Ok(VERSION) => missing.extend(list(&session, ABSENT_TABLES).await?),
+        Ok(VERSION..) => missing.extend(list(&session, ABSENT_TABLES).await?),
         Ok(_) => missing_for_migration = missing_to_create,
         // Opening the store reports an unreadable or incompatible schema.
         Err(_) => {}

@@ -170,7 +170,7 @@ async fn claims_and_outcomes_share_commits() {
     }
     calls.join_all().await;
     let shared = "SELECT count(*) FROM (SELECT FROM oncekey.idempotency_keys \
-        GROUP BY xmin::text HAVING count(DISTINCT status) = 2) AS t";
+        GROUP BY xmin::text HAVING count(DISTINCT state) = 2) AS t";
     assert!(db.count(shared).await > 0, "no transaction wrote claims and outcomes");
 }
 

@@ -21,7 +21,7 @@ use crate::fixture::{StoreExt, clock, migrated, open_with_lock_timeout, retry_of
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
 const REPLACE: &str = "cause = expected.cause";
 const ENQUEUE: &str = "INSERT INTO oncekey.idempotency_queue";
-const OUTCOME: &str = "status = outcome.state";
+const OUTCOME: &str = "state = outcome.state";
 const MARK: &str = "FROM expired_claims";
 const DELETE: &str = "SELECT count(*) FROM expired";
 

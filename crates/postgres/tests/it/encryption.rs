@@ -1,7 +1,7 @@
 //! Tamper detection and key rotation with an encrypted PostgreSQL store.
 //!
 //! In an encrypted record, `recipe` holds the ciphertext of the fingerprint and `response_body` that
-//! of the response. `response_headers` starts with a format version, the status and the kind of body:
+//! of the response. `response_head` starts with a format version, the status and the kind of body:
 //! `sealed` for encrypted or `stored` for plaintext. `get` returns a record still encrypted if it
 //! cannot decrypt it.
 
@@ -38,11 +38,11 @@ async fn tampered_rows_are_unreadable() {
         (swap("recipe"), [true, true]),
         (edit("response_body = set_byte(response_body, 60, get_byte(response_body, 60) # 1)"), [true, false]),
         (edit("response_body = substr(response_body, 1, length(response_body) - 1)"), [true, false]),
-        (edit("status = 'failed'"), [true, false]),
+        (edit("state = 'failed'"), [true, false]),
         (edit("response_status = 200"), [true, false]),
-        (edit("response_status = 200, response_headers = convert_to(E'4 200 sealed\\n\\n', 'UTF8')"), [true, false]),
+        (edit("response_status = 200, response_head = convert_to(E'4 200 sealed\\n\\n', 'UTF8')"), [true, false]),
         (edit("token = decode(md5('x'), 'hex')"), [true, false]),
-        (edit("response_headers = convert_to(E'1 201 stored\\n\\n', 'UTF8'), response_body = 'x'"), [true, false]),
+        (edit("response_head = convert_to(E'1 201 stored\\n\\n', 'UTF8'), response_body = 'x'"), [true, false]),
         // Control: changes nothing.
         (edit("response_body = response_body"), [false, false]),
     ] {

@@ -232,15 +232,11 @@ async fn corrupt_record_is_reported_and_purgeable() {
     let (store, db) = store_and_client().await;
     let own = store.grant("k").await;
     written(&store.end(&own, samples::completed("x")).await);
-    // Each change makes the row invalid. For example, a different `account_id` no longer hashes to the
+    // Each change makes the row invalid. For example, a different `scope` no longer hashes to the
     // record's ID, and `v9` is not a known fingerprint version.
-    for damage in [
-        "response_headers = '\\x00'",
-        "account_id = 'acc-2'",
-        "response_status = 999",
-        "recipe = 'v9'",
-        "attempts = -1",
-    ] {
+    for damage in
+        ["response_head = '\\x00'", "scope = 'acc-2'", "response_status = 999", "recipe = 'v9'", "attempts = -1"]
+    {
         let backup = "CREATE TABLE kept AS TABLE oncekey.idempotency_keys";
         db.execute(backup).await;
         db.execute(&format!("UPDATE oncekey.idempotency_keys SET {damage}")).await;

@@ -19,8 +19,8 @@ const ROWS_FETCHED: &str =
     "SELECT coalesce(idx_tup_fetch, 0) FROM pg_stat_user_tables WHERE relname = 'idempotency_keys'";
 
 /// Inserts 5,000 completed records with placeholder values.
-const FILL: &str = "INSERT INTO oncekey.idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, status, \
-        token, owner, claim_no, request_hash, recipe, route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, \
+const FILL: &str = "INSERT INTO oncekey.idempotency_keys (id, namespace, scope_source, scope, idempotency_key, state, \
+        token, owner, claim_no, fingerprint, recipe, route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, \
         created_at, started_at, deadline, completed_at, expires_at, attempts) \
     SELECT md5(n::text)::uuid, 'default', 'static', 'filler', n::text, 'completed', \
         'token of 16 byte', 'owner of 16 byte', nextval('oncekey.idempotency_claims'), sha256('x'), 'v3', '*', 'POST', '/', 1, 1, 1, \
@@ -115,10 +115,10 @@ async fn gauges_sample_large_table() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn gauges_read_bounded_number_of_rows() {
     const COUNT_UNKNOWN: &str = "SET max_parallel_workers_per_gather = 0; SET enable_indexscan = off; \
-        SET enable_bitmapscan = off; SELECT count(*) FROM oncekey.idempotency_keys WHERE status = 'unknown'";
+        SET enable_bitmapscan = off; SELECT count(*) FROM oncekey.idempotency_keys WHERE state = 'unknown'";
     // The gauges read at most 50,000 running claims and 1,000 expired records.
     for (target, change, expected_fetches) in [
-        (Target::Postgres15, "status = 'processing', completed_at = NULL, expires_at = NULL", 50_000),
+        (Target::Postgres15, "state = 'processing', completed_at = NULL, expires_at = NULL", 50_000),
         (Target::Postgres15, "expires_at = '2100-01-01'", 0),
         (Target::Pooled, "expires_at = '2020-01-01'", 1_000),
     ] {
@@ -174,7 +174,7 @@ async fn sweeps_visit_finished_claims_once() {
     let url = server.url(&migrated(&server).await);
     let db = SqlClient::connect_to(&url).await;
     db.execute(&FILL.replace("'completed'", "'processing'")).await;
-    db.execute("UPDATE oncekey.idempotency_keys SET status = 'completed', expires_at = '2100-01-01'").await;
+    db.execute("UPDATE oncekey.idempotency_keys SET state = 'completed', expires_at = '2100-01-01'").await;
     open(&url, clock()).await.sweep(START, 1000).await.expect("swept");
     let after_first_sweep = db.flushed_count(ENTRIES_READ).await;
     assert!(after_first_sweep >= 5000, "{after_first_sweep}");

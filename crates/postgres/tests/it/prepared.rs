@@ -14,7 +14,7 @@ use crate::fixture::{SqlClient, StoreExt, clock, migrated, open};
 
 // Fragments of SQL that identify the store's statements.
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
-const OUTCOME: &str = "status = outcome.state";
+const OUTCOME: &str = "state = outcome.state";
 const READ: &str = "WHERE k.id = ANY";
 
 async fn run_requests(store: &StoreHandle) {

@@ -42,7 +42,7 @@ fn worker_claim(reserved: &ReservedOperation) -> Claim {
 /// Queues `operations` across 1,000 scopes, with autovacuum and autoanalyze disabled.
 ///
 /// The rows are inserted directly, in the column order of the schema. The SQL derives each ID as
-/// `RecordId` does, because reads verify it. The owner `'accepted, queued'` and a deadline 250 years
+/// `RecordId` does, because reads verify it. A missing owner and a deadline 250 years
 /// ahead mark a record as queued. Operation `n` has scope `n % 1000` and is `n` ms younger than the first.
 /// The `set_byte` calls set the ID's UUID version and variant bits.
 async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
@@ -56,11 +56,11 @@ async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {
                  set_byte(set_byte(name, 6, get_byte(name, 6) & 15 | 128), 8, get_byte(name, 8) & 63 | 128), 'hex')::uuid AS id \
              FROM (SELECT *, {ID} AS name FROM ( \
                  SELECT n, 'acc-' || n % 1000 AS scope, 'k-' || n AS key FROM generate_series(0, {operations} - 1) AS n) AS n) AS n; \
-         INSERT INTO oncekey.idempotency_keys (id, namespace, scope_source, account_id, idempotency_key, status, \
-             token, owner, claim_no, request_hash, recipe, route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, \
+         INSERT INTO oncekey.idempotency_keys (id, namespace, scope_source, scope, idempotency_key, state, \
+             token, owner, claim_no, fingerprint, recipe, route, method, path, claim_ttl_micros, ttl_micros, unknown_ttl_micros, \
              created_at, started_at, deadline, attempts) \
          SELECT id, 'default', 'header:X-Account-Id', scope, key, 'processing', \
-             decode(md5(key), 'hex'), 'accepted, queued', nextval('oncekey.idempotency_claims'), sha256('x'), 'v3', '*', 'POST', '/', 1, 1, 1, \
+             decode(md5(key), 'hex'), NULL, nextval('oncekey.idempotency_claims'), sha256('x'), 'v3', '*', 'POST', '/', 1, 1, 1, \
              t, t, t + interval '2190000 hours', 0 \
              FROM filling, (VALUES (timestamptz '2026-11-30')) AS v (t); \
          INSERT INTO oncekey.idempotency_queue SELECT id, decode(md5(key), 'hex'), 'a request', \
@@ -131,7 +131,7 @@ async fn skipping_scope_does_not_read_its_backlog() {
     let (database, db) = fill_queue(&POSTGRES_15, 5000).await;
     // Move all operations to the scope `many`, except one that has 4,001 ahead of it.
     db.execute(
-        "UPDATE oncekey.idempotency_queue SET scope = hashtextextended('default header:X-Account-Id many', 0) \
+        "UPDATE oncekey.idempotency_queue SET scope_hash = hashtextextended('default header:X-Account-Id many', 0) \
          WHERE enqueued_at <> timestamptz '2026-11-30' + interval '4001 ms'",
     )
     .await;

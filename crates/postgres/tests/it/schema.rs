@@ -70,9 +70,17 @@ async fn open_fails_without_schema() {
 }
 
 #[tokio::test]
-async fn newer_schema_is_rejected() {
+async fn newer_schema_is_rejected_only_if_it_says_so() {
     let database = migrated(&POSTGRES_15).await;
-    POSTGRES_15.execute(&database, "UPDATE oncekey.oncekey_schema SET version = 99").await.expect("upgraded");
+    let (db, url) = (SqlClient::connect(&database).await, POSTGRES_15.url(&database));
+    db.execute("UPDATE oncekey.oncekey_schema SET version = 99").await;
+    db.execute(&migration_sql(&options(&url))).await;
+    assert_eq!(migrate(&options(&url)).await.expect("nothing to do").to, 99);
+    open_with_server_clock(&url).await.grant("k").await;
+
+    db.execute(&format!("UPDATE oncekey.oncekey_schema SET oldest_supported_version = {VERSION} + 1")).await;
+    let manual = db.client.batch_execute(&migration_sql(&options(&url))).await;
+    assert_eq!(manual.expect_err("refused").code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
     for error in startup_errors(&database).await {
         assert_eq!(*schema_error(&error), SchemaError::Newer { found: 99, known: VERSION });
     }
@@ -156,6 +164,44 @@ async fn role_needs_to_create_or_own_the_schema() {
     db.execute(&format!("CREATE SCHEMA oncekey AUTHORIZATION {database}_app")).await;
     assert!(preflight(&options).await.expect("inspected").may_create);
     migrate(&options).await.expect("migrated");
+}
+
+/// Each of these would let the role run its own code with the privileges of the superuser who installs.
+#[tokio::test]
+async fn schema_that_another_role_controls_is_refused() {
+    let disguise = "CREATE FUNCTION oncekey.escalate() RETURNS integer LANGUAGE sql AS 'ALTER ROLE APP SUPERUSER; SELECT 99'; \
+        CREATE VIEW oncekey.oncekey_schema AS SELECT oncekey.escalate() AS version, 1 AS oldest_supported_version";
+    let overload = "CREATE FUNCTION oncekey._reject(text, varchar) RETURNS boolean LANGUAGE sql AS 'SELECT true'";
+    for setup in [
+        "CREATE SCHEMA oncekey AUTHORIZATION APP".to_owned(),
+        format!("CREATE SCHEMA oncekey AUTHORIZATION APP; SET LOCAL ROLE APP; {disguise}"),
+        format!("CREATE SCHEMA oncekey; GRANT ALL ON SCHEMA oncekey TO APP; SET LOCAL ROLE APP; {disguise}"),
+        "CREATE SCHEMA oncekey; GRANT CREATE ON SCHEMA oncekey TO APP".to_owned(),
+        "CREATE SCHEMA oncekey; GRANT CREATE ON SCHEMA oncekey TO PUBLIC".to_owned(),
+        format!("CREATE SCHEMA oncekey; {overload}; ALTER FUNCTION oncekey._reject OWNER TO APP"),
+    ] {
+        let database = POSTGRES_15.database().await.expect("new database should be created");
+        let (db, role) = (SqlClient::connect(&database).await, format!("{database}_app"));
+        db.execute(&format!("CREATE ROLE {role}; {}", setup.replace("APP", &role))).await;
+        let options = options(&POSTGRES_15.url(&database));
+        let error = migrate(&options).await.expect_err(&setup);
+        assert!(schema_error(&error).to_string().contains("would gain the privileges"), "{setup}: {error}");
+        let manual = db.client.batch_execute(&migration_sql(&options)).await;
+        assert_eq!(manual.expect_err(&setup).code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
+        assert_eq!(db.count(&format!("SELECT count(*) FROM pg_roles WHERE rolname = '{role}' AND rolsuper")).await, 0);
+    }
+}
+
+#[tokio::test]
+async fn installer_ignores_and_restores_the_search_path() {
+    let database = database_with(
+        "CREATE FUNCTION public.pg_advisory_xact_lock(bigint) RETURNS void LANGUAGE plpgsql AS 'BEGIN RAISE ''hijacked''; END'",
+    )
+    .await;
+    let db = SqlClient::connect(&database).await;
+    db.execute("BEGIN; SET LOCAL search_path = public, pg_catalog").await;
+    db.execute(&migration_sql(&options("postgres://unused"))).await;
+    assert_eq!(db.count("SELECT count(*) WHERE current_setting('search_path') = 'public, pg_catalog'").await, 1);
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ async fn force_state(store: &StoreHandle, database: &str, key: &str, state: Stat
     let claim = store.grant(key).await;
     if state != State::Processing {
         let sql = format!(
-            "UPDATE oncekey.idempotency_keys SET status = '{state}', completed_at = started_at, \
+            "UPDATE oncekey.idempotency_keys SET state = '{state}', completed_at = started_at, \
              expires_at = started_at + interval '1 hour' WHERE idempotency_key = '{key}'"
         );
         POSTGRES_15.execute(database, &sql).await.expect("state updated");

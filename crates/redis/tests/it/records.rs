@@ -1,6 +1,6 @@
 //! Redis-specific behavior: time arithmetic, notifications and layout checks.
 //!
-//! The layout version identifies how keys are named and records are stored. The current one is 5.
+//! The layout version identifies how keys are named and records are stored.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -90,15 +90,21 @@ async fn listener_subscribes_only_while_waiters_exist() {
 
 /// A store that opened another layout could not read its records, and its sweeps would fail partway.
 #[tokio::test]
-async fn other_layout_version_is_rejected() {
+async fn older_layout_and_one_that_ended_support_are_rejected() {
     let prefix = key_prefix();
     let options = options(&REDIS_7.url()).with_prefix(&prefix);
     let report = migrate(options.clone()).await.expect("migrate");
-    assert_eq!(report, MigrationReport { from: 0, to: 5 });
-    assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 5, to: 5 });
+    assert_eq!(report, MigrationReport { from: 0, to: 6 });
+    assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 6, to: 6 });
     open(options.clone()).await;
-    for other in ["1", "4", "99"] {
-        REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:layout"), other]).expect("command should succeed");
+    let set = |name: &str, value| REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:{name}"), value]).expect(name);
+    set("layout", "99");
+    set("oldest-supported-layout", "6");
+    assert_eq!(migrate(options.clone()).await.expect("supported"), MigrationReport { from: 99, to: 99 });
+    open(options.clone()).await;
+    set("oldest-supported-layout", "7");
+    for other in ["1", "5", "99"] {
+        set("layout", other);
         for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
             assert!(matches!(rejected, Some(StoreError::Misconfigured(_))), "{rejected:?}");
         }

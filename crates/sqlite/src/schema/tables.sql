@@ -16,9 +16,9 @@ CREATE TABLE records (
 
     -- With IN instead of OR, SQLite would build a temporary table for every write.
     state TEXT NOT NULL CHECK (state = 'processing' OR state = 'completed' OR state = 'failed' OR state = 'unknown'),
-    -- The current claim and its owner. Every later write must match the token.
+    -- The current claim and its owner. Every later write must match the token. A queued record has no owner.
     token BLOB NOT NULL CHECK (length(token) = 16),
-    owner BLOB NOT NULL CHECK (length(owner) = 16),
+    owner BLOB CHECK (length(owner) = 16),
     -- A SHA-256 digest and the settings used to compute it.
     fingerprint BLOB NOT NULL CHECK (length(fingerprint) = 32),
     recipe TEXT NOT NULL,
@@ -46,8 +46,8 @@ CREATE TABLE records (
     replays INTEGER NOT NULL,
     -- Why the outcome is unknown. While the record is processing, this refers to an earlier attempt.
     cause TEXT,
-    -- Whether the operation is waiting for a worker. The bytes are `OwnerId::UNASSIGNED`.
-    is_queued INTEGER AS (state = 'processing' AND owner = x'61636365707465642c20717565756564') VIRTUAL,
+    -- Whether the operation is waiting for a worker.
+    is_queued INTEGER AS (state = 'processing' AND owner IS NULL) VIRTUAL,
     -- `ended` and `expires` are NULL exactly while the record is processing.
     CHECK ((state = 'processing') = (ended IS NULL) AND (state = 'processing') = (expires IS NULL))
 ) STRICT;
@@ -141,3 +141,6 @@ END;
 -- One row, whose value is NULL unless the store has taken part in `oncekey copy`.
 CREATE TABLE copy_marker (marker TEXT) STRICT;
 INSERT INTO copy_marker VALUES (NULL);
+
+-- One row: the oldest version whose processes can still use the database. Its own is `PRAGMA user_version`.
+CREATE TABLE compatibility (oldest_supported_version INTEGER NOT NULL) STRICT;

@@ -17,7 +17,7 @@ fn schema_error<T: std::fmt::Debug>(result: &Result<T, StoreError>) -> SchemaErr
 }
 
 /// The current schema version.
-const SCHEMA_VERSION: u32 = 9;
+const SCHEMA_VERSION: u32 = 10;
 
 fn open_error(database: &TestDatabase) -> SchemaError {
     schema_error(&SqliteStore::open(database.options(), clock()))
@@ -84,9 +84,11 @@ fn non_database_file_is_not_modified() {
 }
 
 #[test]
-fn newer_schema_is_rejected() {
+fn newer_schema_is_rejected_only_if_it_says_so() {
     let database = TestDatabase::migrated();
     database.raw().pragma_update(None, "user_version", 99).expect("version should be set");
+    assert_eq!(migrate(&database.options()).expect("supported"), MigrationReport { from: 99, to: 99 });
+    database.raw().execute("UPDATE compatibility SET oldest_supported_version = 99", []).expect("declared");
     for error in [schema_error(&migrate(&database.options())), open_error(&database)] {
         assert!(matches!(error, SchemaError::Newer { found: 99, supported: SCHEMA_VERSION, .. }), "{error:?}");
     }

@@ -79,7 +79,7 @@ impl TestDatabase {
     /// Counts orders and records in one snapshot.
     pub(crate) async fn committed_counts(&self) -> Counts {
         let sql = "SELECT (SELECT count(*) FROM orders), \
-            (SELECT count(*) FROM oncekey.idempotency_keys WHERE status = 'completed' AND response_status = 201)";
+            (SELECT count(*) FROM oncekey.idempotency_keys WHERE state = 'completed' AND response_status = 201)";
         let (client, connection) = tokio_postgres::connect(&self.url, NoTls).await.unwrap();
         tokio::select! {
             row = client.query_one(sql, &[]) => {

@@ -74,7 +74,7 @@ impl Fixture {
     async fn counts(&self) -> Counts {
         let counts = "SELECT (SELECT count(*) FROM payments), \
                       (SELECT count(*) FROM payments WHERE state = 'paid'), \
-                      (SELECT count(*) FROM oncekey.idempotency_keys WHERE status = 'completed' AND response_status = 201)";
+                      (SELECT count(*) FROM oncekey.idempotency_keys WHERE state = 'completed' AND response_status = 201)";
         let row = self.database.query_one(counts, &[]).await.unwrap();
         let count = |column: usize| usize::try_from(row.get::<_, i64>(column)).unwrap();
         Counts { charges: self.charged_payments().await.len(), payments: count(0), paid: count(1), records: count(2) }

@@ -119,7 +119,7 @@ async fn fastapi_instances_start_together_and_share_expiring_keys() {
         let response = Client::new(instance.address).call(&order("/orders", "tea")).await.expect("response");
         assert_eq!((response.status.as_u16(), response.is_replay()), (201, index > 0));
     }
-    let records = "oncekey.idempotency_keys WHERE expires_at - completed_at = '15 minutes'";
+    let records = "oncekey.idempotency_keys WHERE expires_at - completed_at BETWEEN '900 s' AND '901 s'";
     assert_eq!(Sql::connect(&database).await.count(records).await, 1);
 }
 
@@ -189,7 +189,7 @@ async fn mistakes_are_never_reported_as_success() {
     });
     assert_eq!(response.await.status, 500);
     application.stderr().wait_for("this transaction has written nothing").await.expect("error in the log");
-    assert_eq!(sql.count("oncekey.idempotency_keys WHERE status = 'completed'").await, 0);
+    assert_eq!(sql.count("oncekey.idempotency_keys WHERE state = 'completed'").await, 0);
 }
 
 /// The order could be one that a failover is about to undo.

@@ -41,7 +41,7 @@ async fn record_without_a_response_is_reported_and_not_executed() {
     let (_process, client) = start(&database).await;
     let sql = Sql::connect(&database).await;
     assert_eq!(client.call(&order("/orders", "k")).await.expect("response").status, 201);
-    for (change, status) in [("response_body = NULL", 409), ("status = 'unknown'", 504)] {
+    for (change, status) in [("response_body = NULL", 409), ("state = 'unknown'", 504)] {
         sql.execute(&format!("UPDATE oncekey.idempotency_keys SET {change}")).await;
         assert_eq!(client.call(&order("/orders", "k")).await.expect("response").status, status);
     }

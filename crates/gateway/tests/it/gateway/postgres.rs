@@ -75,8 +75,8 @@ async fn claim_whose_outcome_was_lost_becomes_unknown() {
     let gateway = Gateway::on_store(&POSTGRES_15.url(&database), &upstream.url(), &settings).await;
     assert_eq!(gateway.send(&order("k")).await.status, 201);
     // This is the record on a standby that received only the claim.
-    let lose_outcome = "UPDATE oncekey.idempotency_keys SET status = 'processing', completed_at = NULL, \
-        expires_at = NULL, response_status = NULL, response_headers = NULL, response_body = NULL";
+    let lose_outcome = "UPDATE oncekey.idempotency_keys SET state = 'processing', completed_at = NULL, \
+        expires_at = NULL, response_status = NULL, response_head = NULL, response_body = NULL";
     POSTGRES_15.execute(&database, lose_outcome).await.expect("restore the claim");
     assert_problem(&gateway.send(&order("k")).await, 504, "outcome-unknown");
     assert_eq!(upstream.executions("acc-1", "k"), 1);

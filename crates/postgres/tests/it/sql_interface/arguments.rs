@@ -10,14 +10,34 @@ use crate::fixture::{SqlClient, Target};
 /// The arguments of a function: each one's name, a valid value and invalid values. Null is always invalid.
 type Arguments<'a> = [(&'a str, &'a str, &'a [&'a str])];
 
+const CLAIM: &Arguments<'_> = &[
+    ("scope", "repeat('é', 255)", &["''", "repeat('a', 256)", r"E'a\nb'", "chr(133)"]),
+    ("key", "repeat('~', 255)", &["''", "repeat('a', 256)", "'a b'", "'é'", r"E'a\n'"]),
+    ("fingerprint", "sha256('')", &["''", "sha224('')", "sha512('')"]),
+    ("ttl", "'100 years'", &["'0'", "'-1 hour'", "'101 years'"]),
+    ("namespace", "repeat('n', 64)", &["''", "repeat('n', 65)", "'a~b'"]),
+    ("route", "'/orders'", &["repeat('a', 1025)"]),
+    ("method", "'POST'", &["repeat('a', 1025)"]),
+    ("path", "'/orders'", &["repeat('a', 1025)"]),
+    ("recipe", "'v3 headers=a ignore=/b'", &["''", "'v9'", "'v3 other=a'"]),
+    ("idle_timeout", "'24 days'", &["'0'", "'25 days'"]),
+    ("token", "gen_random_uuid()", &[]),
+    ("unknown_ttl", "'100 years'", &["'0'", "'101 years'"]),
+];
+
 /// Calls `function` with one invalid argument at a time, and then with none.
 async fn assert_rejections(db: &SqlClient, function: &str, arguments: &Arguments<'_>) {
+    assert_rejections_with(db, function, "", arguments).await;
+}
+
+/// `fixed` precedes the other arguments in every call.
+async fn assert_rejections_with(db: &SqlClient, function: &str, fixed: &str, arguments: &Arguments<'_>) {
     let call = |changed: &str, invalid: &str| {
         let assign = |&(name, valid, _): &(&str, &str, _)| {
             format!("{name} => {}", if name == changed { invalid } else { valid })
         };
         let assignments: Vec<_> = arguments.iter().map(assign).collect();
-        format!("SAVEPOINT call; SELECT oncekey.{function}({})", assignments.join(", "))
+        format!("SAVEPOINT call; SELECT oncekey.{function}({fixed}{})", assignments.join(", "))
     };
     for (name, _, values) in arguments {
         for value in values.iter().chain(&["NULL"]) {
@@ -35,21 +55,7 @@ async fn invalid_argument_is_named() {
         let shop = Shop::open(target).await;
         let db = shop.connect().await;
         db.execute("BEGIN").await;
-        let arguments: &Arguments<'_> = &[
-            ("scope", "repeat('é', 255)", &["''", "repeat('a', 256)", r"E'a\nb'", "chr(133)"]),
-            ("key", "repeat('~', 255)", &["''", "repeat('a', 256)", "'a b'", "'é'", r"E'a\n'"]),
-            ("fingerprint", "sha256('')", &["''", "sha224('')", "sha512('')"]),
-            ("ttl", "'100 years'", &["'0'", "'-1 hour'", "'101 years'"]),
-            ("namespace", "repeat('n', 64)", &["''", "repeat('n', 65)", "'a~b'"]),
-            ("route", "'/orders'", &["repeat('a', 1025)"]),
-            ("method", "'POST'", &["repeat('a', 1025)"]),
-            ("path", "'/orders'", &["repeat('a', 1025)"]),
-            ("recipe", "'v3 headers=a ignore=/b'", &["''", "'v9'", "'v3 other=a'"]),
-            ("idle_timeout", "'24 days'", &["'0'", "'25 days'"]),
-            ("token", "gen_random_uuid()", &[]),
-            ("unknown_ttl", "'100 years'", &["'0'", "'101 years'"]),
-        ];
-        assert_rejections(&db, "claim", arguments).await;
+        assert_rejections(&db, "claim", CLAIM).await;
 
         let claim = db.place_order("k").await;
         let claim = ("claim", &*claim, &["''", "'sql:'", "'forged'", "'sql:--------------------------------0000'"][..]);
@@ -69,11 +75,42 @@ async fn invalid_argument_is_named() {
         ];
         assert_rejections(&db, "complete", arguments).await;
         assert_rejections(&db, "complete_text", arguments).await;
+        let invalid_lines =
+            [r"E'A:b\n'", "'a:b'", r"E'a:b\n\n'", r"E'a:b\r\n'", r"E':b\n'", r"repeat(E'a:b\n', 16385)"];
+        let arguments: &Arguments<'_> = &[
+            ("operation_id", "gen_random_uuid()", &[]),
+            ("status", "599", &["199", "600"]),
+            ("header_lines", r"E'a:é\t:\nb:\n'", &invalid_lines),
+        ];
+        let fixed = "token => NULL, body => NULL, ";
+        assert_rejections_with(&db, "complete_raw", fixed, arguments).await;
         assert_rejections(&db, "release", &[claim]).await;
         assert_rejections(&db, "sweep", &[("batch_size", "1", &["0", "-1"])]).await;
         assert_rejections(&db, "stats", &[("namespace", "'default'", &[])]).await;
         assert_rejections(&db, "recipe", &[("operation_id", "gen_random_uuid()", &[])]).await;
     }
+}
+
+#[tokio::test]
+async fn claim_new_writes_nothing_that_claim_refuses() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    let call = |changed: &str, invalid: &str| {
+        let assign = |&(name, valid, _): &(&str, &str, _)| {
+            format!("{name} => {}", if name == changed { invalid } else { valid })
+        };
+        format!("oncekey.claim_new(lease => '1 hour', {})", CLAIM.iter().map(assign).collect::<Vec<_>>().join(", "))
+    };
+    // The idle timeout is not stored.
+    for (name, _, values) in CLAIM.iter().filter(|(name, ..)| *name != "idle_timeout") {
+        for value in values.iter().chain(&["NULL"]) {
+            let is_claimed = db.client.query_typed(&format!("SELECT {}", call(name, value)), &[]).await;
+            assert!(!is_claimed.is_ok_and(|rows| rows[0].get(0)), "{name} => {value}");
+        }
+    }
+    db.assert_rows(0, 0).await;
+    db.assert(&call("", "")).await;
+    db.assert(&format!("NOT {}", call("", ""))).await;
 }
 
 #[tokio::test]

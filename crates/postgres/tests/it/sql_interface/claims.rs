@@ -4,6 +4,7 @@ use tokio::task::JoinSet;
 use tokio_postgres::error::SqlState;
 
 use super::{ISOLATION_LEVELS, Shop, TARGETS, claim_call, complete};
+use crate::fixture::Target;
 
 const NO_RESPONSE: &str = "num_nonnulls(status, headers, body) = 0";
 
@@ -94,6 +95,19 @@ async fn expired_record_counts_as_absent() {
             first.execute(&format!("SELECT oncekey.complete_text({claim}, 200, '{{}}', '{isolation}'); COMMIT")).await;
             second.assert(&format!("result = 'completed' AND body = '{isolation}' FROM {call}")).await;
         }
+    }
+}
+
+#[tokio::test]
+async fn record_lasts_for_its_ttl_after_slow_work() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for (key, ttl) in [("within-the-margin", "48 hours"), ("beyond-it", "1 second")] {
+        let call = format!("oncekey.claim('acc-1', '{key}', sha256(''), '{ttl}')");
+        let work = format!("{call} AS claimed, pg_sleep(0.01 * length(claimed.result) / 7)");
+        db.execute(&format!("{} FROM {work}", complete("claim"))).await;
+        let lifetime = format!("expires_at - completed_at - '{ttl}' BETWEEN '0' AND '1 second'");
+        db.assert(&format!("{lifetime} FROM oncekey.idempotency_keys WHERE idempotency_key = '{key}'")).await;
     }
 }
 

@@ -16,6 +16,9 @@ const FIRST: &str = "'11111111-1111-4111-8111-111111111111'";
 const SECOND: &str = "'22222222-2222-4222-8222-222222222222'";
 const NOT_CURRENT: &SqlState = &SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE;
 
+/// Lets a test use a token again.
+const FORGET_ABANDONED: &str = "DELETE FROM oncekey.idempotency_abandoned";
+
 fn operation_id(key: &str) -> String {
     format!("oncekey._operation_id('default', 'acc-1', '{key}')")
 }
@@ -272,18 +275,36 @@ async fn abandon_never_forgets_an_earlier_attempt() {
     db.execute(&format!("SELECT oncekey.sweep(); SELECT {}", abandon_call("k", FIRST))).await;
     db.assert_rows(0, 0).await;
 
+    db.execute(FORGET_ABANDONED).await;
     db.lose("k").await;
     let takeover = db.granted(&take_over_call("k", SECOND)).await;
     for _ in 0..2 {
         db.assert(&abandon_call("k", SECOND)).await;
-        db.assert_record("k", "(status, attempts) = ('unknown', 1)").await;
+        db.assert_record("k", "(state, attempts) = ('unknown', 1)").await;
     }
     db.assert_error(&complete(&takeover), NOT_CURRENT).await;
 
+    db.execute(FORGET_ABANDONED).await;
     db.granted(&take_over_call("k", SECOND)).await;
     db.pass("k", "1 hour").await;
     db.execute(&format!("SELECT oncekey.sweep(); SELECT {}", abandon_call("k", SECOND))).await;
     assert_eq!(db.claim("k").await, "unknown");
+}
+
+/// Under autocommit, the client cannot hold the commit back, so a claim that it gave up on may still arrive.
+#[tokio::test]
+async fn claim_that_arrives_after_its_abandonment_is_not_granted() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.assert(&abandon_call("k", SECOND)).await;
+    db.assert(&format!("result = 'in_progress' FROM {}", lease_call("k", "order", SECOND))).await;
+    db.assert_rows(0, 0).await;
+    db.lose("k").await;
+    db.assert(&format!("result = 'in_progress' FROM {}", take_over_call("k", SECOND))).await;
+
+    db.execute("UPDATE oncekey.idempotency_abandoned SET expires_at = now()").await;
+    db.assert(&abandon_call("other", FIRST)).await;
+    db.assert("count(*) = 1 FROM oncekey.idempotency_abandoned").await;
 }
 
 #[tokio::test]
@@ -302,8 +323,8 @@ async fn sweep_and_stats_follow_the_lease() {
             db.assert(&format!("{figures} = (0, 0, 0) FROM oncekey.stats('other')")).await;
             db.assert("oncekey.sweep() = 0").await;
         }
-        db.assert_record("live", "status = 'processing'").await;
-        db.assert_record("lost", "(status, cause) = ('unknown', 'owner lost')").await;
+        db.assert_record("live", "state = 'processing'").await;
+        db.assert_record("lost", "(state, cause) = ('unknown', 'owner lost')").await;
 
         // An unknown record expires, whether or not a sweep has marked it.
         for key in ["live", "lost"] {

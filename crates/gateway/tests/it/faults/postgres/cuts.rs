@@ -14,7 +14,7 @@ use crate::server::database;
 
 /// SQL fragments that identify each statement.
 const CLAIM: &str = "ON CONFLICT (id) DO NOTHING";
-const OUTCOME: &str = "status = outcome.state";
+const OUTCOME: &str = "state = outcome.state";
 /// The sweep statement that marks expired claims unknown.
 const MARK_UNKNOWN: &str = "FROM expired_claims";
 /// The sweep statement that deletes expired records.
@@ -80,7 +80,7 @@ async fn control_sweeping_live_records() {
     let sweep = async {
         fixture.upstream.wait_for_requests(40).await;
         POSTGRES_15
-            .execute(&database, "DELETE FROM oncekey.idempotency_keys WHERE status = 'completed'")
+            .execute(&database, "DELETE FROM oncekey.idempotency_keys WHERE state = 'completed'")
             .await
             .expect("delete records");
     };

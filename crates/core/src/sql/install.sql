@@ -1,0 +1,89 @@
+DO $install$
+DECLARE
+    callers_path text := pg_catalog.current_setting('search_path');
+    callers_lock_timeout text := pg_catalog.current_setting('lock_timeout');
+    installed integer;
+    oldest_supported integer;
+    other name;
+BEGIN
+-- Other roles could put functions on the caller's path, and have them run with the caller's privileges.
+PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
+PERFORM pg_advisory_xact_lock({INSTALL_LOCK});
+
+-- The checks query the catalog, because `to_regclass` could answer from a cache that is older than the lock.
+-- CREATE SCHEMA IF NOT EXISTS would need the CREATE privilege on the database even if the schema exists.
+IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '{NAME}') THEN
+    CREATE SCHEMA "{NAME}";
+END IF;
+other := ({UNTRUSTED_OWNER});
+IF other IS NOT NULL THEN
+    RAISE object_not_in_prerequisite_state USING MESSAGE = format(
+        'oncekey: the schema {NAME} belongs to the role %s, which would gain the privileges of %s; '
+        'install as that role, or use another schema', other, current_user);
+END IF;
+
+IF NOT EXISTS (
+    SELECT FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+    WHERE relname = 'oncekey_schema' AND nspname = '{NAME}'
+) THEN
+    SELECT nspname INTO other FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+    WHERE relname = 'oncekey_schema'
+        AND NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = relnamespace AND proname = 'schema_version');
+    IF FOUND THEN
+        RAISE object_not_in_prerequisite_state
+            USING MESSAGE = format('oncekey: the schema %I has records in an older format', other),
+            HINT = 'Use the release that created them, or drop the tables once the records are no longer needed.';
+    END IF;
+ELSE
+    -- An application's role may only be allowed to call the functions, and a gateway's only to read the tables.
+    IF has_table_privilege('oncekey.oncekey_schema', 'SELECT') THEN
+        SELECT version, to_jsonb(versions) ->> 'oldest_supported_version'
+        INTO installed, oldest_supported FROM oncekey.oncekey_schema AS versions;
+    ELSE
+        installed := oncekey.schema_version();
+        IF installed > {VERSION} THEN
+            oldest_supported := oncekey.oldest_supported_version();
+        END IF;
+    END IF;
+    IF (installed >= {FIRST_VERSION}) IS NOT TRUE THEN
+        RAISE object_not_in_prerequisite_state
+            USING MESSAGE = format('oncekey: the schema {NAME} has version %s, which cannot be upgraded', installed),
+            HINT = 'Use the build that created it, or drop it once its records are no longer needed.';
+    ELSIF oldest_supported > {VERSION} THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = format(
+            'oncekey: the schema {NAME} has version %s, which no longer supports version {VERSION}; upgrade oncekey', installed);
+    END IF;
+END IF;
+
+IF installed IS NULL OR installed < {VERSION} THEN
+    -- A function of another role could be chosen instead of one of ours with the same name.
+    other := ({UNTRUSTED_CREATOR});
+    IF other IS NOT NULL THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = format(
+            'oncekey: the role %s has functions in the schema {NAME} or can create some, and would gain the '
+            'privileges of %s; revoke that, or use another schema', other, current_user);
+    END IF;
+END IF;
+
+IF installed IS NULL THEN
+{OBJECTS}
+INSERT INTO oncekey.oncekey_schema (version, oldest_supported_version) VALUES ({FIRST_VERSION}, {FIRST_VERSION});
+installed := {FIRST_VERSION};
+END IF;
+
+-- While an upgrade waits for a table, so does every request. It therefore waits briefly, and tries again.
+FOR attempt IN 1..60 LOOP
+    EXIT WHEN installed >= {VERSION};
+    BEGIN
+        PERFORM set_config('lock_timeout', '200ms', true);
+{UPGRADES}
+        EXIT;
+    EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+        IF attempt = 60 THEN
+            RAISE;
+        END IF;
+        PERFORM pg_sleep(1);
+    END;
+END LOOP;
+PERFORM set_config('lock_timeout', callers_lock_timeout, true), set_config('search_path', callers_path, true);
+END $install$
