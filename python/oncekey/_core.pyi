@@ -39,8 +39,8 @@ class Recording:
     def declared_outcome(self, headers: _Headers) -> _Outcome | None:
         """Returns the value of `Oncekey-Outcome`, if there is one."""
 
-    def recorded_headers(self, headers: _Headers) -> list[tuple[str, bytes]]:
-        """Returns the headers that a replay repeats."""
+    def recorded_lines(self, headers: _Headers) -> str:
+        """Returns the headers that a replay repeats, as `name:value` lines. The values are decoded as Latin-1."""
 
 def check_key(key: str) -> None: ...
 def check_namespace(namespace: str) -> None: ...

@@ -31,8 +31,8 @@ _PROBLEM_OUTCOMES = {
     "store-unavailable": "store_error",
 }
 
-# Only oncekey sends these to the client.
-_RESERVED_HEADERS = frozenset({b"idempotent-replayed", b"oncekey-operation-id", b"oncekey-problem"})
+# A handler cannot send these to the client.
+_RESERVED_HEADERS = frozenset({b"idempotent-replayed", b"oncekey-operation-id", b"oncekey-outcome", b"oncekey-problem"})
 
 
 class Exchange(ABC):
@@ -102,9 +102,8 @@ class Exchange(ABC):
 
     def client_headers(self, headers: Headers) -> Headers:
         """Returns the headers of the handler's response as the client gets them."""
-        headers = [line for line in headers if line[0] != b"oncekey-outcome"]
         if self._identity is None:
-            return headers
+            return [line for line in headers if line[0] != b"oncekey-outcome"]
         reserved = _RESERVED_HEADERS | self.settings.key_headers
         return [line for line in headers if line[0] not in reserved] + self._own_headers()
 
@@ -219,9 +218,9 @@ class Exchange(ABC):
         assert identity is not None
         return await self._call_store("lookup", lambda connection: self.store.functions.lookup(connection, identity))
 
-    async def _call_store(self, op: str, work: Work[T]) -> T:
+    async def _call_store(self, op: str, work: Work[T], *, is_atomic: bool = False) -> T:
         try:
-            return await self.store.call(op, work)
+            return await self.store.call(op, work, is_atomic=is_atomic)
         except StoreError as error:
             self._log_store_error(op, str(error))
             raise ProblemError("store-unavailable") from None

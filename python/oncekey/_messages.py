@@ -27,7 +27,7 @@ class Request:
             return True
         if settings.key_from and self.query:
             return True
-        return any(name in settings.key_headers for name, _ in self.headers)
+        return not settings.key_headers.isdisjoint(dict(self.headers))
 
 
 @dataclass

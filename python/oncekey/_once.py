@@ -15,7 +15,7 @@ from oncekey._drivers import adapt
 from oncekey._drivers.base import Connection, Pool, TransactionState, borrow, ended_by_application, transaction
 from oncekey._errors import ConfigurationError, InProgressError, KeyReusedError, OncekeyError, TransactionError
 from oncekey._messages import Response
-from oncekey._operation import Operation, Scope, ScopePart, encode_scope, operation_slot, running_operation, to_text
+from oncekey._operation import Operation, Scope, ScopePart, Slot, encode_scope, running_operation, to_text
 from oncekey._options import Options, Settings
 from oncekey._sql import Found, Functions, Identity
 from oncekey._sweep import sweep
@@ -132,17 +132,17 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
             connection, found = await self._claim_or_wait(stack)
             job = Job(self._identity, connection.native, found.response)
             try:
-                with operation_slot() as slot:
+                with Slot() as slot:
                     slot.operation = job
                     yield job
                 if not job.is_replay:
-                    await self._commit(connection, found.claim, job)
+                    await self._commit(connection, job)
             except BaseException as error:
                 connection.explain(error)
                 self._count("failed")
                 raise
         self._count("replayed" if job.is_replay else "executed")
-        if is_outermost and found.claim is not None and not self._is_joined:
+        if self._settings.enabled and is_outermost and not job.is_replay and not self._is_joined:
             await self._sweep_if_due()
 
     async def _claim_or_wait(self, stack: AsyncExitStack) -> tuple[Connection, Found]:
@@ -185,7 +185,7 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
             await connection.begin(nested=True)
         return connection, found
 
-    async def _commit(self, connection: Connection, claim: str | None, job: Job) -> None:
+    async def _commit(self, connection: Connection, job: Job) -> None:
         if connection.misuse is not None:
             raise connection.misuse
         body = _values.encode_result(job.result)
@@ -198,8 +198,10 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
                 "run a statement that may fail in a nested block (a savepoint)"
             )
         record = Response(200, [(b"content-type", b"application/json")], body)
-        if claim is not None and not await self._functions.complete(connection, claim, record, self._settings):
-            raise ended_by_application()
+        if self._settings.enabled:
+            is_current = await self._functions.complete(connection, self._identity.operation_id, record, self._settings)
+            if not is_current:
+                raise ended_by_application()
         await connection.commit()
 
     async def _sweep_if_due(self) -> None:

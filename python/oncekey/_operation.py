@@ -1,10 +1,8 @@
 """Operations and their scopes, as the application sees them."""
 
 import json
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from contextvars import ContextVar
-from dataclasses import dataclass
 from uuid import UUID, uuid4
 
 from oncekey import _core
@@ -41,28 +39,26 @@ def unrecorded_operation() -> Operation:
     return Operation(str(uuid4()), "")
 
 
-@dataclass
 class Slot:
-    """Holds the running operation. Threads and tasks get a copy of the context, but share its slot."""
+    """Holds the running operation. A request or a `once` block enters an empty slot of its own.
+
+    Threads and tasks get a copy of the context, but share its slot.
+    """
 
     operation: Operation | None = None
 
+    def __enter__(self) -> "Slot":
+        self._token = _slot.set(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        # Copies of the context can outlive the block. uvicorn may even start the next request in one.
+        self.operation = None
+        with suppress(ValueError):  # FastAPI enters and exits a synchronous dependency in different contexts.
+            _slot.reset(self._token)
+
 
 _slot: ContextVar[Slot | None] = ContextVar("oncekey_slot", default=None)
-
-
-@contextmanager
-def operation_slot() -> Iterator[Slot]:
-    """Gives a request or a `once` block an empty slot of its own."""
-    slot = Slot()
-    token = _slot.set(slot)
-    try:
-        yield slot
-    finally:
-        # Copies of the context can outlive the block. uvicorn may even start the next request in one.
-        slot.operation = None
-        with suppress(ValueError):  # FastAPI enters and exits a synchronous dependency in different contexts.
-            _slot.reset(token)
 
 
 def running_operation() -> Operation | None:
@@ -95,10 +91,8 @@ def encode_scope(scope: object) -> str | None:
     A tuple becomes a JSON array. So does a single ID that starts with a bracket, which could imitate one.
     """
     parts = scope if isinstance(scope, tuple) else (scope,)
-    if any(part is None for part in parts):
-        return None
-    texts = [to_text("scope", part) for part in parts]
-    if not any(texts):
+    texts = [to_text("scope", part) for part in parts if part is not None]
+    if len(texts) < len(parts) or not any(texts):
         return None
     if len(texts) == 1 and not texts[0].startswith("["):
         return texts[0]

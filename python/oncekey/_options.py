@@ -42,6 +42,8 @@ class RouteOptions(TypedDict, total=False):
     unknown_status: StatusList
     """Statuses that make the outcome unknown. The default includes 502 and 504."""
 
+    max_request_size: int
+    """The largest body of a request with a key, in bytes. The default is 1 MiB."""
     max_response_size: int
     """The largest response body that is recorded, in bytes. The default is 1 MiB."""
     store_body: bool
@@ -79,8 +81,6 @@ class Options(RouteOptions, total=False):
     """The default is `Idempotency-Key`."""
     profile: Literal["default", "ietf"]
     """`ietf` follows the IETF draft: 409 for any request in progress, and 422 for a reused key."""
-    max_request_size: int
-    """The largest body of a request with a key, in bytes. The default is 1 MiB."""
     max_waiters_per_key: int
     """The most duplicates of one request that may wait in a process. The default is 64."""
     max_waiters_total: int

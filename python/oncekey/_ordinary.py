@@ -2,8 +2,8 @@
 
     claim, COMMIT │ the handler, untouched │ complete, COMMIT
 
-The claim and the outcome are transactions of oncekey's own. If the process dies between them, the lease
-passes and the outcome is unknown.
+The claim and the outcome are one statement each, which commits by itself. If the process dies between them,
+the lease passes and the outcome is unknown.
 """
 
 import time
@@ -12,7 +12,7 @@ from uuid import uuid4
 
 from oncekey import _metrics
 from oncekey._drivers.base import Connection
-from oncekey._errors import logger
+from oncekey._errors import ConfigurationError, logger
 from oncekey._exchange import Exchange
 from oncekey._messages import Response
 from oncekey._sql import Found, Identity, Outcome
@@ -36,7 +36,9 @@ class _Attempt:
 
     identity: Identity
     token: str
-    claim: str | None = None  # Set as soon as a transaction has the claim, which is before its commit.
+    is_granted: bool = False
+    unanswered: int = 0  # The calls that may have made the claim, or may still make it.
+    is_given_up: bool = False
     is_takeover: bool = False  # Whether an earlier attempt may have taken effect.
 
 
@@ -57,18 +59,28 @@ class OrdinaryExchange(Exchange):
             self._attempt = attempt
             return None
         finally:
-            if self._attempt is not attempt and attempt.claim is not None:
-                # The claim may have been committed, or may still be, but nothing will run under it.
-                self.store.write_later(self._abandonment(attempt))
+            if self._attempt is not attempt:
+                attempt.is_given_up = True
+                if attempt.unanswered or attempt.is_granted:
+                    self.store.write_later(self._abandonment(attempt))
 
     async def _claim(self, connection: Connection, attempt: _Attempt) -> Found:
         """If it is repeated after a lost acknowledgement, the token identifies the claim as ours."""
+        # This may run in a thread. It counts first, so that the request either sees the call or prevents it.
+        attempt.unanswered += 1
+        if attempt.is_given_up:
+            raise TimeoutError
         functions = self.store.functions
-        found = await functions.claim(connection, attempt.identity, self.settings, attempt.token)
+        try:
+            found = await functions.claim(connection, attempt.identity, self.settings, attempt.token)
+        except ConfigurationError:
+            attempt.unanswered -= 1
+            raise
         if found.result == "unknown" and self.settings.on_unknown == "retry":
+            attempt.is_takeover = True
             found = await functions.take_over(connection, attempt.identity, self.settings, attempt.token)
-            attempt.is_takeover |= found.result == "claimed"
-        attempt.claim = found.claim or attempt.claim
+        attempt.is_granted |= found.result == "claimed"
+        attempt.unanswered -= 1
         return found
 
     def _abandonment(self, attempt: _Attempt) -> Write:
@@ -121,8 +133,7 @@ class OrdinaryExchange(Exchange):
         self._end_execution()
         if self._attempt is None:
             return
-        claim = self._attempt.claim
-        assert claim is not None
+        token = self._attempt.token
         operation_id = self._attempt.identity.operation_id
         # The write may wait in memory for a long time, so it keeps only what it needs.
         functions = self.store.functions
@@ -130,9 +141,9 @@ class OrdinaryExchange(Exchange):
 
         async def write(connection: Connection) -> bool:
             if outcome == "completed" and response is not None:
-                is_current = await functions.complete(connection, claim, response, settings)
+                is_current = await functions.complete(connection, operation_id, response, settings, token)
             else:
-                is_current = await functions.finish(connection, claim, outcome, cause)
+                is_current = await functions.finish(connection, operation_id, outcome, token, cause)
             if not is_current and outcome != "released":
                 _metrics.fenced_writes.inc()
                 logger.warning("operation %s ended after its claim had been replaced or purged", operation_id)
@@ -143,4 +154,7 @@ class OrdinaryExchange(Exchange):
         self._count(_METRIC_OUTCOMES[outcome])
         started = time.perf_counter()
         await self.store.write(Write(operation_id, write, size=len(response.body or b"") if response else 0))
+        if self._attempt.unanswered and outcome in ("failed", "released"):
+            # The key is free again, so a call on a lost connection could still claim it.
+            self.store.write_later(self._abandonment(self._attempt))
         self._observe_overhead(started)

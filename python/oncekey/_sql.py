@@ -4,31 +4,35 @@ JSON and UUIDs travel as text, so that the application's own type adapters do no
 """
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from functools import cache
+from datetime import timedelta
+from functools import cache, lru_cache
 from typing import Any, Literal
 
 from oncekey import _core
 from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError, sqlstate
-from oncekey._messages import Headers, Response
+from oncekey._messages import Response
 from oncekey._options import Settings
 
 Outcome = Literal["completed", "failed", "released", "unknown"]
 
+# The settings are part of the text, so that no request spends time on encoding them.
+_CLAIM_ARGUMENTS = "%s, %s, %s, {ttl}, '{namespace}', %s, %s, %s, %s, {idle_timeout}, {lease}, {token}, {unknown_ttl}"
+_CLAIM_NEW = f"SELECT oncekey.claim_new({_CLAIM_ARGUMENTS})"
 _CLAIM = (
-    "SELECT result, status, headers::text, body, claim, "
+    "SELECT result, status, headers::text, body, "
     "result = 'completed' AND current_setting('synchronous_standby_names') <> '' "
-    "FROM oncekey.claim(%s::text, %s::text, %s::bytea, %s::interval, %s::text, %s::text, %s::text, %s::text, "
-    "%s::text, %s::interval, %s::interval, coalesce(%s::text::uuid, gen_random_uuid()), %s::interval)"
+    f"FROM oncekey.claim({_CLAIM_ARGUMENTS})"
 )
+_COMPLETE = "SELECT oncekey.complete_raw(%s::text::uuid, %s::text::uuid, %s, %s, %s)"
 _LOOKUP = (
     "SELECT result, status, headers::text, body, CASE WHEN result = 'completed' THEN oncekey.confirm() END "
     "FROM oncekey.lookup(%s::text::uuid, %s::bytea)"
 )
 _TAKE_OVER = (
-    "SELECT result, claim FROM oncekey.take_over("
+    "SELECT result FROM oncekey.take_over("
     "%s::text::uuid, %s::bytea, %s::interval, %s::text::uuid, %s::integer, %s::interval)"
 )
 _FINISH = "SELECT oncekey.finish(%s::text, %s::text, %s::integer, %s::text::jsonb, %s::bytea, %s::text)"
@@ -38,11 +42,10 @@ _STATS = (
 )
 
 _MAX_LABEL_LENGTH = 1024
-# The functions accept 64 KiB, in an encoding that is shorter than JSON.
-_MAX_HEADERS_SIZE = 60_000
+_MAX_HEADERS_SIZE = 64 * 1024
 
 _NOT_INSTALLED = (
-    "the schema {schema} is missing or outdated; install it with Django's `migrate`, "
+    "the schema {schema} is missing or outdated; install or upgrade it with Django's `migrate`, "
     "`oncekey.alembic.install_schema()` in a migration, or `oncekey.install_schema(engine)`"
 )
 _NOT_GRANTED = (
@@ -79,7 +82,6 @@ class Found:
     """The state of a key."""
 
     result: Literal["claimed", "free", "in_progress", "completed", "unknown", "key_reused"]
-    claim: str | None = None
     response: Response | None = None
     # Whether a failover could still undo the completed operation, until a transaction has confirmed it.
     is_unconfirmed: bool = False
@@ -97,37 +99,33 @@ class Stats:
 
 
 class Functions:
-    """The functions of one schema in one database. Each call runs in the connection's open transaction."""
+    """The functions of one schema in one database. Calls run in the connection's transaction, if it has one.
+
+    An operation's ID and a token identify a claim with a lease. Without a token, it is the transaction's own claim.
+    """
 
     def __init__(self, schema: str) -> None:
         self._schema = schema
-        self._has_our_version = False
+        self._is_checked = False
 
     async def claim(
         self, connection: Connection, identity: Identity, settings: Settings, token: str | None = None
     ) -> Found:
         """Claims the key for this transaction, or with a `token` for the route's lease."""
-        await self._check_version(connection)
+        if not self._is_checked:
+            await self._check_version(connection)
+        lease = None if token is None else settings.lease
+        claim_new, claim = _claim_statements(
+            self._schema, settings.namespace, settings.ttl, settings.idle_timeout, lease, settings.unknown_ttl
+        )
+        (is_claimed,) = await self._fetch(connection, claim_new, _claim_parameters(identity, token))
+        if is_claimed:
+            return Found("claimed")
         while True:
-            result, status, headers, body, claim, is_unconfirmed = await self._call(
-                connection,
-                _CLAIM,
-                identity.scope,
-                identity.key,
-                identity.fingerprint,
-                settings.ttl,
-                settings.namespace,
-                identity.route[:_MAX_LABEL_LENGTH],
-                identity.method,
-                identity.path[:_MAX_LABEL_LENGTH],
-                identity.recipe,
-                settings.idle_timeout,
-                None if token is None else settings.lease,
-                token,
-                settings.unknown_ttl,
-            )
+            row = await self._fetch(connection, claim, _claim_parameters(identity, token))
+            result, status, headers, body, is_unconfirmed = row
             if result != "key_reused" or not await self._adopt_recipe(connection, identity):
-                return Found(result, claim, _decode(status, headers, body), is_unconfirmed)
+                return Found(result, _decode(status, headers, body), is_unconfirmed)
 
     async def lookup(self, connection: Connection, identity: Identity) -> Found:
         """Reads the state of a key. If it is completed, the commit waits for the synchronous standbys."""
@@ -135,7 +133,7 @@ class Functions:
             row = await self._call(connection, _LOOKUP, identity.operation_id, identity.fingerprint)
             result, status, headers, body, _ = row
             if result != "key_reused" or not await self._adopt_recipe(connection, identity):
-                return Found(result, response=_decode(status, headers, body))
+                return Found(result, _decode(status, headers, body))
 
     async def _adopt_recipe(self, connection: Connection, identity: Identity) -> bool:
         """Fingerprints the request like the first one, if the settings have changed since (protocol rule F9)."""
@@ -147,7 +145,7 @@ class Functions:
         return True
 
     async def take_over(self, connection: Connection, identity: Identity, settings: Settings, token: str) -> Found:
-        result, claim = await self._call(
+        (result,) = await self._call(
             connection,
             _TAKE_OVER,
             identity.operation_id,
@@ -157,7 +155,7 @@ class Functions:
             settings.max_attempts,
             settings.retry_window,
         )
-        return Found(result, claim)
+        return Found(result)
 
     async def abandon(self, connection: Connection, operation_id: str, token: str) -> bool:
         """Undoes a claim under which nothing has run. Returns False if the call must be repeated."""
@@ -165,21 +163,42 @@ class Functions:
         (is_done,) = await self._call(connection, statement, operation_id, token)
         return bool(is_done)
 
-    async def complete(self, connection: Connection, claim: str, response: Response, settings: Settings) -> bool:
+    async def complete(
+        self,
+        connection: Connection,
+        operation_id: str,
+        response: Response,
+        settings: Settings,
+        token: str | None = None,
+    ) -> bool:
         """Records as much of a response as the settings allow. Returns False if the claim is no longer current."""
-        await self._check_version(connection)
-        headers = _encode_headers(response.headers, settings)
-        body = response.body
-        if not settings.store_body or len(body or b"") > settings.max_response_size:
-            body = None
-        if len(headers) > _MAX_HEADERS_SIZE:
-            headers = "{}"
-            body = None
-        (is_current,) = await self._call(connection, _FINISH, claim, "completed", response.status, headers, body, None)
+        lines, body = _recorded_parts(response, settings)
+        (is_current,) = await self._call(connection, _COMPLETE, operation_id, token, response.status, lines, body)
+        if not is_current and token is not None:
+            # Only `finish` recognizes an earlier call whose commit was not acknowledged.
+            claim = _claim_text(operation_id, token)
+            (is_current,) = await self._call(connection, _FINISH, claim, "completed", response.status, "{}", None, "")
         return bool(is_current)
 
-    async def finish(self, connection: Connection, claim: str, outcome: Outcome, cause: str = "") -> bool:
+    async def complete_for_gateway(
+        self, connection: Connection, claim: str, response: Response, settings: Settings
+    ) -> bool:
+        """Like `complete`, for the claim in a gateway's `Oncekey-Claim` header."""
+        if not self._is_checked:
+            await self._check_version(connection)
+        lines, body = _recorded_parts(response, settings)
+        headers: dict[str, list[str]] = {}
+        for line in lines.split("\n")[:-1]:
+            name, _, value = line.partition(":")
+            headers.setdefault(name, []).append(value)
+        row = await self._call(connection, _FINISH, claim, "completed", response.status, json.dumps(headers), body, "")
+        return bool(row[0])
+
+    async def finish(
+        self, connection: Connection, operation_id: str, outcome: Outcome, token: str | None = None, cause: str = ""
+    ) -> bool:
         """Ends a claim without a response. Returns False if it is no longer current."""
+        claim = _claim_text(operation_id, token)
         (is_current,) = await self._call(connection, _FINISH, claim, outcome, None, None, None, cause)
         return bool(is_current)
 
@@ -194,19 +213,24 @@ class Functions:
         return Stats(*await self._call(connection, _STATS, namespace))
 
     async def _check_version(self, connection: Connection) -> None:
-        if self._has_our_version:
-            return
         (version,) = await self._call(connection, "SELECT oncekey.schema_version()")
-        if version != _core.SCHEMA_VERSION:
-            raise ConfigurationError(
-                f"the schema {self._schema} has version {version}, but this release of oncekey needs version "
-                f"{_core.SCHEMA_VERSION}; use the release that installed the schema"
-            )
-        self._has_our_version = True
+        if version < _core.SCHEMA_VERSION:
+            raise ConfigurationError(_NOT_INSTALLED.format(schema=self._schema))
+        if version > _core.SCHEMA_VERSION:
+            (oldest_supported,) = await self._call(connection, "SELECT oncekey.oldest_supported_version()")
+            if oldest_supported > _core.SCHEMA_VERSION:
+                raise ConfigurationError(
+                    f"the schema {self._schema} has version {version}, which no longer supports version "
+                    f"{_core.SCHEMA_VERSION}; upgrade oncekey"
+                )
+        self._is_checked = True
 
-    async def _call(self, connection: Connection, statement: str, *parameters: object) -> Sequence[Any]:
+    def _call(self, connection: Connection, statement: str, *parameters: object) -> Awaitable[Sequence[Any]]:
+        return self._fetch(connection, _qualify(self._schema, statement), parameters)
+
+    async def _fetch(self, connection: Connection, statement: str, parameters: Sequence[object]) -> Sequence[Any]:
         try:
-            return await connection.fetch_row(_qualify(self._schema, statement), *parameters)
+            return await connection.fetch_row(statement, *parameters)
         except Exception as error:
             message = _CONFIGURATION_ERRORS.get(sqlstate(error))
             if message is None:
@@ -214,11 +238,51 @@ class Functions:
             raise ConfigurationError(message.format(schema=self._schema)) from error
 
 
-def _encode_headers(headers: Headers, settings: Settings) -> str:
-    lines: dict[str, list[str]] = {}
-    for name, value in settings.recording.recorded_headers(headers):
-        lines.setdefault(name, []).append(value.decode("latin-1"))
-    return json.dumps(lines)
+@lru_cache(maxsize=256)
+def _claim_statements(
+    schema: str,
+    namespace: str,
+    ttl: timedelta,
+    idle_timeout: timedelta,
+    lease: timedelta | None,
+    unknown_ttl: timedelta,
+) -> tuple[str, str]:
+    """Returns the calls of `claim_new` and `claim`. A valid namespace needs no quoting."""
+    values = {
+        "ttl": _interval(ttl),
+        "namespace": namespace,
+        "idle_timeout": _interval(idle_timeout),
+        "lease": "NULL" if lease is None else _interval(lease),
+        "token": "gen_random_uuid()" if lease is None else "%s::text::uuid",
+        "unknown_ttl": _interval(unknown_ttl),
+    }
+    return _qualify(schema, _CLAIM_NEW).format_map(values), _qualify(schema, _CLAIM).format_map(values)
+
+
+def _interval(duration: timedelta) -> str:
+    return f"'{duration.total_seconds():.6f} seconds'"
+
+
+def _claim_parameters(identity: Identity, token: str | None) -> tuple[object, ...]:
+    route = identity.route[:_MAX_LABEL_LENGTH]
+    path = identity.path[:_MAX_LABEL_LENGTH]
+    parameters = (identity.scope, identity.key, identity.fingerprint, route, identity.method, path, identity.recipe)
+    return parameters if token is None else (*parameters, token)
+
+
+def _claim_text(operation_id: str, token: str | None) -> str:
+    """Returns the claim as `oncekey.claim` does."""
+    return f"sql:{operation_id}" if token is None else f"lease:{operation_id}:{token}"
+
+
+def _recorded_parts(response: Response, settings: Settings) -> tuple[str, bytes | None]:
+    """Returns the header lines and the body to record."""
+    lines = settings.recording.recorded_lines(response.headers)
+    if len(lines.encode()) > _MAX_HEADERS_SIZE:
+        return "", None
+    if not settings.store_body or len(response.body or b"") > settings.max_response_size:
+        return lines, None
+    return lines, response.body
 
 
 def _decode(status: int | None, headers: str, body: bytes | None) -> Response | None:

@@ -1,10 +1,11 @@
-"""oncekey's own short transactions, and the background work that repeats those that failed."""
+"""oncekey's own statements, and the background work that repeats those that failed."""
 
 import threading
 import time
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
@@ -28,7 +29,7 @@ _MAX_BACKLOG_BYTES = 64 * 1024 * 1024
 
 
 class StoreError(Exception):
-    """A transaction failed or timed out. It may have committed nevertheless."""
+    """A call failed or timed out. It may have committed nevertheless, or may still do so."""
 
 
 @dataclass(eq=False)
@@ -52,8 +53,8 @@ class Store(ABC):
         self._backlog_lock = threading.Lock()
 
     @abstractmethod
-    async def _transact(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
-        """Runs `work` in a transaction. Raises `TimeoutError` after `timeout` seconds, even if it still runs."""
+    async def _run(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+        """Runs `work` with autocommit. Raises `TimeoutError` after `timeout` seconds, even if it still runs."""
 
     @abstractmethod
     async def _close_idle_connections(self) -> None: ...
@@ -65,22 +66,12 @@ class Store(ABC):
         """Runs a coroutine that uses the application's connection, in the way that its driver needs."""
         return step
 
-    async def call(self, op: str, work: Work[T]) -> T:
-        """Runs `work` in a transaction, and repeats it after a lost connection or a conflict.
+    async def call(self, op: str, work: Work[T], *, is_atomic: bool = False) -> T:
+        """Runs `work`, and repeats it after a lost connection or a conflict.
 
-        Raises `StoreError` or `ConfigurationError`. From then on, and after a cancellation, no new commit is sent.
+        Each statement commits by itself, in one round trip. With `is_atomic`, they share a READ COMMITTED
+        transaction. Raises `StoreError` or `ConfigurationError`.
         """
-        has_given_up = threading.Event()
-        has_conflicted = False
-
-        async def guarded_work(connection: Connection) -> T:
-            if has_conflicted:
-                await connection.execute("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
-            result = await work(connection)
-            if has_given_up.is_set():
-                raise TimeoutError
-            return result
-
         started = time.monotonic()
         deadline = started + self.settings.store_timeout.total_seconds()
         # After a restart of PostgreSQL, each idle connection fails once.
@@ -88,7 +79,8 @@ class Store(ABC):
         try:
             while True:
                 try:
-                    return await self._transact(guarded_work, deadline - time.monotonic())
+                    attempt = partial(self._transact, work) if is_atomic else work
+                    return await self._run(attempt, deadline - time.monotonic())
                 except ConfigurationError:
                     raise
                 except Exception as error:
@@ -96,11 +88,23 @@ class Store(ABC):
                     if is_late or retries == 0 or not is_transient(error):
                         _metrics.store_errors.inc()
                         raise StoreError(self._describe(error)) from error
-                    has_conflicted = sqlstate(error).startswith("40")
+                    # The database's default isolation level may be stricter.
+                    is_atomic |= sqlstate(error).startswith("40")
                     retries -= 1
         finally:
-            has_given_up.set()
             _metrics.histogram(_metrics.store_duration, op).observe(time.monotonic() - started)
+
+    async def _transact(self, work: Work[T], connection: Connection) -> T:
+        """Does without the driver's block. Django's would replace a lost connection with one that lacks its role."""
+        try:
+            await connection.execute("BEGIN ISOLATION LEVEL READ COMMITTED")
+            result = await work(connection)
+            await connection.execute("COMMIT")
+        except BaseException:
+            with suppress(Exception):
+                await connection.execute("ROLLBACK")
+            raise
+        return result
 
     def _describe(self, error: Exception) -> str:
         if isinstance(error, TimeoutError):
@@ -152,7 +156,8 @@ class Store(ABC):
                 self._remove(write)
                 continue
             try:
-                if await self.call("complete", write.work):
+                # `abandon` must see the latest commit, whatever the default isolation level is.
+                if await self.call("complete", write.work, is_atomic=True):
                     self._remove(write)
             except (StoreError, ConfigurationError):
                 # The fault may be this write's own, so the others go first next time.

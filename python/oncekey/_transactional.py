@@ -47,11 +47,10 @@ class TransactionalExchange(Exchange):
     has_raised = False
     """Whether the response comes from an exception."""
 
-    _claim: str | None = None
+    _gateway_claim: str | None = None
     _is_open = False
 
     async def _begin(self, scope: object) -> Found | None:
-        self._claim = None
         self.has_raised = False
         if self.settings.gateway and self.settings.enabled:
             self._adopt_gateway_claim(scope)
@@ -62,9 +61,9 @@ class TransactionalExchange(Exchange):
     def _adopt_gateway_claim(self, scope: object) -> None:
         try:
             (line,) = (value for name, value in self.request.headers if name == b"oncekey-claim")
-            self._claim = line.decode()
+            self._gateway_claim = line.decode()
             # A claim starts with its operation ID.
-            self.operation = Operation(str(UUID(self._claim[:32])), encode_scope(scope) or "")
+            self.operation = Operation(str(UUID(self._gateway_claim[:32])), encode_scope(scope) or "")
         except ValueError:
             raise ConfigurationError(
                 f"{self.route} has gateway=True, but the request has no valid Oncekey-Claim header; "
@@ -85,7 +84,6 @@ class TransactionalExchange(Exchange):
         if self._identity is None:
             return None
         found = await self.store.functions.claim(self.connection, self._identity, self.settings)
-        self._claim = found.claim
         return None if found.result == "claimed" else found
 
     def note_exception(self, error: BaseException) -> None:
@@ -198,17 +196,18 @@ class TransactionalExchange(Exchange):
 
     async def _finish_claim(self, record: Response | None) -> None:
         functions = self.store.functions
-        if self._claim is None:
-            return
-        if self.settings.gateway:
+        if self._gateway_claim is not None and record is not None:
             # Without a record, the gateway goes by the response's status.
-            if record is not None and not await functions.complete(self.connection, self._claim, record, self.settings):
+            if not await functions.complete_for_gateway(self.connection, self._gateway_claim, record, self.settings):
                 raise ProblemError("not-committed")
-        elif record is None:
-            if not await functions.finish(self.connection, self._claim, "released"):
+        elif self._identity is not None:
+            operation_id = self._identity.operation_id
+            if record is None:
+                is_current = await functions.finish(self.connection, operation_id, "released")
+            else:
+                is_current = await functions.complete(self.connection, operation_id, record, self.settings)
+            if not is_current:
                 raise ended_by_application()
-        elif not await functions.complete(self.connection, self._claim, record, self.settings):
-            raise ended_by_application()
 
     async def _record_alone(self, response: Response) -> Response | None:
         """Records the response of a handler whose writes were rolled back, unless a duplicate has taken the key."""
@@ -218,12 +217,12 @@ class TransactionalExchange(Exchange):
 
         async def claim_and_complete(connection: Connection) -> Found:
             found = await functions.claim(connection, identity, self.settings)
-            if found.claim is not None:
-                await functions.complete(connection, found.claim, response, self.settings)
+            if found.result == "claimed":
+                await functions.complete(connection, identity.operation_id, response, self.settings)
             return found
 
         while True:
-            found = await self._call_store("complete", claim_and_complete)
+            found = await self._call_store("complete", claim_and_complete, is_atomic=True)
             if found.result == "claimed":
                 self._count_execution("executed")
                 return None
@@ -233,12 +232,12 @@ class TransactionalExchange(Exchange):
 
     async def _run(self, op: str, step: Coroutine[Any, Any, T]) -> T:
         """Runs a step on the handler's connection. A failure that a retry may overcome becomes a problem."""
+        started = time.perf_counter()
         try:
-            with _metrics.histogram(_metrics.store_duration, op).time():
-                return await self.store.run_on(self.connection, step)
+            return await self.store.run_on(self.connection, step)
         except BaseException as error:
             await self.roll_back()
-            if not is_transient(error) or (self._identity is None and self._claim is None):
+            if not is_transient(error) or (self._identity is None and self._gateway_claim is None):
                 raise
             self._log_store_error(op, describe(error))
             # A serialization failure or a deadlock.
@@ -246,6 +245,8 @@ class TransactionalExchange(Exchange):
                 raise ProblemError("not-committed") from None
             _metrics.store_errors.inc()
             raise ProblemError("store-unavailable", _UNCONFIRMED if op == "complete" else None) from None
+        finally:
+            _metrics.histogram(_metrics.store_duration, op).observe(time.perf_counter() - started)
 
     def _count_execution(self, outcome: str) -> None:
         if self._is_protected():

@@ -25,7 +25,17 @@ _TYPES: dict[str, tuple[type, Callable[[str], object]]] = {
 
 def encode_payload(payload: object) -> bytes:
     """Equal values get equal JSON, whether they arrive parsed or as text, such as a UUID and its string."""
-    return json.dumps(payload, default=_payload_value).encode()
+    return json.dumps(_to_json(payload)).encode()
+
+
+def _to_json(value: object) -> object:
+    if value is None or isinstance(value, str | int | float):
+        return value
+    if isinstance(value, list | tuple):
+        return [_to_json(item) for item in value]
+    if isinstance(value, dict):
+        return {_to_json(key): _to_json(item) for key, item in value.items()}
+    return _to_json(_payload_value(value))
 
 
 def _payload_value(value: Any) -> object:

@@ -9,7 +9,7 @@ __all__ = ["include_name", "install_schema"]
 
 
 def install_schema(schema: str = "oncekey") -> None:
-    """Creates oncekey's tables and functions, unless they exist. Call it in a migration's `upgrade`.
+    """Creates or upgrades oncekey's tables and functions. Call it in a migration's `upgrade`.
 
     On a database other than PostgreSQL, where oncekey can only run disabled, it does nothing.
     """

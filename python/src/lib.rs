@@ -176,11 +176,17 @@ mod _core {
             Ok(self.policy.declared_class(&header_map(&headers)?).map_err(invalid)?.map(class_name))
         }
 
-        fn recorded_headers(&self, headers: Headers) -> PyResult<Vec<(String, Vec<u8>)>> {
+        fn recorded_lines(&self, headers: Headers) -> PyResult<String> {
             let mut headers = header_map(&headers)?;
             strip_reserved(&mut headers, &self.key_header);
             let recorded = RecordedResponse::new(StatusCode::OK, &headers, RecordedBody::NotStored, &self.policy);
-            Ok(recorded.headers.iter().map(|(name, value)| (name.to_string(), value.as_bytes().to_vec())).collect())
+            let mut lines = String::new();
+            for (name, value) in &recorded.headers {
+                lines.extend([name.as_str(), ":"]);
+                lines.extend(value.as_bytes().trim_ascii().iter().copied().map(char::from));
+                lines.push('\n');
+            }
+            Ok(lines)
         }
     }
 

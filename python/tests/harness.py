@@ -93,7 +93,7 @@ class Database:
 
     def record(self, key: str) -> str | None:
         """Returns the stored state of a key's record."""
-        rows = self.execute("SELECT status FROM oncekey.idempotency_keys WHERE idempotency_key = %s", key)
+        rows = self.execute("SELECT state FROM oncekey.idempotency_keys WHERE idempotency_key = %s", key)
         return rows[0][0] if rows else None
 
     def wait_for_record(self, key: str, state: str | None) -> None:

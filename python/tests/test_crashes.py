@@ -117,7 +117,7 @@ def test_ordinary_route_executes_every_order_at_most_once(example: Server) -> No
     # A claim whose request got 503 is abandoned, so its order may not have started yet.
     shop.retry_all()
     for (key,) in shop.database.execute(
-        "SELECT idempotency_key FROM oncekey.idempotency_keys WHERE status = 'processing'"
+        "SELECT idempotency_key FROM oncekey.idempotency_keys WHERE state = 'processing'"
     ):
         shop.database.pass_time(key, "5 minutes")
     retries, orders = shop.retry_all(), shop.stored_orders()

@@ -311,7 +311,9 @@ def test_routers_mounts_and_route_options(database: Database, engine: Engine) ->
     assert problem(client.post("/v1/orders/1")) == (400, "key-missing")
     assert all(client.request(*request).is_success for request in [("DELETE", "/v1/orders/1"), ("POST", "/v1/notes")])
     assert not any(is_replay(client.get("/v1/orders/1", headers=KEY)) for _ in range(2))
-    lifetimes = "SELECT expires_at - completed_at FROM oncekey.idempotency_keys WHERE route = '/v1/notes'"
+    lifetimes = (
+        "SELECT date_trunc('second', expires_at - completed_at) FROM oncekey.idempotency_keys WHERE route = '/v1/notes'"
+    )
     assert database.execute(lifetimes) == [(timedelta(hours=1),)]
 
 
@@ -332,6 +334,25 @@ def test_route_class_leaves_a_public_read_alone(engine: Engine) -> None:
         for path in ("/v1/orders", "/v1/exact"):
             headers = {"Idempotency-Key": unique(), "X-Account": "alice"}
             assert [is_replay(client.post(path, headers=headers)) for _ in range(2)] == [False, True]
+
+
+def test_route_class_reports_the_writes_that_it_does_not_reach(
+    engine: Engine, caplog: pytest.LogCaptureFixture
+) -> None:
+    def signed_in(x_account: Annotated[str, Header()]) -> str:
+        return x_account
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=signed_in)
+    idempotency.init_app(app)
+    router, included = APIRouter(route_class=idempotency.route_class), APIRouter()
+    router.post("/login", dependencies=[Depends(idempotency.exempt)])(lambda: unique())
+    router.post("/", dependencies=[Depends(idempotency.with_options(scope=lambda: "sign-up"))])(lambda: unique())
+    included.post("/missed")(lambda: unique())
+    router.include_router(included)
+    app.include_router(router)
+    post_twice(app)
+    assert "not protected: /missed;" in caplog.text
+    assert TestClient(app).post("/login").status_code == 200
 
 
 def test_upload_is_compared_without_its_boundary(engine: Engine) -> None:
@@ -364,7 +385,7 @@ def test_secrets_stay_out_of_records_and_logged_statements(
 
     first, retry = send_twice(protect(engine, issue_token, mode, store_body=False, drop_headers=["X-Token"]))
     assert (first.headers["x-token"], problem(retry)) == ("secret-header", (409, "response-not-stored"))
-    assert "secret" not in str(database.execute("SELECT response_headers, response_body FROM oncekey.idempotency_keys"))
+    assert "secret" not in str(database.execute("SELECT response_head, response_body FROM oncekey.idempotency_keys"))
     with caplog.at_level(logging.INFO, "sqlalchemy.engine"):
         assert is_replay(send_twice(protect(engine, issue_token, mode), headers={"Idempotency-Key": "secret-key"})[1])
     assert "oncekey" in caplog.text
@@ -504,8 +525,8 @@ def test_misuse_is_reported(engine: Engine) -> None:
         Idempotency(engine, scope=account, ttl=48)
     with pytest.raises(oncekey.ConfigurationError, match="unknown option 'wait'"):
         Idempotency(engine, scope=account, wait=1)
-    with pytest.raises(oncekey.ConfigurationError, match="max_request_size cannot differ between routes"):
-        Idempotency(engine, scope=account).with_options(max_request_size=1)
+    with pytest.raises(oncekey.ConfigurationError, match="max_connections cannot differ between routes"):
+        Idempotency(engine, scope=account).with_options(max_connections=1)
     with pytest.raises(oncekey.ConfigurationError, match="call `bind`"):
         TestClient(protect(None, lambda: None)).post("/", headers=KEY)
 

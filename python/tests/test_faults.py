@@ -117,7 +117,7 @@ def test_client_gets_its_response_while_the_record_cannot_be_written(tuned: Serv
     route, database, key = Route(tuned, "/ordinary"), tuned.database, unique()
     database.execute(
         f"ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT fault CHECK (idempotency_key <> '{key}' "
-        "OR status = 'processing')"
+        "OR state = 'processing')"
     )
     errors = tuned.metric("oncekey_store_errors_total")
     first = route.post(key, "insert order")
@@ -136,7 +136,7 @@ def test_slow_claim_gets_503_and_is_abandoned(database: Database, driver: str) -
             assert problem(route.post("key", "insert order")) == (503, "store-unavailable")
         assert database.entries("key") == []
         wait_until("a success", lambda: route.post("key", "insert order").status_code == 201)
-    assert database.entries("key") == ["order"]
+        wait_until("one row", lambda: database.entries("key") == ["order"])
 
 
 def test_blocked_claim_in_django_gets_503(database: Database) -> None:
@@ -260,7 +260,7 @@ def test_unusable_schema_gives_a_clear_error(kind: str) -> None:
     database = Database.create(install=False)
     with Server.start(database, kind) as server:
         assert [server.post(path, "key", "insert order").status_code for path in MODES] == [500, 500]
-        wait_until("the error", lambda: "the schema oncekey is missing or outdated; install it" in server.log())
+        wait_until("the error", lambda: "the schema oncekey is missing or outdated; install" in server.log())
     assert database.entries("key") == []
 
 

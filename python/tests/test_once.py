@@ -210,6 +210,7 @@ def test_handlers_and_a_webhook_share_one_block(database: Database, engine: Engi
 def test_payload_and_result_can_have_values_that_json_lacks(engine: Engine, key: str) -> None:
     """R12."""
     value = {"id": uuid4(), "on": date(2030, 1, 2), "at": datetime.now(UTC), "sum": Decimal("1.50"), "$type": {1: 2}}
+    value["by_day"] = {date(2030, 1, 2): {uuid4(): 1}}
     for payload, is_replay in [(value, False), ({**value, "id": str(value["id"]), "sum": Decimal("1.5")}, True)]:
         with oncekey.once(engine, scope="billing", key=key, payload=payload) as job:
             job.result = None if is_replay else value

@@ -38,7 +38,7 @@ def test_alembic_prints_the_schema_in_offline_mode(database: Database) -> None:
     assert empty.execute(FUNCTIONS) == database.execute(FUNCTIONS)
 
 
-def test_installation_is_concurrent_and_refuses_another_version() -> None:
+def test_installation_is_concurrent_and_refuses_a_development_build() -> None:
     database = Database.create(install=False)
     engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
     for installation in [in_background(oncekey.install_schema, engine) for _ in range(4)]:
@@ -46,6 +46,33 @@ def test_installation_is_concurrent_and_refuses_another_version() -> None:
     database.execute("UPDATE oncekey.oncekey_schema SET version = 3")
     with pytest.raises(oncekey.ConfigurationError, match="has version 3"):
         oncekey.install_schema(engine)
+
+
+def test_later_schema_is_refused_only_if_it_says_so() -> None:
+    database = Database.create(install=False)
+    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+    # The package checks each schema's version once, so this test has names of its own.
+    for schema, oldest_supported in (("later", "oldest_supported_version"), ("much_later", "99")):
+        oncekey.install_schema(engine, schema=schema)
+        database.execute(
+            f"UPDATE {schema}.oncekey_schema SET version = 99, oldest_supported_version = {oldest_supported}"
+        )
+
+    oncekey.install_schema(engine, schema="later")
+    with oncekey.once(engine, scope="a", key="b", schema="later") as job:
+        assert not job.is_replay
+    refusal = pytest.raises(oncekey.ConfigurationError, match="no longer supports")
+    with refusal:
+        oncekey.install_schema(engine, schema="much_later")
+    with refusal, oncekey.once(engine, scope="a", key="b", schema="much_later"):
+        pass
+
+
+def test_schema_of_another_role_is_refused() -> None:
+    database = Database.create(install=False)
+    database.execute(f"CREATE ROLE {database.name}_shop; CREATE SCHEMA oncekey AUTHORIZATION {database.name}_shop")
+    with pytest.raises(oncekey.ConfigurationError, match=f"belongs to the role {database.name}_shop"):
+        oncekey.install_schema(create_engine(database.url("postgresql+psycopg"), poolclass=NullPool))
 
 
 def test_role_needs_only_the_documented_grant(database: Database) -> None:

@@ -101,7 +101,7 @@ def test_records_of_an_ordinary_route_are_honored(transactional: Route) -> None:
         key = unique()
         transactional.post(key, steps)
         database.execute(
-            "UPDATE oncekey.idempotency_keys SET status = %s, transactional = false, response_status = NULL, "
+            "UPDATE oncekey.idempotency_keys SET state = %s, transactional = false, response_status = NULL, "
             "expires_at = CASE WHEN %s <> 'processing' THEN expires_at END WHERE idempotency_key = %s",
             *(state, state, key),
         )

@@ -70,7 +70,7 @@ def send(engine: Engine, scope: str, key: str, request: dict[str, Any]) -> dict[
 def test_key(database: Database, engine: Engine, case: dict[str, Any]) -> None:
     scope = unique()
     response = send(engine, scope, case["sent"], {"method": "POST", "path": "/"})
-    stored = database.execute("SELECT idempotency_key FROM oncekey.idempotency_keys WHERE account_id = %s", scope)
+    stored = database.execute("SELECT idempotency_key FROM oncekey.idempotency_keys WHERE scope = %s", scope)
     expected = (b"key-invalid", []) if case["key"] is None else (None, [(case["key"],)])
     assert (response.get(b"oncekey-problem"), stored) == expected
 

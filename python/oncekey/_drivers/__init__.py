@@ -36,7 +36,9 @@ def pool_for_url(url: str) -> Pool:
     parsed = re.fullmatch(r"postgres(?:ql)?(?:\+(?P<driver>\w+))?(?P<rest>://.*)", url)
     if parsed is None:
         raise not_postgresql(f"the URL starts with {url.partition(':')[0]!r}")
-    drivers = ["asyncpg", "psycopg"] if parsed["driver"] == "asyncpg" else ["psycopg", "asyncpg"]
+    # asyncpg is faster, but only psycopg knows all of libpq's options.
+    prefers_asyncpg = parsed["driver"] == "asyncpg" or (parsed["driver"] is None and "?" not in url)
+    drivers = ["asyncpg", "psycopg"] if prefers_asyncpg else ["psycopg", "asyncpg"]
     for driver in drivers:
         if find_spec(driver) is not None:
             pool: Pool = import_module(f"{__name__}.{driver}").pool_for_url(f"postgresql{parsed['rest']}")

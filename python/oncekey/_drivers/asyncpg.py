@@ -27,7 +27,15 @@ def adapt(source: object) -> Connection | Pool | None:
 
 def pool_for_url(url: str) -> Pool:
     async def connect() -> Connection:
-        # Without the cache, no statement outlives its transaction, so any PgBouncer works.
+        connection = await asyncpg.connect(url)
+        try:
+            # A pooler reports a process ID of its own, and may not keep prepared statements.
+            if await connection.execute(f"SELECT WHERE pg_backend_pid() = {connection.get_server_pid()}") == "SELECT 1":
+                return AsyncpgConnection(connection)
+        except BaseException:
+            connection.terminate()
+            raise
+        await connection.close()
         return AsyncpgConnection(await asyncpg.connect(url, statement_cache_size=0))
 
     return OwnPool(connect, is_async=True)

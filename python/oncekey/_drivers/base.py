@@ -6,9 +6,10 @@ from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from enum import Enum, auto
-from functools import cache
+from functools import lru_cache
 from typing import Any
 
+from oncekey._coroutines import T
 from oncekey._errors import TransactionError
 from oncekey._options import Settings
 
@@ -89,8 +90,19 @@ class Pool(ABC):
     @abstractmethod
     async def release(self, connection: Connection, *, has_failed: bool = False) -> None: ...
 
+    async def run(self, work: Callable[[Connection], Awaitable[T]]) -> T:
+        """Calls `work` with a connection."""
+        connection = await self.acquire()
+        has_failed = True
+        try:
+            result = await work(connection)
+            has_failed = False
+            return result
+        finally:
+            await self.release(connection, has_failed=has_failed)
+
     def separate(self) -> "Pool":
-        """Returns a pool with the same settings but other connections, or this one if the driver hides them."""
+        """Returns a pool with the same settings, in autocommit mode. It has its own connections if it can."""
         return self
 
     def has_idle(self, seconds: float) -> bool:
@@ -172,7 +184,7 @@ def ended_by_application() -> TransactionError:
     return TransactionError(f"the transaction was ended or closed too early. {COMMIT_ADVICE}")
 
 
-@cache
+@lru_cache(maxsize=1024)
 def number_placeholders(statement: str) -> str:
     """Replaces each `%s` with `$1`, `$2` and so on."""
     return statement % tuple(f"${number + 1}" for number in range(statement.count("%s")))

@@ -1,8 +1,9 @@
 """Django's database connections."""
 
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
+from weakref import WeakKeyDictionary
 
 from django.db import InterfaceError, connections, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
@@ -14,6 +15,22 @@ from oncekey._errors import ConfigurationError
 from oncekey._options import Settings
 
 _IN_ERROR = 3  # libpq's PQTRANS_INERROR
+
+# The atomic blocks that were open when the current request started. Only a test has any.
+_outer_depths: WeakKeyDictionary[BaseDatabaseWrapper, int] = WeakKeyDictionary()
+
+
+def note_outer_blocks(wrapper: BaseDatabaseWrapper) -> None:
+    """Makes the open atomic blocks count as a test's, until `forget_outer_blocks`."""
+    _outer_depths[wrapper] = _depth(wrapper)
+
+
+def forget_outer_blocks(wrapper: BaseDatabaseWrapper) -> None:
+    _outer_depths.pop(wrapper, None)
+
+
+def _depth(wrapper: BaseDatabaseWrapper) -> int:
+    return wrapper.in_atomic_block + len(wrapper.savepoint_ids)
 
 
 def adapt(source: Any) -> Connection | Pool | None:
@@ -37,15 +54,14 @@ class DjangoConnection(Connection):
     """Runs the transaction as an atomic block, inside which Django refuses `commit()` and `rollback()`."""
 
     is_async = False
-
-    def __init__(self, native: Any) -> None:
-        super().__init__(native)
-        self._block = ExitStack()
+    _block: transaction.Atomic | None = None
 
     def in_transaction(self) -> bool:
-        """The atomic blocks of a `TestCase` do not count, because the code under test does not have them."""
+        """The atomic blocks of a test do not count, because the code under test does not have them."""
         if not self.native.in_atomic_block:
             return self.native.connection is not None and not self.native.autocommit
+        if _depth(self.native) <= _outer_depths.get(self.native, 0):
+            return False
         try:
             with transaction.atomic(using=self.native.alias, savepoint=False, durable=True):
                 return False
@@ -58,7 +74,9 @@ class DjangoConnection(Connection):
         Django counts the open blocks of a connection, and ends the transaction when the last one exits.
         """
         has_savepoint = nested or not self.in_transaction()
-        self._block.enter_context(transaction.atomic(using=self.native.alias, savepoint=has_savepoint))
+        block = transaction.atomic(using=self.native.alias, savepoint=has_savepoint)
+        block.__enter__()
+        self._block = block
 
     async def prepare_commit(self) -> TransactionState:
         if self.native.vendor == "postgresql":
@@ -66,42 +84,49 @@ class DjangoConnection(Connection):
                 raise InterfaceError("the connection is closed")
             if self.native.connection.info.transaction_status == _IN_ERROR:
                 return TransactionState.ABORTED
-        if transaction.get_rollback(using=self.native.alias):
+        if self.native.get_rollback():
             await self.rollback()
             await self.begin(nested=True)
             return TransactionState.RESTARTED
         return TransactionState.INTACT
 
     async def commit(self) -> None:
-        self._block.close()
+        self._exit_block(None)
 
     async def rollback(self) -> None:
-        with suppress(Exception), self._block:
-            raise _Rollback
+        with suppress(Exception):
+            self._exit_block(_Rollback)
 
     async def withdraw(self) -> None:
         # Nothing was written, and a rollback would spoil an enclosing block that may yet execute the request.
-        self._block.close()
+        self._exit_block(None)
+
+    def _exit_block(self, error_type: type[Exception] | None) -> None:
+        block = self._block
+        self._block = None
+        if block is not None:
+            block.__exit__(error_type, error_type() if error_type else None, None)
 
     async def execute(self, statement: str) -> None:
-        with self._cursor() as cursor:
-            cursor.execute(statement)
+        with self.native.wrap_database_errors:
+            self._cursor().execute(statement)
 
     async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
-        with self._cursor() as cursor:
+        with self.native.wrap_database_errors:
+            cursor = self._cursor()
             cursor.execute(statement, parameters)
             return tuple(cursor.fetchone())
 
-    @contextmanager
-    def _cursor(self) -> Iterator[Any]:
-        """Yields the driver's cursor. Django's would log the key and the response, and put them in the SQL text."""
-        check_database(self.native)
-        with self.native.cursor() as django_cursor, self.native.wrap_database_errors:
-            if self.native.Database.__name__ == "psycopg2":
-                yield django_cursor.cursor  # It cannot send parameters separately.
-            else:
-                with self.native.Database.Cursor(self.native.connection) as cursor:
-                    yield cursor
+    def _cursor(self) -> Any:
+        """Returns the driver's cursor. Django's would log the key and the response, and put them in the SQL text."""
+        native = self.native
+        check_database(native)
+        if native.connection is None or not native.in_atomic_block:
+            native.close_if_health_check_failed()
+            native.ensure_connection()
+        if native.Database.__name__ == "psycopg2":
+            return native.connection.cursor()  # It cannot send parameters separately.
+        return native.Database.Cursor(native.connection)
 
     async def close(self) -> None:
         self.native.close()

@@ -24,7 +24,7 @@ def adapt(source: object) -> Connection | Pool | None:
 def pool_for_url(url: str) -> Pool:
     async def connect() -> Connection:
         # Without prepared statements, any PgBouncer works.
-        return PsycopgConnection(await psycopg.AsyncConnection.connect(url, prepare_threshold=None))
+        return PsycopgConnection(await psycopg.AsyncConnection.connect(url, autocommit=True, prepare_threshold=None))
 
     return OwnPool(connect, is_async=True)
 
@@ -107,3 +107,36 @@ class PsycopgPool(Pool):
 
     async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
         await resolve(self._pool.putconn(connection.native))
+
+    def separate(self) -> Pool:
+        return _AutocommitPool(self._pool)
+
+
+class _AutocommitPool(PsycopgPool):
+    """Gives each connection back in the mode that it had."""
+
+    def __init__(self, pool: Any) -> None:
+        super().__init__(pool)
+        self._changed: set[Connection] = set()
+
+    async def acquire(self) -> Connection:
+        connection = await super().acquire()
+        if not connection.native.autocommit:
+            await self._set_autocommit(connection, True)
+            self._changed.add(connection)
+        return connection
+
+    async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
+        if connection in self._changed:
+            self._changed.remove(connection)
+            try:
+                await self._set_autocommit(connection, False)
+            except psycopg.Error:
+                await connection.close()
+        await super().release(connection)
+
+    async def _set_autocommit(self, connection: Connection, value: bool) -> None:
+        if self.is_async:
+            await connection.native.set_autocommit(value)
+        else:
+            connection.native.autocommit = value

@@ -278,7 +278,7 @@ class EnginePool(Pool):
 
         async def connect() -> Connection:
             connection = await resolve(engine.connect())
-            await resolve(connection.execution_options(isolation_level="READ COMMITTED"))
+            await resolve(connection.execution_options(isolation_level="AUTOCOMMIT"))
             # oncekey's limits apply to the connection, instead of those that the application chose for its pool.
             (connection.sync_connection if self.is_async else connection).detach()
             return CoreConnection(connection)

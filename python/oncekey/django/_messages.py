@@ -2,8 +2,9 @@
 
 import json
 from contextlib import suppress
-from functools import cache
+from functools import cache, lru_cache
 from http.cookies import SimpleCookie
+from io import BytesIO
 from typing import Any
 
 from django.conf import settings as django_settings
@@ -26,13 +27,22 @@ def route_of(request: HttpRequest) -> str:
 def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> Request:
     """`parsed` is the request that the view gets, which may be REST Framework's."""
     # `request.headers` is cached, so reading it would hide later changes to `META` from the view.
-    lines = HttpHeaders(request.META).items()
-    headers = [(name.lower().encode(), value.encode("latin-1", "replace")) for name, value in lines]
+    headers = []
+    for variable, value in request.META.items():
+        name = _header_name(variable)
+        if name is not None:
+            headers.append((name, value.encode("latin-1", "replace")))
     query = request.META.get("QUERY_STRING", "")
     result = Request(request.method or "", escape_uri_path(request.path), query, headers)
     if result.may_have_key(settings):
         result.body = _read_body(request, parsed or request, settings.max_request_size)
     return result
+
+
+@lru_cache(maxsize=1024)
+def _header_name(variable: str) -> bytes | None:
+    name = HttpHeaders.parse_header_name(variable)
+    return None if name is None else name.lower().encode()
 
 
 def has_key_header(request: HttpRequest, settings: Settings) -> bool:
@@ -45,7 +55,9 @@ def keep_body(request: HttpRequest, limit: int) -> bool:
         return False
     try:
         with suppress(RawPostDataException):
-            _ = request.body
+            body = request.body
+            if "wsgi.input" in request.META:
+                request.META["wsgi.input"] = BytesIO(body)  # A view may pass the request to another WSGI application.
     except RequestDataTooBig:
         return False
     return True
@@ -111,19 +123,18 @@ def _session_middleware(paths: tuple[str, ...]) -> list[type[SessionMiddleware]]
     return [cls for cls in classes if isinstance(cls, type) and issubclass(cls, SessionMiddleware)]
 
 
-def update_headers(response: HttpResponseBase, headers: Headers) -> None:
+def update_headers(response: HttpResponseBase, before: Headers, after: Headers) -> None:
     """Applies oncekey's changes to the headers of the view's own response."""
-    wanted = {name.decode(): value.decode("latin-1") for name, value in headers if name != b"set-cookie"}
-    for name in [name for name in response.headers if name.lower() not in (*wanted, "set-cookie")]:
-        del response[name]
-    for name, value in wanted.items():
-        if response.get(name) != value:
-            response[name] = value
+    for name in dict(before).keys() - dict(after).keys():
+        del response[name.decode()]
+    for line in after:
+        if line not in before and line[0] != b"set-cookie":
+            response[line[0].decode()] = line[1].decode("latin-1")
 
 
 def from_response(reply: Response) -> HttpResponse:
     response = HttpResponse(reply.body, status=reply.status)
-    update_headers(response, reply.headers)
+    update_headers(response, [(b"content-type", b"")], reply.headers)
     for name, value in reply.headers:
         if name == b"set-cookie":
             response.cookies.update(SimpleCookie(value.decode("latin-1")))

@@ -14,11 +14,11 @@ from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from oncekey import _metrics
 from oncekey._drivers.django import check_database
 from oncekey._errors import logger
-from oncekey._operation import Slot, encode_scope, operation_slot
+from oncekey._operation import Slot, encode_scope
 from oncekey._options import SAFE_METHODS
 from oncekey.django import _messages
 from oncekey.django._settings import configuration
-from oncekey.django._store import start_maintenance
+from oncekey.django._store import on_request_started
 from oncekey.django._views import find_protection
 from oncekey.django._visit import VISIT, Skipped, Visit
 
@@ -36,7 +36,7 @@ class IdempotencyMiddleware:
         config = configuration()
         if config.settings.enabled:
             check_database(connections[config.alias])
-            request_started.connect(start_maintenance)
+            request_started.connect(on_request_started)
         else:
             logger.warning("oncekey is disabled, so a retried request executes again")
         self.get_response = get_response
@@ -48,7 +48,7 @@ class IdempotencyMiddleware:
     def __call__(self, request: HttpRequest) -> Any:
         if self._is_async:
             return self._acall(request)
-        with operation_slot() as slot:
+        with Slot() as slot:
             if request.method in SAFE_METHODS:
                 return self.get_response(request)
             visit = self._begin(request, slot)
@@ -61,7 +61,7 @@ class IdempotencyMiddleware:
                 raise
 
     async def _acall(self, request: HttpRequest) -> HttpResponseBase:
-        with operation_slot() as slot:
+        with Slot() as slot:
             if request.method in SAFE_METHODS:
                 response: HttpResponseBase = await self.get_response(request)
                 return response

@@ -1,19 +1,21 @@
-"""oncekey's own transactions in Django."""
+"""oncekey's own statements in Django."""
 
 import atexit
 import os
 import threading
 import time
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from datetime import timedelta
 from functools import cache
 from typing import Any
 
+from django.core.signals import request_finished
 from django.db import connections
 
 from oncekey._coroutines import T, run_sync
-from oncekey._drivers.base import Connection, OwnPool, borrow, transaction
-from oncekey._drivers.django import DjangoConnection
+from oncekey._drivers.base import Connection, OwnPool, transaction
+from oncekey._drivers.django import DjangoConnection, forget_outer_blocks, note_outer_blocks
 from oncekey._store import IDLE_SECONDS, Store, Work, Write
 from oncekey.django._settings import Configuration, configuration
 
@@ -26,10 +28,18 @@ def get_store(*, is_in_test_case: bool) -> Store:
         return _create_store(TestCaseStore if is_in_test_case else DjangoStore, configuration(), os.getpid())
 
 
-def start_maintenance(**_: object) -> None:
-    """Receives `request_started`, so that any request starts the sweeps and the gauges, except in a `TestCase`."""
-    if not connections[configuration().alias].in_atomic_block:
+def on_request_started(sender: type, **_: object) -> None:
+    """Any request starts the sweeps and the gauges, unless a test sends it from inside a transaction."""
+    is_from_test = getattr(sender, "__module__", "") == "django.test.client"
+    if is_from_test and connections[configuration().alias].in_atomic_block:
+        note_outer_blocks(connections[configuration().alias])
+        request_finished.connect(_on_request_finished)
+    else:
         get_store(is_in_test_case=False)
+
+
+def _on_request_finished(**_: object) -> None:
+    forget_outer_blocks(connections[configuration().alias])
 
 
 @cache
@@ -66,23 +76,19 @@ class DjangoStore(Store):
         wrapper.settings_dict["OPTIONS"].pop("pool", None)
         wrapper.settings_dict["CONN_HEALTH_CHECKS"] = False
         wrapper.inc_thread_sharing()
-        return DjangoConnection(wrapper)
+        return _TimedConnection(wrapper, self.settings.store_timeout)
 
-    async def _transact(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+    async def _run(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
         if threading.current_thread() is self._maintenance:
-            return await self._transact_on_own_connection(work, timeout)
-        connection = DjangoConnection(connections[self._config.alias])
+            return await self._pool.run(work)
+        connection = _TimedConnection(connections[self._config.alias], self.settings.store_timeout)
         if not connection.in_transaction():
-            return await _transact_directly(connection, work, timeout)
-        future = self._threads.submit(lambda: run_sync(self._transact_on_own_connection(work, timeout)))
+            return await work(connection)
+        future = self._threads.submit(lambda: run_sync(self._pool.run(work)))
         try:
             return future.result(timeout)
         finally:
             future.cancel()
-
-    async def _transact_on_own_connection(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
-        async with borrow(self._pool) as connection:
-            return await _transact_directly(connection, work, timeout)
 
     async def _close_idle_connections(self) -> None:
         await self._pool.close_idle(IDLE_SECONDS)
@@ -91,18 +97,17 @@ class DjangoStore(Store):
         time.sleep(seconds)  # noqa: ASYNC251, because there is no event loop
 
 
-async def _transact_directly(connection: Connection, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
-    """Does without `atomic`, which replaces a lost connection with one that lacks the request's settings."""
-    milliseconds = max(int(timeout * 1000), 1)
-    try:
-        await connection.execute(f"BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = {milliseconds}")
-        result = await work(connection)
-        await connection.execute("COMMIT")
-    except BaseException:
-        with suppress(Exception):
-            await connection.execute("ROLLBACK")
-        raise
-    return result
+class _TimedConnection(DjangoConnection):
+    """Limits how long a statement waits for a lock. A statement cannot set its own `statement_timeout`."""
+
+    def __init__(self, native: Any, timeout: timedelta) -> None:
+        super().__init__(native)
+        self._milliseconds = int(timeout.total_seconds() * 1000)
+
+    async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
+        # PostgreSQL evaluates this condition first.
+        condition = f"(SELECT set_config('lock_timeout', '{self._milliseconds}', true)) IS NOT NULL"
+        return await super().fetch_row(f"{statement} WHERE {condition}", *parameters)
 
 
 class TestCaseStore(DjangoStore):
@@ -111,9 +116,12 @@ class TestCaseStore(DjangoStore):
     def _start(self) -> None:
         pass
 
-    async def _transact(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+    async def _run(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
         async with transaction(DjangoConnection(connections[self._config.alias])) as connection:
             return await work(connection)
+
+    async def _transact(self, work: Work[T], connection: Connection) -> T:
+        return await work(connection)
 
     def write_later(self, write: Write) -> None:
         pass

@@ -138,10 +138,11 @@ class Visit:
             # A cookie that is not recorded is left to the session's middleware, which may choose another lifetime.
             _messages.save_session(self._request, response if exchange.settings.store_set_cookie else HttpResponse())
         own = _messages.to_response(response, exchange.settings)
+        own_headers = own.headers
         reply = run_sync(exchange.finish(own))
         if reply is not own:
             return _messages.from_response(reply)
-        _messages.update_headers(response, reply.headers)
+        _messages.update_headers(response, own_headers, reply.headers)
         return response
 
     def _needs_session(self, exchange: Exchange) -> bool:

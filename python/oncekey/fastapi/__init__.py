@@ -64,12 +64,16 @@ class Idempotency(Dependency):
             logger.warning("oncekey is disabled, so a retried request executes again")
         install(app)
 
-    def with_options(self, **options: Unpack[RouteOptions]) -> Callable[..., Any]:
-        """Returns a dependency for ordinary routes that need other options."""
+    def with_options(
+        self, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
+    ) -> Callable[..., Any]:
+        """Returns a dependency for ordinary routes that need other options, or another scope."""
         settings = self.settings.for_route(options, transactional=False)
-        return Dependency(self.database, settings, self.scope, root=self)
+        return Dependency(self.database, settings, scope or self.scope, root=self)
 
-    def transactional(self, get_db: Callable[..., Any], /, **options: Unpack[RouteOptions]) -> Callable[..., Any]:
+    def transactional(
+        self, get_db: Callable[..., Any], /, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
+    ) -> Callable[..., Any]:
         """Returns a dependency that makes a route execute each operation exactly once.
 
         `get_db` is the dependency from which the handler gets its SQLAlchemy session or connection, or its asyncpg
@@ -83,16 +87,27 @@ class Idempotency(Dependency):
         # Before, a dependency closed its session before the response was ready to be recorded.
         require_fastapi((0, 118), "a transactional route")
         settings = self.settings.for_route(options, transactional=True)
-        return Dependency(self.database, settings, self.scope, get_db, root=self)
+        return Dependency(self.database, settings, scope or self.scope, get_db, root=self)
+
+    @cached_property
+    def exempt(self) -> Callable[..., Any]:
+        """A dependency for a route that `route_class` should leave alone, such as a login. It runs no scope."""
+
+        async def no_scope() -> None:
+            return None
+
+        return self.with_options(scope=no_scope, enabled=False)
 
     @cached_property
     def route_class(self) -> type[APIRoute]:
         """A class for `APIRouter(route_class=...)` that protects the router's writes and leaves its reads alone.
 
-        A route that has an oncekey dependency of its own keeps that instead.
+        A route that has an oncekey dependency of its own keeps that instead. FastAPI does not pass the class on
+        to included routers, so the application logs its unprotected writes at startup.
         """
         fallback = Dependency(self.database, self.settings, self.scope, root=self)
         fallback.is_fallback = True
+        self.has_route_class = True
 
         class IdempotentRoute(APIRoute):
             def __init__(self, *args: Any, dependencies: Sequence[params.Depends] | None = None, **kwargs: Any) -> None:

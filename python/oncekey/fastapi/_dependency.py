@@ -2,7 +2,6 @@
 
 import inspect
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
 from typing import Any
 
 from fastapi import Depends, FastAPI
@@ -29,6 +28,9 @@ class Dependency:
     is_fallback = False
     """Whether it applies only to a route that has no other."""
 
+    has_route_class = False
+    """Whether the application has asked this `Idempotency` to protect whole routers."""
+
     def __init__(
         self,
         database: Database,
@@ -41,7 +43,7 @@ class Dependency:
         self.settings = settings
         self.scope = scope
         self.get_db = get_db
-        self._root = root or self
+        self.root = root or self
         # FastAPI finds the dependencies of a dependency in its signature.
         parameters = [
             inspect.Parameter("request", inspect.Parameter.KEYWORD_ONLY, annotation=HTTPConnection),
@@ -53,7 +55,7 @@ class Dependency:
 
     def is_turned_off(self, app: FastAPI) -> bool:
         """Tests turn all routes off by overriding the `Idempotency` from which they come."""
-        return self._root in app.dependency_overrides
+        return self.root in app.dependency_overrides
 
     def settings_in(self, app: FastAPI) -> Settings:
         return self.settings.update({"enabled": False}) if self.is_turned_off(app) else self.settings
@@ -77,13 +79,22 @@ class Dependency:
             # An earlier dependency, which may be an access check, has not run.
             raise RequestValidationError(errors)
         visit.has_exit_code = route.has_exit_code
-        async with self._execute(visit, route, request, scope, db):
+        exchange = await self._start(visit, route, request, scope, db)
+        try:
             yield
+        except BaseException as error:
+            visit.error = error
+            if isinstance(exchange, TransactionalExchange):
+                exchange.note_exception(error)
+            raise
+        finally:
+            # The application's dependency exits next, and may commit whatever is left.
+            if isinstance(exchange, TransactionalExchange):
+                await exchange.roll_back()
 
-    @asynccontextmanager
-    async def _execute(
+    async def _start(
         self, visit: Visit, route: "ProtectedRoute", request: HTTPConnection, scope: object, db: object
-    ) -> AsyncIterator[None]:
+    ) -> Exchange:
         # A duplicate that has waited comes here a second time, with its exchange.
         exchange = visit.exchange or await self._create_exchange(visit, route, request)
         earlier = visit.call.visit
@@ -104,17 +115,7 @@ class Dependency:
         visit.scope = scope
         visit.call.visit = visit
         visit.call.slot.operation = exchange.operation
-        try:
-            yield
-        except BaseException as error:
-            visit.error = error
-            if isinstance(exchange, TransactionalExchange):
-                exchange.note_exception(error)
-            raise
-        finally:
-            # The application's dependency exits next, and may commit whatever is left.
-            if isinstance(exchange, TransactionalExchange):
-                await exchange.roll_back()
+        return exchange
 
     async def _create_exchange(self, visit: Visit, route: "ProtectedRoute", request: HTTPConnection) -> Exchange:
         settings = self.settings_in(visit.app)
@@ -213,6 +214,11 @@ class RouteTable:
         self._entries = entries
         self.mounted_apps = mounted_apps
         return [protected for routes in entries.values() for _, protected in routes if protected is not None]
+
+    def unprotected_writes(self) -> list[str]:
+        """Returns the paths of the loaded routes that accept a write and have no oncekey dependency."""
+        entries = [entry for routes in self._entries.values() for entry in routes]
+        return sorted({route.path for route, protected in entries if not protected and route.methods - SAFE_METHODS})
 
     def has_protected_routes(self) -> bool:
         return bool(self.load()) or any(RouteTable(app).has_protected_routes() for app in self.mounted_apps)

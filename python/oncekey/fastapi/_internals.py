@@ -60,9 +60,7 @@ class Route:
         goes on to the next. Nothing tells that one about it.
         """
         errors = []
-        for dependant in _in_solving_order(self._root, skipped=overrides, unopened=dependency):
-            if dependant.call is dependency:
-                break
+        for dependant in self._solved_before(dependency, overrides):
             for fields, values in (
                 (dependant.path_params, request.path_params),
                 (dependant.query_params, request.query_params),
@@ -75,8 +73,11 @@ class Route:
 
     def reads_body_before(self, dependency: Function) -> bool:
         """Returns whether a dependency that precedes `dependency` has parameters that `errors_before` cannot check."""
-        earlier = takewhile(lambda other: other.call is not dependency, _in_solving_order(self._root, None, dependency))
-        return any(dependant.body_params for dependant in earlier)
+        return any(dependant.body_params for dependant in self._solved_before(dependency, {}))
+
+    def _solved_before(self, dependency: Function, overrides: Mapping[Any, Any]) -> Iterator[Dependant]:
+        order = _in_solving_order(self._root, skipped=overrides, unopened=dependency)
+        return takewhile(lambda other: other.call is not dependency, order)
 
     def shares_result(self, get_db: Function, dependency: Function) -> bool:
         """Returns whether the handler gets the result of `get_db` that `dependency` gets, until the response."""

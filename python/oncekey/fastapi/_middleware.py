@@ -21,7 +21,7 @@ from oncekey import _openapi
 from oncekey._coroutines import resolve
 from oncekey._errors import ConfigurationError, logger
 from oncekey._messages import Response, body_too_large
-from oncekey._operation import operation_slot
+from oncekey._operation import Slot
 from oncekey._options import SAFE_METHODS
 from oncekey._ordinary import OrdinaryExchange
 from oncekey.fastapi import _internals
@@ -183,7 +183,7 @@ class OuterMiddleware:
             # an application a second time, as from a batch endpoint, is a call of its own.
             await self.app(scope, receive, send)
             return
-        with operation_slot() as slot:
+        with Slot() as slot:
             if scope.get("method", "GET") in SAFE_METHODS:
                 await self.app(scope, receive, send)
                 return
@@ -202,8 +202,14 @@ class OuterMiddleware:
     def _prepare(self) -> None:
         if not _internals.is_outermost(self._owner, OuterMiddleware):
             raise ConfigurationError("other middleware was put in front of oncekey's; call `init_app` after that")
-        if not _check_routes(self._owner):
-            logger.warning("no route is protected; `route_class` does not apply to the routers that a router includes")
+        protected = _check_routes(self._owner)
+        unprotected = RouteTable.of(self._owner).unprotected_writes()
+        if unprotected and (not protected or any(route.dependency.root.has_route_class for route in protected)):
+            logger.warning(
+                "these routes are not protected: %s; give `route_class` to the router that declares each of them, "
+                "or add `Depends(idempotency.exempt)`",
+                ", ".join(unprotected),
+            )
         error_middleware = _internals.find_error_middleware(self._owner)
         if error_middleware is not None and not error_middleware.debug:
             error_middleware.handler = partial(_answer_exception, error_middleware.handler)

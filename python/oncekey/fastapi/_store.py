@@ -1,7 +1,7 @@
 """oncekey's own connections, on an event loop."""
 
 import asyncio
-from collections.abc import Awaitable, Coroutine
+from collections.abc import Coroutine
 from contextlib import suppress
 from contextvars import Context
 from typing import Any
@@ -10,7 +10,7 @@ import anyio
 
 from oncekey._coroutines import T, run_sync
 from oncekey._drivers import adapt, pool_for_url
-from oncekey._drivers.base import Connection, Pool, transaction
+from oncekey._drivers.base import Connection, Pool
 from oncekey._errors import ConfigurationError
 from oncekey._options import Settings
 from oncekey._store import IDLE_SECONDS, Store, Work
@@ -72,7 +72,7 @@ class LoopStore(Store):
         self._pool = pool
         self._places = asyncio.Semaphore(settings.max_connections)
         self._threads = anyio.CapacityLimiter(_MAX_THREADS)
-        self._transactions: set[asyncio.Task[Any]] = set()
+        self._calls: set[asyncio.Task[Any]] = set()  # Those that were given up, until they end.
         self._maintenance = asyncio.create_task(self._maintain_until_stopped(), context=Context()) if pool else None
 
     @property
@@ -99,52 +99,48 @@ class LoopStore(Store):
     async def _close_idle_connections(self, seconds: float = IDLE_SECONDS) -> None:
         assert self._pool is not None
         if self._pool.has_idle(seconds):
-            await self._drive(self._pool.close_idle(seconds), is_async=self._pool.is_async)
+            step = self._pool.close_idle(seconds)
+            await (step if self._pool.is_async else self._finish_in_thread(step))
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    async def _transact(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
-        pool = self._pool
-        assert pool is not None
+    async def _run(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+        # In a task of its own, the driver can take its time to clean up after a timeout.
+        task = asyncio.create_task(self._run_in_turn(work))
+        try:
+            await asyncio.wait([task], timeout=timeout)
+            if not task.done():
+                raise TimeoutError
+            return task.result()
+        finally:
+            if not task.done():
+                task.cancel()
+                self._calls.add(task)
+                task.add_done_callback(self._forget)
 
-        async def run() -> T:
-            async with transaction(pool) as connection:
-                return await work(connection)
-
-        async def drive() -> T:
-            return await self._drive(run(), is_async=pool.is_async)
-
-        async with asyncio.timeout(timeout):
-            await self._places.acquire()
-            # In a task of its own, the driver can take its time to clean up after a timeout.
-            task = asyncio.create_task(drive())
-            self._transactions.add(task)
-            task.add_done_callback(self._on_transaction_end)
-            try:
-                return await asyncio.shield(task)
-            finally:
-                if pool.is_async:
-                    task.cancel()
-
-    def _on_transaction_end(self, task: asyncio.Task[Any]) -> None:
-        self._transactions.remove(task)
-        self._places.release()
+    def _forget(self, task: asyncio.Task[Any]) -> None:
+        self._calls.remove(task)
         if not task.cancelled():
-            task.exception()  # After a timeout, nobody else retrieves it.
+            task.exception()  # Nobody else retrieves it.
 
-    def _drive(self, step: Coroutine[Any, Any, T], *, is_async: bool) -> Awaitable[T]:
-        return step if is_async else anyio.to_thread.run_sync(run_sync, step, limiter=self._threads)
+    async def _run_in_turn(self, work: Work[T]) -> T:
+        assert self._pool is not None
+        async with self._places:
+            step = self._pool.run(work)
+            return await (step if self._pool.is_async else self._finish_in_thread(step))
+
+    async def _finish_in_thread(self, step: Coroutine[Any, Any, T]) -> T:
+        """A thread cannot be cancelled, so a cancellation waits for it."""
+        task = asyncio.ensure_future(anyio.to_thread.run_sync(run_sync, step, limiter=self._threads))
+        try:
+            return await asyncio.shield(task)
+        except asyncio.CancelledError:
+            await asyncio.wait([task])
+            raise
 
     async def run_on(self, connection: Connection, step: Coroutine[Any, Any, T]) -> T:
         """Finishes the step even if the request is cancelled, so that nothing else uses the connection meanwhile."""
         with anyio.CancelScope(shield=True):
-            if connection.is_async:
-                return await step
-            task = asyncio.ensure_future(self._drive(step, is_async=False))
-            try:
-                return await asyncio.shield(task)
-            except asyncio.CancelledError:
-                await asyncio.wait([task])
-                raise
+            return await (step if connection.is_async else self._finish_in_thread(step))
         raise AssertionError("nothing cancels the scope")

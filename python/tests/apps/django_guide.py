@@ -76,7 +76,7 @@ client.force_login(User.objects.create(username="alice"))
 
 # If the record cannot be written, neither the order nor its job is committed.
 with connection.cursor() as cursor:
-    cursor.execute("ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT refuse CHECK (status <> 'completed')")
+    cursor.execute("ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT refuse CHECK (response_status IS NULL)")
     assert client.post("/orders", {"name": "/orders"}, headers={"Idempotency-Key": "/orders"}).status_code == 500
     assert (Group.objects.count(), ProcrastinateJob.objects.count()) == (0, 0)
     cursor.execute("ALTER TABLE oncekey.idempotency_keys DROP CONSTRAINT refuse")

@@ -235,6 +235,10 @@ class Requests(SignedIn):
     def test_transactional_view_is_replayed(self) -> None:
         self.check_retry("/transactional", "a", 201, ["a"])
 
+    def test_request_from_an_atomic_block_of_the_test_is_replayed(self) -> None:
+        with transaction.atomic():
+            self.check_retry("/ordinary", "a", 201, ["a"])
+
     def test_ordinary_record_survives_the_views_rollback(self) -> None:
         self.check_retry("/ordinary", "declined", 400, [])
 
@@ -316,7 +320,7 @@ class Requests(SignedIn):
         first, retry = self.post("/token/bodiless"), self.post("/token/bodiless")
         assert (first["X-Token"], retry["Oncekey-Problem"]) == ("secret-header", "response-not-stored")
         with connection.cursor() as cursor:
-            cursor.execute("SELECT response_headers, response_body FROM oncekey.idempotency_keys")
+            cursor.execute("SELECT response_head, response_body FROM oncekey.idempotency_keys")
             assert "secret" not in str(cursor.fetchall())
         for mode in ("ordinary", "transactional"):
             with CaptureQueriesContext(connection) as queries:
