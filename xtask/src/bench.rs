@@ -28,10 +28,11 @@ pub(crate) fn build() -> Result<PathBuf> {
     Ok(workspace::target_dir()?.join("release/oncekey-bench"))
 }
 
-/// The `python` scenario uses no gateway, and building one takes minutes.
+/// The Python scenarios use no gateway, and building one takes minutes.
 fn needs_gateway(args: &[&str]) -> bool {
     let scenarios: Vec<_> = args.iter().filter(|arg| arg.starts_with(char::is_alphabetic)).collect();
-    scenarios != [&"python"] && !args.iter().any(|arg| arg.starts_with("--gateway"))
+    let is_python_only = !scenarios.is_empty() && scenarios.iter().all(|name| name.starts_with("python"));
+    !is_python_only && !args.iter().any(|arg| arg.starts_with("--gateway"))
 }
 
 /// Copies the saved results into the documentation.

@@ -1,16 +1,20 @@
-"""A Django view on psycopg, under `ATOMIC_REQUESTS`. Each thread keeps one connection. See `orders.py`."""
+"""A Django view on psycopg. Each thread keeps one connection. See `orders.py`."""
 
+import hashlib
 import json
+import os
 
 from django.conf import settings
 from django.core.wsgi import get_wsgi_application
-from django.db import models
+from django.db import connection, models, transaction
 from django.http import HttpResponse, JsonResponse
 from django.urls import path
 from psycopg.conninfo import conninfo_to_dict
 
 import orders
 from oncekey.django import idempotent
+
+CLAIM, RECORD, FIND = orders.own_statements("%(account)s", "%(key)s", "%(hash)s", "201", "%(location)s", "%(body)s")
 
 orders.create_tables()
 options = conninfo_to_dict(orders.DATABASE_URL)
@@ -19,14 +23,13 @@ settings.configure(
     ALLOWED_HOSTS=["*"],
     MIDDLEWARE=[
         "django.middleware.common.CommonMiddleware",
-        *(["oncekey.django.IdempotencyMiddleware"] if orders.KEYS == "oncekey" else []),
+        *(["oncekey.django.IdempotencyMiddleware"] if orders.KEYS in ("transactional", "ordinary") else []),
     ],
     DATABASES={
         "default": {
             "ENGINE": "django.db.backends.postgresql",
             "NAME": options.pop("dbname"),
             "OPTIONS": options,
-            "ATOMIC_REQUESTS": True,
             "CONN_MAX_AGE": None,
         }
     },
@@ -61,5 +64,31 @@ def create_order(request):
     )
 
 
-view = idempotent(scope=current_account, transactional=True)(create_order) if orders.KEYS == "oncekey" else create_order
-urlpatterns = [path("orders", view), path("health", lambda request: HttpResponse())]
+def with_own_keys(view):
+    def protected(request):
+        request_hash = hashlib.sha256(request.body).digest()
+        identity = {"account": current_account(request), "key": request.headers["Idempotency-Key"]}
+        with connection.cursor() as cursor:
+            cursor.execute(CLAIM, {**identity, "hash": request_hash})
+            if cursor.fetchone():
+                response = view(request)
+                cursor.execute(RECORD, {**identity, "location": response["Location"], "body": response.content})
+                return response
+            cursor.execute(FIND, identity)
+            recorded_hash, status, location, body = cursor.fetchone()
+        if recorded_hash != request_hash or status is None:
+            return HttpResponse(status=409)
+        return HttpResponse(body, "application/json", status, headers={"Location": location})
+
+    return protected
+
+
+commit_order = transaction.atomic(create_order)
+views = {
+    "none": commit_order,
+    "transactional": idempotent(scope=current_account, transactional=True)(create_order),
+    "ordinary": idempotent(scope=current_account)(commit_order),
+    "own-transactional": transaction.atomic(with_own_keys(create_order)),
+    "own-ordinary": with_own_keys(commit_order),
+}
+urlpatterns = [path("orders", views[orders.KEYS]), path("pid", lambda request: HttpResponse(os.getpid()))]

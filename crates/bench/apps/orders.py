@@ -1,7 +1,11 @@
 """What the Python applications have in common.
 
-Each one connects to `DATABASE_URL`. `KEYS` selects what protects its orders: `none`, `oncekey`, or for FastAPI also
-`own` (the table `own_keys`), `fastapi-idempotency` or `idemgate`. Everything else is the same.
+Each one connects to `DATABASE_URL`. `KEYS` selects what protects its orders:
+
+- `none`;
+- `transactional` or `ordinary`, the modes of oncekey;
+- `own-transactional` or `own-ordinary`, the handwritten table `own_keys` with the same guarantee;
+- for FastAPI, also `fastapi-idempotency` or `idemgate`.
 """
 
 import os
@@ -30,3 +34,14 @@ def create_tables():
     with psycopg.connect(DATABASE_URL, autocommit=True) as connection:
         connection.execute(TABLES)
         oncekey.install_schema(connection)
+
+
+def own_statements(account, key, request_hash, status, location, body):
+    """Returns the statements that claim a key in `own_keys`, record its response and find it, given placeholders."""
+    is_record = f"account_id = {account} AND key = {key}"
+    return (
+        f"INSERT INTO own_keys (account_id, key, request_hash) VALUES ({account}, {key}, {request_hash}) "
+        "ON CONFLICT DO NOTHING RETURNING true",
+        f"UPDATE own_keys SET status = {status}, location = {location}, body = {body} WHERE {is_record}",
+        f"SELECT request_hash, status, location, body FROM own_keys WHERE {is_record}",
+    )

@@ -6,6 +6,7 @@
 #![allow(clippy::print_stdout, reason = "results are printed to stdout")]
 #![allow(clippy::cast_precision_loss, reason = "counts, sizes and microseconds are far below 2^52")]
 
+mod callgrind;
 mod compare;
 mod database;
 mod floor;
@@ -78,8 +79,12 @@ enum Scenario {
     Latency,
     /// Memory use when idle and with 10,000 concurrent clients.
     Memory,
-    /// FastAPI with the Python package, compared with other libraries.
+    /// The throughput of the Python package, compared with a handwritten table and other libraries.
     Python,
+    /// The round trips and the instructions of Python and PostgreSQL for the same applications.
+    PythonInstructions,
+    /// Size and WAL in PostgreSQL with a million records.
+    Storage,
     /// Checks that memory use and store size stay flat under a steady load.
     Soak,
 }
@@ -149,6 +154,8 @@ async fn measure(scenario: Scenario, programs: &Programs, arguments: &Arguments)
         Scenario::Latency => scenarios::latency::run(&programs.gateway, config).await,
         Scenario::Memory => scenarios::memory::run(&programs.gateway, quick).await,
         Scenario::Python => scenarios::python::run(config).await,
+        Scenario::PythonInstructions => scenarios::python_instructions::run(quick).await,
+        Scenario::Storage => scenarios::storage::run(&programs.gateway, quick).await,
         Scenario::Soak if quick => scenarios::soak::run(&programs.gateway, Duration::from_secs(15)).await,
         Scenario::Soak => scenarios::soak::run(&programs.gateway, Duration::from_mins(minutes.into())).await,
     }

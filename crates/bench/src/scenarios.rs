@@ -4,6 +4,8 @@ pub(crate) mod instructions;
 pub(crate) mod latency;
 pub(crate) mod memory;
 pub(crate) mod python;
+pub(crate) mod python_instructions;
 pub(crate) mod replay;
 pub(crate) mod soak;
+pub(crate) mod storage;
 pub(crate) mod throughput;

@@ -107,6 +107,11 @@ impl PostgresServer {
         Self::start_in(release, "", &[], |directory| Environment::clock(directory.join("clock")))
     }
 
+    /// Starts a server whose programs run under the command `wrapper`, such as a profiler. Blocks.
+    pub fn start_under(release: Release, settings: &str, wrapper: Vec<String>) -> io::Result<Self> {
+        Self::start_in(release, settings, &[], |_| Ok(Environment::Wrapped(wrapper)))
+    }
+
     fn start_in(
         release: Release,
         settings: &str,

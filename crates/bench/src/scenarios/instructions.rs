@@ -4,12 +4,12 @@
 //! The profiles stay in `target/bench/callgrind`, for `callgrind_annotate`.
 
 use std::fmt::Write as _;
-use std::fs;
 use std::path::Path;
 use std::process::Command;
 
 use oncekey_testkit::{Process, free_address};
 
+use crate::callgrind::{self, Profile};
 use crate::database::{Database, Store};
 use crate::format::integer;
 use crate::load::{Clients, Keys, Load};
@@ -86,7 +86,7 @@ pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
 fn callgrind(profile: &str, program: &Path) -> Result<Command> {
     let file = workspace::output_dir("callgrind")?.join(profile);
     let mut command = Command::new("valgrind");
-    command.args(["--tool=callgrind", "--compress-strings=no", &format!("--callgrind-out-file={}", file.display())]);
+    command.args(callgrind::options(&file));
     // Valgrind runs one thread at a time, so a second worker would only add noise.
     command.arg(program).env_clear().env("TOKIO_WORKER_THREADS", "1");
     Ok(command)
@@ -98,38 +98,22 @@ async fn count(server: Server, profile: &str, request: Request, requests: u64) -
         Request::Replay => Load::replay(Keys::HOT, count),
         Request::Unkeyed => Load { keys: None, ..Load::execute(Keys::HOT, count) },
     };
-    let control = |command: &str| -> Result {
-        let output = Command::new("vgdb").args([&format!("--pid={}", server.process.id()), command]).output()?;
-        if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).into()) }
-    };
     let mut clients = Clients::connect(server.address, CLIENTS).await?;
     clients.send(Load::execute(Keys::HOT, Keys::HOT_COUNT)).await?;
     clients.send(load(requests / 10)).await?;
-    control("zero")?;
+    callgrind::control(server.process.id(), "zero")?;
     clients.send(load(requests)).await?;
-    control("dump")?;
-    let dump = fs::read_to_string(workspace::output_dir("callgrind")?.join(format!("{profile}.1")))?;
-    let (instructions, allocations) = parse(&dump).ok_or("callgrind's profile has no total or no allocations")?;
+    callgrind::control(server.process.id(), "dump")?;
+    let profile = Profile::read(&workspace::output_dir("callgrind")?.join(format!("{profile}.1")))?;
+    // These calls enter Rust's allocator, mimalloc, from outside.
+    let is_allocator = |name: &str| name.trim_start_matches('_').starts_with("mi_");
+    let allocations =
+        profile.calls(|caller, target| is_allocator(target) && target.contains("alloc") && !is_allocator(caller));
+    if allocations == 0 {
+        return Err("callgrind's profile has no allocations".into());
+    }
     Ok(Counts {
-        instructions: instructions as f64 / requests as f64,
+        instructions: profile.instructions()? as f64 / requests as f64,
         allocations: allocations as f64 / requests as f64,
     })
-}
-
-/// Returns a profile's instructions, and the calls that enter Rust's allocator, mimalloc, from outside.
-fn parse(profile: &str) -> Option<(u64, u64)> {
-    let is_allocator = |name: &str| name.trim_start_matches('_').starts_with("mi_");
-    let (mut caller, mut target, mut instructions, mut allocations) = ("", "", None, 0);
-    for (name, value) in profile.lines().filter_map(|line| line.split_once(['=', ':'])) {
-        match name {
-            "fn" => caller = value,
-            "cfn" => target = value,
-            "calls" if is_allocator(target) && target.contains("alloc") && !is_allocator(caller) => {
-                allocations += value.split(' ').next()?.parse::<u64>().ok()?;
-            }
-            "totals" => instructions = value.trim().parse().ok(),
-            _ => {}
-        }
-    }
-    instructions.zip(Some(allocations).filter(|count| *count > 0))
 }

@@ -6,7 +6,7 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use super::python::{self, DJANGO, FASTAPI};
+use super::python::{self, ASYNCPG, Application, DJANGO};
 use crate::Result;
 use crate::compare::{Config, Sample, Workload};
 use crate::database::{Database, Store};
@@ -27,8 +27,8 @@ const GATEWAYS: [(&str, Store); 4] = [
     ("Gateway, Redis", Store::Redis),
 ];
 /// The name with the package, the name without it, and the application.
-const APPLICATIONS: [(&str, &str, &str); 2] =
-    [("Package, FastAPI", "FastAPI", FASTAPI), ("Package, Django", "Django", DJANGO)];
+const APPLICATIONS: [(&str, &str, Application); 2] =
+    [("Package, FastAPI", "FastAPI", ASYNCPG), ("Package, Django", "Django", DJANGO)];
 
 pub(crate) async fn run(gateway: &Path, config: Config) -> Result<Report> {
     let package = python::build_package()?;
@@ -42,8 +42,8 @@ pub(crate) async fn run(gateway: &Path, config: Config) -> Result<Report> {
         rows.push((name, UPSTREAM));
     }
     for (name, unprotected, application) in APPLICATIONS {
-        targets.push((unprotected, python::start(application, "none", &package).await?));
-        targets.push((name, python::start(application, "oncekey", &package).await?));
+        targets.push((unprotected, application.start("none", &package).await?));
+        targets.push((name, application.start("transactional", &package).await?));
         rows.push((name, unprotected));
     }
     let config = Config { clients: CLIENTS, ..config };

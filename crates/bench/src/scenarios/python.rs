@@ -1,7 +1,8 @@
-//! Compares the Python package with other ways to protect the same FastAPI application.
+//! Compares the throughput of the Python package with other ways to protect the same applications.
 
 use std::fmt::Write as _;
 use std::fs;
+use std::net::SocketAddr;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -18,37 +19,82 @@ use crate::{Result, workspace};
 
 const CLIENTS: usize = 32;
 
-/// The arguments of `python -m`, which end with the start of the address.
-pub(super) const FASTAPI: &str = "uvicorn fastapi_app:app --no-access-log --timeout-keep-alive=60 --port=";
-pub(super) const DJANGO: &str =
-    "gunicorn django_app:app --threads=10 --keep-alive=60 --no-control-socket --bind=127.0.0.1:";
+/// An application in `apps`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Application {
+    pub(super) name: &'static str,
+    /// The arguments of `python -m`, which end with the start of the address.
+    arguments: &'static str,
+    /// The first rows of [`PROTECTIONS`] that it has.
+    protections: usize,
+}
 
-const UNPROTECTED: &str = "Unprotected";
+pub(super) const ASYNCPG: Application = Application {
+    name: "asyncpg",
+    arguments: "uvicorn asyncpg_app:app --no-access-log --timeout-keep-alive=60 --port=",
+    protections: 7,
+};
+const SQLALCHEMY: Application = Application {
+    name: "SQLAlchemy",
+    arguments: "uvicorn sqlalchemy_app:app --no-access-log --timeout-keep-alive=60 --port=",
+    protections: 7,
+};
+pub(super) const DJANGO: Application = Application {
+    name: "Django",
+    arguments: "gunicorn django_app:app --threads=10 --keep-alive=60 --timeout=0 --no-control-socket --bind=127.0.0.1:",
+    protections: 5,
+};
+pub(super) const APPLICATIONS: [Application; 3] = [ASYNCPG, SQLALCHEMY, DJANGO];
 
-/// Each row of the report, and its value of `KEYS` (see `apps/orders.py`).
-const VARIANTS: [(&str, &str); 5] = [
-    (UNPROTECTED, "none"),
-    ("Own table", "own"),
-    ("oncekey", "oncekey"),
-    ("fastapi-idempotency", "fastapi-idempotency"),
-    ("idemgate", "idemgate"),
+/// A way to protect an application.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Protection {
+    pub(super) name: &'static str,
+    /// The value of `KEYS` (see `apps/orders.py`).
+    pub(super) keys: &'static str,
+    /// The `keys` of the handwritten table that it is compared with.
+    pub(super) baseline: Option<&'static str>,
+}
+
+pub(super) const PROTECTIONS: [Protection; 7] = [
+    Protection { name: "None", keys: "none", baseline: None },
+    Protection { name: "Own table, transactional", keys: "own-transactional", baseline: None },
+    Protection { name: "**oncekey, transactional**", keys: "transactional", baseline: Some("own-transactional") },
+    Protection { name: "Own table, ordinary", keys: "own-ordinary", baseline: None },
+    Protection { name: "**oncekey, ordinary**", keys: "ordinary", baseline: Some("own-ordinary") },
+    Protection { name: "fastapi-idempotency", keys: "fastapi-idempotency", baseline: Some("own-ordinary") },
+    Protection { name: "idemgate", keys: "idemgate", baseline: Some("own-ordinary") },
 ];
 
 pub(crate) async fn run(config: Config) -> Result<Report> {
     let package = build_package()?;
-    let mut targets = Vec::new();
-    for (name, keys) in VARIANTS {
-        targets.push((name, start(FASTAPI, keys, &package).await?));
-    }
     let config = Config { clients: CLIENTS, duration: config.duration / 2, ..config };
-    let comparison = Executions::measure(config, &targets, Workload::FirstExecution).await?.comparison;
+    let mut comparisons = Vec::new();
+    for application in APPLICATIONS {
+        let mut targets = Vec::new();
+        for Protection { keys, .. } in &PROTECTIONS[..application.protections] {
+            targets.push((*keys, application.start(keys, &package).await?));
+        }
+        comparisons.push(Executions::measure(config, &targets, Workload::FirstExecution).await?.comparison);
+    }
 
-    let mut text =
-        format!("{}\n\n| Protection | Requests/s | Share of unprotected |\n|---|---:|---:|\n", comparison.method());
-    for (name, series) in &comparison.series {
-        let share = series.throughput_ratios(comparison.get(UNPROTECTED));
-        let share = if *name == UNPROTECTED { String::new() } else { share.to_string() };
-        writeln!(text, "| {name} | {} | {share} |", integer(series.median().per_second))?;
+    let mut text = format!(
+        "{} Requests per second, and their share of the own table's.\n\n| Protection | {} |\n|---|---:|---:|---:|\n",
+        comparisons[0].method(),
+        APPLICATIONS.map(|application| application.name).join(" | ")
+    );
+    for Protection { name, keys, baseline } in PROTECTIONS {
+        write!(text, "| {name} |")?;
+        for comparison in &comparisons {
+            if let Some(series) = comparison.find(keys) {
+                write!(text, " {}", integer(series.median().per_second))?;
+                if let Some(baseline) = baseline {
+                    write!(text, ", {}", series.throughput_ratios(comparison.get(baseline)))?;
+                }
+            }
+            text.push_str(" |");
+        }
+        text.push('\n');
     }
     Ok(Report::new("python", text))
 }
@@ -71,24 +117,46 @@ pub(super) fn build_package() -> Result<PathBuf> {
     workspace::output_dir("python")
 }
 
-/// Starts an application with its own databases, and checks that it replays a retry if it has keys.
-pub(super) async fn start(application: &str, keys: &str, package: &Path) -> Result<Target> {
-    const ORDER: &str = r#"{"items":[],"amount":1,"currency":"EUR"}"#;
-    let (database, address) = (Database::start(Store::Postgres)?, free_address()?);
-    let key_store = Database::start(if keys == "idemgate" { Store::Redis } else { Store::Memory })?;
-    let mut command = Command::new(python()?);
-    command.args(["-B", "-m"]).args(format!("{application}{}", address.port()).split(' '));
-    command.current_dir(workspace::root().join("crates/bench/apps"));
-    command.env("PYTHONPATH", package).env("DATABASE_URL", database.url()).env("KEYS", keys);
-    command.envs(key_store.address().map(|address| ("REDIS_URL", format!("redis://{address}"))));
-    let mut process = Process::start(&mut command)?;
-    process.wait_until_ready(address, "/health").await?;
+impl Application {
+    /// Starts the application with its own databases.
+    pub(super) async fn start(self, keys: &str, package: &Path) -> Result<Target> {
+        self.start_with(Command::new(python()?), Database::start(Store::Postgres)?, keys, package).await
+    }
 
+    /// `python` runs the interpreter. Checks that the application replays a retry if it has keys.
+    pub(super) async fn start_with(
+        self,
+        mut python: Command,
+        database: Database,
+        keys: &str,
+        package: &Path,
+    ) -> Result<Target> {
+        let address = free_address()?;
+        let key_store = Database::start(if keys == "idemgate" { Store::Redis } else { Store::Memory })?;
+        python.args(["-B", "-m"]).args(format!("{}{}", self.arguments, address.port()).split(' '));
+        python.current_dir(workspace::root().join("crates/bench/apps")).env("PYTHONHASHSEED", "0");
+        python.env("PYTHONPATH", package).env("DATABASE_URL", database.url()).env("KEYS", keys);
+        python.envs(key_store.address().map(|address| ("REDIS_URL", format!("redis://{address}"))));
+        let mut process = Process::start(&mut python)?;
+        // Under Valgrind, starting can take longer than one wait.
+        for _ in 0..4 {
+            if process.wait_until_ready(address, "/pid").await.is_ok() {
+                break;
+            }
+        }
+        check_replay(address, keys)
+            .await
+            .map_err(|error| format!("KEYS={keys}: {error}: {:#?}", process.stderr().all()))?;
+        Ok(Target { server: Server { process, address }, database, _key_store: key_store })
+    }
+}
+
+async fn check_replay(address: SocketAddr, keys: &str) -> Result {
     let client = Client::new(address);
-    let send = || client.post("/orders", "acc-1", "check", ORDER);
+    let send = || client.post("/orders", "acc-1", "check", r#"{"items":[],"amount":1,"currency":"EUR"}"#);
     let (first, retry) = (send().await?, send().await?);
     if retry.status != 201 || (first.body == retry.body) == (keys == "none") {
-        return Err(format!("KEYS={keys} answered {first:?}, then {retry:?}: {:#?}", process.stderr().all()).into());
+        return Err(format!("it answered {first:?}, then {retry:?}").into());
     }
-    Ok(Target { server: Server { process, address }, database, _key_store: key_store })
+    Ok(())
 }

@@ -1,4 +1,4 @@
-//! Runs a server with a small disk or an adjustable clock.
+//! Runs a server with a small disk, an adjustable clock or a profiler.
 
 use std::ffi::OsString;
 use std::fs;
@@ -19,6 +19,8 @@ pub(super) enum Environment {
     SmallDisk { directory: PathBuf, bytes: u64 },
     /// A clock whose offset is read from this file.
     Clock(PathBuf),
+    /// A command that runs the server's programs.
+    Wrapped(Vec<String>),
 }
 
 impl Environment {
@@ -47,6 +49,11 @@ impl Environment {
         let file = match self {
             Self::Normal => return Ok(unprivileged(program)),
             Self::SmallDisk { directory, bytes } => return Ok(with_tmpfs(directory, *bytes, &unprivileged(program))),
+            Self::Wrapped(wrapper) => {
+                let mut command = unprivileged(Path::new("env"));
+                command.args(wrapper).arg(program);
+                return Ok(command);
+            }
             Self::Clock(file) => file,
         };
         // Preload after dropping privileges. The server cannot access libfaketime state created by root.

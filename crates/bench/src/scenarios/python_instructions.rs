@@ -1,0 +1,87 @@
+//! Counts what a first request costs a Python application and its PostgreSQL, with callgrind.
+
+use std::fmt::Write as _;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::Command;
+
+use oncekey_testkit::{Client, PostgresServer, Release, TestRequest, scratch_dir};
+
+use super::python::{self, APPLICATIONS, ASYNCPG, Application, PROTECTIONS, Protection};
+use crate::callgrind::{self, Profile};
+use crate::database::{Database, Store};
+use crate::format::integer;
+use crate::load::{Clients, Keys, Load};
+use crate::report::Report;
+use crate::{Result, workspace};
+
+/// Enough requests to fill the pools and to prepare every statement.
+const WARM_UP: u64 = 100;
+
+pub(crate) async fn run(quick: bool) -> Result<Report> {
+    let package = python::build_package()?;
+    let requests = if quick { 20 } else { 300 };
+    let mut text = "Instructions are in thousands, and round trips are those to PostgreSQL.\n\n\
+        | Application | Protection | Round trips | Python | PostgreSQL |\n|---|---|---:|---:|---:|\n"
+        .to_owned();
+    for application in APPLICATIONS {
+        // The other libraries do not use the application's driver, so one application shows their cost.
+        let protections = if application.name == ASYNCPG.name { &PROTECTIONS[1..] } else { &PROTECTIONS[1..5] };
+        for Protection { name, keys, .. } in protections {
+            let python = count_python(application, keys, &package, requests).await?;
+            // The difference between two runs leaves out the cost of starting.
+            let short = count_postgres(application, keys, &package, WARM_UP).await?;
+            let long = count_postgres(application, keys, &package, WARM_UP + requests).await?;
+            let [round_trips, postgres] = [0, 1].map(|index| (long[index] - short[index]) / requests as f64);
+            let [python, postgres] = [python / 1e3, postgres / 1e3].map(integer);
+            let row = format!("| {} | {name} | {round_trips:.0} | {python} | {postgres} |", application.name);
+            eprintln!("{row}");
+            writeln!(text, "{row}")?;
+        }
+    }
+    Ok(Report::new("python-instructions", text))
+}
+
+/// Returns the instructions of the worker per request.
+async fn count_python(application: Application, keys: &str, package: &Path, requests: u64) -> Result<f64> {
+    let file = workspace::output_dir("callgrind")?.join(format!("{}-{keys}", application.name));
+    let mut command = Command::new("valgrind");
+    command.args(callgrind::options(&file)).arg("--instr-atstart=no").arg(oncekey_testkit::python()?);
+    let target = application.start_with(command, Database::start(Store::Postgres)?, keys, package).await?;
+    let pid = Client::new(target.server.address).call(&TestRequest::get("/pid")).await?.body;
+    let pid = str::from_utf8(&pid)?.parse()?;
+
+    let mut clients = Clients::connect(target.server.address, 8).await?;
+    clients.send(Load::execute(Keys::fresh(), WARM_UP)).await?;
+    callgrind::control(pid, "instrumentation on")?;
+    // oncekey closes idle connections, and opening them again must not count.
+    clients.send(Load::execute(Keys::fresh(), WARM_UP / 2)).await?;
+    callgrind::control(pid, "zero")?;
+    clients.send(Load::execute(Keys::fresh(), requests)).await?;
+    callgrind::control(pid, "dump")?;
+    Ok(Profile::read(&file.with_added_extension("1"))?.instructions()? as f64 / requests as f64)
+}
+
+/// Returns the round trips and the instructions of all connections to a server that handles `requests`.
+async fn count_postgres(application: Application, keys: &str, package: &Path, requests: u64) -> Result<[f64; 2]> {
+    let profiles = scratch_dir()?;
+    fs::set_permissions(profiles.path(), Permissions::from_mode(0o777))?; // The server may run as another user.
+    let mut valgrind = vec!["valgrind".to_owned(), "--trace-children=yes".to_owned()];
+    valgrind.extend(callgrind::options(&profiles.path().join("%p")));
+    valgrind.push("--toggle-collect=PostgresMain".to_owned());
+    let database = Database::Postgres(PostgresServer::start_under(Release::V15, "autovacuum = off", valgrind)?);
+    let target = application.start_with(Command::new(oncekey_testkit::python()?), database, keys, package).await?;
+    Load::execute(Keys::fresh(), requests).send(target.server.address, 1).await?;
+    if let Database::Postgres(server) = &target.database {
+        server.stop()?;
+    }
+    let mut counts = [0.0; 2];
+    for file in fs::read_dir(profiles.path())? {
+        let profile = Profile::read(&file?.path())?;
+        // Each of the server's short answers is one write.
+        counts[0] += profile.calls(|_, callee| callee == "secure_write") as f64;
+        counts[1] += profile.instructions().unwrap_or(0) as f64;
+    }
+    Ok(counts)
+}

@@ -1,0 +1,65 @@
+//! Measures size and WAL in a table of a million records, where most requests write a whole index page to the WAL.
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use super::python::{self, ASYNCPG, PROTECTIONS};
+use crate::Result;
+use crate::database::{Database, POSTGRES_DATABASE, Store};
+use crate::format::integer;
+use crate::load::{Keys, Load};
+use crate::report::Report;
+use crate::server::Server;
+use crate::target::Target;
+
+const CLIENTS: usize = 32;
+
+/// A table of records, and the changes that make a copy of a row the record of another key.
+type Table = (&'static str, &'static str);
+
+const OWN_TABLE: Table = ("own_keys", "key = gen_random_uuid()");
+const ONCEKEY_TABLE: Table = (
+    "oncekey.idempotency_keys",
+    "id = gen_random_uuid(), idempotency_key = gen_random_uuid(), claim_no = nextval('oncekey.idempotency_claims')",
+);
+
+pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
+    let (records, requests) = if quick { (2000, 200) } else { (1_000_000, 10_000) };
+    let mut text = format!(
+        "The table starts with {} copies of real records. The WAL is that of the {} requests after a checkpoint, \
+         and includes an application's order.\n\n| Protection | Bytes per record | WAL bytes per request |\n|---|---:|---:|\n",
+        integer(records as f64),
+        integer(requests as f64),
+    );
+    let package = python::build_package()?;
+    for protection in &PROTECTIONS[1..5] {
+        let table = if protection.baseline.is_some() { ONCEKEY_TABLE } else { OWN_TABLE };
+        let [size, log] = measure(&ASYNCPG.start(protection.keys, &package).await?, table, records, requests).await?;
+        writeln!(text, "| {} | {size} | {log} |", protection.name)?;
+    }
+    let (upstream, database) = (Server::upstream().await?, Database::start(Store::Postgres)?);
+    let target = Target::new(Server::gateway(gateway, upstream.address, &database.url(), &[]).await?, database);
+    let [size, log] = measure(&target, ONCEKEY_TABLE, records, requests).await?;
+    writeln!(text, "| Gateway | {size} | {log} |")?;
+    Ok(Report::new("storage", text))
+}
+
+async fn measure(target: &Target, (table, changes): Table, records: u64, requests: u64) -> Result<[String; 2]> {
+    const SAMPLES: u64 = 100;
+    let Database::Postgres(server) = &target.database else { return Err("the store must be PostgreSQL".into()) };
+    let send = |count| Load::execute(Keys::fresh(), count).send(target.server.address, CLIENTS);
+    send(2 * SAMPLES).await?;
+    let fill = format!(
+        "CREATE TEMPORARY TABLE copies AS SELECT samples.* FROM generate_series(1, {records} / {SAMPLES}), \
+             (SELECT * FROM {table} WHERE expires_at IS NOT NULL LIMIT {SAMPLES}) AS samples; \
+         UPDATE copies SET {changes}, expires_at = clock_timestamp() + '47 hours'; INSERT INTO {table} TABLE copies"
+    );
+    for statement in [&fill, &format!("VACUUM ANALYZE {table}"), "CHECKPOINT"] {
+        server.execute(POSTGRES_DATABASE, statement).await?;
+    }
+    let before = target.database.usage().await?;
+    send(requests).await?;
+    let log = target.database.usage().await?.per_request(before, requests).log;
+    let size = format!("SELECT pg_total_relation_size('{table}') / count(*) FROM {table}");
+    Ok([server.number(POSTGRES_DATABASE, &size).await? as f64, log].map(integer))
+}
