@@ -10,6 +10,8 @@ import psycopg
 from harness import PACKAGE, Database, Server, gunicorn, wait_until
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
+TESTKIT_APPS = Path(__file__).parents[2] / "crates/testkit/apps"
+IS_FULL = os.environ.get("ONCEKEYTEST_TIER") == "full"
 
 _SESSIONS = (
     "pg_stat_activity WHERE datname = current_database() "
@@ -23,7 +25,7 @@ def start_example(framework: str, **environment: str) -> Server:
         command = [*gunicorn("fastapi_example:app"), "--worker-class", "uvicorn.workers.UvicornWorker"]
     else:
         command = gunicorn("django_example:application")
-    environment["PYTHONPATH"] = os.pathsep.join([str(PACKAGE), str(EXAMPLES / framework)])
+    environment["PYTHONPATH"] = os.pathsep.join([str(PACKAGE), str(EXAMPLES / framework), str(TESTKIT_APPS)])
     return Server(Database.create(install=False), [*command, "--preload"], environment)
 
 

@@ -4,7 +4,6 @@ With `ONCEKEYTEST_TIER=full`, each test places 10,000 orders, kills 200 workers 
 must then have the server to itself.
 """
 
-import os
 import random
 import re
 import time
@@ -16,10 +15,9 @@ from itertools import islice
 
 import httpx
 import pytest
-from examples import crash_postgresql, cut_connections, holding, kill, start_example, worker_id
+from examples import IS_FULL, crash_postgresql, cut_connections, holding, kill, start_example, worker_id
 from harness import TIMEOUT, Server, is_replay, problem, unique
 
-IS_FULL = os.environ.get("ONCEKEYTEST_TIER") == "full"
 ROUNDS, ORDERS_PER_ROUND = (200, 50) if IS_FULL else (3, 34)
 COPIES = 2
 CLIENTS = 8

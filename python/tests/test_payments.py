@@ -1,25 +1,34 @@
-"""The FastAPI example's payment charges once and places one order, wherever it is interrupted."""
+"""The FastAPI example's payment charges once and places one order, wherever it is interrupted.
+
+With `ONCEKEYTEST_TIER=full`, one test kills the worker in the middle of payments 200 times.
+"""
 
 import asyncio
 import importlib.util
+import random
 import socket
 import threading
+import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
+from itertools import count
 from types import ModuleType
 from typing import Any
 
 import httpx
 import pytest
 import uvicorn
-from examples import EXAMPLES, holding, kill, start_example, worker_id
+from examples import EXAMPLES, IS_FULL, holding, kill, start_example, worker_id
 from fastapi.responses import JSONResponse
 from harness import TIMEOUT, Server, in_background, is_replay, problem, unique, wait_until
 
 DECLINED_CARD = "pm_card_chargeDeclined"
 PAST_THE_LEASE = "1 minute"
+KILLS = 200 if IS_FULL else 2
+CLIENTS = 4
 
 
 def import_provider() -> ModuleType:
@@ -84,15 +93,16 @@ class Provider:
 
 @dataclass
 class Payment:
-    """One payment. Its key is also its SKU."""
+    """One payment. Its key is also its SKU, and its amount identifies its charges."""
 
     server: Server
     provider: Provider
     card: str = "pm_card_visa"
     key: str = field(default_factory=unique)
+    cents: int = field(default_factory=count(1000).__next__)
 
     def post(self) -> httpx.Response:
-        body = {"sku": self.key, "cents": 1250, "payment_method": self.card}
+        body = {"sku": self.key, "cents": self.cents, "payment_method": self.card}
         return self.server.client.post(
             "/payments", json=body, headers={"X-Account-Id": "alice", "Idempotency-Key": self.key}
         )
@@ -122,7 +132,10 @@ class Payment:
     def effects(self) -> tuple[list[str], int, int]:
         """Returns the statuses of the payment's rows, and the numbers of charges and orders."""
         rows = self.server.database.execute("SELECT status FROM payments WHERE sku = %s", self.key)
-        return [status for (status,) in rows], len(self.provider.module["charges"]), len(self.orders())
+        return [status for (status,) in rows], len(self.charges()), len(self.orders())
+
+    def charges(self) -> list[Any]:
+        return [charge for charge in self.provider.module["charges"] if charge["amount"] == self.cents]
 
     def orders(self) -> list[Any]:
         return self.server.database.execute("SELECT order_id FROM orders WHERE strpos(content, %s) > 0", self.key)
@@ -133,7 +146,66 @@ class Payment:
         assert (retry.content, is_replay(retry)) == (response.content, True)
         assert self.effects() == (["paid"], 1, 1)
         assert self.orders() == [(response.json()["order_id"],)]
-        assert self.provider.module["charges"][0]["metadata"] == {"payment_id": str(response.json()["payment_id"])}
+        assert self.charges()[0]["metadata"] == {"payment_id": str(response.json()["payment_id"])}
+
+
+class Killer:
+    """Kills the worker at random moments, while clients pay and retry."""
+
+    def __init__(self, server: Server, provider: Provider) -> None:
+        self.server = server
+        self.provider = provider
+        self.killed: list[int] = []
+        self.hits: set[int] = set()  # The numbers of the kills that interrupted a claimed payment.
+        self.stages: list[str] = []  # The effects that each interrupted payment had had.
+        self.paid: list[tuple[Payment, httpx.Response]] = []
+
+    def run_round(self) -> None:
+        """The second kill can hit the retries that follow the first."""
+        webhook = random.choice(["/webhooks/stripe", "/nowhere"])
+        self.provider.module["WEBHOOK_URL"] = str(self.server.client.base_url.join(webhook))
+        is_over = threading.Event()
+        clients = [in_background(self._keep_paying, is_over) for _ in range(CLIENTS)]
+        try:
+            self._kill()
+            self._kill()
+        finally:
+            is_over.set()
+            for client in clients:
+                client.result()
+
+    def _kill(self) -> None:
+        worker = wait_until("a new worker", self._live_worker)
+        calls = self.provider.calls + random.randint(1, 2 * CLIENTS)
+        wait_until("calls of the provider", lambda: self.provider.calls >= calls)
+        time.sleep(random.uniform(0, 0.05))  # Any moment will do, so long as it varies.
+        self.killed.append(worker)
+        kill(worker)
+
+    def _live_worker(self) -> int | None:
+        with suppress(httpx.TransportError):
+            worker = worker_id(self.server)
+            return None if worker in self.killed[-1:] else worker
+        return None
+
+    def _keep_paying(self, is_over: threading.Event) -> None:
+        while not is_over.is_set():
+            payment = Payment(self.server, self.provider)
+            self.paid.append((payment, self._pay(payment)))
+
+    def _pay(self, payment: Payment) -> httpx.Response:
+        for _ in range(10):
+            try:
+                response = payment.post()
+                if response.status_code == 201:
+                    return response
+            except httpx.TransportError:
+                number = len(self.killed)
+                if self.server.database.record(payment.key) == "processing":
+                    self.hits.add(number)
+                    self.stages.append(str(payment.effects()))
+            self.server.database.pass_time(payment.key, PAST_THE_LEASE)
+        raise AssertionError(f"the key {payment.key} is blocked")
 
 
 @pytest.fixture(scope="module")
@@ -155,7 +227,6 @@ def shop() -> Iterator[tuple[Server, Provider]]:
 def payment(shop: tuple[Server, Provider]) -> Payment:
     server, provider = shop
     provider.module["WEBHOOK_URL"] = str(server.client.base_url.join("/webhooks/stripe"))
-    provider.module["charges"].clear()
     provider.calls = 0
     return Payment(server, provider)
 
@@ -246,3 +317,28 @@ def test_retry_after_the_provider_has_forgotten_its_key_charges_nothing(payment:
     payment.provider.module["results"].clear()
     assert problem(payment.retry_after("25 hours")) == (504, "outcome-unknown")
     assert (payment.effects(), payment.provider.calls) == ((["pending"], 1, 0), 1)
+
+
+def test_checker_sees_the_second_charge_of_a_provider_without_keys(payment: Payment) -> None:
+    payment.crash_in_provider_call()
+    payment.provider.module["results"].clear()
+    retry = payment.retry_after(PAST_THE_LEASE)
+    assert (retry.status_code, payment.effects()) == (201, (["paid"], 2, 1))
+    with pytest.raises(AssertionError):
+        payment.assert_paid_once(retry)
+
+
+def test_each_payment_is_charged_and_ordered_once_despite_random_kills(shop: tuple[Server, Provider]) -> None:
+    killer = Killer(*shop)
+    while len(killer.hits) < KILLS:
+        killer.run_round()
+        misses = len(killer.killed) - len(killer.hits)
+        assert misses < max(KILLS // 4, 20), "too many kills interrupt no payment"
+    print(f"{len(killer.hits)} of {len(killer.killed)} kills interrupted some of {len(killer.paid)} payments")
+    print(f"their rows, charges and orders at that moment: {Counter(killer.stages)}")
+
+    for payment, response in killer.paid:
+        # A kill can also come between a response and its record.
+        if payment.server.database.record(payment.key) != "completed":
+            assert payment.retry_after(PAST_THE_LEASE).content == response.content
+        payment.assert_paid_once(response)

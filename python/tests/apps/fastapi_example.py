@@ -3,32 +3,16 @@
 That route prints a line for each execution.
 """
 
-import asyncio
 import os
 from datetime import timedelta
 
 from fastapi import Depends, Request, Response
+from preloaded_app import app
 
 import main
-import oncekey
 from database import Db, engine
 from dependencies import Account, idempotency
 
-
-async def prepare_database() -> None:
-    async with main.lifespan(main.app):
-        pass
-
-
-async def skip(*_: object) -> None:
-    pass
-
-
-# Workers must be able to start while the test holds locks or cuts connections.
-asyncio.run(prepare_database())
-main.create_tables = oncekey.ainstall_schema = skip
-
-app = main.app
 at_most_once = idempotency.with_options(duplicate_wait=timedelta(seconds=0.1))
 
 
