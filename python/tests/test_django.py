@@ -116,3 +116,11 @@ def test_project_passes_under_djangos_test_runner(vendor: str) -> None:
     )
     assert result.returncode == 0, result.stderr
     assert "Ran 0 tests" not in result.stderr
+
+
+def test_tenants_of_django_tenants_do_not_share_responses() -> None:
+    environment = {**os.environ, "PYTHONPATH": str(PACKAGE), "DATABASE_URL": Database.create(install=False).url()}
+    command = [sys.executable, "-m", "django", "test", "--settings", "tenants.settings", "tenants.tests"]
+    result = subprocess.run(command, cwd=APPS, env=environment, capture_output=True, text=True)
+    assert result.returncode == 0, result.stderr
+    assert "Ran 2 tests" in result.stderr

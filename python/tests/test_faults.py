@@ -4,13 +4,15 @@ import hashlib
 import signal
 import uuid
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 import httpx
 import pytest
-from harness import Database, Route, Server, in_background, is_replay, problem, unique, wait_until
+from harness import Database, Route, Server, gunicorn, in_background, is_replay, problem, unique, wait_until
+from relay import losing_acknowledgement
 
 MODES = ["/ordinary", "/transactional"]
+PGBOUNCER_POOL_SIZE = 10
 BLOCKED = "pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'"
 
 
@@ -127,6 +129,19 @@ def test_client_gets_its_response_while_the_record_cannot_be_written(tuned: Serv
     assert (first.status_code, route.post(key, "insert order").content) == (201, first.content)
 
 
+def test_record_is_given_up_after_record_retry_timeout(database: Database, kind: str) -> None:
+    database.execute("ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT fault CHECK (status = 'processing')")
+    with Server.start(database, kind, record_retry_timeout=0.5, sweep_interval=0.1) as server:
+        assert server.post("/ordinary", "key", "insert order").status_code == 201
+        wait_until("the error", lambda: "record_retry_timeout has passed" in server.log())
+        database.execute("ALTER TABLE oncekey.idempotency_keys DROP CONSTRAINT fault")
+        # Waiting writes are tried before each sweep, so one that had been kept would complete the record.
+        database.pass_time("key", "5 minutes")
+        database.wait_for_record("key", "unknown")
+        assert problem(server.post("/ordinary", "key", "insert order")) == (504, "outcome-unknown")
+    assert database.entries("key") == ["order"]
+
+
 @pytest.mark.parametrize("driver", ["sqlalchemy+asyncpg", "sqlalchemy+psycopg"])
 def test_slow_claim_gets_503_and_is_abandoned(database: Database, driver: str) -> None:
     with Server.start(database, driver, store_timeout=1) as server:
@@ -165,6 +180,29 @@ def test_claim_is_made_again_after_a_lost_connection(tuned: Server) -> None:
     assert (request.result().status_code, is_replay(request.result())) == (201, False)
     wait_until("one row", lambda: database.entries(key) == ["order"])
     database.wait_for_record(key, "completed")
+
+
+@pytest.mark.parametrize(
+    ("server_kind", "path", "first_status"),
+    [
+        ("sqlalchemy+asyncpg", "/ordinary", 201),
+        ("psycopg", "/ordinary", 201),
+        ("gunicorn", "/ordinary/atomic", 201),
+        # This claim uses the request's connection, which is never replaced. It is abandoned in the background.
+        ("gunicorn", "/ordinary", 503),
+    ],
+)
+def test_handler_runs_once_after_the_acknowledgement_of_its_claim_is_lost(
+    database: Database, server_kind: str, path: str, first_status: int
+) -> None:
+    key = unique()
+    with losing_acknowledgement(database, key) as relay, Server.start(relay.database, server_kind) as server:
+        first = server.post(path, key, "insert order")
+        assert (first.status_code, relay.record_at_loss) == (first_status, "processing")
+        assert database.entries(key) == (["order"] if first.is_success else [])
+        retry = server.post(path, key, "insert order")
+        assert (retry.status_code, is_replay(retry)) == (201, first.is_success)
+    assert database.entries(key) == ["order"]
 
 
 def test_retry_takes_over_an_expired_claim_with_the_same_derived_key(tuned: Server) -> None:
@@ -296,6 +334,19 @@ def test_pgbouncer_in_transaction_mode_works(database: Database, driver: str) ->
             assert {request.result().status_code for request in requests} == {201}
             assert len({request.result().content for request in requests}) == 2
             assert [database.entries(key) for key in keys] == [["order"]] * 2
+
+
+@pytest.mark.parametrize(("has_claim_database", "status", "entries"), [(True, 201, ["order"]), (False, 503, [])])
+def test_claim_database_serves_a_request_that_has_the_last_connection_of_pgbouncer(
+    database: Database, has_claim_database: bool, status: int, entries: list[str]
+) -> None:
+    pooled = database.through_pgbouncer()
+    environment = {"CLAIM_DATABASE_URL": database.url()} if has_claim_database else {"OPTIONS": '{"store_timeout": 1}'}
+    with Server(pooled, gunicorn("django_app:wsgi"), environment) as server, ExitStack() as others:
+        for _ in range(PGBOUNCER_POOL_SIZE - 1):
+            others.enter_context(pooled.connect()).execute("BEGIN")
+        assert server.post("/ordinary/atomic", "key", "insert order").status_code == status
+    assert database.entries("key") == entries
 
 
 def test_gateway_option_completes_the_gateways_claim(database: Database, kind: str) -> None:

@@ -6,6 +6,7 @@ Each mode also has a viewset under `ATOMIC_REQUESTS` at `/MODE/atomic`, and func
 
 import asyncio
 import json
+import os
 import time
 import uuid
 from contextlib import suppress
@@ -40,8 +41,16 @@ def stall(get_response: Any) -> Any:
     return middleware if iscoroutinefunction(get_response) else get_response
 
 
-parameters = conninfo_to_dict(steps.DATABASE_URL)
+def database_settings(url: str) -> dict[str, Any]:
+    parameters = conninfo_to_dict(url)
+    return {"ENGINE": "django.db.backends.postgresql", "NAME": parameters.pop("dbname"), "OPTIONS": parameters}
+
+
+databases = {"default": {**database_settings(steps.DATABASE_URL), "ATOMIC_REQUESTS": True}}
 options = steps.options()
+if "CLAIM_DATABASE_URL" in os.environ:
+    databases["claims"] = database_settings(os.environ["CLAIM_DATABASE_URL"])
+    options["claim_database"] = "claims"
 is_behind_gateway = options.pop("gateway", False)
 settings.configure(
     ROOT_URLCONF=__name__,
@@ -50,14 +59,7 @@ settings.configure(
     INSTALLED_APPS=["oncekey.django"],
     DATA_UPLOAD_MAX_MEMORY_SIZE=100_000,
     MIDDLEWARE=["django.middleware.gzip.GZipMiddleware", f"{__name__}.stall", "oncekey.django.IdempotencyMiddleware"],
-    DATABASES={
-        "default": {
-            "ENGINE": "django.db.backends.postgresql",
-            "NAME": parameters.pop("dbname"),
-            "OPTIONS": parameters,
-            "ATOMIC_REQUESTS": True,
-        }
-    },
+    DATABASES=databases,
     REST_FRAMEWORK={"UNAUTHENTICATED_USER": None, "DEFAULT_AUTHENTICATION_CLASSES": []},
     ONCEKEY={name.upper(): value for name, value in options.items()},
     LOGGING_CONFIG=None,  # Python then prints errors to stderr.

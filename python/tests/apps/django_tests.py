@@ -56,7 +56,6 @@ django.setup()
 
 # ruff: noqa: E402
 from asgiref.sync import sync_to_async
-from django.apps import apps
 from django.contrib.auth import login
 from django.contrib.auth.decorators import login_required
 from django.contrib.auth.models import Group, User
@@ -381,14 +380,6 @@ class InTestCase(Requests, TestCase):
             assert "parameters" not in operations["get"]
         assert "parameters" not in document["paths"]["/api/exempt"]["post"]
         assert "IdempotencyProblem" in document["components"]["schemas"]
-
-    def test_tenants_have_separate_scopes_and_other_scopes_get_a_warning(self) -> None:
-        """R4."""
-        for tenant, expected in [("acme", False), ("globex", False), ("acme", True)]:
-            with mock.patch.object(transaction.get_connection(), "schema_name", tenant, create=True):
-                assert is_replay(self.post("/ordinary")) == expected
-        with mock.patch.object(apps, "is_installed", return_value=True):
-            assert failed_checks() == ["oncekey.W002"]
 
     def test_system_checks_report_bad_settings(self) -> None:
         assert failed_checks(include_deployment_checks=True) == []

@@ -1,0 +1,1 @@
+"""A project on django-tenants, whose tenants each have their own users."""
