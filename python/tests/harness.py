@@ -131,7 +131,9 @@ def gunicorn(application: str) -> list[str]:
 class Server:
     """A test application in its own process. `apps/steps.py` describes its requests."""
 
-    def __init__(self, database: Database, command: list[str], environment: dict[str, str]) -> None:
+    def __init__(
+        self, database: Database, command: list[str], environment: dict[str, str], *, ready_path: str = "/metrics"
+    ) -> None:
         self.database, self.kind = database, environment.get("DRIVER")
         self._log = tempfile.TemporaryFile()  # noqa: SIM115
         with socket.create_server(("127.0.0.1", 0), backlog=1024) as listener:
@@ -150,7 +152,7 @@ class Server:
         url = f"http://127.0.0.1:{self.address[1]}"
         self.client = httpx.Client(base_url=url, timeout=TIMEOUT, limits=limits, trust_env=False)
         try:
-            self.client.get("/metrics").raise_for_status()
+            self.client.get(ready_path).raise_for_status()
         except httpx.HTTPError:
             self.__exit__()
             raise

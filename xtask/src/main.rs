@@ -46,7 +46,7 @@ Options of `test`:
   --quick       Run only the fast tests that need no external server
   --full        Add every version combination, rustdoc, per-feature builds and long runs
   --only STEP   Run one step: fmt, tidy, deny, build, clippy, tests, python, doctests, doc, features,
-                versions or crashes
+                versions, crashes or wagtail
   --keep-going  Continue after a failed step
 
 Other arguments are passed to `cargo nextest run` and imply `--only tests`:

@@ -64,7 +64,16 @@ pub(crate) fn test_other_versions() -> Result {
 /// Runs the long form of the crash tests. They crash the shared PostgreSQL server, so they run one at a time.
 pub(crate) fn test_crashes() -> Result {
     let mut command = pytest(&tools::install_python_apps()?.join("bin"))?;
-    run(command.args(["--numprocesses=0", "tests/test_crashes.py"]).env("ONCEKEYTEST_TIER", "full"))
+    command.args(["--numprocesses=0", "tests/test_crashes.py", "tests/test_payments.py"]);
+    run(command.env("ONCEKEYTEST_TIER", "full"))
+}
+
+/// Protects Wagtail's API and runs Wagtail's own tests of it. The workspace must have been built.
+pub(crate) fn test_wagtail() -> Result {
+    let requirements = fs::read_to_string(root().join("crates/testkit/apps/requirements-wagtail.txt"))?;
+    let packages: Vec<_> = requirements.lines().filter(|line| !line.starts_with('#')).collect();
+    let mut command = pytest(&tools::install_python_variant("wagtail", &packages)?.join("bin"))?;
+    run(command.args(["--numprocesses=0", "tests/wagtail_api.py"]))
 }
 
 fn pytest(programs: &Path) -> Result<Command> {

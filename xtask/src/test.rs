@@ -51,7 +51,7 @@ struct Step {
     run: fn(&Options) -> Result,
 }
 
-const STEPS: [Step; 12] = [
+const STEPS: [Step; 13] = [
     Step { name: "fmt", tier: Tier::Quick, run: |_| workspace::run(cargo().args(["fmt", "--all", "--check"])) },
     Step { name: "tidy", tier: Tier::Quick, run: |_| tidy::run() },
     Step { name: "deny", tier: Tier::Default, run: |_| deny() },
@@ -64,6 +64,7 @@ const STEPS: [Step; 12] = [
     Step { name: "features", tier: Tier::Full, run: |_| features() },
     Step { name: "versions", tier: Tier::Full, run: |_| python::test_other_versions() },
     Step { name: "crashes", tier: Tier::Full, run: |_| python::test_crashes() },
+    Step { name: "wagtail", tier: Tier::Full, run: |_| python::test_wagtail() },
 ];
 
 /// The arguments of `cargo xtask test`.
@@ -111,7 +112,7 @@ impl<'a> Options<'a> {
 
     fn includes(&self, step: &Step) -> bool {
         match self.only {
-            Some(name @ ("clippy" | "tests" | "python" | "versions" | "crashes")) => {
+            Some(name @ ("clippy" | "tests" | "python" | "versions" | "crashes" | "wagtail")) => {
                 ["build", name].contains(&step.name)
             }
             Some(name) => step.name == name,
@@ -123,7 +124,7 @@ impl<'a> Options<'a> {
 /// Runs the selected steps and prints how long each one took.
 pub(crate) fn run(options: &Options) -> Result {
     // Install first, so that a password prompt or a missing package does not wait for the build.
-    if matches!(options.only, None | Some("tests" | "python" | "versions" | "crashes")) {
+    if matches!(options.only, None | Some("tests" | "python" | "versions" | "crashes" | "wagtail")) {
         match options.tier {
             Tier::Quick => drop(tools::nextest()?),
             Tier::Default | Tier::Full => tools::install_all()?,
@@ -299,7 +300,7 @@ mod tests {
         let cases: [(&[&str], &str); 8] = [
             (&["--quick"], "fmt tidy build tests"),
             (&[], "fmt tidy deny build clippy tests python doctests"),
-            (&["--full"], "fmt tidy deny build clippy tests python doctests doc features versions crashes"),
+            (&["--full"], "fmt tidy deny build clippy tests python doctests doc features versions crashes wagtail"),
             (&["--only", "features"], "features"),
             (&["--only=tests"], "build tests"),
             (&["--only", "python"], "build python"),
