@@ -8,8 +8,8 @@ from dataclasses import replace
 
 from harness import Database, in_background
 
-# PostgreSQL's message CommandComplete, with its length.
-_COMMITTED = b"C\0\0\0\x0bCOMMIT\0"
+# PostgreSQL's message ReadyForQuery, which says that no transaction is open.
+_COMMITTED = b"Z\0\0\0\x05I"
 
 
 class Relay:

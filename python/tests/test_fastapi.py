@@ -1,5 +1,6 @@
 """What is particular to FastAPI and its drivers."""
 
+import asyncio
 import inspect
 import logging
 from collections.abc import AsyncIterator, Callable, Iterator
@@ -7,7 +8,9 @@ from contextlib import asynccontextmanager
 from datetime import timedelta
 from typing import Annotated, Any
 
+import anyio
 import asyncpg
+import httpx
 import pytest
 from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, Form, Header, HTTPException, Request, UploadFile
 from fastapi.middleware.cors import CORSMiddleware
@@ -353,6 +356,26 @@ def test_route_class_reports_the_writes_that_it_does_not_reach(
     post_twice(app)
     assert "not protected: /missed;" in caplog.text
     assert TestClient(app).post("/login").status_code == 200
+
+
+def test_requests_that_arrive_during_a_claim_leave_a_thread_for_its_handler(database: Database, engine: Engine) -> None:
+    """The first request holds the only connection, and the others wait for it in FastAPI's threads."""
+
+    def signed_in(session: Db) -> str:
+        session.execute(text("SELECT 1"))
+        return "alice"
+
+    def handler(order: dict[str, int], session: Db) -> int:
+        return order["number"]
+
+    async def send_all(app: FastAPI) -> list[httpx.Response]:
+        anyio.to_thread.current_default_thread_limiter().total_tokens = 4
+        async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://shop") as client:
+            posts = [client.post("/", json={"number": n}, headers={"Idempotency-Key": str(n)}) for n in range(12)]
+            return await asyncio.gather(*posts)
+
+    responses = asyncio.run(send_all(protect(engine, handler, scope=signed_in, store_timeout=timedelta(minutes=1))))
+    assert [response.json() for response in responses] == list(range(12))
 
 
 def test_upload_is_compared_without_its_boundary(engine: Engine) -> None:

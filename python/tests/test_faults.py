@@ -130,7 +130,7 @@ def test_client_gets_its_response_while_the_record_cannot_be_written(tuned: Serv
 
 
 def test_record_is_given_up_after_record_retry_timeout(database: Database, kind: str) -> None:
-    database.execute("ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT fault CHECK (status = 'processing')")
+    database.execute("ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT fault CHECK (state = 'processing')")
     with Server.start(database, kind, record_retry_timeout=0.5, sweep_interval=0.1) as server:
         assert server.post("/ordinary", "key", "insert order").status_code == 201
         wait_until("the error", lambda: "record_retry_timeout has passed" in server.log())

@@ -79,7 +79,10 @@ class Dependency:
             # An earlier dependency, which may be an access check, has not run.
             raise RequestValidationError(errors)
         visit.has_exit_code = route.has_exit_code
-        exchange = await self._start(visit, route, request, scope, db)
+        try:
+            exchange = await self._start(visit, route, request, scope, db)
+        finally:
+            visit.leave_admission()
         try:
             yield
         except BaseException as error:
@@ -139,6 +142,7 @@ class ProtectedRoute:
         self.dependency = (explicit or dependencies)[-1]
         others = [other for other in route.dependencies if not isinstance(other, Dependency)]
         self.has_exit_code = any(map(is_generator, others))
+        self.needs_admission = route.opens_session_before(self.dependency)
         self._is_async = inspect.iscoroutinefunction(route.endpoint)
 
         self.dependency.settings.check_mode(route.path)

@@ -75,6 +75,12 @@ class Route:
         """Returns whether a dependency that precedes `dependency` has parameters that `errors_before` cannot check."""
         return any(dependant.body_params for dependant in self._solved_before(dependency, {}))
 
+    def opens_session_before(self, dependency: Function) -> bool:
+        """Returns whether FastAPI reads a body, and then enters a synchronous `yield` dependency before `dependency`."""
+        has_body = any(dependant.body_params for dependant in (self._root, *self._solved))
+        earlier = takewhile(lambda call: call is not dependency, self.dependencies)
+        return has_body and any(inspect.isgeneratorfunction(call) for call in earlier)
+
     def _solved_before(self, dependency: Function, overrides: Mapping[Any, Any]) -> Iterator[Dependant]:
         order = _in_solving_order(self._root, skipped=overrides, unopened=dependency)
         return takewhile(lambda other: other.call is not dependency, order)

@@ -86,6 +86,7 @@ class InnerMiddleware:
                 scope.clear()
                 scope.update(unrouted_scope)
         finally:
+            visit.leave_admission()
             visit.is_over = True
 
 
@@ -131,7 +132,13 @@ class _Pass:
         if message is None:
             self._visit.is_skipped = True
             raise Skipped
+        if self._keyed_route and self._keyed_route.needs_admission and self._ends_unclaimed_body(message):
+            self._visit.admission = await self._keyed_route.dependency.database.store().admit()
         return message
+
+    def _ends_unclaimed_body(self, message: Message) -> bool:
+        is_last = message["type"] == "http.request" and not message.get("more_body", False)
+        return is_last and self._visit.exchange is None and self._visit.admission is None
 
     def _find_keyed_route(self) -> ProtectedRoute | None:
         app = self._visit.app

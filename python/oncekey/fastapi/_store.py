@@ -1,6 +1,7 @@
 """oncekey's own connections, on an event loop."""
 
 import asyncio
+import sys
 from collections.abc import Coroutine
 from contextlib import suppress
 from contextvars import Context
@@ -72,12 +73,27 @@ class LoopStore(Store):
         self._pool = pool
         self._places = asyncio.Semaphore(settings.max_connections)
         self._threads = anyio.CapacityLimiter(_MAX_THREADS)
+        self._admissions = asyncio.Semaphore(_admission_limit())
         self._calls: set[asyncio.Task[Any]] = set()  # Those that were given up, until they end.
         self._maintenance = asyncio.create_task(self._maintain_until_stopped(), context=Context()) if pool else None
 
     @property
     def is_stopped(self) -> bool:
         return self._maintenance is not None and self._maintenance.done()
+
+    async def admit(self) -> asyncio.Semaphore | None:
+        """Waits until a request may authenticate. Returns the semaphore to release once it has its claim.
+
+        A synchronous session keeps its connection from authentication until the handler gets one of FastAPI's
+        threads. Requests that arrive during the claim could take all threads and wait there for a connection, which
+        is a deadlock. So they wait here instead, but for no longer than `store_timeout`.
+        """
+        try:
+            async with asyncio.timeout(self.settings.store_timeout.total_seconds()):
+                await self._admissions.acquire()
+        except TimeoutError:
+            return None
+        return self._admissions
 
     def stop(self) -> None:
         if self._maintenance is not None:
@@ -144,3 +160,9 @@ class LoopStore(Store):
         with anyio.CancelScope(shield=True):
             return await (step if connection.is_async else self._finish_in_thread(step))
         raise AssertionError("nothing cancels the scope")
+
+
+def _admission_limit() -> int:
+    """Leaves a quarter of FastAPI's threads to the requests that have their claim."""
+    threads = min(anyio.to_thread.current_default_thread_limiter().total_tokens, sys.maxsize)
+    return max(int(threads * 0.75), 1)

@@ -1,5 +1,6 @@
 """The state of one request, which the two middlewares and the dependency share through the ASGI scope."""
 
+import asyncio
 from collections import deque
 from dataclasses import dataclass
 from urllib.parse import quote
@@ -98,6 +99,12 @@ class Visit:
     has_exit_code: bool = False  # Whether the route has other `yield` dependencies than oncekey's.
     error: BaseException | None = None  # An exception that the route raised instead of a response, or after it.
     delivery: Delivery | None = None
+    admission: asyncio.Semaphore | None = None  # Held from the end of the body until the claim.
+
+    def leave_admission(self) -> None:
+        if self.admission is not None:
+            self.admission.release()
+            self.admission = None
 
     def is_retried_by(self, other: Exchange, scope: object) -> bool:
         """Returns whether middleware is repeating this request after an error, which is still one execution."""
