@@ -76,7 +76,7 @@ class Route:
         return any(dependant.body_params for dependant in self._solved_before(dependency, {}))
 
     def opens_session_before(self, dependency: Function) -> bool:
-        """Returns whether FastAPI reads a body, and then enters a synchronous `yield` dependency before `dependency`."""
+        """Returns whether FastAPI reads a body, and enters a synchronous `yield` dependency before `dependency`."""
         has_body = any(dependant.body_params for dependant in (self._root, *self._solved))
         earlier = takewhile(lambda call: call is not dependency, self.dependencies)
         return has_body and any(inspect.isgeneratorfunction(call) for call in earlier)
