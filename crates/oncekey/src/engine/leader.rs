@@ -393,6 +393,7 @@ impl<'a> Leader<'a> {
     }
 
     async fn poll_until_finished(&mut self, call: &Call) -> Result<(), Replies> {
+        let started = self.node.clock.elapsed();
         let mut next_read = Instant::now() + lock::READ_INTERVAL;
         loop {
             let read_at = next_read.min(self.wait_deadline());
@@ -420,6 +421,10 @@ impl<'a> Leader<'a> {
                 // Read the record again, because polls do not load the response.
                 Ok(PollResult::Found(_)) => {
                     let Some(found) = self.read().await? else { return Ok(()) };
+                    // The unlock is easy to miss, but the record shows whether the attempt ended during the wait.
+                    let RecordSnapshot { record, now, .. } = &*found.snapshot;
+                    let waited_for = found.requested_at.saturating_sub(started);
+                    self.caller.has_waited |= record.times.ended.is_some_and(|ended| now.since(ended) < waited_for);
                     if self.decide(call, &found)?.is_some() {
                         return Ok(());
                     }

@@ -135,6 +135,27 @@ async fn stale_lock_does_not_turn_a_retry_into_a_duplicate() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn waiter_that_misses_the_unlock_shares_the_failure() {
+    for (fails_during_wait, expected) in [(true, "waited run 1"), (false, "executed run 2")] {
+        let (fixture, upstream) = (Fixture::new(), Upstream::new());
+        let locks = MemoryLocks { loses_unlocks: true, ..MemoryLocks::default() };
+        let [owner, peer] = nodes(&fixture, fixture.store.clone().into(), &locks).await;
+        let (first, gate) = start_gated(&owner, &upstream, upstream.call("k"), Behavior::FAIL).await;
+        let duplicate = || spawn(&peer, upstream.call_with_policy("k", long_wait_policy()));
+        let early = fails_during_wait.then(duplicate);
+        run_until_idle().await;
+        fixture.clock.advance(Duration::from_millis(500));
+        gate.open();
+        join(first).await;
+
+        let waiter = early.unwrap_or_else(duplicate);
+        run_until_idle().await;
+        fixture.clock.advance(Duration::from_millis(500));
+        assert_eq!(join(waiter).await, expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn lock_does_not_hide_the_record() {
     for wait in [Duration::ZERO, Duration::from_mins(1)] {
         let (fixture, upstream) = (Fixture::new(), Upstream::new());
