@@ -4,11 +4,12 @@
 //! that was meant to end it, or after its record was released or purged. The owner's heartbeat would
 //! then keep it valid although nothing executes, so the owner keeps checking for it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use oncekey_core::{Event, Record, RecordId, State, Timestamp, Token, transition};
-use oncekey_store::{Outcome, RetrySchedule, StoreError, StoreHandle};
+use oncekey_store::{Claim, ClaimResult, Outcome, RetrySchedule, StoreError, StoreHandle};
 use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
@@ -19,6 +20,9 @@ const WATCH_FOR: Duration = Duration::from_hours(1);
 /// from the start of an outage are the most likely to arrive late, because they were written to a
 /// connection that was still open.
 const MAX_WATCHED: usize = 50_000;
+
+/// The limit on the bytes of queued requests that watched claims keep in memory.
+const MAX_REQUEST_BYTES: usize = 64 * 1024 * 1024;
 
 /// Records per query.
 const BATCH_SIZE: usize = 500;
@@ -34,28 +38,55 @@ pub(super) enum Cleanup {
 
 impl Cleanup {
     /// Makes the write once. It has no effect unless the record has `token`.
-    pub(super) async fn apply(self, store: &StoreHandle, id: RecordId, token: Token) -> Result<(), StoreError> {
+    pub(super) async fn apply(
+        self,
+        store: &StoreHandle,
+        id: RecordId,
+        token: Token,
+        restore: Option<&Claim>,
+    ) -> Result<(), StoreError> {
         match self {
             Self::Record(event) => store.finish(id, token, Outcome { event, response: None }).await.map(drop),
-            Self::Requeue(schedule) => store.reschedule(id, token, schedule).await.map(drop),
+            Self::Requeue(schedule) => requeue(store, id, token, schedule, restore).await.map(drop),
         }
     }
 }
 
+/// Returns an operation that has had no effect to the queue. Returns `false` if the claim was lost.
+///
+/// If the worker's lease has lapsed, a sweep may have marked the record unknown, and its request may be
+/// gone. The claim `restore` then replaces exactly that record with a queued one.
+pub(super) async fn requeue(
+    store: &StoreHandle,
+    id: RecordId,
+    token: Token,
+    schedule: RetrySchedule,
+    restore: Option<&Claim>,
+) -> Result<bool, StoreError> {
+    let is_requeued = store.reschedule(id, token, schedule).await?;
+    let Some(restore) = restore.filter(|_| !is_requeued) else { return Ok(is_requeued) };
+    match store.claim(restore.clone()).await {
+        Err(error) if error.is_record_missing() => Ok(false),
+        result => Ok(matches!(result?, ClaimResult::Granted { .. })),
+    }
+}
+
 /// A claim with an unacknowledged write (a *copy*) that may still reach the store.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(super) struct LateClaim {
     id: RecordId,
     token: Token,
     cleanup: Cleanup,
+    /// For a worker's claim, see [`requeue`].
+    restore: Option<Arc<Claim>>,
     /// When the outcome was written, if it left a record that must be kept.
     recorded_at: Option<Timestamp>,
 }
 
 impl LateClaim {
     /// Describes a claim under which nothing was or will be executed.
-    pub(super) fn abandoned(id: RecordId, token: Token, cleanup: Cleanup) -> Self {
-        Self { id, token, cleanup, recorded_at: None }
+    pub(super) fn abandoned(id: RecordId, token: Token, cleanup: Cleanup, restore: Option<Arc<Claim>>) -> Self {
+        Self { id, token, cleanup, restore, recorded_at: None }
     }
 
     /// Describes a claim that ended with `event` at the store time `at`. Returns `None` if the
@@ -69,12 +100,18 @@ impl LateClaim {
             Event::Fail => at,
             _ => Some(at?),
         };
-        Some(Self { id, token, cleanup: Cleanup::Record(Event::Release), recorded_at })
+        Some(Self { id, token, cleanup: Cleanup::Record(Event::Release), restore: None, recorded_at })
+    }
+
+    fn request_len(&self) -> usize {
+        self.restore.as_ref().and_then(|restore| restore.request.as_ref()).map_or(0, |request| request.0.len())
     }
 
     fn has_arrived(&self, record: &Record) -> bool {
         let is_open = match self.cleanup {
             Cleanup::Record(event) => transition(Some(record.state), event, true).is_ok(),
+            // A sweep may have found the claim before this check did.
+            Cleanup::Requeue(_) if record.state == State::Unknown => self.restore.is_some(),
             Cleanup::Requeue(_) => record.state == State::Processing && !record.is_queued(),
         };
         // A record created before the outcome was written is the original, not a late copy. It can
@@ -96,8 +133,11 @@ impl LateClaims {
     }
 
     /// Watches a claim. It stays on the list after it is found, because there may be several copies.
-    pub(super) fn watch(&self, claim: LateClaim) {
+    pub(super) fn watch(&self, mut claim: LateClaim) {
         let mut watched = self.watched.lock();
+        claim
+            .restore
+            .take_if(|_| watched.iter().map(|(_, claim)| claim.request_len()).sum::<usize>() > MAX_REQUEST_BYTES);
         if watched.len() < MAX_WATCHED {
             watched.push((Instant::now(), claim));
         } else {
@@ -117,7 +157,7 @@ impl LateClaims {
         loop {
             ticks.tick().await;
             self.watched.lock().retain(|(since, _)| since.elapsed() < WATCH_FOR);
-            let claims: Vec<_> = self.watched.lock().iter().map(|(_, claim)| *claim).collect();
+            let claims: Vec<_> = self.watched.lock().iter().map(|(_, claim)| claim.clone()).collect();
             for batch in claims.chunks(BATCH_SIZE) {
                 if !matches!(timeout(lease / 3, self.check(batch)).await, Ok(Ok(()))) {
                     tracing::debug!("cannot check for late claims; retrying at the next interval");
@@ -133,7 +173,7 @@ impl LateClaims {
         for claim in batch {
             if found.iter().any(|snapshot| claim.has_arrived(&snapshot.record)) {
                 tracing::warn!(operation = %claim.id, "ending a claim that reached the store late");
-                writes.push(claim.cleanup.apply(&self.store, claim.id, claim.token));
+                writes.push(claim.cleanup.apply(&self.store, claim.id, claim.token, claim.restore.as_deref()));
             }
         }
         join_all(writes).await.into_iter().collect()

@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::TaskTracker;
 
 use super::decide::is_running;
-use super::late_claims::{Cleanup, LateClaim, LateClaims};
+use super::late_claims::{Cleanup, LateClaim, LateClaims, requeue};
 use super::settings::Settings;
 use crate::future::with_deadline;
 
@@ -124,7 +124,7 @@ impl Writer {
                 Err(error) if is_confirming && error.is_record_missing() => {}
                 Ok(ClaimResult::Exists(found)) => {
                     if let Some(cleanup) = open.cleanup.take().filter(|_| is_ambiguous) {
-                        self.late_claims.watch(LateClaim::abandoned(id, token, cleanup));
+                        self.late_claims.watch(LateClaim::abandoned(id, token, cleanup, open.restore.take()));
                     }
                     return Ok(Claimed::Exists(found));
                 }
@@ -175,7 +175,7 @@ impl Writer {
         let (id, token, restore) = (claim.id, claim.token, claim.restore.as_deref());
         let rescheduled = retry(id, self.retry_for, || requeue(&self.store, id, token, schedule, restore)).await;
         if rescheduled.is_none() {
-            self.late_claims.watch(LateClaim::abandoned(id, token, Cleanup::Requeue(schedule)));
+            self.late_claims.watch(LateClaim::abandoned(id, token, Cleanup::Requeue(schedule), claim.restore.clone()));
         }
         rescheduled
     }
@@ -192,25 +192,6 @@ impl Writer {
             *response = Arc::new(response.without_body());
         }
         permit
-    }
-}
-
-/// Returns an operation that has had no effect to the queue. Returns `false` if the claim was lost.
-///
-/// If the worker's lease has lapsed, a sweep may have marked the record unknown, and its request may be
-/// gone. The claim `restore` then replaces exactly that record with a queued one.
-async fn requeue(
-    store: &StoreHandle,
-    id: RecordId,
-    token: Token,
-    schedule: RetrySchedule,
-    restore: Option<&Claim>,
-) -> Result<bool, StoreError> {
-    let is_requeued = store.reschedule(id, token, schedule).await?;
-    let Some(restore) = restore.filter(|_| !is_requeued) else { return Ok(is_requeued) };
-    match store.claim(restore.clone()).await {
-        Err(error) if error.is_record_missing() => Ok(false),
-        result => Ok(matches!(result?, ClaimResult::Granted { .. })),
     }
 }
 
@@ -256,7 +237,7 @@ impl OpenClaim<'_> {
         let Some(cleanup) = self.cleanup.take() else { return };
         let Self { writer, id, token, .. } = *self;
         if self.number == 0 {
-            writer.late_claims.watch(LateClaim::abandoned(id, token, cleanup));
+            writer.late_claims.watch(LateClaim::abandoned(id, token, cleanup, self.restore.clone()));
         }
         let Ok(permit) = Arc::clone(&writer.cleanup_tasks).try_acquire_owned() else {
             tracing::warn!(operation = %id, "too many abandoned claims to release; leaving this one to expire");
@@ -266,11 +247,7 @@ impl OpenClaim<'_> {
         writer.cleanups.spawn(async move {
             let _permit = permit;
             let _ = timeout(retry_for, pending).await;
-            if let Cleanup::Requeue(schedule) = cleanup {
-                retry(id, retry_for, || requeue(&store, id, token, schedule, restore.as_deref())).await;
-            } else {
-                retry(id, retry_for, || cleanup.apply(&store, id, token)).await;
-            }
+            retry(id, retry_for, || cleanup.apply(&store, id, token, restore.as_deref())).await;
         });
     }
 }

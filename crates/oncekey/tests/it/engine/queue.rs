@@ -7,7 +7,9 @@ use bytes::Bytes;
 use oncekey::engine::{Call, Engine, ExecutionMode, Settings};
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, Fingerprint, OwnerId, Recipe, State};
-use oncekey_store::{ExpectedRecord, QueuedRequest, ReservedOperation, Store};
+use oncekey_store::{
+    ActionResult, Clock as _, ExpectedRecord, QueuedRequest, ReservedOperation, Resolution, RetrySchedule, Store,
+};
 use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, granted, samples};
 
 use crate::engine::fixture::{
@@ -540,10 +542,66 @@ async fn paused_worker_requeues_its_unsent_operation_after_a_sweep() {
     spawn_workers(&engine, &upstream, Policy::default());
     gate.reached().await;
     fixture.clock.advance(settings().lease * 2);
-    fixture.store.sweep(oncekey_store::Clock::now(&*fixture.clock), 10).await.unwrap();
+    fixture.store.sweep(fixture.clock.now(), 10).await.unwrap();
     gate.open();
     for _ in 0..600 {
         fixture.advance(Duration::from_secs(1)).await;
     }
     assert_eq!((fixture.state("k").await, upstream.runs()), (EffectiveState::Completed, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_claim_of_a_worker_is_requeued_after_a_sweep() {
+    let (fixture, upstream, engine) = setup().await;
+    send(&engine, enqueue_call(&upstream, "k")).await;
+    fixture.store.fail_always(Op::Claim, Fault::RequestLost);
+    spawn_workers(&engine, &upstream, Policy::default());
+    advance_time(settings().store_timeout * 2).await;
+
+    // The claim arrives after its cleanup, and expires before its owner looks for it.
+    fixture.store.heal(Op::Claim);
+    granted(&fixture.store.claim(fixture.store.last_claim().unwrap()).await);
+    fixture.clock.advance(settings().lease * 2);
+    assert_eq!(fixture.store.sweep(fixture.clock.now(), 10).await.unwrap().marked_unknown, 1);
+    fixture.advance_until("k", EffectiveState::Completed).await;
+    assert_eq!(upstream.runs(), 1);
+}
+
+/// A requeue keeps the token and the stored state, so a compare-and-set does not notice it. That is safe,
+/// because the result is the same as if the requeue had come second and been refused.
+#[tokio::test(start_paused = true)]
+async fn change_to_an_expired_claim_has_one_result_whether_or_not_a_requeue_precedes_it() {
+    for (op, state, runs) in [(Op::Claim, EffectiveState::Completed, 1), (Op::Resolve, EffectiveState::Failed, 0)] {
+        for is_requeued_first in [false, true] {
+            let (fixture, upstream, engine) = setup().await;
+            send(&engine, enqueue_call(&upstream, "k")).await;
+            let queued = fixture.snapshot("k").await.unwrap().record;
+            let replaces = ExpectedRecord { token: queued.token, state: State::Processing, expired: false };
+            let expired = samples::retry(&queued.identity, samples::owner(), replaces);
+            granted(&fixture.store.claim(expired.clone()).await);
+            let (id, schedule) = (queued.identity.id(), RetrySchedule { delay: Duration::ZERO, attempts: 0 });
+            let requeue = async || fixture.store.reschedule(id, expired.token, schedule).await.unwrap();
+
+            let change = async {
+                if op == Op::Claim {
+                    let policy = Policy { on_unknown: OnUnknown::Retry, ..Policy::default() };
+                    assert_eq!(send(&engine, upstream.call_with_policy("k", policy)).await, "executed run 1");
+                } else {
+                    assert_eq!(fixture.store.resolve(id, Resolution::Failed).await.unwrap(), ActionResult::Done);
+                }
+            };
+            fixture.store.hold_before(Op::Claim).open(); // This call finds the expired claim.
+            let gate = fixture.store.hold_before(op);
+            tokio::join!(change, async {
+                gate.reached().await;
+                assert!(!is_requeued_first || requeue().await);
+                gate.open();
+            });
+            assert!(!requeue().await);
+            spawn_workers(&engine, &upstream, Policy::default());
+            fixture.advance(Duration::from_mins(1)).await;
+            assert_eq!((fixture.state("k").await, upstream.runs()), (state, runs), "{op:?} {is_requeued_first}");
+            assert!(fixture.store.load_request(id).await.unwrap().is_none());
+        }
+    }
 }
