@@ -50,7 +50,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use oncekey_core::{OwnerId, RecordId, Timestamp};
+use futures_util::FutureExt as _;
+use oncekey_core::{OwnerId, Record, RecordId, Timestamp};
 use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
@@ -208,6 +209,11 @@ impl Engine {
                 Ok(PollResult::Found(_) | PollResult::Missing) | Err(_) => return node.read(id).await,
             }
         }
+    }
+
+    /// Returns whether the store confirms that an unfinished record is as durable as a granted claim.
+    pub(crate) async fn is_durable(&self, record: &Record) -> bool {
+        self.node.confirm(&record.identity, &record.fingerprint, &record.origin, record.lifetimes).await
     }
 
     /// Applies new values for `max_inflight`, `max_waiters_total`, `max_queue_size`, `replay_cache_ttl`,

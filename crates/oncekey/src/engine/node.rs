@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use metrics::{Counter, counter, gauge};
-use oncekey_core::{Cause, OwnerId, RecordId, Timestamp};
+use oncekey_core::record::{Lifetimes, Origin};
+use oncekey_core::{Cause, Fingerprint, Identity, OwnerId, RecordId, Timestamp};
 use oncekey_store::{Claim, Clock, QueuedRequest, RecordSnapshot, StoreError, StoreHandle, SweepStats};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
@@ -142,24 +143,37 @@ impl Node {
     /// Accepts a call whose operation another call has queued (protocol rule L2). That call may have failed
     /// because its write was not replicated, so the store must confirm the record first.
     pub(super) async fn accept_duplicate(&self, call: &Call) -> Reply {
+        let lifetimes = call.policy.timing.lifetimes(self.settings.lease);
+        let is_durable = self.confirm(&call.identity, &call.fingerprint, &call.origin, lifetimes).await;
+        if is_durable { Reply::Accepted { newly_queued: false } } else { Reply::StoreUnavailable }
+    }
+
+    /// Returns whether the store confirms that a record exists and, if it is unfinished, is durable.
+    pub(super) async fn confirm(
+        &self,
+        identity: &Identity,
+        fingerprint: &Fingerprint,
+        origin: &Origin,
+        lifetimes: Lifetimes,
+    ) -> bool {
         let confirmation = self.store.claim(Claim {
-            identity: call.identity.clone(),
+            identity: identity.clone(),
             token: random::token(),
             owner: OwnerId::UNASSIGNED,
-            fingerprint: call.fingerprint.clone(),
-            origin: call.origin.clone(),
-            lifetimes: call.policy.timing.lifetimes(self.settings.lease),
+            fingerprint: fingerprint.clone(),
+            origin: origin.clone(),
+            lifetimes,
             replaces: None,
             cause: None,
             must_exist: true,
             transactional: false,
             request: Some(QueuedRequest(Bytes::new())),
         });
-        if let Ok(Ok(_)) = timeout(self.settings.store_timeout, confirmation).await {
-            return Reply::Accepted { newly_queued: false };
+        let is_confirmed = matches!(timeout(self.settings.store_timeout, confirmation).await, Ok(Ok(_)));
+        if !is_confirmed {
+            tracing::warn!(operation = %identity.id(), "cannot confirm that a queued operation is durable");
         }
-        tracing::warn!(operation = %call.identity.id(), "cannot confirm that a queued operation is durable");
-        Reply::StoreUnavailable
+        is_confirmed
     }
 
     /// See [`super::Engine::reconfigure`].

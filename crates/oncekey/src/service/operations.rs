@@ -121,6 +121,11 @@ impl LayerState {
         };
         let route = self.routes.iter().find(|route| was_created_on(route, &snapshot)).unwrap_or(default_route);
         let state = self.effective_state(&snapshot);
+        // Like a 202, "processing" tells the client that it need not send its request again.
+        if is_in_progress(state) && !self.engine.is_durable(&snapshot.record).await {
+            let problem = Problem::new(Code::StoreUnavailable);
+            return problem_response(&problem, &route.response_options, Some(route.policy.timing.retry_after));
+        }
         let mut response = match (state, query.wants_response) {
             (EffectiveState::Absent, _) => return not_found(route),
             (_, true) => self.recorded_response(&snapshot, state, route, &head),
@@ -188,6 +193,11 @@ impl LayerState {
         let Ok(caller_scopes) = extract_scopes(head, self.routes.iter()) else { return Ok(None) };
         let snapshot = self.engine.wait_for_record(id, Instant::now(), |_| true).await?;
         let visible = snapshot.filter(|snapshot| self.is_visible(snapshot, &caller_scopes));
+        if let Some(queued) = visible.as_ref().filter(|snapshot| snapshot.record.is_queued())
+            && !self.engine.is_durable(&queued.record).await
+        {
+            return Err(StoreError::NotApplied("cannot confirm that the queued operation is durable".into()));
+        }
         Ok(visible.and_then(|snapshot| match self.effective_state(&snapshot) {
             EffectiveState::Absent => None,
             EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned => Some(State::Processing),
