@@ -142,8 +142,6 @@ mod _core {
             let drop_headers = parse_all("drop_headers", &drop_headers)?;
             let mut policy =
                 RecordingPolicy { store_set_cookie, drop_headers, trust_outcome: true, ..RecordingPolicy::default() };
-            // A 308 comes from the handler here, which may have done its work.
-            policy.release_status.subtract(&StatusSet::new(&[308]));
             // A client must not get the same 401 again after it has fixed its credentials (protocol rule E8).
             if release_status.is_some() {
                 policy.retry_status.insert(401);

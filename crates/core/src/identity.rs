@@ -75,6 +75,12 @@ impl Identity {
         Self::new(namespace, self.0.scope.clone(), self.0.key.clone())
     }
 
+    /// Returns the identity of the record in which this key continues after `count` redirects.
+    #[must_use]
+    pub fn after_redirects(&self, count: usize) -> Self {
+        Self::new(self.0.namespace.clone(), self.0.scope.after_redirects(count), self.0.key.clone())
+    }
+
     /// See [`Namespace`].
     pub fn namespace(&self) -> &Namespace {
         &self.0.namespace

@@ -51,6 +51,7 @@ pub mod fingerprint;
 pub mod policy;
 pub mod problem;
 pub mod record;
+pub mod redirect;
 pub mod response;
 pub mod sql;
 
@@ -74,7 +75,7 @@ pub use guarantee::GuaranteeLevel;
 pub use identity::{Identity, InvalidNamespace, InvalidRecordId, Namespace, RecordId};
 pub use key::{Key, KeyError, KeyFormat};
 pub use key_source::{KeySource, KeySourceError};
-pub use path::{is_router_redirect, normalize_path, without_trailing_slash};
+pub use path::{normalize_path, without_trailing_slash};
 pub use problem::Problem;
 pub use record::{EffectiveState, Record, State, effective_state};
 pub use response::RecordedResponse;

@@ -1,8 +1,7 @@
-//! Path normalization for route matching (protocol rule K9), and the redirects between equivalent paths.
+//! Path normalization for route matching (protocol rule K9).
 
 use std::borrow::Cow;
 
-use http::Uri;
 use percent_encoding::percent_decode_str;
 
 /// Returns the form of `path` that routes are matched against.
@@ -40,31 +39,6 @@ pub fn normalize_path(path: &str) -> Cow<'_, str> {
 /// Removes a trailing slash. Routers redirect between `/orders` and `/orders/`, so one operation can use both.
 pub fn without_trailing_slash(path: &str) -> &str {
     path.strip_suffix('/').filter(|path| !path.is_empty()).unwrap_or(path)
-}
-
-/// Returns whether a router could have sent a redirect from `request` to the URI reference `location`
-/// before any handler ran (protocol rule E13). The redirect must stay on one of `hosts`, keep the query and
-/// lead to the same normalized path.
-pub fn is_router_redirect(location: &str, request: &Uri, hosts: &[&str]) -> bool {
-    let reference = location.split('#').next().unwrap_or_default();
-    let (reference, query) = reference.split_once('?').unwrap_or((reference, ""));
-    let is_scheme = |prefix: &str| ["", "http:", "https:"].iter().any(|scheme| prefix.eq_ignore_ascii_case(scheme));
-    let without_port = |host: &str| host.trim_end_matches(":80").trim_end_matches(":443").to_ascii_lowercase();
-    let path = match reference.split_once("//") {
-        Some((scheme, rest)) if is_scheme(scheme) => {
-            let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-            if !hosts.iter().any(|own| without_port(own) == without_port(host)) {
-                return false;
-            }
-            path.to_owned()
-        }
-        _ if reference.starts_with('/') => reference.to_owned(),
-        _ if reference.is_empty() => request.path().to_owned(),
-        _ => format!("{}{reference}", request.path().trim_end_matches(|c| c != '/')),
-    };
-    let decode = |query: &str| percent_decode_str(&query.replace('+', " ")).collect::<Vec<_>>();
-    normalize_path(&path) == normalize_path(request.path())
-        && decode(query) == decode(request.query().unwrap_or_default())
 }
 
 fn is_normalized(path: &str) -> bool {

@@ -117,7 +117,7 @@ impl Default for Timing {
 impl Default for RecordingPolicy {
     fn default() -> Self {
         Self {
-            release_status: StatusSet::new(&[308, 401, 403]),
+            release_status: StatusSet::new(&[401, 403]),
             // The statuses from 520 are Cloudflare's. With 521 and 523, it could not connect.
             retry_status: StatusSet::new(&[408, 425, 429, 521, 523]),
             unknown_status: StatusSet::new(&[502, 504, 520, 522, 524]),

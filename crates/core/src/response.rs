@@ -175,6 +175,7 @@ fn is_reserved(name: &HeaderName) -> bool {
             | "oncekey-outcome"
             | "oncekey-problem"
             | "oncekey-problem-json"
+            | "oncekey-redirected"
             | "oncekey-request-digest"
             | "oncekey-unguarded"
     )

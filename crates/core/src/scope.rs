@@ -171,6 +171,13 @@ impl Scope {
         Self { source: source.into(), value: self.value.clone() }
     }
 
+    /// Returns the scope of the record in which a key continues after `count` redirects.
+    #[must_use]
+    pub fn after_redirects(&self, count: usize) -> Self {
+        // A normalized path has no capital letters, so no other endpoint ends like this.
+        if count == 0 { self.clone() } else { self.for_endpoint(&format!("Redirect {count}")) }
+    }
+
     /// The name of the source, as [`ScopeSource`] displays it.
     pub fn source(&self) -> &str {
         &self.source

@@ -11,6 +11,7 @@
 //! | Claim, execute and record | `leader`, with `writer` for the store calls |
 //! | What to do about an existing record | `decide`, a pure function |
 //! | What to write and reply after an attempt | `settle`, a pure function |
+//! | Continue in the key's next record after a redirect | `redirects` |
 //!
 //! The leader runs in its own task. If its caller goes away, the handler runs on until it finishes or
 //! reaches `upstream_timeout`, and the outcome is recorded for the next retry.
@@ -33,6 +34,7 @@ mod lost_outcomes;
 mod node;
 mod poller;
 mod random;
+mod redirects;
 mod replay_cache;
 mod settings;
 mod settle;
@@ -58,7 +60,8 @@ use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use tracing::Span;
 
 pub use self::attempt::{Attempt, NotExecuted};
-pub use self::call::{Call, CallResult, Classified, Execution, ExecutionMode, Failure, Handler, Reply};
+use self::call::Answer;
+pub use self::call::{Call, CallResult, Classified, Execution, ExecutionMode, Failure, Handler, Relation, Reply};
 use self::flight::{LeaderGuard, Phase, Role};
 use self::follower::Follower;
 use self::leader::{Caller, Leader};
@@ -100,35 +103,48 @@ impl Engine {
     /// A duplicate returns within the policy's `duplicate_wait`, and the call that executes returns within
     /// `response_timeout`, if that is set. A call that fails open returns when its handler finishes.
     pub fn run(&self, call: Call) -> impl Future<Output = CallResult> + Send {
+        self.run_with_id(call).map(|(_, result)| result)
+    }
+
+    /// Like [`run`](Self::run), and also returns the ID of the call's record. After a redirect, that is not
+    /// the ID of the call's identity.
+    pub(crate) fn run_with_id(&self, call: Call) -> impl Future<Output = (RecordId, CallResult)> + Send {
         // Boxed so that the call does not enlarge each future that it passes through.
         let call = Box::new(call);
         async move {
             let (id, enqueues) = (call.identity.id(), matches!(call.mode, ExecutionMode::Enqueue(_)));
-            let result = self.lead_or_follow(call).await;
+            let (id, result) = match self.lead_or_follow(call).await {
+                (CallResult::Reply(reply), Some(call)) if redirects::may_continue(&reply) => {
+                    Box::pin(redirects::follow(self, call, reply)).await
+                }
+                (result, _) => (id, result),
+            };
             match result {
                 CallResult::Reply(Reply::Replayed { .. }) => self.node.cache.count_replay(id),
                 // `in-progress` is a 202 too, and the client would take it to mean that the request is stored.
-                CallResult::Reply(Reply::InProgress) if enqueues => return Reply::StoreUnavailable.into(),
+                CallResult::Reply(Reply::InProgress) if enqueues => return (id, Reply::StoreUnavailable.into()),
                 _ => {}
             }
-            result
+            (id, result)
         }
     }
 
-    async fn lead_or_follow(&self, call: Box<Call>) -> CallResult {
+    async fn lead_or_follow(&self, call: Box<Call>) -> Answer {
         let arrived = Instant::now();
         let mut follower = None;
         let guard = loop {
+            // The cache has no redirects, so its reply is final.
             if let Some(reply) = self.node.cache.reply_to(&call, self.node.clock.elapsed()) {
-                return reply.into();
+                return (reply.into(), None);
             }
             match self.node.flights.join(call.identity.id(), &call.fingerprint) {
                 Role::Leader(guard) => break guard,
                 // If the leader has no reply to share, its followers join again and one of them leads.
                 Role::Follower(flight) => {
-                    let follower = follower.get_or_insert_with(|| Follower::new(&self.node, &call, arrived));
-                    if let Some(reply) = Box::pin(follower.wait(&flight)).await {
-                        return reply.into();
+                    let waiting = follower.get_or_insert_with(|| Follower::new(&self.node, &call, arrived));
+                    if let Some(reply) = Box::pin(waiting.wait(&flight)).await {
+                        drop(follower);
+                        return (reply.into(), Some(call));
                     }
                 }
             }
@@ -145,8 +161,8 @@ impl Engine {
         guard: LeaderGuard,
         call: Box<Call>,
         caller: Caller,
-        mut receiver: oneshot::Receiver<CallResult>,
-    ) -> CallResult {
+        mut receiver: oneshot::Receiver<Answer>,
+    ) -> Answer {
         let time_limit = call.policy.timing.response_timeout;
         let flight = Arc::clone(&guard.flight);
         let recoverable = call.policy.can_recover(0, Duration::ZERO);
@@ -162,18 +178,18 @@ impl Engine {
         let result = match result {
             Ok(result) => result,
             Err(_) => match flight.state() {
-                (Phase::AwaitingPermit, _) => return Reply::Overloaded.into(),
+                (Phase::AwaitingPermit, _) => return (Reply::Overloaded.into(), None),
                 // A retry could not get this response, so keep waiting, up to `upstream_timeout`.
                 (Phase::FailingOpen | Phase::Ended(_), _) => receiver.await,
                 (_, fingerprint) if is_transactional => {
                     let committed = Box::pin(transactional::find_commit(&self.node, flight.id, &fingerprint)).await;
-                    return committed.unwrap_or(Reply::InProgress).into();
+                    return (committed.unwrap_or(Reply::InProgress).into(), None);
                 }
-                _ => return Reply::InProgress.into(),
+                _ => return (Reply::InProgress.into(), None),
             },
         };
         // A closed channel means that the leader panicked. Its claim is marked unknown.
-        result.unwrap_or(Reply::Unknown { recoverable }.into())
+        result.unwrap_or((Reply::Unknown { recoverable }.into(), None))
     }
 
     /// Starts executing queued operations, at most `workers` at a time. Call this only once.

@@ -25,6 +25,8 @@ pub(crate) const OPERATION_ID: HeaderName = HeaderName::from_static("oncekey-ope
 
 /// A recorded header with the hash of the webhook body to which the response belongs. It is never sent.
 pub(crate) const REQUEST_DIGEST: HeaderName = HeaderName::from_static("oncekey-request-digest");
+/// A recorded header that describes the request to which a redirect belongs. It is never sent.
+pub(crate) const REDIRECT_NOTE: HeaderName = HeaderName::from_static("oncekey-redirected");
 const PROBLEM: HeaderName = HeaderName::from_static("oncekey-problem");
 pub(crate) const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
 /// Marks the response to a request that failed open. The value gives the reason.
@@ -96,7 +98,7 @@ pub(crate) fn replay_response(
     let mut response = Response::new(ResponseBody::budgeted(body, permit).with_trailers(recorded.trailers.clone()));
     *response.status_mut() = recorded.status;
     *response.headers_mut() = recorded.headers.clone();
-    retain(response.headers_mut(), |name| name != REQUEST_DIGEST);
+    retain(response.headers_mut(), |name| name != REQUEST_DIGEST && name != REDIRECT_NOTE);
     response.headers_mut().insert(OPERATION_ID, id.into());
     response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
     Ok(response)

@@ -211,7 +211,7 @@ impl Route {
     }
 
     /// Adds statuses that free the key for any request, and removes them from the other status lists.
-    /// The defaults are 308, 401 and 403. The handler must have had no effect when it returns one.
+    /// The defaults are 401 and 403. The handler must have had no effect when it returns one.
     ///
     /// ```
     /// # use oncekey::Route;

@@ -113,6 +113,7 @@ async fn serve_tls(server: Server, tls: Arc<ListenerTls>, stream: TcpStream, pee
             let protocol = if alpn == Some(b"h2") { Protocol::Http2 } else { Protocol::Http1 };
             let mut extensions = Extensions::new();
             extensions.insert(TlsInfo::new(&stream));
+            extensions.insert(http::uri::Scheme::HTTPS);
             server.serve(Client { stream, peer, protocol, extensions }).await;
         }
     }

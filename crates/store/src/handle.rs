@@ -316,6 +316,22 @@ impl StoreHandle {
         self.measure(Call::Complete, discard).await
     }
 
+    /// Changes when a completed record expires. Returns `false` unless it is completed and has `token`.
+    pub async fn set_expiry(&self, id: RecordId, token: Token, expires: Timestamp) -> Result<bool, StoreError> {
+        let store = &self.0.store;
+        let update = async {
+            let Some(RecordSnapshot { mut record, response, .. }) = store.get(id).await? else { return Ok(false) };
+            if (record.token, record.state) != (token, State::Completed) {
+                return Ok(false);
+            }
+            record.times.expires = Some(expires);
+            let expected = Expected::Version(token, State::Completed);
+            let put = Some(FullRecord { record, response, queued: None });
+            Ok(store.update(vec![Update { id, expected, put, audit: None }]).await? == [true])
+        };
+        self.measure(Call::Complete, update).await
+    }
+
     /// See [`Store::queued_bytes`].
     pub async fn queued_bytes(&self, scope: Option<&Scope>) -> Result<u64, StoreError> {
         self.measure(Call::Untimed, self.0.store.queued_bytes(scope)).await

@@ -166,8 +166,8 @@ pub struct Update {
     pub expected: Expected,
     /// What the store contains afterwards, or `None` to delete the record.
     ///
-    /// An existing record can only be finished: its state, token, cause, end time, expiry and response
-    /// change, and its queued request is deleted. A new record is listed as older than all others,
+    /// An existing record can only be, or stay, finished: its state, token, cause, end time, expiry and
+    /// response change, and its queued request is deleted. A new record is listed as older than all others,
     /// because a copy inserts the newest record first.
     pub put: Option<FullRecord>,
     /// The entry to add to the audit log.

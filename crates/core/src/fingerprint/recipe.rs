@@ -104,6 +104,13 @@ impl Recipe {
         query.split('&').filter(|pair| !is_ignored(pair)).collect::<Vec<_>>().join("&")
     }
 
+    /// Returns whether two queries, without their `?`, give the same fingerprint.
+    pub fn is_same_query(&self, first: &str, second: &str) -> bool {
+        let [first, second] = [first, second]
+            .map(|query| Pairs::parse(query.as_bytes()).without(|name| self.ignores_query_parameter(name)));
+        first.iter().eq(second.iter())
+    }
+
     /// Creates the recipe of a fingerprint that is still encrypted.
     pub(super) fn encrypted(ciphertext: &[u8]) -> Self {
         Self { encoding: Encoding::Encrypted(ciphertext.into()), settings: None }

@@ -129,29 +129,6 @@ fn executing_again_after_success_or_gateway_error_limits_guarantee() {
 }
 
 #[test]
-fn router_redirect_keeps_host_query_and_normalized_path() {
-    let is_from_router = |location: &str| {
-        oncekey_core::is_router_redirect(location, &"/v1/orders?a=b+c".parse().unwrap(), &["api", "www:8443"])
-    };
-    for same in [
-        "/v1/orders/?a=b+c",
-        "HTTPS://API:443/v1/Orders/?a=b%20c#d",
-        "//www:8443/v1/orders?a=b+c",
-        "orders/?a=b+c",
-        "?a=b+c",
-    ] {
-        assert!(is_from_router(same), "{same}");
-    }
-    for other_path in ["/v1/orders/7", "7", "//v1/orders", "https://api", "/a//api/v1/orders"] {
-        assert!(!is_from_router(&format!("{other_path}?a=b+c")), "{other_path}");
-    }
-    for other_host in ["https://psp", "//api:8443", "http://api@psp", "https://api.psp"] {
-        assert!(!is_from_router(&format!("{other_host}/v1/orders?a=b+c")), "{other_host}");
-    }
-    assert!(!is_from_router("/v1/orders") && !is_from_router("/v1/orders?a=b+c&session=1"));
-}
-
-#[test]
 fn retry_hints_are_classified() {
     use ResponseClass::{Completed, Failed, Unknown};
     let classify = |status, hint| RecordingPolicy::default().classify(StatusCode::from_u16(status).unwrap(), hint);

@@ -22,7 +22,7 @@ fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Ent
         Profile::Stripe => vec![("scope", vec!["stripe-account", "authorization"].into())],
         Profile::YooKassa => vec![("key_header", "Idempotence-Key".into()), ("scope", vec!["authorization"].into())],
         Profile::JsonRpc => {
-            vec![("key", "optional".into()), ("release_status", vec![308, 400, 401, 403, 404, 406, 415].into())]
+            vec![("key", "optional".into()), ("release_status", vec![400, 401, 403, 404, 406, 415].into())]
         }
         Profile::Webhook => vec![
             ("key", "optional".into()),

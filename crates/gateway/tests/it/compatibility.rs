@@ -10,6 +10,7 @@ mod guides;
 mod matrix;
 mod mcp;
 pub(crate) mod proxies;
+mod redirects;
 mod restarts;
 mod sdk_errors;
 mod vendors;

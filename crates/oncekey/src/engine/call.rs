@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use http::Response;
 use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::record::Origin;
-use oncekey_core::{Cause, Fingerprint, Identity, Recipe, RecordedResponse, Token};
+use oncekey_core::{Cause, Fingerprint, Identity, Recipe, Record, RecordedResponse, Token};
 use oncekey_store::QueuedRequest;
 
 use super::attempt::{Attempt, NotExecuted};
@@ -62,11 +62,27 @@ pub trait Handler: Send + Sync {
     /// Computes the request's fingerprint under an existing record's recipe.
     fn fingerprint(&self, recipe: &Recipe) -> Fingerprint;
 
+    /// Compares the request with a record of its key, whose response is `redirect`.
+    fn relation_to(&self, _record: &Record, _redirect: &RecordedResponse) -> Relation {
+        Relation::Unrelated
+    }
+
     /// Executes the request under a claim.
     fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>>;
 
     /// Sends the request without a claim, because the store is unavailable and the route fails open.
     fn forward(self: Box<Self>) -> BoxFuture<'static, Result<Response<ResponseBody>, Failure>>;
+}
+
+/// How a request relates to a recorded redirect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Relation {
+    /// It is the request that was redirected.
+    Repeats,
+    /// It is that request, sent to the redirect's location. It continues in the key's next record.
+    Follows,
+    /// It is any other request.
+    Unrelated,
 }
 
 /// The response to an attempt.
@@ -118,6 +134,9 @@ impl From<Reply> for CallResult {
         Self::Reply(reply)
     }
 }
+
+/// A call's result, and the call itself if the record gave it a reply without using its handler.
+pub(super) type Answer = (CallResult, Option<Box<Call>>);
 
 /// A result that can be given to any number of concurrent calls.
 #[derive(Clone, Debug)]

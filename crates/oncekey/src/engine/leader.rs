@@ -15,6 +15,7 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use http::Response;
 use oncekey_core::policy::Policy;
+use oncekey_core::redirect::moves_request;
 use oncekey_core::{Cause, Event, OwnerId, RecordId, State};
 use oncekey_store::{
     Claim, ExpectedRecord, Outcome, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, WriteResult, fault,
@@ -24,7 +25,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{Instrument as _, Span};
 
 use super::attempt::{Attempt, NotExecuted};
-use super::call::{Call, CallResult, Classified, Execution, ExecutionMode, Failure, Replies, Reply};
+use super::call::{Answer, Call, CallResult, Classified, Execution, ExecutionMode, Failure, Replies, Reply};
 use super::decide::{Decision, DecisionContext, Reclaim, decide, is_running};
 use super::flight::{LeaderGuard, Phase};
 use super::late_claims::Cleanup;
@@ -62,7 +63,7 @@ pub(super) struct Leader<'a> {
 /// The call that the leader works for.
 pub(super) struct Caller {
     /// `None` once the result is sent, and for a worker.
-    pub(super) sender: Option<oneshot::Sender<CallResult>>,
+    pub(super) sender: Option<oneshot::Sender<Answer>>,
     pub(super) arrived: Instant,
     /// Whether the call has waited for an execution of its operation.
     pub(super) has_waited: bool,
@@ -78,9 +79,9 @@ impl Caller {
     }
 
     /// Sends at most one result. A closed receiver is fine, because a retry reads the record.
-    fn send(&mut self, result: CallResult) {
+    fn send(&mut self, answer: Answer) {
         if let Some(sender) = self.sender.take() {
-            let _ = sender.send(result);
+            let _ = sender.send(answer);
         }
     }
 }
@@ -120,6 +121,7 @@ impl<'a> Leader<'a> {
         let found;
         (found, self.reserved_request) = reserved.unzip();
         let mut result = None;
+        let mut unused = None;
         let replies = match self.acquire(&call, found).await {
             Ok(grant) if self.node.store.locks().is_some() => Box::pin(self.execute_with_lock(grant, call)).await,
             Ok(grant) => self.execute(grant, call).await,
@@ -130,13 +132,16 @@ impl<'a> Leader<'a> {
             Err(replies @ Replies { reply: Reply::Accepted { newly_queued: false }, .. }) => {
                 Replies { reply: Box::pin(self.node.accept_duplicate(&call)).await, ..replies }
             }
-            Err(replies) => replies,
+            Err(replies) => {
+                unused = Some(call);
+                replies
+            }
         };
         let result = result.unwrap_or_else(|| self.result_for_caller(&replies));
         // End the flight before replying. After a released key, the client may send a different
         // request at once, which would be rejected if it joined this flight.
         self.guard.finish(replies.is_shared.then(|| replies.reply.clone()));
-        self.caller.send(result);
+        self.caller.send((result, unused));
         replies.reply
     }
 
@@ -154,7 +159,7 @@ impl<'a> Leader<'a> {
     /// Answers the caller before the flight ends.
     fn respond_early(&mut self, replies: &Replies) {
         let result = self.result_for_caller(replies);
-        self.caller.send(result);
+        self.caller.send((result, None));
     }
 }
 
@@ -652,6 +657,10 @@ impl<'a> Leader<'a> {
             let event =
                 if settlement.outcome.event == Event::Complete { Event::Fail } else { settlement.outcome.event };
             settlement.outcome = Outcome { event, response: None };
+        } else if settlement.outcome.response.as_ref().is_some_and(|response| moves_request(response.status)) {
+            // The request that follows the redirect would be rejected as a reuse of the key.
+            tracing::warn!(operation = %self.id, "redirect not recorded within record_timeout; withholding it");
+            settlement.replies = Replies::private(Reply::StoreUnavailable);
         } else {
             tracing::warn!(operation = %self.id, "outcome not recorded within record_timeout; responding anyway");
         }

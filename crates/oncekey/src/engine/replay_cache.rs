@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use foldhash::HashMap;
+use oncekey_core::redirect::moves_request;
 use oncekey_core::{Fingerprint, RecordId, RecordedResponse};
 use oncekey_store::RecordSnapshot;
 use parking_lot::Mutex;
@@ -88,7 +89,8 @@ impl ReplayCache {
     pub(super) fn put(&self, found: &RecordSnapshot, requested_at: Duration) {
         let (Some(response), Some(expires)) = (&found.response, found.record.times.expires) else { return };
         let ttl = (*self.ttl.lock()).min(expires.since(found.now));
-        if ttl > Duration::ZERO {
+        // A request that differs from a redirected one may belong to the key's next record.
+        if ttl > Duration::ZERO && !moves_request(response.status) {
             let (fingerprint, response) = (found.record.fingerprint.clone(), Arc::clone(response));
             let cached = CachedRecord { fingerprint, response, expires_at: requested_at.saturating_add(ttl) };
             self.records.insert(found.record.identity.id(), Arc::new(cached));

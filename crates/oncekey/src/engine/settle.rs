@@ -66,7 +66,7 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
         Ok(Classified { response, class, conclusive }) => match (class, response.status.as_u16()) {
             // A success without a commit: the application may have written outside its transaction.
             (_, 200..300) if is_transactional && *conclusive => Event::MarkUnknown(Cause::NotCommitted),
-            // By default a 401, 403 or 308. Deleting the record frees the key. A queued operation keeps
+            // By default a 401 or 403. Deleting the record frees the key. A queued operation keeps
             // its record, because its client got only a 202 and must be able to poll.
             (Released, _) if claim.is_queued => Event::Fail,
             (Released, _) => Event::Release,
@@ -96,7 +96,7 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
     };
 
     // A worker tries again after a failure. An attempt that was never sent is not counted (protocol rule
-    // L6). Only the client can follow a redirect or renew its credentials (protocol rule L8).
+    // L6). Only the client can renew its credentials (protocol rule L8).
     let attempts = if was_sent { claim.number } else { claim.number - 1 };
     let is_released = responded.is_some_and(|responded| responded.class == Released);
     let needs_client = is_released || responded.is_some_and(|sent| matches!(sent.response.status.as_u16(), 401 | 403));
@@ -284,7 +284,7 @@ mod tests {
             (429, &[Queued, LastAttempt], "Fail; original; failure"),
             (NOT_SENT, &[Queued, LastAttempt], "requeue after 4"),
             (401, &[Queued], "Fail; original; start again"),
-            (308, &[Queued], "Fail; original; start again"),
+            (308, &[Queued], "Complete; original; replay"),
             (401, &[Queued, Takeover], "MarkUnknown(OwnerLost); original; unknown"),
             (429, &[Queued, Takeover], "MarkUnknown(OwnerLost); original; recoverable"),
             (TIMEOUT, &[Queued], "MarkUnknown(Timeout); unknown; unknown"),

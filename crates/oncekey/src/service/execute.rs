@@ -10,13 +10,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, LOCATION};
+use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName, HeaderValue, Request, Response, StatusCode, response};
 use http_body::{Body, Frame};
 use http_body_util::BodyExt;
 use oncekey_core::policy::{RecordingPolicy, ResponseClass};
+use oncekey_core::redirect::moves_request;
 use oncekey_core::response::{RecordedBody, RecordedResponse, strip_hop_by_hop, strip_reserved};
-use oncekey_core::{Cause, Fingerprint, Identity, Recipe, TraceContext, claim_header, is_router_redirect};
+use oncekey_core::{Cause, Fingerprint, Identity, Recipe, Record, TraceContext, claim_header};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout, timeout_at};
 use tower::ServiceExt;
@@ -25,11 +26,11 @@ use crate::body::budget::{MemoryPermit, MemoryPool, SMALL_BODY_LIMIT};
 use crate::body::buffer::BodyBuffer;
 use crate::body::stream::{BufferedPrefix, CaptureLimits, failed_body, stream, stream_and_capture};
 use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody, is_event_stream, trailers};
-use crate::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
+use crate::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted, Relation};
 use crate::future::{pin_in_place, with_deadline};
-use crate::request::uri::{hosts, original_uri};
+use crate::request::redirect::{self, RequestUrl};
 use crate::request::{BufferedRequest, jsonrpc};
-use crate::response::{OPERATION_ID, REQUEST_DIGEST, grpc, header_value, original_response};
+use crate::response::{OPERATION_ID, REDIRECT_NOTE, REQUEST_DIGEST, grpc, header_value, original_response};
 use crate::service::{InnerService, MatchedRoute};
 
 const ATTEMPT: HeaderName = HeaderName::from_static("oncekey-attempt");
@@ -46,6 +47,7 @@ pub(super) struct Executor<S> {
     /// The mutex only makes the service `Sync`, and is never locked.
     pub(super) service: Mutex<S>,
     pub(super) route: MatchedRoute,
+    /// The identity of the key's first record, also after a redirect, so that the forwarded key stays the same.
     pub(super) identity: Identity,
     pub(super) request: BufferedRequest,
     /// For a webhook, the hash of the request's body.
@@ -55,6 +57,10 @@ pub(super) struct Executor<S> {
 impl<S: InnerService> Handler for Executor<S> {
     fn fingerprint(&self, recipe: &Recipe) -> Fingerprint {
         self.request.fingerprint(&self.route, recipe).expect("the body was already decoded within the same limit")
+    }
+
+    fn relation_to(&self, record: &Record, redirect: &RecordedResponse) -> Relation {
+        redirect::relation(&self.request, &self.route, record, &redirect.headers)
     }
 
     fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
@@ -111,7 +117,7 @@ impl<S: InnerService> Executor<S> {
             head.headers.insert(name, header_value(identity.forwarded_key()));
         }
 
-        let (target, hosts) = (original_uri(&head).clone(), hosts(&head));
+        let url = RequestUrl::new(&head);
         let response = service.call(Request::from_parts(*head, RequestBody::budgeted(body.bytes, body.permit)));
         let (mut head, body) = response.await.map_err(|error| failure(&*error.into()))?.into_parts();
         strip_hop_by_hop(&mut head.headers);
@@ -121,16 +127,9 @@ impl<S: InnerService> Executor<S> {
         });
         strip_reserved(&mut head.headers, &route.key_header);
         let trace = head.extensions.remove();
-        // Routers redirect `/orders` to `/orders/` before any handler runs, so the key must stay free for the
-        // redirected request, as after a 308. A handler may send any other 307 after doing its work.
-        let is_from_router = head.status == StatusCode::TEMPORARY_REDIRECT
-            && route.policy.recording.listed_class(head.status).is_none()
-            && head.headers.get(LOCATION).is_some_and(|location| {
-                let hosts: Vec<_> = hosts.iter().flatten().filter_map(|host| host.to_str().ok()).collect();
-                is_router_redirect(&String::from_utf8_lossy(location.as_bytes()), &target, &hosts)
-            });
-        let effective_status = if is_from_router { StatusCode::PERMANENT_REDIRECT } else { head.status };
-        Ok((ResponseHead { head, effective_status, declared, trace, route, identity, request_digest }, body))
+        let is_redirect = moves_request(head.status) && route.policy.recording.listed_class(head.status).is_none();
+        let redirected = is_redirect.then(|| Box::new(url));
+        Ok((ResponseHead { head, redirected, declared, trace, route, identity, request_digest }, body))
     }
 }
 
@@ -165,8 +164,8 @@ fn error_chain(error: &(dyn std::error::Error + 'static)) -> String {
 struct ResponseHead {
     /// Excludes hop-by-hop headers and oncekey's own headers.
     head: response::Parts,
-    /// The status by which the response is classified.
-    effective_status: StatusCode,
+    /// The request's URL, if the response is a redirect that no status list covers.
+    redirected: Option<Box<RequestUrl>>,
     /// The outcome that the upstream declared in `Oncekey-Outcome`.
     declared: Option<ResponseClass>,
     /// The trace context of the execution, if the inner service provided one.
@@ -200,7 +199,9 @@ impl ResponseHead {
         let is_large = body.size_hint().lower() > self.recording().max_response_size;
         // Only the body tells whether a JSON-RPC call that did not commit claims to have succeeded.
         let needs_body = self.route.is_jsonrpc() && self.route.policy.transactional;
-        !is_empty && !needs_body && (self.recording().stream || is_large || is_event_stream(&self.head.headers))
+        // A client follows a redirect without waiting for its end, so it must be recorded first.
+        let is_live = self.redirected.is_none() && (self.recording().stream || is_event_stream(&self.head.headers));
+        !is_empty && !needs_body && (is_large || is_live)
     }
 
     /// Buffers the body. If it exceeds `max_response_size` or the memory budget, the rest is streamed.
@@ -366,6 +367,9 @@ impl ResponseHead {
             response = response.with_trailers(trailers, self.recording());
         }
         response.headers.extend(self.request_digest.iter().map(|digest| (REQUEST_DIGEST, header_value(digest))));
+        if let Some(note) = self.redirected.as_ref().and_then(|url| url.note(headers, &self.route.recipe)) {
+            response.headers.insert(REDIRECT_NOTE, note);
+        }
         let by_success =
             |status: StatusCode, _| if status.is_success() { ResponseClass::Completed } else { ResponseClass::Unknown };
         let is_success = grpc::classify(status, headers, trailers, by_success) == ResponseClass::Completed;
@@ -375,14 +379,17 @@ impl ResponseHead {
 
     fn class(&self, trailers: Option<&HeaderMap>) -> ResponseClass {
         let recording = self.recording();
+        let headers = &self.head.headers;
+        let is_hidden_upgrade =
+            self.redirected.as_ref().is_some_and(|url| url.is_hidden_upgrade(headers, &self.route.recipe));
         let by_status = |status, may_retry| {
-            if recording.is_payment_challenge(status, &self.head.headers) {
+            if is_hidden_upgrade || recording.is_payment_challenge(status, headers) {
                 ResponseClass::Released
             } else {
                 recording.classify(status, may_retry)
             }
         };
-        self.declared.unwrap_or_else(|| grpc::classify(self.effective_status, &self.head.headers, trailers, by_status))
+        self.declared.unwrap_or_else(|| grpc::classify(self.head.status, headers, trailers, by_status))
     }
 
     /// Returns whether the upstream declared a definite outcome, which a body error cannot make unknown.

@@ -215,13 +215,17 @@ impl KeyedExchange {
         // If the client disconnects while the engine runs, the request is counted with this label.
         self.outcome = OutcomeLabel::InProgress;
         let layer = &self.route.layer;
-        let result = layer.engine.run(call).await;
+        let (record_id, result) = layer.engine.run_with_id(call).await;
+        if record_id != id {
+            self.span.record_operation(record_id);
+        }
+        let id = record_id;
         if matches!(result, CallResult::Reply(Reply::KeyReused)) {
             layer.observers.record_key_reuse(identity.scope());
         }
         let accepted =
             || accepted_response(&self.route, &layer.status_url(is_nested.then_some(&path), id), id, prefers_async);
-        let (outcome, mut response) = self.respond(result, &identity, accepted);
+        let (outcome, mut response) = self.respond(result, identity.scope(), id, accepted);
         self.outcome = outcome;
         self.route.metrics().record_overhead(started.elapsed(), &timers);
         if announce_trailers {
@@ -235,14 +239,15 @@ impl KeyedExchange {
     fn respond(
         &self,
         result: CallResult,
-        identity: &Identity,
+        scope: &Scope,
+        id: RecordId,
         accepted: impl Fn() -> Response<ResponseBody>,
     ) -> (OutcomeLabel, Response<ResponseBody>) {
         let reply = match result {
             CallResult::Reply(reply) => reply,
             CallResult::FailedOpen(result) => return (OutcomeLabel::FailOpen, self.fail_open_response(result)),
             CallResult::Executed { mut original, class } => {
-                original.headers_mut().insert(OPERATION_ID, identity.id().into());
+                original.headers_mut().insert(OPERATION_ID, id.into());
                 let outcome = match class {
                     ResponseClass::Completed => OutcomeLabel::Executed,
                     ResponseClass::Failed | ResponseClass::Released => OutcomeLabel::Failed,
@@ -254,7 +259,7 @@ impl KeyedExchange {
         let (outcome, problem) = match reply {
             Reply::Replayed { response, waited, retryable } => {
                 let outcome = if waited { OutcomeLabel::Waited } else { OutcomeLabel::Replayed };
-                return self.replay(&response, retryable, identity, outcome);
+                return self.replay(&response, retryable, scope, id, outcome);
             }
             Reply::Accepted { newly_queued: true } => return (OutcomeLabel::Accepted, accepted()),
             Reply::Accepted { newly_queued: false } => return (OutcomeLabel::InProgress, accepted()),
@@ -272,17 +277,18 @@ impl KeyedExchange {
             Reply::StoreUnavailable => (OutcomeLabel::StoreError, Problem::new(Code::StoreUnavailable)),
             Reply::Unreadable => (OutcomeLabel::StoreError, Problem::new(Code::RecordUnreadable)),
         };
-        (outcome, self.problem(&problem.with_operation_id(identity.id())))
+        (outcome, self.problem(&problem.with_operation_id(id)))
     }
 
     fn replay(
         &self,
         recorded: &RecordedResponse,
         retryable: bool,
-        identity: &Identity,
+        scope: &Scope,
+        id: RecordId,
         mut outcome: OutcomeLabel,
     ) -> (OutcomeLabel, Response<ResponseBody>) {
-        let (id, pool) = (identity.id(), &self.route.layer.budget.responses);
+        let pool = &self.route.layer.budget.responses;
         let span = ReplaySpan::new(id, self.route.name(), recorded.trace);
         let adapted = self.adapt_replay(recorded, id);
         let recorded = adapted.as_ref().unwrap_or(recorded);
@@ -290,7 +296,7 @@ impl KeyedExchange {
             // This request waited for an attempt that failed, and that attempt's body was not stored.
             // `response-not-stored` would tell the client to give up, although a retry can execute again.
             RecordedBody::NotStored if retryable => Err(Problem::new(Code::InProgress)),
-            _ => replay_response(recorded, pool, identity.scope(), id),
+            _ => replay_response(recorded, pool, scope, id),
         };
         let mut response = replay.unwrap_or_else(|problem| {
             outcome = match problem.code {

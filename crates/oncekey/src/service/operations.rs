@@ -12,6 +12,7 @@ use http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH, RETRY_AFTER
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, Uri, request};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::record::Origin;
+use oncekey_core::redirect::MAX_REDIRECTS;
 use oncekey_core::{EffectiveState, RecordId, Scope, State, effective_state};
 use oncekey_store::{RecordSnapshot, StoreError};
 use serde::Serialize;
@@ -212,8 +213,9 @@ impl LayerState {
     fn is_visible(&self, snapshot: &RecordSnapshot, caller_scopes: &[(&Route, Scope)]) -> bool {
         let identity = &snapshot.record.identity;
         let owns = |(route, scope): &(&Route, Scope)| {
+            let scope = scope_at_path(scope.clone(), route, &snapshot.record.origin.path);
             was_created_on(route, snapshot)
-                && scope_at_path(scope.clone(), route, &snapshot.record.origin.path) == *identity.scope()
+                && (0..=MAX_REDIRECTS).any(|count| scope.after_redirects(count) == *identity.scope())
         };
         *identity.namespace() == self.namespace && caller_scopes.iter().any(owns)
     }

@@ -24,6 +24,7 @@ mod problems;
 mod profiles;
 mod readiness;
 mod recipes;
+mod redirects;
 mod replays;
 mod request_metrics;
 mod requests;

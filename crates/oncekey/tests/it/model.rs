@@ -95,10 +95,10 @@ fn check_redis(seed: u64, encryption: Encryption) {
     });
 }
 
-/// The node never learns that its outcome was written, so it cannot recognize the late copy of its claim.
-#[test]
-fn late_claim_after_an_unconfirmed_outcome_ends() {
-    let key = Key { namespace: 0, scope: "alice", retries_unknown: false };
+const KEY: Key = Key { namespace: 0, scope: "alice", retries_unknown: false, is_moved: false };
+
+/// Runs one scenario on SQLite.
+fn check_steps(steps: impl IntoIterator<Item = Step>) {
     let directory = scratch_dir().expect("create directory");
     let options = SqliteOptions::new(directory.path().join("oncekey.db"));
     oncekey_sqlite::migrate(&options).expect("migrate");
@@ -106,16 +106,37 @@ fn late_claim_after_an_unconfirmed_outcome_ends() {
         SqliteStore::open(options.clone().with_namespace(namespace), clock).expect("open store").into()
     });
     let mut cluster = Cluster::start(&backend, Encryption::Off);
-    for (action, fault) in [
+    for step in steps {
+        cluster.run(step);
+    }
+    cluster.finish();
+}
+
+/// The node never learns that its outcome was written, so it cannot recognize the late copy of its claim.
+#[test]
+fn late_claim_after_an_unconfirmed_outcome_ends() {
+    let steps = [
         (Action::Request, Some(Fault::Overtaken)),
         (Action::Respond(Pick::Oldest), Some(Fault::ReplyDelayed)),
         (Action::Purge, None),
         (Action::Wait(Until::RecordsExpire), None),
-    ] {
+    ];
+    check_steps(steps.map(|(action, fault)| {
         let fault = fault.map(|fault| ScheduledFault { fault, after_calls: 0 });
-        cluster.run(Step { key, node: 0, action, upstream: Upstream::Created, slow: true, fault });
-    }
-    cluster.finish();
+        Step { key: KEY, node: 0, action, upstream: Upstream::Created, slow: true, fault }
+    }));
+}
+
+#[test]
+fn redirect_outlasts_the_unknown_outcome_that_follows_it() {
+    let [first, moved] = KEY.chain();
+    let steps = [
+        (first, Action::Duplicates, Upstream::Redirects),
+        (moved, Action::Duplicates, Upstream::Disconnects),
+        (moved, Action::Wait(Until::RecordsExpire), Upstream::Created),
+        (moved, Action::Request, Upstream::Created),
+    ];
+    check_steps(steps.map(|(key, action, upstream)| Step { key, node: 0, action, upstream, slow: false, fault: None }));
 }
 
 #[test]

@@ -44,7 +44,8 @@ macro_rules! suite {
                 statuses_round_trip
                 failed_record_keeps_response
                 large_body_round_trips
-                later_response_replaces_earlier;
+                later_response_replaces_earlier
+                changed_expiry_keeps_response;
             leases:
                 lease_expires_on_time
                 owner_without_heartbeat_is_dead

@@ -46,13 +46,8 @@ impl Proxy {
         };
         let (tool, command_line, configuration) = match software {
             Software::Nginx => {
-                // The default group does not exist on Debian. nginx ignores `user` unless it runs as root.
-                let main = "user root; daemon off; master_process off; pid nginx.pid; events {}";
-                // Relative paths keep nginx's temporary files in the scratch directory.
-                let paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|n| format!("{n}_temp_path {n};"));
                 let site = recipe("nginx", "nginx").replace("listen 80;", &format!("listen {address};"));
-                let configuration = format!("{main} http {{ access_log off; {} {site} }}", paths.concat());
-                ("nginx", "sbin/nginx -e stderr -p . -c recipe.yml".to_owned(), configuration)
+                return Self::nginx(address, directory, &site).await;
             }
             Software::Caddy => {
                 let site = recipe("Caddy", "caddyfile").replace("api.example.com", &format!(":{}", address.port()));
@@ -65,6 +60,20 @@ impl Proxy {
                 ("traefik", command_line, recipe("Traefik", "yaml"))
             }
         };
+        Self::run(tool, &command_line, &configuration, address, directory).await
+    }
+
+    /// Starts nginx in `directory`, with `site` in its `http` block.
+    pub(super) async fn nginx(address: SocketAddr, directory: TempDir, site: &str) -> Self {
+        // The default group does not exist on Debian. nginx ignores `user` unless it runs as root.
+        let main = "user root; daemon off; master_process off; pid nginx.pid; events {}";
+        // Relative paths keep nginx's temporary files in the scratch directory.
+        let paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(|n| format!("{n}_temp_path {n};"));
+        let configuration = format!("{main} http {{ access_log off; {} {site} }}", paths.concat());
+        Self::run("nginx", "sbin/nginx -e stderr -p . -c recipe.yml", &configuration, address, directory).await
+    }
+
+    async fn run(tool: &str, command_line: &str, configuration: &str, address: SocketAddr, directory: TempDir) -> Self {
         // Only Traefik cares about the extension.
         std::fs::write(directory.path().join("recipe.yml"), configuration).expect("write file");
         let (program, arguments) = command_line.split_once(' ').expect("arguments");

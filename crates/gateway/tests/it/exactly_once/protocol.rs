@@ -105,6 +105,30 @@ fn assert_not_from_store(response: &TestResponse) {
 }
 
 #[tokio::test]
+async fn request_that_follows_a_redirect_commits_once() {
+    let fixture = Fixture::start(&format!("[[route]]\ntransactional = true\n{LONG_RECORD_TIMEOUT}")).await;
+    // A router sends its redirect without a transaction, whereas a handler commits it.
+    for key in ["router", "handler"] {
+        let redirect = echo(key).header("x-test-status", "307").header("x-test-header", "Location: /v2/orders");
+        let first = fixture.gateway.send_in_background(&redirect.header("x-test-gate", key));
+        let claim = fixture.wait_for_claim(key, 1).await;
+        if key == "handler" {
+            let call =
+                format!(r#"SELECT oncekey.complete('{claim}', 307, '{{"Location": "/v2/orders"}}', 'order', true)"#);
+            fixture.sql.execute(&call).await;
+        }
+        fixture.upstream.open_gate(key);
+        assert_eq!(first.await.status, 307);
+
+        let moved = TestRequest::post("/v2/orders").scope("acc-1").key(key).header("x-test-body", "echo").body("order");
+        assert_not_from_store(&fixture.send_and_commit(moved.clone(), key, 2).await);
+        assert_eq!(fixture.gateway.send(&echo(key)).await.status, 307);
+        assert_committed(&fixture.gateway.send(&moved).await);
+        assert_eq!(fixture.upstream.executions("acc-1", key), 2);
+    }
+}
+
+#[tokio::test]
 async fn committed_response_is_final() {
     let redis_lock = format!("redis_lock = \"{}\"\n", server::redis(RedisVariant::Redis).await);
     for (server, redis_lock) in [(&POSTGRES_15, ""), (&PGBOUNCER, &*redis_lock)] {

@@ -1,26 +1,33 @@
 //! Responses that release a key, outcomes that stay unknown, and claims that reach the store late.
 
-use oncekey_testkit::{CountingUpstream, Direction, FaultProxy, PythonUpstream, TestRequest, wait_until};
+use oncekey_testkit::{CountingUpstream, Direction, FaultProxy, wait_until};
 
 use super::harness::{Gateway, assert_problem, keyed, order, serve_to_exit, setup};
 use crate::command::{EXIT_USAGE, assert_failure, stdout};
 use crate::server::start_redis;
 
 #[tokio::test]
-async fn following_slash_redirect_creates_one_order() {
-    let application = PythonUpstream::start().await.expect("start FastAPI");
-    let gateway = Gateway::start(&application.url(), "").await;
-    let post = |path: &str| gateway.send(&TestRequest::post(path).scope("acc-1").key("k").json("{}"));
-    // The application serves `/purchases/` and redirects the path without the slash to it.
-    let redirect = post("/purchases").await;
-    assert_eq!(redirect.status, 307);
-    let location: http::Uri = redirect.header("location").expect("location").parse().expect("valid URL");
-    assert_eq!(post(location.path()).await.status, 201);
-    assert!(post("/purchases").await.is_replay());
-    assert!(post(location.path()).await.is_replay());
-    let changed = TestRequest::post("/purchases").scope("acc-1").key("k").json("[]");
-    assert_eq!(gateway.send(&changed).await.status, 409);
-    assert_eq!(gateway.send(&TestRequest::get("/count?key=k")).await.json()["count"], 1);
+async fn payment_challenge_releases_the_key() {
+    let (upstream, gateway) = setup("").await;
+    let challenges = [Some("WWW-Authenticate: Payment id=1"), Some("Payment-Required: e30="), None];
+    for (key, challenge) in ["a", "b", "c"].into_iter().zip(challenges) {
+        let unpaid = order(key).header("x-test-status", "402");
+        let unpaid = unpaid.header("x-test-header", challenge.unwrap_or("X-Reason: declined"));
+        assert_eq!(gateway.send(&unpaid).await.status, 402);
+        let paid = gateway.send(&order(key).header("payment-signature", "proof")).await;
+        let expected = if challenge.is_some() { (201, 2) } else { (402, 1) };
+        assert_eq!((paid.status.as_u16(), upstream.executions("acc-1", key)), expected, "{challenge:?}");
+    }
+    gateway.stop().await;
+}
+
+#[tokio::test]
+async fn reused_key_must_never_be_retried() {
+    let (_upstream, gateway) = setup("").await;
+    gateway.send(&order("k")).await;
+    let reused = gateway.send(&keyed("k")).await;
+    assert_problem(&reused, 409, "key-reused");
+    assert_eq!(reused.json()["retry"], "never");
     gateway.stop().await;
 }
 

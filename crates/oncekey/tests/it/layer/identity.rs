@@ -1,6 +1,6 @@
 //! Who a request belongs to, and the headers that say so.
 
-use http::{HeaderMap, Request, Response};
+use http::{HeaderMap, Request};
 use oncekey::{AsyncMode, InvalidScope, ResponseOptions, Route, RouteError, Routes, ScopeExtractor};
 
 use crate::layer::bodies::{TestBody, full};
@@ -69,18 +69,6 @@ async fn scope_by_path_separates_callers_and_paths() {
     for (account, status) in [("a", 200), ("b", 404)] {
         let poll = Request::get(header_values(&accepted, "location")[0]).header("X-Account-Id", account);
         assert_eq!(harness.send(poll.body(full("")).unwrap()).await.status(), status);
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn handler_redirect_is_replayed() {
-    for (location, runs) in [("https://psp.example/orders", 1), ("/orders?session=1", 1), ("http://api/orders/", 2)] {
-        let redirect = move || Response::builder().status(307).header("Location", location).body(full("")).unwrap();
-        let harness = Harness::new(Upstream::respond_with(redirect)).await;
-        for _ in 0..2 {
-            harness.send(post("k").header("Host", "api").body(full("")).unwrap()).await;
-        }
-        assert_eq!(harness.runs(), runs, "{location}");
     }
 }
 

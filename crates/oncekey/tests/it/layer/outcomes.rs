@@ -126,9 +126,8 @@ async fn unknown_outcome_is_settled_only_by_success_or_outcome_header() {
     // an earlier attempt had an unknown outcome. `None` means that the record is deleted.
     for (status, headers, first, retried) in [
         (201, &[][..], Some(Completed), Some(Completed)),
-        (307, &[("location", "/orders/")], None, Some(Unknown)),
-        (307, &[("location", "/orders/7")], Some(Completed), Some(Unknown)),
-        (308, &[], None, Some(Unknown)),
+        (307, &[("location", "/orders/")], Some(Completed), Some(Unknown)),
+        (308, &[], Some(Completed), Some(Unknown)),
         (401, &[], None, Some(Unknown)),
         (402, &[("www-authenticate", "Payment id=1")], None, Some(Unknown)),
         (402, &[("payment-required", "e30=")], None, Some(Unknown)),

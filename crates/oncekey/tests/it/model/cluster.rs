@@ -24,7 +24,7 @@ use oncekey_testkit::store::{Actions as _, START, advance_time, samples};
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 
-use crate::model::model::{MAX_ATTEMPTS, Request, TTL, UNKNOWN_TTL};
+use crate::model::model::{MAX_ATTEMPTS, MOVED_BODY, ORIGINAL_BODY, OTHER_BODY, Request, TTL, UNKNOWN_TTL};
 use crate::model::network::{Connection, Network, Sender, SharedNetwork, key_of};
 use crate::model::steps::{Action, Key, Pick, Step, Until, Upstream, namespace};
 
@@ -36,9 +36,6 @@ const WORKER_POLL: Duration = Duration::from_millis(500);
 const RETRY_DELAY: Duration = Duration::from_millis(80);
 /// More than the number of keys.
 const PAGE_SIZE: u32 = 100;
-
-const ORIGINAL_BODY: u8 = 0;
-const OTHER_BODY: u8 = 1;
 
 const ALL_NODES: Range<usize> = 0..4;
 
@@ -143,7 +140,8 @@ impl<'a> Cluster<'a> {
         let network = Arc::clone(&self.network);
         let resume = move |reserved: &ReservedOperation| {
             let key = key_of(reserved.snapshot.record.identity.id());
-            Ok(new_call(&network, Request { key, body: ORIGINAL_BODY, queued: Some(reserved.request.clone()) }))
+            let body = reserved.snapshot.record.fingerprint.digest()[0];
+            Ok(new_call(&network, Request { key, body, queued: Some(reserved.request.clone()) }))
         };
         let engine = runtime.block_on(async {
             let engine = starting.await.expect("join task").expect("start engine");
@@ -187,20 +185,21 @@ impl<'a> Cluster<'a> {
             network.slow = step.slow;
             network.fault = step.fault;
         }
+        let body = if key.is_moved { MOVED_BODY } else { ORIGINAL_BODY };
         match step.action {
-            Action::Request => self.send(node, key, ORIGINAL_BODY, ExecutionMode::Immediate),
+            Action::Request => self.send(node, key, body, ExecutionMode::Immediate),
             Action::RequestOtherBody => self.send(node, key, OTHER_BODY, ExecutionMode::Immediate),
             Action::Duplicates => {
                 // Two calls on each of two nodes, so that duplicates meet both within a node and in the
                 // store.
                 for node in [node, peer_of(node), node, peer_of(node)] {
-                    self.send(node, key, ORIGINAL_BODY, ExecutionMode::Immediate);
+                    self.send(node, key, body, ExecutionMode::Immediate);
                 }
             }
             Action::Enqueue => {
                 // Unique bytes let the model tell this request from a purged one with the same key.
                 let unique = QueuedRequest(samples::token().as_bytes().to_vec().into());
-                self.send(node, key, ORIGINAL_BODY, ExecutionMode::Enqueue(unique));
+                self.send(node, key, body, ExecutionMode::Enqueue(unique));
             }
             Action::Work => self.work(node),
             Action::Respond(pick) => drop(take(&mut self.network.lock().held_responses, pick)),
@@ -230,6 +229,9 @@ impl<'a> Cluster<'a> {
         }
         self.settle();
         self.advance_nodes(RETRY_DELAY);
+        let [first, moved] = key.chain();
+        let found = self.get(node, first);
+        self.network.lock().check(moved, |model, now| model.check_linked(found.as_ref(), now));
         self.check_changed_records();
     }
 
@@ -293,11 +295,15 @@ impl<'a> Cluster<'a> {
     }
 
     fn send(&self, node: usize, key: Key, body: u8, mode: ExecutionMode) {
-        let call = Call { mode, ..new_call(&self.network, Request { key, body, queued: None }) };
+        let [first, moved] = key.chain();
+        let call = Call { mode, ..new_call(&self.network, Request { key: first, body, queued: None }) };
         let (engine, network) = (self.nodes[node].engine.clone(), Arc::clone(&self.network));
         self.nodes[node].runtime.spawn(async move {
             if let CallResult::Reply(outcome) = engine.run(call).await {
-                network.lock().check(key, |model, _| model.check_reply(body, &outcome));
+                let mut network = network.lock();
+                if body != MOVED_BODY || network.models[&moved].check_reply(body, &outcome).is_err() {
+                    network.check(first, |model, _| model.check_reply(body, &outcome));
+                }
             }
         });
     }
@@ -338,7 +344,12 @@ impl<'a> Cluster<'a> {
                 Until::LeasesExpire => LEASE,
                 Until::RecordsExpire => TTL,
             };
+        let has_delayed_call = !self.network.lock().delayed.is_empty();
+        let has_held_response = !self.network.lock().held_responses.is_empty();
         for model in self.network.lock().models.values_mut() {
+            if until == Until::RecordsExpire && (model.is_pending() || has_delayed_call || has_held_response) {
+                model.unlink();
+            }
             model.on_owners_lost(|_| duration > LEASE);
         }
         self.backend.clock.advance(duration);
@@ -380,6 +391,7 @@ impl<'a> Cluster<'a> {
             if result == ActionResult::Done {
                 let mut network = self.network.lock();
                 network.changed.insert(key);
+                network.model_for_update(key.chain()[1]).unlink();
                 network.check(key, |model, now| {
                     model.on_operator_change()?;
                     match &command.action {

@@ -18,6 +18,11 @@ pub(crate) const TTL: Duration = Duration::from_mins(10);
 pub(crate) const UNKNOWN_TTL: Duration = Duration::from_mins(20);
 pub(crate) const MAX_ATTEMPTS: u32 = 3;
 
+pub(crate) const ORIGINAL_BODY: u8 = 0;
+pub(crate) const OTHER_BODY: u8 = 1;
+/// Stands for the original request at the location of its redirect.
+pub(crate) const MOVED_BODY: u8 = 2;
+
 /// The error names the guarantee that was violated.
 pub(crate) type CheckResult = Result<(), &'static str>;
 
@@ -38,6 +43,7 @@ pub(crate) struct Request {
 /// The history of one key. The `on_*` methods record events, and the `check_*` methods compare an
 /// observation with that history.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct KeyModel {
     /// The latest side effect, until a response is recorded or an operator purges or resolves the key.
     effect: Option<Effect>,
@@ -59,6 +65,8 @@ pub(crate) struct KeyModel {
     requeued: Option<Token>,
     /// Whether anything has happened that justifies an unknown outcome.
     may_be_unknown: bool,
+    /// Whether this record follows a redirect, which must then last as long as its effect and its response.
+    is_linked: bool,
 }
 
 /// A side effect in the upstream, such as a payment. The store must remember that it may have happened
@@ -100,7 +108,7 @@ impl KeyModel {
             ensure(request.key.retries_unknown, "an operation ran again after it took effect")?;
             ensure(request.body == effect.body, "a different request took over a key")?;
         }
-        if matches!(upstream, Upstream::Created | Upstream::Disconnects) {
+        if matches!(upstream, Upstream::Created | Upstream::Disconnects | Upstream::Redirects) {
             self.effect = Some(Effect { body: request.body, protected_until: now.after(UNKNOWN_TTL) });
         }
         self.is_sent = self.claim.is_some();
@@ -172,6 +180,35 @@ impl KeyModel {
         self.replayable.push(response.clone());
         self.clear_pending();
         Ok(())
+    }
+
+    pub(crate) fn on_expiry_changed(&mut self, expires: Timestamp, response: RecordedResponse) {
+        // An expired redirect that has not been swept yet can come back.
+        self.replayable.push(response.clone());
+        self.recorded = Some((response, expires));
+    }
+
+    /// Notes the response of the key's first record. What an earlier chain left here is not linked to it.
+    pub(crate) fn on_first_completed(&mut self, response: &RecordedResponse, now: Timestamp) {
+        let is_unused = self.effect(now).is_none() && self.recorded(now).is_none() && !self.is_pending();
+        self.is_linked |= response.status.is_redirection() && is_unused;
+    }
+
+    /// Notes that the redirect may end first, because an operator stepped in or an execution came very late.
+    pub(crate) fn unlink(&mut self) {
+        self.is_linked = false;
+    }
+
+    /// Checks that the key's first record still leads to this one. Otherwise a retry at the redirect's
+    /// location would execute there.
+    pub(crate) fn check_linked(&self, first: Option<&RecordSnapshot>, now: Timestamp) -> CheckResult {
+        let is_needed = self.is_linked && (self.effect(now).is_some() || self.recorded(now).is_some());
+        ensure(!is_needed || state_of(first) == EffectiveState::Completed, "a redirect expired before the next record")
+    }
+
+    /// Returns whether an execution or its outcome is still to come.
+    pub(crate) fn is_pending(&self) -> bool {
+        self.claim.is_some() || self.queued_request.is_some()
     }
 
     /// Notes a purge or a resolution. Either dismisses earlier effects and cancels queued work.

@@ -11,9 +11,11 @@ use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use http::{Response, StatusCode};
 use oncekey::ResponseBody;
-use oncekey::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
+use oncekey::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted, Relation};
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::{Cause, Event, Fingerprint, OwnerId, Recipe, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{
+    Cause, Event, Fingerprint, OwnerId, Recipe, Record, RecordId, RecordedResponse, Scope, State, Timestamp, Token,
+};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee, ManualClock,
     Outcome, Page, QueueEntry, QueuedRequest, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError,
@@ -22,7 +24,7 @@ use oncekey_store::{
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::model::model::{CheckResult, KeyModel, Request};
+use crate::model::model::{CheckResult, KeyModel, MOVED_BODY, ORIGINAL_BODY, Request};
 use crate::model::steps::{Fault, Key, ScheduledFault, Upstream};
 
 /// A claim that arrives later than this may be past its deadline, so it counts as lost.
@@ -104,6 +106,7 @@ async fn execute(network: SharedNetwork, request: Request, attempt: Attempt) -> 
     if let Err(error) = attempt.begin().await {
         return Err(Failure::NotSent(error));
     }
+    let request = Request { key: key_of(attempt.id), ..request };
     let (release, released) = oneshot::channel();
     let result = {
         let mut network = network.lock();
@@ -116,6 +119,7 @@ async fn execute(network: SharedNetwork, request: Request, attempt: Attempt) -> 
         };
         let result = match upstream {
             Upstream::Created => respond(StatusCode::CREATED, ResponseClass::Completed),
+            Upstream::Redirects => respond(StatusCode::TEMPORARY_REDIRECT, ResponseClass::Completed),
             Upstream::Unauthorized => respond(StatusCode::UNAUTHORIZED, ResponseClass::Released),
             Upstream::Throttles => respond(StatusCode::TOO_MANY_REQUESTS, ResponseClass::Failed),
             Upstream::Disconnects => Err(Failure::Lost(Cause::ConnectionLost, String::new())),
@@ -138,6 +142,14 @@ pub(crate) struct Sender(pub(crate) SharedNetwork, pub(crate) Request);
 impl Handler for Sender {
     fn fingerprint(&self, recipe: &Recipe) -> Fingerprint {
         Fingerprint::from_parts([self.1.body; 32], recipe.clone())
+    }
+
+    fn relation_to(&self, record: &Record, _: &RecordedResponse) -> Relation {
+        match (record.fingerprint.digest()[0], self.1.body) {
+            (ORIGINAL_BODY, MOVED_BODY) => Relation::Follows,
+            (redirected, body) if redirected == body => Relation::Repeats,
+            _ => Relation::Unrelated,
+        }
     }
 
     fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
@@ -266,6 +278,11 @@ impl Store for Connection {
                 network.model_for_update(key_of(id)).on_claim_ended(token);
                 if let (Event::Complete, Some(response)) = (outcome.event, &outcome.response) {
                     network.check(key_of(id), |model, now| model.on_completed(response, now));
+                    let [first, moved] = key_of(id).chain();
+                    if key_of(id) == first && network.delayed.is_empty() {
+                        let now = network.clock.now();
+                        network.model_for_update(moved).on_first_completed(response, now);
+                    }
                 }
             }
             Ok(result)
@@ -343,11 +360,25 @@ impl Store for Connection {
         self.send(None, |store, _| async move { store.backend().queue_entry(id).await }).await
     }
 
-    /// A node updates a record only to discard its request.
+    /// A node updates a record only to discard its request, or to change the expiry of a redirect.
     async fn update(&self, updates: Vec<Update>) -> Result<Vec<bool>, StoreError> {
         self.send(self.next_fault(), |store, network| async move {
-            network.lock().changed.extend(updates.iter().map(|update| key_of(update.id)));
-            store.backend().update(updates).await
+            let id = updates[0].id;
+            network.lock().changed.insert(key_of(id));
+            // The update has decrypted values, so only its expiry may reach the store.
+            let record = updates[0].put.as_ref().map(|put| put.record.clone());
+            let Some(redirect) = record.filter(|record| record.state == State::Completed) else {
+                return store.backend().update(updates).await;
+            };
+            let expires = redirect.times.expires.expect("completed records expire");
+            let is_set = store.set_expiry(id, redirect.token, expires).await?;
+            if let Some(response) = store.get(id).await?.and_then(|found| found.response).filter(|_| is_set) {
+                network
+                    .lock()
+                    .model_for_update(key_of(id))
+                    .on_expiry_changed(expires, RecordedResponse::clone(&response));
+            }
+            Ok(vec![is_set])
         })
         .await
     }

@@ -12,7 +12,7 @@ pub(crate) fn namespace(index: usize) -> Namespace {
     NAMESPACES[index].parse().expect("valid namespace")
 }
 
-/// Identifies an operation. There are only eight, so that steps often act on the same one.
+/// Identifies an operation. There are only sixteen, so that steps often act on the same one.
 /// Every namespace and scope uses the same two key strings, which tests their isolation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Key {
@@ -21,6 +21,8 @@ pub(crate) struct Key {
     pub(crate) scope: &'static str,
     /// Whether the key's route has `on_unknown = "retry"` instead of `"hold"`.
     pub(crate) retries_unknown: bool,
+    /// Whether this is the record that follows the key's redirect. Requests for it go to the redirect's location.
+    pub(crate) is_moved: bool,
 }
 
 impl Key {
@@ -28,7 +30,14 @@ impl Key {
         let mut keys = Vec::new();
         for namespace in 0..NAMESPACES.len() {
             for scope in ["alice", "bob"] {
-                keys.extend([false, true].map(|retries_unknown| Self { namespace, scope, retries_unknown }));
+                for is_moved in [false, true] {
+                    keys.extend([false, true].map(|retries_unknown| Self {
+                        namespace,
+                        scope,
+                        retries_unknown,
+                        is_moved,
+                    }));
+                }
             }
         }
         keys.into_iter()
@@ -36,7 +45,14 @@ impl Key {
 
     pub(crate) fn identity(self) -> Identity {
         let key = if self.retries_unknown { "retry" } else { "hold" };
-        samples::identity(self.scope, key).with_namespace(namespace(self.namespace))
+        samples::identity(self.scope, key)
+            .with_namespace(namespace(self.namespace))
+            .after_redirects(self.is_moved.into())
+    }
+
+    /// Returns the first record of this key, and the one that follows its redirect.
+    pub(crate) fn chain(self) -> [Self; 2] {
+        [false, true].map(|is_moved| Self { is_moved, ..self })
     }
 }
 
@@ -113,6 +129,8 @@ pub(crate) enum Upstream {
     Created,
     /// Takes effect and drops the connection.
     Disconnects,
+    /// Takes effect and responds with 307.
+    Redirects,
     /// Responds with 401, which releases the key.
     Unauthorized,
     /// Responds with 429, which allows a retry.
@@ -140,11 +158,13 @@ pub(crate) enum Fault {
 /// What the steps so far have probably left pending. Most bugs need several steps on one key, so
 /// the next step prefers to continue that work.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Scenario {
     key: Key,
     has_queued: bool,
     has_slow_response: bool,
     has_delayed_call: bool,
+    has_redirect: bool,
 }
 
 impl ReferenceStateMachine for Scenario {
@@ -152,7 +172,13 @@ impl ReferenceStateMachine for Scenario {
     type Transition = Step;
 
     fn init_state() -> BoxedStrategy<Self> {
-        let start = |key| Self { key, has_queued: false, has_slow_response: false, has_delayed_call: false };
+        let start = |key| Self {
+            key,
+            has_queued: false,
+            has_slow_response: false,
+            has_delayed_call: false,
+            has_redirect: false,
+        };
         select(Key::all().collect::<Vec<_>>()).prop_map(start).boxed()
     }
 
@@ -182,10 +208,13 @@ impl ReferenceStateMachine for Scenario {
             (2, Action::AccessFromOtherNamespace),
             (1, Action::RotateKey),
         ]);
-        let key = weighted([(40, state.key)].into_iter().chain(Key::all().map(|key| (1, key))));
+        let [first, moved] = state.key.chain();
+        let related = [(80, state.key), (8, first), (10 * prefer(state.has_redirect), moved)];
+        let key = weighted(related.into_iter().chain(Key::all().map(|key| (1, key))));
         let upstream = weighted([
             (2, Upstream::Created),
             (2, Upstream::Disconnects),
+            (if state.key.is_moved { 1 } else { 3 }, Upstream::Redirects),
             (1, Upstream::Unauthorized),
             (1, Upstream::Throttles),
             (1, Upstream::Unreachable),
@@ -220,6 +249,7 @@ impl ReferenceStateMachine for Scenario {
                     Action::Work => state.has_queued = false,
                     _ => {}
                 }
+                state.has_redirect = step.upstream == Upstream::Redirects;
                 state.has_slow_response |= step.slow;
                 state.has_delayed_call |= step.fault.is_some();
             }

@@ -123,3 +123,18 @@ pub async fn later_response_replaces_earlier(fixture: Fixture) {
     fixture.finish(&claim, samples::completed("done")).await;
     assert_eq!(fixture.snapshot(&claim.identity).await.response, Some(samples::response("done")));
 }
+
+/// A recorded redirect is kept for longer, and then for less long, as the record that follows it changes.
+pub async fn changed_expiry_keeps_response(fixture: Fixture) {
+    let claim = fixture.finished("acc-1", "k", samples::completed("moved")).await;
+    let (id, mut expected) = (claim.identity.id(), fixture.snapshot(&claim.identity).await);
+    for ttl in [samples::LIFETIMES.unknown_ttl, samples::LIFETIMES.ttl * 2] {
+        let expires = fixture.now().after(ttl);
+        assert!(fixture.store.set_expiry(id, claim.token, expires).await.expect("set expiry"));
+        assert!(!fixture.store.set_expiry(id, samples::token(), fixture.now()).await.expect("set expiry"));
+        fixture.store.sweep(fixture.now().after(samples::LIFETIMES.ttl), 10).await.expect("sweep");
+        expected.record.times.expires = Some(expires);
+        let found = fixture.snapshot(&claim.identity).await;
+        assert_eq!((&found.record, &found.response), (&expected.record, &expected.response));
+    }
+}

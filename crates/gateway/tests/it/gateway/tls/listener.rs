@@ -36,6 +36,21 @@ async fn curl_gets_replay_over_tls12_and_tls13() {
     gateway.stop().await;
 }
 
+/// Without TLS, the gateway could not tell this redirect from one that asks for `https`.
+#[tokio::test]
+async fn redirect_to_the_own_url_is_replayed() {
+    let certs = TlsFixture::new();
+    let (upstream, gateway) = setup(&certs.listener_settings()).await;
+    let location = format!("Location: https://{}/orders", gateway.address);
+    let request = order("k").header("x-test-status", "307").header("x-test-header", &location);
+    for is_replay in [false, true] {
+        let response = tls_client(&gateway, &certs.connector()).call(&request).await.expect("response");
+        assert_eq!((response.status.as_u16(), response.is_replay()), (307, is_replay));
+    }
+    assert_eq!(upstream.requests()[0].headers["host"], gateway.address.to_string());
+    gateway.stop().await;
+}
+
 /// Sends a request and prints the status, using only the standard library.
 const PYTHON_CLIENT: &str = "
 import ssl, sys, urllib.request

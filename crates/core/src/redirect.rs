@@ -1,0 +1,114 @@
+//! Redirects after which a client sends its request again, with the same key (protocol rule E17).
+//!
+//! Such a redirect may come from a router, or from a handler that has done its work. So it is recorded, and
+//! only a request for its `Location` may execute. A proxy can strip a path prefix or hide the port and scheme,
+//! so that request cannot be recognized by its exact URL. It is the one that comes *closer* to the location
+//! than the redirected request did, which a retry never does.
+
+use http::StatusCode;
+use percent_encoding::percent_decode_str;
+
+/// How many redirects one key can follow.
+pub const MAX_REDIRECTS: usize = 5;
+
+/// Returns whether a client is expected to send its request again to the response's `Location`.
+pub const fn moves_request(status: StatusCode) -> bool {
+    matches!(status.as_u16(), 301 | 307 | 308)
+}
+
+/// A request's URL as oncekey sees it, without the query.
+#[derive(Clone, Copy, Debug)]
+pub struct Address<'a> {
+    /// Whether the client is known to have used plain HTTP.
+    pub is_plain: bool,
+    /// The values of `Host` and `X-Forwarded-Host`.
+    pub hosts: [&'a str; 2],
+    /// The path as sent.
+    pub path: &'a str,
+}
+
+/// How much of a [`Location`] an [`Address`] matches. The fields are compared in order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Closeness {
+    path_len: usize,
+    has_port: bool,
+    has_https: bool,
+}
+
+/// The target of a redirect.
+#[derive(Clone, Debug)]
+pub struct Location<'a> {
+    is_https: bool,
+    host: Option<&'a str>,
+    /// Percent-decoded.
+    path: Vec<u8>,
+    /// The query as sent, without its `?`.
+    pub query: &'a str,
+}
+
+impl<'a> Location<'a> {
+    /// Resolves a URI reference (RFC 3986) against the path of the redirected request. Returns `None` for
+    /// an empty reference, which leads nowhere else.
+    pub fn resolve(reference: &'a str, base: &str) -> Option<Self> {
+        let reference = reference.split('#').next().filter(|reference| !reference.is_empty())?;
+        let (reference, query) = reference.split_once('?').unwrap_or((reference, ""));
+        let is_scheme = |text: &str| ["", "http:", "https:"].iter().any(|scheme| text.eq_ignore_ascii_case(scheme));
+        let (scheme, host, path) = match reference.split_once("//") {
+            Some((scheme, rest)) if is_scheme(scheme) => {
+                let (host, path) = rest.split_once('/').unwrap_or((rest, ""));
+                (scheme, Some(host), format!("/{path}"))
+            }
+            _ if reference.starts_with('/') => ("", None, reference.to_owned()),
+            _ if reference.is_empty() => ("", None, base.to_owned()),
+            _ => ("", None, format!("{}{reference}", base.trim_end_matches(|c| c != '/'))),
+        };
+        let path = decode(&without_dot_segments(&path));
+        Some(Self { is_https: scheme.eq_ignore_ascii_case("https:"), host, path, query })
+    }
+
+    /// Returns how close `address` is, or `None` if it is somewhere else. The caller compares the queries.
+    pub fn closeness(&self, address: &Address<'_>) -> Option<Closeness> {
+        let has_host = |part: fn(&str) -> &str| {
+            self.host.is_none_or(|host| address.hosts.iter().any(|own| part(own).eq_ignore_ascii_case(part(host))))
+        };
+        let path = decode(address.path);
+        (has_host(without_port) && self.path.ends_with(&path)).then(|| Closeness {
+            path_len: path.len(),
+            has_port: has_host(without_default_port),
+            has_https: self.is_https && !address.is_plain,
+        })
+    }
+
+    /// Returns whether this is `address` with the scheme `https`, on any port.
+    pub fn is_https_of(&self, address: &Address<'_>) -> bool {
+        self.is_https && self.closeness(address).is_some_and(|closeness| closeness.path_len == self.path.len())
+    }
+}
+
+/// Clients differ in which characters they escape.
+fn decode(path: &str) -> Vec<u8> {
+    percent_decode_str(path).collect()
+}
+
+fn without_dot_segments(path: &str) -> String {
+    let mut resolved = String::with_capacity(path.len());
+    for segment in path.split('/').skip(1) {
+        match segment {
+            "." => {}
+            ".." => resolved.truncate(resolved.rfind('/').unwrap_or(0)),
+            _ => resolved.extend(["/", segment]),
+        }
+    }
+    if path.ends_with("/.") || path.ends_with("/..") {
+        resolved.push('/');
+    }
+    resolved
+}
+
+fn without_port(host: &str) -> &str {
+    host.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).map_or(host, |(name, _)| name)
+}
+
+fn without_default_port(host: &str) -> &str {
+    host.trim_end_matches(":80").trim_end_matches(":443")
+}
