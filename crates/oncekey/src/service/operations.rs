@@ -12,6 +12,7 @@ use http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH, RETRY_AFTER
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, Uri, request};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::record::Origin;
+use oncekey_core::redirect::MAX_REDIRECTS;
 use oncekey_core::{EffectiveState, RecordId, Scope, State, effective_state};
 use oncekey_store::{RecordSnapshot, StoreError};
 use serde::Serialize;
@@ -121,6 +122,11 @@ impl LayerState {
         };
         let route = self.routes.iter().find(|route| was_created_on(route, &snapshot)).unwrap_or(default_route);
         let state = self.effective_state(&snapshot);
+        // Like a 202, "processing" tells the client that it need not send its request again.
+        if is_in_progress(state) && !self.engine.is_durable(&snapshot.record).await {
+            let problem = Problem::new(Code::StoreUnavailable);
+            return problem_response(&problem, &route.response_options, Some(route.policy.timing.retry_after));
+        }
         let mut response = match (state, query.wants_response) {
             (EffectiveState::Absent, _) => return not_found(route),
             (_, true) => self.recorded_response(&snapshot, state, route, &head),
@@ -188,6 +194,11 @@ impl LayerState {
         let Ok(caller_scopes) = extract_scopes(head, self.routes.iter()) else { return Ok(None) };
         let snapshot = self.engine.wait_for_record(id, Instant::now(), |_| true).await?;
         let visible = snapshot.filter(|snapshot| self.is_visible(snapshot, &caller_scopes));
+        if let Some(queued) = visible.as_ref().filter(|snapshot| snapshot.record.is_queued())
+            && !self.engine.is_durable(&queued.record).await
+        {
+            return Err(StoreError::NotApplied("cannot confirm that the queued operation is durable".into()));
+        }
         Ok(visible.and_then(|snapshot| match self.effective_state(&snapshot) {
             EffectiveState::Absent => None,
             EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned => Some(State::Processing),
@@ -202,8 +213,9 @@ impl LayerState {
     fn is_visible(&self, snapshot: &RecordSnapshot, caller_scopes: &[(&Route, Scope)]) -> bool {
         let identity = &snapshot.record.identity;
         let owns = |(route, scope): &(&Route, Scope)| {
+            let scope = scope_at_path(scope.clone(), route, &snapshot.record.origin.path);
             was_created_on(route, snapshot)
-                && scope_at_path(scope.clone(), route, &snapshot.record.origin.path) == *identity.scope()
+                && (0..=MAX_REDIRECTS).any(|count| scope.after_redirects(count) == *identity.scope())
         };
         *identity.namespace() == self.namespace && caller_scopes.iter().any(owns)
     }
