@@ -28,7 +28,7 @@ use file::ParsedRequest;
 /// Explains one request or compares two. Fails with status 1 if the gateway would reject a request
 /// or if the second is not a retry of the first.
 pub(crate) async fn run(files: &[PathBuf], config: &Config, console: &mut Console<'_>) -> Result<(), Error> {
-    let routes = scopes::routes(config, None)?;
+    let routes = scopes::unverified_routes(config)?;
     let mut requests = Vec::new();
     for path in files {
         let request = file::read(path).await?;

@@ -178,8 +178,8 @@ impl JwtVerifier {
     }
 }
 
-/// Returns the token from `Authorization: Bearer TOKEN`, or `None` if the header is missing or uses
-/// another scheme.
+/// Returns the token from `Authorization: Bearer TOKEN` or `DPoP TOKEN`, or `None` if the header is missing or uses
+/// another scheme. The proof that accompanies the latter (RFC 9449) is left to the upstream.
 fn bearer_token(head: &request::Parts) -> Result<Option<&[u8]>, InvalidScope> {
     let mut lines = head.headers.get_all(AUTHORIZATION).iter();
     let value = match (lines.next(), lines.next()) {
@@ -189,10 +189,10 @@ fn bearer_token(head: &request::Parts) -> Result<Option<&[u8]>, InvalidScope> {
         (None, None) => return Ok(None),
         (Some(value), None) => value.as_bytes().trim_ascii(),
     };
-    let (scheme, token) = value.split_at(value.iter().position(|byte| *byte == b' ').unwrap_or(value.len()));
+    let (scheme, token) = value.split_at(value.iter().position(u8::is_ascii_whitespace).unwrap_or(value.len()));
     let token = token.trim_ascii();
-    let is_bearer = scheme.eq_ignore_ascii_case(b"bearer") && !token.is_empty();
-    Ok(is_bearer.then_some(token))
+    let has_token = scheme.eq_ignore_ascii_case(b"bearer") || scheme.eq_ignore_ascii_case(b"dpop");
+    Ok((has_token && !token.is_empty()).then_some(token))
 }
 
 fn claim_value(claims: &Claims, name: &str) -> Result<Option<String>, InvalidScope> {

@@ -1,11 +1,12 @@
 //! Scope extraction (protocol rules S1 and S2).
 
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::{Arc, Once};
 
 use futures_util::future::BoxFuture;
 use http::header::{AUTHORIZATION, COOKIE};
-use http::{HeaderMap, HeaderName, HeaderValue, request};
+use http::{HeaderMap, HeaderName, request};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::{Scope, ScopeError, ScopeSource, normalize_path};
 
@@ -131,7 +132,7 @@ impl ScopeExtractor {
         ScopeSource::Auth(header_name(name)).into()
     }
 
-    /// Uses the SHA-256 of the `Authorization` header.
+    /// Uses the SHA-256 of the `Authorization` header. The scheme's case and the spaces after it are ignored.
     ///
     /// This suits long-lived API keys. A retry with a refreshed token has a different scope and
     /// executes again. A credential that is signed anew for each request, as with AWS SigV4, is rejected.
@@ -280,15 +281,25 @@ fn header_name(name: &str) -> HeaderName {
 
 fn header(headers: &HeaderMap, header_name: &HeaderName, source: &ScopeSource) -> Result<Option<String>, InvalidScope> {
     let Some(value) = single_header(headers, header_name)? else { return Ok(None) };
-    let text = std::str::from_utf8(value.as_bytes()).map_err(|_| {
+    let text = std::str::from_utf8(&value).map_err(|_| {
         InvalidScope::new(Problem::scope_invalid(&source.to_string(), ScopeError::InvalidCharacter).detail)
     })?;
-    Ok(Some(text.trim_matches([' ', '\t']).to_owned()))
+    Ok(Some(text.to_owned()))
 }
 
 fn credential(headers: &HeaderMap, name: &HeaderName) -> Result<Option<String>, InvalidScope> {
-    let credential = single_header(headers, name)?.map(|value| value.as_bytes().trim_ascii());
-    Ok(credential.filter(|credential| !credential.is_empty()).map(Scope::digest))
+    Ok(single_header(headers, name)?.filter(|value| !value.is_empty()).map(|value| Scope::digest(&value)))
+}
+
+/// Respells a credential as `Scheme parameters`. Servers ignore the scheme's case and the spaces after it
+/// (RFC 9110, section 11), so a retry that differs in them comes from the same caller.
+fn canonical_credential(value: &[u8]) -> Cow<'_, [u8]> {
+    // A value without a space is an API key, whose case matters.
+    let Some(end) = value.iter().position(u8::is_ascii_whitespace) else { return value.into() };
+    let mut canonical = [&value[..end], b" ", value[end..].trim_ascii_start()].concat();
+    canonical[..end].make_ascii_lowercase();
+    canonical[0].make_ascii_uppercase();
+    canonical.into()
 }
 
 /// Returns whether an `Authorization` value differs in every request: it has a signature or a nonce among
@@ -311,10 +322,7 @@ fn path(head: &request::Parts) -> String {
 }
 
 fn stripe_account(head: &request::Parts) -> Result<Option<String>, InvalidScope> {
-    let value = |name| -> Result<&[u8], InvalidScope> {
-        let value = single_header(&head.headers, &HeaderName::from_static(name))?;
-        Ok(value.map(|value| value.as_bytes().trim_ascii()).unwrap_or_default())
-    };
+    let value = |name| single_header(&head.headers, &HeaderName::from_static(name)).map(Option::unwrap_or_default);
     let authorization = value("authorization")?;
     let account = value("stripe-account")?;
     let context = value("stripe-context")?;
@@ -325,17 +333,18 @@ fn stripe_account(head: &request::Parts) -> Result<Option<String>, InvalidScope>
     Ok(Some(Scope::digest(&[authorization, account, context].join(&b'\n'))))
 }
 
-/// Rejects a repeated header, even if the values are equal, and a credential that a retry cannot repeat.
-fn single_header<'a>(
-    headers: &'a HeaderMap,
-    header_name: &HeaderName,
-) -> Result<Option<&'a HeaderValue>, InvalidScope> {
-    let mut values = headers.get_all(header_name).iter();
-    match (values.next(), values.next()) {
+/// Returns a header's value in its canonical spelling. Rejects a repeated header, even if the values are equal,
+/// and a credential that a retry cannot repeat.
+fn single_header<'a>(headers: &'a HeaderMap, header_name: &HeaderName) -> Result<Option<Cow<'a, [u8]>>, InvalidScope> {
+    let mut values = headers.get_all(header_name).iter().map(|value| value.as_bytes().trim_ascii());
+    // Headers such as `Proxy-Authorization` have the same syntax as `Authorization`.
+    let has_scheme = header_name.as_str().ends_with("authorization");
+    let first = values.next().map(|value| if has_scheme { canonical_credential(value) } else { value.into() });
+    match (first, values.next()) {
         (_, Some(_)) => {
             Err(InvalidScope::new(format!("The request has multiple `{header_name}` headers; send only one.")))
         }
-        (Some(value), None) if header_name == AUTHORIZATION && is_signed_per_request(value.as_bytes()) => {
+        (Some(value), None) if has_scheme && is_signed_per_request(&value) => {
             static WARNING: Once = Once::new();
             WARNING.call_once(|| {
                 tracing::warn!(

@@ -37,7 +37,8 @@ fn attribute(attribute: &AttributeTypeAndValue<'_>) -> String {
         (Some((_, name)), Some(value)) => format!("{name}={}", escape(&value)),
         // Values of unknown syntax are written as hex-encoded DER.
         (known, _) => {
-            format!("{}={}", known.map_or(oid.as_str(), |(_, name)| name), hex_encode(attribute.attr_value()))
+            let der = attribute.attr_value().to_der_vec().unwrap_or_default();
+            format!("{}={}", known.map_or(oid.as_str(), |(_, name)| name), hex(&der))
         }
     }
 }
@@ -56,9 +57,9 @@ fn decode_string(value: &Any<'_>) -> Option<String> {
     }
 }
 
-fn hex_encode(value: &Any<'_>) -> String {
-    let der = value.to_der_vec().unwrap_or_default();
-    der.iter().fold("#".to_owned(), |mut hex, byte| {
+/// Formats binary data as RFC 4514 does.
+pub(super) fn hex(bytes: &[u8]) -> String {
+    bytes.iter().fold("#".to_owned(), |mut hex, byte| {
         let _ = write!(hex, "{byte:02x}");
         hex
     })

@@ -1,42 +1,48 @@
 //! Client certificate identities for the `client-cert` scope source.
 //!
-//! An identity must survive renewal, so it excludes the key and serial number. A prefix keeps
-//! different kinds of names from colliding.
+//! An identity consists of all names in the certificate, because any of them may be the one that tells two
+//! clients apart. It must survive renewal, so it excludes the key, the serial number and the issuer.
+
+use std::collections::BTreeSet;
 
 use rustls::pki_types::CertificateDer;
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::FromDer;
 
-use super::distinguished_name;
+use super::distinguished_name::{hex, to_rfc4514};
 
 /// Returns the identity of a verified certificate.
 ///
-/// In order of preference, this is `uri:` with the first URI, `dns:` with the first DNS name in
-/// lowercase, or `dn:` with the RFC 4514 subject. Returns `Ok(None)` if there is no name and an
-/// error if the names cannot be parsed.
+/// It lists the alternative names in sorted order, such as `dns:a.example uri:spiffe://shop/a`, and then `dn:` with
+/// the RFC 4514 subject. Returns `Ok(None)` if there is no name and an error if the names cannot be parsed.
 pub(crate) fn identity(certificate: &CertificateDer<'_>) -> Result<Option<String>, IdentityError> {
     let (_, certificate) = X509Certificate::from_der(certificate).map_err(|_| IdentityError)?;
     let names = certificate.subject_alternative_name().map_err(|_| IdentityError)?;
     let names = names.map(|extension| extension.value.general_names.as_slice()).unwrap_or_default();
-    if names.iter().any(|name| matches!(name, GeneralName::Invalid(..))) {
-        return Err(IdentityError);
-    }
-    let uri = names.iter().find_map(|name| match name {
-        GeneralName::URI(uri) => Some(format!("uri:{uri}")),
-        _ => None,
-    });
-    let dns = || {
-        names.iter().find_map(|name| match name {
-            GeneralName::DNSName(name) => Some(format!("dns:{}", name.to_ascii_lowercase())),
-            _ => None,
-        })
+    let names = names.iter().map(alternative_name).collect::<Result<BTreeSet<_>, _>>()?;
+    let subject = to_rfc4514(certificate.subject());
+    let subject = (!subject.is_empty()).then(|| format!("dn:{subject}"));
+    let names: Vec<_> = names.into_iter().chain(subject).collect();
+    Ok((!names.is_empty()).then(|| names.join(" ")))
+}
+
+/// Formats a name. Its prefix keeps different kinds of names from colliding.
+fn alternative_name(name: &GeneralName<'_>) -> Result<String, IdentityError> {
+    let text = match name {
+        GeneralName::URI(uri) => format!("uri:{uri}"),
+        GeneralName::DNSName(name) => format!("dns:{}", name.to_ascii_lowercase()),
+        GeneralName::RFC822Name(address) => format!("email:{address}"),
+        GeneralName::IPAddress(address) => format!("ip:{}", hex(address)),
+        GeneralName::DirectoryName(name) => format!("directory:{}", to_rfc4514(name)),
+        GeneralName::RegisteredID(oid) => format!("oid:{}", oid.to_id_string()),
+        GeneralName::OtherName(oid, value) => format!("other:{}={}", oid.to_id_string(), hex(value)),
+        GeneralName::X400Address(address) => format!("x400:{}", hex(address.data)),
+        GeneralName::EDIPartyName(name) => format!("edi:{}", hex(name.data)),
+        GeneralName::Invalid(..) => return Err(IdentityError),
     };
-    let subject = || {
-        let text = distinguished_name::to_rfc4514(certificate.subject());
-        (!text.is_empty()).then(|| format!("dn:{text}"))
-    };
-    Ok(uri.or_else(dns).or_else(subject))
+    // Without escaping, one name with a space could imitate two names.
+    Ok(text.replace('\\', "\\\\").replace(' ', "\\ "))
 }
 
 /// The names in a certificate could not be parsed.

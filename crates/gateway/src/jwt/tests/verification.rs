@@ -230,7 +230,7 @@ fn missing_token_yields_none_and_errors_omit_token() {
     for headers in [&[][..], &["Basic YTpi"], &["Bearer"], &["Bearer  "], &[""], &[token.as_str()], &["Bearerx y"]] {
         assert_eq!(extract_scope(&verifier, "sub", headers), Ok(None), "{headers:?}");
     }
-    for scheme in ["Bearer ", "bearer  ", "BEARER "] {
+    for scheme in ["Bearer ", "bearer  ", "BEARER ", "Bearer\t", "DPoP ", "dpop "] {
         assert_eq!(extract_scope(&verifier, "sub", &[&format!("{scheme}{token}")]), Ok(Some("acc-1".to_owned())));
     }
     let line = format!("Bearer {token}");

@@ -215,3 +215,37 @@ async fn scope_is_extracted_again_after_a_refresh() {
         .with_refresh(|_| Some(Box::pin(async { ACCOUNT.set("acc-1".to_owned()).unwrap() })));
     assert_eq!(with_extractors([scope]).start(Upstream::counting()).await.send(order("k")).await.status(), 201);
 }
+
+#[tokio::test(start_paused = true)]
+async fn spellings_of_one_credential_share_a_scope() {
+    for (source, name) in [
+        ("authorization", "Authorization"),
+        ("stripe-account", "Authorization"),
+        ("secret-header:Authorization", "Authorization"),
+        ("secret-header:Proxy-Authorization", "Proxy-Authorization"),
+    ] {
+        let harness = with_sources(&[source]).start(Upstream::counting()).await;
+        for (value, is_replay) in [
+            ("Bearer x", false),
+            ("bearer x", true),
+            ("BEARER   x", true),
+            (" Bearer\tx ", true),
+            ("Bearer X", false),
+            ("Basic x", false),
+            ("bare-key", false),
+            ("Bare-Key", false),
+        ] {
+            let response = harness.send(request_with(&[(name, value), ("Stripe-Account", "acct_1")])).await;
+            assert_eq!((response.status().as_u16(), replayed(&response)), (201, is_replay), "{source} {value:?}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn api_key_has_no_scheme() {
+    let harness = with_sources(&["secret-header:X-Api-Key"]).start(Upstream::counting()).await;
+    for value in ["Key x", "key x", "key  x"] {
+        harness.send(request_with(&[("X-Api-Key", value)])).await;
+    }
+    assert_eq!(harness.runs(), 3);
+}

@@ -20,24 +20,37 @@ fn dns(text: &str) -> SanType {
     SanType::DnsName(text.try_into().unwrap())
 }
 
+fn identity_of(names: &[SanType], common_name: Option<&str>) -> Option<String> {
+    let identity = issue_identity(&TestCa::new("root"), |params| {
+        params.subject_alt_names = names.to_vec();
+        if let Some(name) = common_name {
+            params.distinguished_name.push(DnType::CommonName, name);
+        }
+    });
+    identity.unwrap()
+}
+
 #[test]
-fn prefers_uri_then_dns_name_then_subject() {
-    let authority = TestCa::new("root");
-    let identity_of = |names: Vec<SanType>, has_subject: bool| {
-        issue_identity(&authority, |params| {
-            params.subject_alt_names = names;
-            if has_subject {
-                params.distinguished_name.push(DnType::CommonName, "alice");
-            }
-        })
-        .unwrap()
-    };
-    let mail = || SanType::Rfc822Name("alice@shop.example".try_into().unwrap());
-    let all = vec![mail(), dns("A.Shop.Example"), uri("spiffe://shop/A"), uri("spiffe://shop/b")];
-    assert_eq!(identity_of(all, true).as_deref(), Some("uri:spiffe://shop/A"));
-    assert_eq!(identity_of(vec![mail(), dns("A.Shop.Example"), dns("b")], true).as_deref(), Some("dns:a.shop.example"));
-    assert_eq!(identity_of(vec![mail()], true).as_deref(), Some("dn:CN=alice"));
-    assert_eq!(identity_of(vec![mail()], false), None);
+fn lists_names_regardless_of_their_order() {
+    let expected = "dns:a.shop.example uri:spiffe://shop/A dn:CN=alice";
+    for names in [[dns("A.Shop.Example"), uri("spiffe://shop/A")], [uri("spiffe://shop/A"), dns("a.shop.example")]] {
+        assert_eq!(identity_of(&names, Some("alice")).as_deref(), Some(expected));
+    }
+    assert_eq!(identity_of(&[], None), None);
+}
+
+#[test]
+fn any_further_name_makes_another_identity() {
+    let mail = |text: &str| SanType::Rfc822Name(text.try_into().unwrap());
+    let ip = |text: &str| SanType::IpAddress(text.parse().unwrap());
+    let other = |text: &str| SanType::OtherName((vec![1, 2, 3], text.into()));
+    let further =
+        [uri("b"), uri("c"), dns("b"), mail("b@x"), mail("c@x"), ip("::1"), ip("::2"), other("b"), other("c")];
+    let mut identities = Vec::from(further.map(|name| identity_of(&[uri("a"), name], None)));
+    identities.extend([None, Some("b"), Some("c")].map(|subject| identity_of(&[uri("a")], subject)));
+    identities.extend(["a uri:b", "a dn:CN=b"].map(|imitation| identity_of(&[uri(imitation)], None)));
+    let distinct: std::collections::BTreeSet<_> = identities.iter().flatten().collect();
+    assert_eq!(distinct.len(), identities.len(), "{identities:?}");
 }
 
 #[test]

@@ -86,15 +86,18 @@ async fn missing_certificate_falls_back_to_next_source() {
 }
 
 #[tokio::test]
-async fn overlong_certificate_name_is_invalid_scope() {
+async fn certificates_that_differ_in_a_later_name_have_separate_scopes() {
     let certs = TlsFixture::new();
     let (_upstream, gateway) = setup(&certs.client_cert_config(r#"["client-cert"]"#)).await;
-    // With the `uri:` prefix, this name reaches the scope limit of 255 characters.
-    let fits = certs.issue_client(uri(&"a".repeat(251)));
-    assert_eq!(send(&gateway, &fits, &order("k")).await.status, 201);
-    let long = certs.issue_client(uri(&"a".repeat(252)));
-    let response = send(&gateway, &long, &order("k")).await;
-    assert_problem(&response, 400, "scope-invalid");
+    // With the long name, the identity exceeds the limit of a scope.
+    for first in ["spiffe://shop".to_owned(), "a".repeat(300)] {
+        for (second, is_replay) in [("spiffe://shop/a", false), ("spiffe://shop/b", false), ("spiffe://shop/a", true)] {
+            let names = [first.as_str(), second].map(|name| SanType::URI(name.try_into().expect("ASCII")));
+            let client = certs.issue_client(|params| params.subject_alt_names = names.into());
+            let response = send(&gateway, &client, &order("k")).await;
+            assert_eq!((response.status.as_u16(), response.is_replay()), (201, is_replay), "{first} {second}");
+        }
+    }
     gateway.stop().await;
 }
 
