@@ -110,9 +110,26 @@ impl Keys {
     /// Returns a SCAN pattern for all record keys. It can also match the keys of another prefix, so
     /// check the results with [`record_id`](Self::record_id).
     pub(crate) fn record_pattern(&self) -> String {
+        self.pattern(&format!("{}r:*", self.infix))
+    }
+
+    /// Returns a SCAN pattern for the keys of all namespaces but the default one. Check the results
+    /// with [`namespace_of`](Self::namespace_of).
+    pub(crate) fn namespace_pattern(&self) -> String {
+        self.pattern("n:*")
+    }
+
+    fn pattern(&self, name: &str) -> String {
         // A backslash before every character keeps the prefix from containing wildcards.
         let escaped: String = self.prefix.chars().flat_map(|character| ['\\', character]).collect();
-        format!("{{{escaped}:*}}:{}r:*", self.infix)
+        format!("{{{escaped}:*}}:{name}")
+    }
+
+    /// Returns the namespace in `key`, if it has this prefix and is not in the default namespace.
+    pub(crate) fn namespace_of(&self, key: &[u8]) -> Option<Namespace> {
+        let name = self.buckets().find_map(|bucket| key.strip_prefix(tag(&self.prefix, bucket).as_bytes()))?;
+        let namespace = name.strip_prefix(b"n:")?.split(|byte| *byte == b':').next()?;
+        std::str::from_utf8(namespace).ok()?.parse().ok()
     }
 
     /// Returns the ID in `key` if it is the key of a record in this store.

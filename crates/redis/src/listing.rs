@@ -3,11 +3,14 @@
 //! Running, queued and unknown records come from their indexes, by the server time of their latest claim.
 //! Completed and failed records, which are called settled, are in no index. They follow in the order that
 //! SCAN finds them. A record that settles in between can appear in both stages, but it is not missed.
+//! The scan also yields the records that their index has lost, for example to eviction.
 
-use oncekey_core::{RecordId, State};
+use futures_util::future::try_join_all;
+use oncekey_core::{Record, RecordId, State};
 use oncekey_store::{Cursor, Filter, Page, RecordSnapshot};
 
-use crate::connection::RedisClient;
+use crate::connection::value::Value;
+use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 use crate::index_scan::IndexScan;
 use crate::records::scan::{MAX_STEP, Scan};
@@ -41,7 +44,7 @@ pub(crate) async fn list(
         }
     }
     if filter.state.is_none_or(is_settled) {
-        add_settled(client, filter, scan_cursor, limit, &mut page).await?;
+        add_unindexed(client, filter, scan_cursor, limit, &mut page).await?;
     }
     Ok(page)
 }
@@ -80,7 +83,10 @@ async fn add_indexed(
             return Ok(false);
         }
         for (position, reading) in positions.iter().zip(records::read_metadata(client, &ids, None).await?) {
-            let Some(listed) = select(&reading, filter, |state| !is_settled(state))? else { continue };
+            let Some(listed) = select(&reading, filter)? else { continue };
+            if is_settled(listed.record.state) {
+                continue;
+            }
             if page.records.len() == limit {
                 page.next = last_cursor;
                 return Ok(true);
@@ -91,9 +97,9 @@ async fn add_indexed(
     }
 }
 
-/// Adds settled records to the page. It scans until it finds one more than fits, so that the last page
+/// Adds the records that are in no index to the page. It scans until it finds one more than fits, so that the last page
 /// has no cursor.
-async fn add_settled(
+async fn add_unindexed(
     client: &RedisClient,
     filter: &Filter,
     cursor: Option<&Cursor>,
@@ -101,11 +107,11 @@ async fn add_settled(
     page: &mut Page,
 ) -> Result<(), Error> {
     let (mut scan, pending) = Scan::resume(client, cursor).await?;
-    page.records.extend(read_settled(client, filter, &pending).await?);
+    page.records.extend(read_unindexed(client, filter, &pending).await?);
     let mut step_size = limit.saturating_sub(page.records.len()).clamp(MAX_PENDING, MAX_STEP);
     while page.records.len() <= limit && !scan.is_finished() {
         let mut advanced = scan.clone();
-        let found = read_settled(client, filter, &advanced.step(client, step_size).await?).await?;
+        let found = read_unindexed(client, filter, &advanced.step(client, step_size).await?).await?;
         if page.records.len() + found.len() > limit.saturating_add(MAX_PENDING) && step_size > 1 {
             // The surplus would make the cursor too long, so repeat the step with fewer keys.
             step_size = step_size.div_ceil(4);
@@ -125,13 +131,29 @@ async fn add_settled(
     Ok(())
 }
 
-async fn read_settled(client: &RedisClient, filter: &Filter, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, Error> {
+async fn read_unindexed(client: &RedisClient, filter: &Filter, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, Error> {
     let readings = records::read_metadata(client, ids, None).await?;
-    readings.iter().filter_map(|reading| select(reading, filter, is_settled).transpose()).collect()
+    let found = readings.iter().filter_map(|reading| select(reading, filter).transpose());
+    let found = found.collect::<Result<Vec<_>, _>>()?;
+    let indexed = try_join_all(found.iter().map(|listed| is_indexed(client, &listed.record))).await?;
+    Ok(found.into_iter().zip(indexed).filter_map(|(listed, is_indexed)| (!is_indexed).then_some(listed)).collect())
 }
 
-/// Returns the record if it exists, belongs to the current stage and matches the filter.
-fn select(reading: &Reading, filter: &Filter, is_in_stage: fn(State) -> bool) -> Result<Option<RecordSnapshot>, Error> {
+async fn is_indexed(client: &RedisClient, record: &Record) -> Result<bool, Error> {
+    let index = match record.state {
+        State::Completed | State::Failed => return Ok(false),
+        State::Unknown => "unknown",
+        State::Processing if record.is_queued() => "queued",
+        State::Processing => "running",
+    };
+    let id = record.identity.id();
+    let bucket = client.keys().bucket(id);
+    let call = Call::plain(bucket, redis::cmd("ZSCORE")).arg(client.keys().index(bucket, index));
+    Ok(!matches!(client.run(call.arg(&id.as_bytes()[..])).await?, Value::Nil))
+}
+
+/// Returns the record if it exists and matches the filter.
+fn select(reading: &Reading, filter: &Filter) -> Result<Option<RecordSnapshot>, Error> {
     let Some(found) = &reading.found else { return Ok(None) };
-    Ok(Some(found.metadata()?).filter(|found| is_in_stage(found.record.state) && filter.matches(found)))
+    Ok(Some(found.metadata()?).filter(|found| filter.matches(found)))
 }

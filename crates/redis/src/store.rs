@@ -20,7 +20,7 @@ use crate::options::RedisOptions;
 use crate::queue::{self, Scheduler};
 use crate::records::batch::Batcher;
 use crate::records::notifications::CompletionListener;
-use crate::records::{self, claims, outcomes, sweep, update};
+use crate::records::{self, claims, outcomes, scan, sweep, update};
 use crate::scripts::{CLAIM, SETTLE};
 use crate::{audit_log, guarantee, listing, schema, stats};
 
@@ -186,11 +186,16 @@ impl Store for RedisStore {
 #[async_trait]
 impl Transfer for RedisStore {
     async fn namespaces(&self) -> Result<Vec<Namespace>, StoreError> {
-        Ok(schema::namespaces(&self.client).await?)
+        // Redis can lose the list of namespaces, for example to eviction, and keep their records.
+        let mut namespaces = scan::namespaces(&self.client).await?;
+        namespaces.extend(schema::namespaces(&self.client).await?);
+        let mut namespaces = Vec::from_iter(namespaces);
+        namespaces.sort_by(|left, right| left.as_str().cmp(right.as_str()));
+        Ok(namespaces)
     }
 
     async fn copy_status(&self) -> Result<CopyStatus, StoreError> {
-        let has_leases = records::has_leases(&self.client, self.namespaces().await?).await?;
+        let has_leases = records::has_leases(&self.client, schema::namespaces(&self.client).await?).await?;
         Ok(CopyStatus { marker: schema::copy_marker(&self.client).await?, has_leases })
     }
 

@@ -4,14 +4,16 @@
 //! moves between servers. A scan therefore remembers the servers that it started on, and fails if they
 //! change. It may return a record more than once.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use oncekey_core::RecordId;
+use oncekey_core::{Namespace, RecordId};
 use oncekey_store::Cursor;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep};
 
+use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
 
@@ -84,17 +86,35 @@ impl Scan {
 
     /// Examines about `count` keys, and returns the IDs of this store's records among them.
     pub(crate) async fn step(&mut self, client: &RedisClient, count: usize) -> Result<Vec<RecordId>, Error> {
+        let keys = self.find_keys(client, &client.keys().record_pattern(), count).await?;
+        Ok(keys.iter().filter_map(|key| client.keys().record_id(key)).collect())
+    }
+
+    /// Examines about `count` keys, and returns those that match `pattern`.
+    async fn find_keys(&mut self, client: &RedisClient, pattern: &str, count: usize) -> Result<Vec<Vec<u8>>, Error> {
         let Some(bucket) = self.servers.masters.get(self.master) else { return Ok(Vec::new()) };
         let mut command = redis::cmd("SCAN");
-        command.arg(self.position).arg("MATCH").arg(client.keys().record_pattern()).arg("COUNT").arg(count);
+        command.arg(self.position).arg("MATCH").arg(pattern).arg("COUNT").arg(count);
         let [position, keys] = client.run(Call::plain(*bucket, command)).await?.into_array()?;
         self.position = position.text()?.parse().map_err(|_| Error::UnexpectedReply)?;
         // SCAN returns the cursor 0 when it has finished this master.
         if self.position == 0 {
             self.master += 1;
         }
-        Ok(keys.into_vec()?.into_iter().filter_map(|key| client.keys().record_id(&key.bytes().ok()?)).collect())
+        keys.into_vec()?.into_iter().map(Value::bytes).collect()
     }
+}
+
+/// Returns the namespaces that have keys, apart from the default one.
+pub(crate) async fn namespaces(client: &RedisClient) -> Result<HashSet<Namespace>, Error> {
+    let mut scan = Scan::start(client).await?;
+    let mut found = HashSet::new();
+    while !scan.is_finished() {
+        let keys = scan.find_keys(client, &client.keys().namespace_pattern(), MAX_STEP).await?;
+        found.extend(keys.iter().filter_map(|key| client.keys().namespace_of(key)));
+    }
+    scan.suspend(client, &[]).await?;
+    Ok(found)
 }
 
 /// The masters at one point in time.

@@ -100,3 +100,37 @@ async fn slot_migration_interrupts_listing() {
     assert_interrupted(&store.list(&Filter::default(), cursor, 5).await);
     assert_eq!(store.list(&Filter::default(), None, 100).await.expect("list again").records.len(), 50);
 }
+
+#[tokio::test]
+async fn export_needs_nothing_but_the_records() {
+    let server = server("").await;
+    let options = options(&server.url());
+    let namespace: oncekey_core::Namespace = "shop".parse().expect("namespace");
+    let (store, shop) = (open(options.clone()).await, open(options.with_namespace(namespace.clone())).await);
+    let mut expected = insert_many(&store, "k", 3).await;
+    let [running, unknown, mut queued] = ["running", "unknown", "queued"].map(samples::claim_for);
+    queued.owner = oncekey_core::OwnerId::UNASSIGNED;
+    queued.request = Some(oncekey_store::QueuedRequest("request".into()));
+    for claim in [&running, &unknown, &queued] {
+        granted(&store.claim(claim.clone()).await);
+        expected.insert(claim.identity.id());
+    }
+    store.finish(unknown.identity.id(), unknown.token, samples::unknown()).await.expect("finish");
+    let identity = oncekey_core::Identity::new(
+        namespace.clone(),
+        running.identity.scope().clone(),
+        running.identity.key().clone(),
+    );
+    granted(&shop.claim(samples::claim(&identity, running.owner)).await);
+
+    let drop_indexes = "for _, key in ipairs(redis.call('KEYS', '*')) do \
+                        if redis.call('TYPE', key).ok ~= 'string' then redis.call('DEL', key) end end return 1";
+    for script in ["return 1", drop_indexes] {
+        server.command(&["EVAL", script, "0"]).expect("run script");
+        let exported: Vec<_> = store.export().try_collect().await.expect("export");
+        assert_eq!(exported.iter().map(|full| full.record.identity.id()).collect::<BTreeSet<_>>(), expected);
+        assert_eq!(exported.iter().filter(|full| full.queued.is_some()).count(), 1);
+        let namespaces = store.backend().transfer().expect("durable store").namespaces().await.expect("namespaces");
+        assert!(namespaces.contains(&namespace), "{namespaces:?}");
+    }
+}
