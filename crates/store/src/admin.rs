@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use oncekey_core::{Event, OwnerId, Record, RecordId, RecordedResponse, State, Token};
 
-use crate::audit::{AuditChange, AuditEntry, AuditSubject, Operator};
+use crate::audit::{AuditChange, AuditEntry, AuditFilter, AuditSubject, Operator};
 use crate::change;
 use crate::copy::PAGE_BYTES;
 use crate::error::StoreError;
@@ -51,6 +51,8 @@ pub struct AdminCommand {
     pub action: AdminAction,
     /// Skips records that do not match. A record that changes after this check is checked again.
     pub filter: Option<Filter>,
+    /// Whether a resolution may also replace an earlier one, as long as nothing has changed the record since.
+    pub may_correct: bool,
     /// The operator to name in each changed record's audit entry.
     pub operator: Operator,
 }
@@ -130,7 +132,9 @@ impl StoreHandle {
                 // purging it could let the operation run again.
                 let previous = tried.insert(identity.id(), (*token, *state));
                 let is_busy = previous.is_some_and(|(old_token, old_state)| old_token != *token || old_state == *state);
-                let result = match (self.plan(&found, command)?, &command.action) {
+                // A resolution that arrived during this command is one that the operator has not seen.
+                let is_correction = previous.is_none() && self.is_correction(&found.record, command).await?;
+                let result = match (self.plan(&found, command, is_correction)?, &command.action) {
                     (ControlFlow::Break(result), _) => result,
                     (_, AdminAction::Purge) if is_busy => ActionResult::Live,
                     (_, AdminAction::Resolve(_)) if is_busy => ActionResult::NotUnknown(State::Processing),
@@ -147,6 +151,22 @@ impl StoreHandle {
             pending.retain(|id| !results.contains_key(id));
         }
         Ok(())
+    }
+
+    /// Returns whether the command changes an outcome that an operator has set. An outcome that the upstream has
+    /// reported is a fact, which nobody may change.
+    async fn is_correction(&self, record: &Record, command: &AdminCommand) -> Result<bool, StoreError> {
+        let changes_outcome = matches!(
+            (&command.action, record.state),
+            (AdminAction::Resolve(_), State::Completed)
+                | (AdminAction::Resolve(Resolution::Completed { .. }), State::Failed)
+        );
+        if !command.may_correct || !changes_outcome {
+            return Ok(false);
+        }
+        let filter = AuditFilter { id: Some(record.identity.id()), ..AuditFilter::default() };
+        let latest = self.audit_log(&filter, None, 1).await?.entries.pop();
+        Ok(latest.is_some_and(|entry| entry.set_outcome_of(record)))
     }
 
     /// Purges records of which some cannot be decoded. Such a record blocks its key until it is purged.
@@ -178,8 +198,9 @@ impl StoreHandle {
         &self,
         found: &RecordSnapshot,
         command: &AdminCommand,
+        is_correction: bool,
     ) -> Result<ControlFlow<ActionResult, Update>, StoreError> {
-        let (before, mut put) = match decide(found, command, self.is_encrypted()) {
+        let (before, mut put) = match decide(found, command, is_correction, self.is_encrypted()) {
             Ok(decision) => decision,
             Err(result) => return Ok(ControlFlow::Break(result)),
         };
@@ -215,6 +236,7 @@ impl StoreHandle {
 fn decide(
     found: &RecordSnapshot,
     command: &AdminCommand,
+    is_correction: bool,
     has_keys: bool,
 ) -> Result<(State, Option<FullRecord>), ActionResult> {
     let RecordSnapshot { record, owner_alive, now, .. } = found;
@@ -243,7 +265,10 @@ fn decide(
     };
     let before = change::current_state(record, *owner_alive, *now).ok_or(ActionResult::NotFound)?;
     let status = response.as_ref().map(|response| response.status.as_u16());
-    let resolved = change::on_resolution(found, event, status).ok_or(ActionResult::NotUnknown(before))?;
+    // A correction withdraws the earlier resolution, which leaves the outcome unknown again.
+    let unresolved = Record { state: if is_correction { State::Unknown } else { record.state }, ..record.clone() };
+    let resolved = change::on_resolution(&unresolved, *owner_alive, *now, event, status);
+    let resolved = resolved.ok_or(ActionResult::NotUnknown(before))?;
     // Readers of an encrypted record reject a plaintext response, since anyone with access to the
     // store could have forged it. Storing one would therefore make the record unreadable.
     if response.is_some() && !has_keys && record.fingerprint.ciphertext().is_some() {

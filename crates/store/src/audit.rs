@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use oncekey_core::{RecordId, State, Timestamp};
+use oncekey_core::{Record, RecordId, State, Timestamp};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::listing::Cursor;
@@ -54,6 +54,12 @@ impl AuditEntry {
             AuditChange::Record { subject, .. } => Some(subject),
             AuditChange::Sweep { .. } => None,
         }
+    }
+
+    /// Returns whether this entry of `record` describes the resolution that gave it its current outcome.
+    pub fn set_outcome_of(&self, record: &Record) -> bool {
+        matches!(self.change, AuditChange::Record { after, .. } if after == Some(record.state))
+            && record.times.ended == Some(self.at)
     }
 
     /// Encodes the entry as JSON, without its time, which stores keep separately.

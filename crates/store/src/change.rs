@@ -16,7 +16,7 @@ use oncekey_core::{
 };
 
 use crate::queue::{FOREVER, RetrySchedule};
-use crate::record::{Claim, RecordSnapshot};
+use crate::record::Claim;
 
 /// The last argument of [`transition`] for updates that need no token. Only an outcome must present one.
 const TOKEN_ACCEPTED: bool = true;
@@ -198,11 +198,17 @@ pub fn on_claim_expiry(record: &Record, owner_alive: bool, now: Timestamp) -> Op
 
 /// Applies an operator's `event` to a record whose effective state at `now` is `unknown` (protocol rule
 /// A3). Returns `None` in any other state. `status` is that of the new response, if any.
-pub(crate) fn on_resolution(found: &RecordSnapshot, event: Event, status: Option<u16>) -> Option<Record> {
+pub(crate) fn on_resolution(
+    record: &Record,
+    owner_alive: bool,
+    now: Timestamp,
+    event: Event,
+    status: Option<u16>,
+) -> Option<Record> {
     // An expired claim is stored as `processing` until a sweep marks it, and `transition` does not
     // allow resolving that state. Apply the expiry first, as the sweep would.
-    let expired = on_claim_expiry(&found.record, found.owner_alive, found.now);
-    let record = expired.as_ref().unwrap_or(&found.record);
+    let expired = on_claim_expiry(record, owner_alive, now);
+    let record = expired.as_ref().unwrap_or(record);
     let state = transition(Some(record.state), event, TOKEN_ACCEPTED).ok()?;
-    Some(finish(record, event, state, status, found.now))
+    Some(finish(record, event, state, status, now))
 }

@@ -13,7 +13,7 @@ use oncekey_store::{
 use tokio::time::Instant;
 
 use crate::admin::session::{PAGE_SIZE, Session};
-use crate::admin::view::{BulkResultView, RecordView};
+use crate::admin::view::{BulkResultView, RecordDetail, RecordView};
 
 /// Maximum number of IDs in a summary. The counts include all records.
 const MAX_REPORTED_IDS: usize = 100;
@@ -22,6 +22,9 @@ const MAX_REPORTED_IDS: usize = 100;
 const MAX_SHARED_BODY: usize = 64 * 1024;
 
 const MAX_REASON_CHARS: usize = 1000;
+
+const SEVERAL_SCOPES: &str = "The records belong to several scopes, whose clients must not share a response. Select \
+                              one scope, or resolve the records by ID.";
 
 /// An operator's action on one or more records.
 pub(crate) enum RecordAction {
@@ -66,6 +69,17 @@ impl RecordAction {
         }
     }
 
+    /// Like [`predict`](Self::predict), for a record that is selected by its ID, whose resolution can be corrected.
+    pub(crate) fn predict_by_id(&self, RecordDetail { record, history, .. }: &RecordDetail) -> ActionResult {
+        let is_resolved = history.iter().rfind(|event| event.at.is_some()).is_some_and(|last| last.event == "resolved");
+        match (self, record.state) {
+            (Self::Resolve(_), State::Completed) | (Self::Resolve(Some(_)), State::Failed) if is_resolved => {
+                ActionResult::Done
+            }
+            _ => self.predict(record),
+        }
+    }
+
     /// Checks that the action can be applied in bulk, and restricts a resolution to unknown records.
     pub(crate) fn bulk_filter(&self, filter: Filter) -> Result<Filter, String> {
         let Self::Resolve(response) = self else { return Ok(filter) };
@@ -86,7 +100,7 @@ impl RecordAction {
 pub(crate) struct Change {
     pub(crate) action: RecordAction,
     /// The store checks the filter again, so that a record that has changed since the search is skipped.
-    filter: Option<Filter>,
+    pub(crate) filter: Option<Filter>,
     pub(crate) matched: Vec<RecordId>,
     pub(crate) changed: Vec<RecordId>,
     /// The matched records that the store did not change.
@@ -115,31 +129,39 @@ impl Change {
     }
 
     /// Prepares a change of up to `limit` records. `filter` comes from [`RecordAction::bulk_filter`].
+    ///
+    /// The inner error explains that the action would give one response to several callers.
     pub(crate) async fn find(
         session: Session<'_>,
         action: RecordAction,
         filter: Filter,
         limit: usize,
-    ) -> Result<Self, StoreError> {
+    ) -> Result<Result<Self, String>, StoreError> {
         let mut change = Self { filter: Some(filter.clone()), ..Self::new(action, Vec::new()) };
         // Redis can list a record twice.
         let mut seen = HashSet::new();
+        let shares_response = matches!(change.action, RecordAction::Resolve(Some(_)));
+        let mut first_caller = None;
         let mut cursor = None;
         loop {
             let (records, next) = session.list(&filter, cursor, PAGE_SIZE).await?;
             for record in records.iter().filter(|record| seen.insert(record.id)) {
+                if shares_response && *first_caller.get_or_insert_with(|| caller(record)) != caller(record) {
+                    return Ok(Err(SEVERAL_SCOPES.to_owned()));
+                }
                 if change.action.predict(record) != ActionResult::Done {
                     change.skipped += 1;
                 } else if change.matched.len() < limit {
                     change.matched.push(record.id);
                     change.queued += usize::from(record.started_at.is_none());
                 } else {
-                    return Ok(Self { has_more: true, ..change });
+                    change.has_more = true;
                 }
             }
             cursor = next;
-            if cursor.is_none() {
-                return Ok(change);
+            // A repeated call would give the response to the records beyond the limit, so check their scopes too.
+            if cursor.is_none() || (change.has_more && !shares_response) {
+                return Ok(Ok(change));
             }
         }
     }
@@ -161,7 +183,9 @@ impl Change {
             RecordAction::Resolve(None) => AdminAction::Resolve(Resolution::Failed),
             RecordAction::Purge => AdminAction::Purge,
         };
-        let command = AdminCommand { action, filter: self.filter.clone(), operator: operator.clone() };
+        // The filter of a bulk resolution admits only unknown records, so it corrects nothing.
+        let command =
+            AdminCommand { action, filter: self.filter.clone(), may_correct: true, operator: operator.clone() };
         for batch in self.matched.chunks(MAX_ADMIN_BATCH) {
             if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
                 self.has_more = true;
@@ -210,13 +234,20 @@ impl Change {
     }
 }
 
+/// Returns a record's scope without the endpoint that some routes append to its source.
+fn caller(record: &RecordView) -> (String, String) {
+    (record.scope_source.split(' ').next().unwrap_or_default().to_owned(), record.scope.clone())
+}
+
 /// Explains the store's result for one record.
 pub(crate) fn explain(id: RecordId, result: ActionResult) -> String {
     match result {
         ActionResult::Done => format!("{id} was changed."),
         ActionResult::NotFound => format!("There is no record {id}, or it has expired."),
         ActionResult::Live => format!("{id} is being executed; purging it could let a retry execute it twice."),
-        ActionResult::NotUnknown(state) => format!("{id} is {state}; only unknown records can be resolved."),
+        ActionResult::NotUnknown(state) => {
+            format!("{id} is {state}; only unknown records can be resolved, and only resolutions can be corrected.")
+        }
         ActionResult::Encrypted => format!("{id} is encrypted; set `encryption.keys` to store a response for it."),
         ActionResult::Unmatched => format!("{id} changed concurrently and no longer matches."),
     }

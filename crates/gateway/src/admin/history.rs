@@ -16,8 +16,7 @@ pub(crate) const MAX_AUDIT_ENTRIES: u32 = 50;
 /// are included.
 pub(crate) fn history(record: &Record, state: State, entries: &[AuditEntry]) -> Vec<EventView> {
     // If an operator set the outcome, the audit entry describes the same event in more detail.
-    let is_resolution = |entry: &AuditEntry| matches!(entry.change, AuditChange::Record { after: Some(_), .. });
-    let set_by_operator = entries.iter().any(|entry| is_resolution(entry) && Some(entry.at) == record.times.ended);
+    let set_by_operator = entries.iter().any(|entry| entry.set_outcome_of(record));
     let mut events = claim_events(record);
     events.extend(outcome_event(record).filter(|_| !set_by_operator));
     events.extend(entries.iter().filter_map(operator_event));

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::{Extension, Path};
 use http::{StatusCode, Uri};
 use oncekey_core::{RecordId, State};
-use oncekey_store::{ActionResult, Operator};
+use oncekey_store::{ActionResult, Filter, Operator};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -64,6 +64,9 @@ struct ResolveRequest {
     state: TargetState,
     /// Required for `completed`, and not allowed for `failed`.
     response: Option<ResponseJson>,
+    /// The state that the record must have. With `unknown`, the call never replaces another resolution.
+    #[schema(value_type = Option<RecordState>)]
+    from: Option<State>,
     #[schema(max_length = 1000)]
     reason: Option<String>,
 }
@@ -80,24 +83,28 @@ pub(crate) struct ActionView {
     retry_message: String,
 }
 
-/// Resolves an unknown outcome as completed or failed.
+/// Resolves an unknown outcome as completed or failed, or corrects an earlier resolution.
 #[utoipa::path(
     post, path = "/api/v1/records/{id}/resolve", operation_id = "resolveRecord", request_body = ResolveRequest,
     params(("id" = String, Path, format = "uuid", description = "The operation ID.")),
     responses(
         (status = 200, description = "The record was resolved.", body = ActionView),
         (status = 404, description = "The record does not exist or has expired."),
-        (status = 409, description = "The record is not unknown, or this node lacks its encryption keys."),
+        (status = 409, description = "The record cannot be resolved in its state, or this node lacks its keys."),
     ),
 )]
 pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, id: IdPath, body: Body) -> ApiResult<ActionView> {
     let id = parse_id(id)?;
-    let shape = r#"{"as":"completed","response":{…}} or {"as":"failed"}, optionally with "reason""#;
+    let shape = r#"{"as":"completed","response":{…}} or {"as":"failed"}, optionally with "from" or "reason""#;
     let request: ResolveRequest = parse_json(body, shape)?;
-    apply(&admin, request.state.into_action(request.response)?, id, caller.operator(request.reason)?).await
+    let mut change = Change::new(request.state.into_action(request.response)?, vec![id]);
+    change.filter = request.from.map(|state| Filter { state: Some(state), ..Filter::default() });
+    apply(&admin, change, id, caller.operator(request.reason)?).await
 }
 
 /// Deletes a record, so that the next request with its key executes as a new operation.
+///
+/// If the record is unknown, the operation may then take effect twice. Resolve it instead.
 #[utoipa::path(
     delete, path = "/api/v1/records/{id}", operation_id = "purgeRecord", request_body = Option<Reason>,
     params(("id" = String, Path, format = "uuid", description = "The operation ID.")),
@@ -108,17 +115,17 @@ pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, id: IdPath,
     ),
 )]
 pub(crate) async fn purge(admin: Admin, caller: Extension<Caller>, id: IdPath, body: Body) -> ApiResult<ActionView> {
-    apply(&admin, RecordAction::Purge, parse_id(id)?, caller.operator(parse_reason(body)?)?).await
+    let id = parse_id(id)?;
+    apply(&admin, Change::new(RecordAction::Purge, vec![id]), id, caller.operator(parse_reason(body)?)?).await
 }
 
-async fn apply(admin: &Admin, action: RecordAction, id: RecordId, operator: Operator) -> ApiResult<ActionView> {
-    let state = action.target_state().map(State::name);
-    let view = ActionView { id: id.to_string(), state, retry_message: action.retry_message() };
-    let mut change = Change::new(action, vec![id]);
+async fn apply(admin: &Admin, mut change: Change, id: RecordId, operator: Operator) -> ApiResult<ActionView> {
+    let state = change.action.target_state().map(State::name);
+    let view = ActionView { id: id.to_string(), state, retry_message: change.action.retry_message() };
     change.apply(admin.session(), &operator, None).await?;
     match change.refused.first() {
         None => Ok(Json(view)),
-        Some((_, ActionResult::NotFound | ActionResult::Unmatched)) => Err(not_found()),
+        Some((_, ActionResult::NotFound)) => Err(not_found()),
         Some(&(_, result)) => Err(ApiError::new(StatusCode::CONFLICT, explain(id, result) + " Nothing was changed.")),
     }
 }

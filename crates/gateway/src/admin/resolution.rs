@@ -64,7 +64,7 @@ impl ResponseJson {
         let status = StatusCode::from_u16(self.status).ok().filter(|_| (200..600).contains(&self.status));
         let status = status.ok_or_else(|| format!("status {} cannot be recorded; allowed: 200 to 599", self.status))?;
         let (headers, trailers) = (header_map(self.headers)?, header_map(self.trailers)?);
-        // JSON within JSON is easily mistyped, and a resolution cannot be corrected.
+        // JSON within JSON is easily mistyped, and a client may get the response before anyone notices.
         if let Some(text) = self.body.as_deref().filter(|text| !text.is_empty() && is_json(&headers)) {
             let invalid = |error| format!("the Content-Type is JSON, but the body is not: {error}");
             serde_json::from_str::<IgnoredAny>(text).map_err(invalid)?;

@@ -71,11 +71,17 @@ async function resolvesRecordByKeyboard(page) {
   await page.locator("#change-effect", { hasText: "will not execute again" }).waitFor();
   assert.ok(await page.locator("#change [value=purge]").isHidden());
   await page.getByRole("textbox", { name: "Status" }).fill("201");
-  await page.getByLabel("Body", { exact: true }).fill('{"order_id":"manual"}');
+  await page.getByLabel("Body", { exact: true }).fill('{"order_id":"mistyped"}');
   await page.getByLabel("Reason", { exact: true }).fill("confirmed by the provider");
   await page.screenshot({ path: `${screenshots}/resolve.png` });
   await page.keyboard.press("Enter");
   await page.locator("#record .details", { hasText: "completed" }).waitFor();
+  await page.locator("#correct").click();
+  await page.getByLabel("Resolve as completed").check();
+  await page.getByRole("textbox", { name: "Status" }).fill("201");
+  await page.getByLabel("Body", { exact: true }).fill('{"order_id":"manual"}');
+  await page.locator("#change-apply").click();
+  await page.locator("#record .history", { hasText: "Resolved from completed as completed" }).waitFor();
   await page.keyboard.press("Escape");
 }
 

@@ -75,6 +75,7 @@ macro_rules! suite {
                 resolve_failed_allows_retry
                 expired_claim_can_be_resolved
                 only_unknown_records_are_resolved
+                resolution_can_be_corrected_until_a_retry_runs
                 absent_record_is_not_resolved
                 purge_deletes_record
                 live_claim_is_not_purged

@@ -18,15 +18,20 @@ const EFFECTS = {
     + "The next request with a purged key will execute as a new operation, even if the first one took effect.",
 };
 
-export function openResolveDialog(id, onChanged) {
-  openDialog({ title: "Resolve unknown outcome", actions: ["completed", "failed"] }, async (values) => {
-    await request("POST", `/api/v1/records/${encodeURIComponent(id)}/resolve`, requestBody(values));
+export function openResolveDialog({ id, state }, onChanged) {
+  const title = state === "unknown" ? "Resolve unknown outcome" : "Correct resolution";
+  const description = state === "completed" ? "Clients may already have received the earlier response." : "";
+  const actions = state === "failed" ? ["completed"] : ["completed", "failed"];
+  openDialog({ title, description, actions }, async (values) => {
+    // `from` keeps an outdated page from replacing what another operator has decided meanwhile.
+    await request("POST", `/api/v1/records/${encodeURIComponent(id)}/resolve`, { ...requestBody(values), from: state });
     onChanged();
   });
 }
 
-export function openPurgeDialog(id, onChanged) {
-  openDialog({ title: "Purge record", actions: ["purge"] }, async (values) => {
+export function openPurgeDialog({ id, state }, onChanged) {
+  const description = state === "unknown" ? "This operation may have taken effect. Resolve it unless a duplicate is harmless." : "";
+  openDialog({ title: "Purge record", description, actions: ["purge"] }, async (values) => {
     await request("DELETE", `/api/v1/records/${encodeURIComponent(id)}`, requestBody(values));
     onChanged();
   });
@@ -41,7 +46,7 @@ export function openBulkDialog(searchValues, onChanged) {
   }
   const filter = Object.fromEntries(conditions);
   const summary = conditions.map(([name, value]) => `${name} = ${value}`).join(", ");
-  const description = `Filter: ${summary}. Resolving affects only unknown records.`;
+  const description = `Filter: ${summary}. Resolving affects only unknown records. A response can go to only one scope.`;
   const options = { title, description, actions: ["completed", "failed", "purge"], allowDryRun: true };
   openDialog(options, async (values, dryRun, progress) => {
     const path = values.as === "purge" ? "/api/v1/records/purge" : "/api/v1/records/resolve";

@@ -95,12 +95,16 @@ function formatBody(response) {
   return response.body.split("\n").map(escapeInvisible).join("\n");
 }
 
-function actionBar({ id, state, started_at }, onChanged) {
+function actionBar(record, onChanged) {
+  const { state, started_at, history } = record;
   // A running operation cannot be changed. A queued one has no start time and can be purged.
   if (state === "processing" && started_at !== null) return "";
+  const isResolved = history.findLast(({ at }) => at)?.event === "resolved";
+  const resolve = () => openResolveDialog(record, onChanged);
   const buttons = [
-    state === "unknown" ? button("Resolve…", () => openResolveDialog(id, onChanged), { id: "resolve", class: "primary" }) : null,
-    button("Purge…", () => openPurgeDialog(id, onChanged), { id: "purge" }),
+    state === "unknown" ? button("Resolve…", resolve, { id: "resolve", class: "primary" }) : null,
+    isResolved ? button("Correct…", resolve, { id: "correct" }) : null,
+    button("Purge…", () => openPurgeDialog(record, onChanged), { id: "purge" }),
   ];
   return element("div", [
     element("div", buttons, { class: "actions requires-write" }),

@@ -28,7 +28,7 @@ pub(crate) enum RecordsCommand {
     ///
     /// First check in the upstream system whether the operation took effect. If it did, use
     /// `--as completed` with the response that retries should receive. If it did not, use `--as failed`,
-    /// and the next retry executes it.
+    /// and the next retry executes it. To correct a resolution, resolve the record again by its ID.
     Resolve {
         #[command(flatten)]
         selection: Selection,
@@ -124,7 +124,7 @@ pub(crate) struct ChangeArguments {
     /// Only show what would be changed
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Do not ask for confirmation before changing records that match a filter
+    /// Do not ask before changing records that match a filter, or purging an unknown one
     #[arg(long)]
     pub(crate) yes: bool,
     /// Reason to record in the audit log

@@ -1,6 +1,7 @@
 //! Commands that change records: `oncekey records resolve` and `oncekey records purge`.
 
-use oncekey_store::{ActionResult, Operator, StoreHandle};
+use oncekey_core::{RecordId, State};
+use oncekey_store::{ActionResult, Operator, StoreError, StoreHandle};
 
 use super::no_record;
 use crate::admin::changes::{Change, RecordAction, explain};
@@ -26,7 +27,7 @@ pub(crate) async fn change(
     } else {
         // Collect the IDs first, so that only the records the user confirmed are changed.
         let filter = action.bulk_filter(filter.into()).map_err(Error::usage)?;
-        Change::find(session, action, filter, usize::MAX).await?
+        Change::find(session, action, filter, usize::MAX).await?.map_err(Error::usage)?
     };
     let (count, retry_message) = (format_count(change.matched.len()), change.action.retry_message());
     let target_state = change.action.target_state();
@@ -39,7 +40,7 @@ pub(crate) async fn change(
         if let Some(id) = id {
             // Fail with the same message as the real command.
             let found = session.show(id, false).await?;
-            match found.map_or(ActionResult::NotFound, |found| change.action.predict(&found.record)) {
+            match found.map_or(ActionResult::NotFound, |found| change.action.predict_by_id(&found)) {
                 ActionResult::Done => {}
                 result => return Err(Error::failed(explain(id, result))),
             }
@@ -52,8 +53,17 @@ pub(crate) async fn change(
     }
 
     let verb = if target_state.is_some() { "Resolve" } else { "Purge" };
-    let needs_confirmation = id.is_none() && !options.yes && !change.matched.is_empty();
-    if needs_confirmation && !console.confirm(&format!("{verb} {count}?"))? {
+    let question = match id {
+        _ if options.yes || change.matched.is_empty() => None,
+        None => Some(format!("{verb} {count}?")),
+        Some(id) if target_state.is_none() && is_unknown(session, id).await? => {
+            Some(format!("The outcome of {id} is unknown, so a retry could make it take effect twice. Purge it?"))
+        }
+        Some(_) => None,
+    };
+    if let Some(question) = question
+        && !console.confirm(&question)?
+    {
         return Err(Error::failed("Nothing was changed."));
     }
     let result = change.apply(session, operator, None).await;
@@ -73,6 +83,14 @@ pub(crate) async fn change(
         console.note(&format!("{done} {retry_message}"));
     }
     Ok(result?)
+}
+
+async fn is_unknown(session: Session<'_>, id: RecordId) -> Result<bool, StoreError> {
+    match session.show(id, false).await {
+        // Only a purge can free the key of an unreadable record.
+        Err(StoreError::Corrupt(_)) => Ok(false),
+        found => Ok(found?.is_some_and(|found| found.record.state == State::Unknown)),
+    }
 }
 
 /// Prints the affected IDs one per line, or the JSON summary.

@@ -185,3 +185,21 @@ async fn older_than_uses_claim_time() {
     assert_eq!(response["ids"], json!([old.to_string()]));
     assert_eq!(fixture.state(young).await, Some(State::Completed));
 }
+
+#[tokio::test]
+async fn one_response_is_refused_for_several_scopes() {
+    let fixture = fixture().await;
+    // The oldest record is listed last, beyond the limit of one call.
+    fixture.processing("acc-2", "k").await;
+    for number in 0..10_001 {
+        fixture.unknown(&format!("k-{number}")).await;
+    }
+    fixture.clock.advance(crate::admin::fixture::LEASE);
+    for is_dry_run in [true, false] {
+        let resolution = json!({"all": true, "as": "completed", "response": {"status": 200}, "dry_run": is_dry_run});
+        let response = post_bulk(&fixture, "resolve", &resolution).await;
+        assert_eq!(response.status, 400);
+        assert!(response.detail().contains("several scopes"), "{}", response.detail());
+    }
+    assert_eq!(fixture.get("/api/v1/audit").await.json()["audit"], json!([]));
+}

@@ -95,6 +95,17 @@ async fn only_unknown_records_are_resolved() {
 }
 
 #[tokio::test]
+async fn resolution_is_corrected_unless_the_caller_expects_another_state() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    assert_eq!(fixture.resolve(id, r#"{"as":"completed","response":{"status":200}}"#).await.status, 200);
+    assert_eq!(fixture.resolve(id, r#"{"as":"failed","from":"unknown"}"#).await.status, 409);
+    assert_eq!(fixture.state(id).await, Some(State::Completed));
+    assert_eq!(fixture.resolve(id, r#"{"as":"failed"}"#).await.status, 200);
+    assert_eq!(fixture.state(id).await, Some(State::Failed));
+}
+
+#[tokio::test]
 async fn accepts_header_pairs_and_base64_body() {
     let fixture = fixture().await;
     let id = fixture.unknown("k-1").await;
@@ -160,7 +171,7 @@ async fn invalid_resolution_changes_nothing() {
         ("not json", "as"),
         ("[]", "completed"),
         (r#"{"as":"done"}"#, "`completed` or `failed`"),
-        (r#"{"as":"failed","by":"me"}"#, "`as`, `response`, `reason`"),
+        (r#"{"as":"failed","by":"me"}"#, "`as`, `response`, `from`, `reason`"),
         (r#"{"as":"failed","as":"failed"}"#, "duplicate"),
         (r#"{"as":"completed"}"#, "response"),
         (r#"{"as":"failed","response":{"status":200}}"#, "takes no"),

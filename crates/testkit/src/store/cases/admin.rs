@@ -87,6 +87,38 @@ pub async fn only_unknown_records_are_resolved(fixture: Fixture) {
     }
 }
 
+/// Each correction is audited. The outcome of a later attempt is not the operator's to change.
+pub async fn resolution_can_be_corrected_until_a_retry_runs(fixture: Fixture) {
+    let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
+    let id = claim.identity.id();
+    let correct = async |resolution| {
+        fixture.clock.advance(Duration::from_secs(1));
+        let command = AdminCommand { may_correct: true, ..samples::command(AdminAction::Resolve(resolution)) };
+        fixture.other.apply(&[id], &command).await.expect("apply command")[0]
+    };
+    let mut before = State::Unknown;
+    for body in [None, Some("wrong"), Some("right"), None] {
+        let response = body.map(samples::response);
+        let completed = |response| Resolution::Completed { response, token: samples::token() };
+        assert_eq!(correct(response.clone().map_or(Resolution::Failed, completed)).await, ActionResult::Done);
+        let found = fixture.snapshot(&claim.identity).await;
+        let state = if body.is_some() { State::Completed } else { State::Failed };
+        assert_eq!((found.record.state, found.response), (state, response));
+        let log = fixture.store.audit_log(&AuditFilter::default(), None, 1).await.expect("read audit log");
+        let AuditChange::Record { before: logged, after, .. } = log.entries[0].change else { panic!("{log:?}") };
+        assert_eq!((logged, after), (before, Some(state)));
+        before = state;
+    }
+    assert_eq!(correct(Resolution::Failed).await, ActionResult::NotUnknown(State::Failed));
+
+    let token = fixture.snapshot(&claim.identity).await.record.token;
+    let expected = ExpectedRecord { token, state: State::Failed, expired: false };
+    let retry = samples::retry(&claim.identity, fixture.owner().await, expected);
+    granted(&fixture.store.claim(retry.clone()).await);
+    fixture.finish(&retry, samples::failed()).await;
+    assert_eq!(correct(resolve_as_completed()).await, ActionResult::NotUnknown(State::Failed));
+}
+
 /// Missing and expired records return `NotFound`.
 pub async fn absent_record_is_not_resolved(fixture: Fixture) {
     let absent = samples::identity("acc-1", "absent").id();

@@ -215,3 +215,49 @@ async fn bulk_resolve_limits_response_size() {
     assert_eq!(output.status, ExitStatus::Usage);
     records(&fixture, &format!("resolve {id} --as completed --response {path}")).await;
 }
+
+#[tokio::test]
+async fn resolution_is_corrected_by_id_only() {
+    let fixture = fixture();
+    let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
+    records(&fixture, &format!("resolve {id} --as failed")).await;
+    let file = response_file("created");
+    let correction = format!("--as completed --response {} --yes", file.path().display());
+    for (selection, expected) in [
+        ("--all".to_owned(), State::Failed),
+        (format!("{id} --dry-run"), State::Failed),
+        (id.to_string(), State::Completed),
+    ] {
+        records(&fixture, &format!("resolve {selection} {correction}")).await;
+        assert_eq!(state(&fixture, id).await, Some(expected), "{selection}");
+    }
+}
+
+#[tokio::test]
+async fn only_a_failure_is_shared_between_scopes() {
+    let fixture = fixture();
+    let id = insert_record(&fixture, "acc-1", "k", samples::unknown()).await;
+    insert_record(&fixture, "acc-2", "k", samples::unknown()).await;
+    let file = response_file("created");
+    let command = format!("resolve --all --as completed --response {} --yes", file.path().display());
+    assert_eq!(try_records(&fixture, &command, None).await.status, ExitStatus::Usage);
+    assert_eq!(state(&fixture, id).await, Some(State::Unknown));
+    assert_eq!(records(&fixture, "resolve --all --as failed --yes --json").await.json()["changed"], 2);
+}
+
+#[tokio::test]
+async fn purging_an_unknown_record_requires_confirmation() {
+    let fixture = fixture();
+    let completed = insert_record(&fixture, "acc-1", "completed", samples::completed("created")).await;
+    records(&fixture, &format!("purge {completed}")).await;
+    let unknown = insert_record(&fixture, "acc-1", "unknown", samples::unknown()).await;
+    let lapsed = fixture.claimed("acc-1", "lapsed").await.identity.id();
+    fixture.clock.advance(oncekey_testkit::store::LEASE);
+    for (id, flag, input) in [(unknown, " --yes", None), (lapsed, "", Some("y\n"))] {
+        let command = format!("purge {id}");
+        assert_eq!(try_records(&fixture, &command, None).await.status, ExitStatus::Usage);
+        assert_eq!(try_records(&fixture, &command, Some("n\n")).await.status, ExitStatus::Failed);
+        try_records(&fixture, &format!("{command}{flag}"), input).await.success();
+        assert_eq!(state(&fixture, id).await, None);
+    }
+}
