@@ -69,6 +69,12 @@ impl Timing {
         self.response_timeout.unwrap_or(Duration::from_mins(1))
     }
 
+    /// Returns the longest time for which anything may wait.
+    pub fn longest_timeout(&self) -> Duration {
+        let timeouts = [self.connect_timeout, self.upstream_timeout, self.record_timeout, self.duplicate_wait];
+        timeouts.into_iter().fold(self.wait_limit(), Duration::max)
+    }
+
     /// Returns the lifetimes to store with a claim.
     pub fn lifetimes(&self, lease: Duration) -> Lifetimes {
         Lifetimes { run: self.upstream_timeout.saturating_add(lease), ttl: self.ttl, unknown_ttl: self.unknown_ttl }

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use http::Response;
-use oncekey_core::policy::{Policy, ResponseClass};
+use oncekey_core::policy::{Policy, ResponseClass, Timing};
 use oncekey_core::record::Origin;
 use oncekey_core::{Cause, Fingerprint, Identity, Recipe, RecordedResponse, Token};
 use oncekey_store::QueuedRequest;
+use oncekey_store::queue::FOREVER;
 
 use super::attempt::{Attempt, NotExecuted};
+use super::settings::MAX_TIMEOUT;
 use super::timers::Timers;
 use crate::body::ResponseBody;
 use crate::body::stream::ResponseStream;
@@ -22,7 +24,7 @@ pub struct Call {
     pub fingerprint: Fingerprint,
     /// Request details shown to operators.
     pub origin: Origin,
-    /// The route's policy.
+    /// The route's policy. A timeout of more than 365 days counts as 365 days.
     pub policy: Arc<Policy>,
     /// Whether to execute or enqueue the operation.
     pub mode: ExecutionMode,
@@ -33,6 +35,22 @@ pub struct Call {
 }
 
 impl Call {
+    /// Shortens durations, such as `Duration::MAX`, that would overflow a deadline or a stored expiry time.
+    pub(super) fn bound_durations(&mut self) {
+        let timing = &self.policy.timing;
+        if timing.longest_timeout() <= MAX_TIMEOUT && timing.ttl.max(timing.unknown_ttl) <= FOREVER {
+            return;
+        }
+        let timing = &mut Arc::make_mut(&mut self.policy).timing;
+        let Timing { duplicate_wait, upstream_timeout, connect_timeout, record_timeout, response_timeout, .. } = timing;
+        let timeouts = [duplicate_wait, upstream_timeout, connect_timeout, record_timeout];
+        for timeout in timeouts.into_iter().chain(response_timeout) {
+            *timeout = MAX_TIMEOUT.min(*timeout);
+        }
+        timing.ttl = FOREVER.min(timing.ttl);
+        timing.unknown_ttl = FOREVER.min(timing.unknown_ttl);
+    }
+
     /// Returns whether the request matches `stored`. Each fingerprint keeps the settings with which it
     /// was computed, its *recipe*, so changing a route's settings never makes a retry look different.
     pub(super) fn matches(&self, stored: &Fingerprint) -> bool {

@@ -151,7 +151,7 @@ async fn process(node: Arc<Node>, reserved: ReservedOperation, requested_at: Dur
     }
     let record = &reserved.snapshot.record;
     let id = record.identity.id();
-    let call = match resume(&reserved) {
+    let mut call = match resume(&reserved) {
         Ok(call) => Box::new(Call {
             fingerprint: record.fingerprint.clone(),
             mode: ExecutionMode::Dequeued(record.token),
@@ -162,6 +162,7 @@ async fn process(node: Arc<Node>, reserved: ReservedOperation, requested_at: Dur
             return;
         }
     };
+    call.bound_durations();
     // Give up after one lease. The reservation has then expired, so any worker can reserve the operation again.
     let Ok(guard) = timeout(node.settings.lease, become_leader(&node, &call)).await else { return };
     let policy = Arc::clone(&call.policy);

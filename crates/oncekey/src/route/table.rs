@@ -84,10 +84,7 @@ impl Routes {
             if let Some(message) = unreachable_source(&route.scope.sources().collect::<Vec<_>>()) {
                 return Err(RouteError::UnreachableScope(route.name().to_owned(), message));
             }
-            let timing = &route.policy.timing;
-            let timeouts = [timing.connect_timeout, timing.upstream_timeout, timing.record_timeout];
-            if timeouts.into_iter().chain([timing.duplicate_wait, timing.wait_limit()]).any(|limit| limit > MAX_TIMEOUT)
-            {
+            if route.policy.timing.longest_timeout() > MAX_TIMEOUT {
                 return Err(RouteError::TimeoutTooLong(route.name().to_owned()));
             }
             if let Some(setting) = route.sql_completion_conflict() {

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use oncekey_core::EffectiveState;
+use oncekey_core::policy::{Policy, Timing};
 use oncekey_testkit::store::Op;
 
 use crate::engine::fixture::{join, join_all, run_until_idle, send, setup, spawn, start_gated};
@@ -67,4 +68,25 @@ async fn cancellation_in_any_phase_does_not_stop_execution() {
         assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1", "{phase}");
         assert_eq!(upstream.runs(), 1, "{phase}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn unlimited_durations_do_not_overflow() {
+    let (_fixture, upstream, engine) = setup().await;
+    let timing = Timing {
+        ttl: Duration::MAX,
+        unknown_ttl: Duration::MAX,
+        duplicate_wait: Duration::MAX,
+        retry_after: Duration::MAX,
+        response_timeout: Some(Duration::MAX),
+        upstream_timeout: Duration::MAX,
+        connect_timeout: Duration::MAX,
+        record_timeout: Duration::MAX,
+    };
+    let call = || upstream.call_with_policy("k", Policy { timing, ..Policy::default() });
+    let (first, gate) = start_gated(&engine, &upstream, call(), Behavior::COMPLETE).await;
+    let waiter = spawn(&engine, call());
+    run_until_idle().await;
+    gate.open();
+    assert_eq!(join_all(vec![first, waiter]).await, ["executed run 1", "waited run 1"]);
 }
