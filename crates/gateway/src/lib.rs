@@ -29,6 +29,7 @@ mod process;
 mod reload;
 mod scopes;
 mod service;
+mod startup;
 pub mod store_factory;
 mod systemd;
 mod traces;

@@ -1,20 +1,20 @@
 //! Startup, reload and graceful shutdown.
 
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey::Observers;
-use oncekey::engine::{self, Engine};
+use oncekey::engine::{self, Engine, ShutdownSignal};
 use oncekey_proxy::server::SharedHandler;
-use oncekey_proxy::tls::Tls;
-use oncekey_proxy::{server, tls};
+use oncekey_proxy::tls::{self, Tls};
 use oncekey_store::SystemClock;
 use oncekey_store::encryption::Keys;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::admin::{Access, Readiness, publish_reload};
 use crate::admin_server::{AdminServer, VERSION, admin_access};
@@ -23,15 +23,19 @@ use crate::error::Error;
 use crate::files::Credentials;
 use crate::guarantees::GuaranteeMonitor;
 use crate::jwt::{self, JwtVerifier};
-use crate::options::{engine_settings, server_options};
+use crate::options::engine_settings;
 use crate::process::{Background, SignalAction, Signals, raise_descriptor_limit};
 use crate::service::ServiceFactory;
-use crate::store_factory::retry_until;
+use crate::startup::{Startup, engine_without_store};
+use crate::store_factory::Retry;
 use crate::traces::Traced;
 use crate::{reload, store_factory, systemd};
 
 /// How long to keep retrying the fetch of a new JWT key set.
 const JWKS_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long a startup may keep clients waiting before the gateway answers them with what it has.
+const QUICK_START: Duration = Duration::from_millis(250);
 
 /// Time allowed for responding to clients whose executions were aborted by the drain timeout.
 const FINAL_RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -72,8 +76,26 @@ pub(crate) async fn serve(config: Config, bound: Option<Listeners>) -> Result<()
         },
     };
     raise_descriptor_limit();
-    let start = Box::pin(Gateway::start(config, keys, credentials, listeners));
-    let Some(mut gateway) = signals.run_until_shutdown(start).await.transpose()? else { return Ok(()) };
+    let listen = listeners.proxy.local_addr().unwrap_or(config.settings.listen);
+    let shutdown_timeout = config.settings.shutdown_timeout.value;
+    let mut startup = Startup::new(listeners.proxy);
+    let start = Box::pin(Gateway::start(config, keys, credentials, listeners.admin, &mut startup));
+    let mut gateway = match signals.run_until_shutdown(start).await {
+        Some(Ok(gateway)) => gateway,
+        unfinished => {
+            signals.exit_on_next_signal();
+            startup.abandon(shutdown_timeout).await;
+            return unfinished.transpose().map(drop);
+        }
+    };
+    tracing::info!(
+        %listen,
+        tls = gateway.tls.borrow().listener.is_some(),
+        upstream = gateway.config.settings.describe_upstream(),
+        store = gateway.node.engine.store().describe(),
+        "oncekey {VERSION} is listening"
+    );
+    gateway.node.admin.readiness.send_replace(Readiness::Ready);
     systemd::notify_ready();
     while let SignalAction::Reload = signals.next().await {
         // A slow reload must not delay shutdown.
@@ -107,7 +129,8 @@ pub(crate) async fn serve_dashboard(config: Config) -> Result<(), Error> {
     if matches!(*admin.access.borrow(), Access::HealthOnly) {
         tracing::warn!("without `admin.token`, a non-loopback address serves health and metrics only");
     }
-    let start = Box::pin(Node::start(&config.settings, &[], keys, admin));
+    let has_failed = ShutdownSignal::default();
+    let start = Box::pin(Node::start(&config.settings, &[], keys, admin, &has_failed));
     let Some(node) = signals.run_until_shutdown(start).await.transpose()? else { return Ok(()) };
     node.admin.readiness.send_replace(Readiness::Ready);
     let store = node.engine.store().describe();
@@ -140,15 +163,15 @@ impl Node {
         routes: &[RouteConfig],
         keys: Option<Arc<Keys>>,
         admin: AdminServer,
+        has_failed: &ShutdownSignal,
     ) -> Result<Self, Error> {
         let has_proxy = !routes.is_empty();
-        let deadline = Instant::now() + settings.start_timeout.value;
-        let store =
-            store_factory::open_for_gateway(settings, keys, has_proxy && settings.auto_migrate, deadline).await?;
-        let guarantee = retry_until(deadline, || store.guarantee()).await?;
+        let retry = Retry { deadline: Instant::now() + settings.start_timeout.value, has_failed };
+        let store = store_factory::open_for_gateway(settings, keys, has_proxy && settings.auto_migrate, retry).await?;
+        let guarantee = retry.run(|| store.guarantee()).await?;
         let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), guarantee, settings, routes)?);
         let options = engine::Settings { sweeps: has_proxy, ..engine_settings(settings) };
-        let engine = retry_until(deadline, || Engine::start(store.clone(), Arc::new(SystemClock), options)).await?;
+        let engine = retry.run(|| Engine::start(store.clone(), Arc::new(SystemClock), options)).await?;
         let observers = Observers::default();
         admin.enable_api(settings, &engine, &observers, &guarantees, Arc::new(SystemClock), has_proxy);
         admin.background.spawn(Arc::clone(&guarantees).run());
@@ -169,41 +192,71 @@ struct Gateway {
 }
 
 impl Gateway {
-    /// Starts serving. Cancel safe: no request is accepted before the last `await`.
+    /// Starts serving. After an error or a cancellation, the caller must [abandon](Startup::abandon) `startup`.
     async fn start(
         config: Config,
         keys: Option<Arc<Keys>>,
         credentials: Credentials,
-        listeners: Listeners,
+        admin: TcpListener,
+        startup: &mut Startup,
     ) -> Result<Self, Error> {
         let settings = &config.settings;
         let Credentials { admin_tokens, tls, .. } = credentials;
-        let admin = AdminServer::start(listeners.admin, admin_tokens, Background::default())?;
-        let node = Node::start(settings, &config.routes, keys, admin).await?;
-        let verifier = jwt::verifier(settings, None, &node.admin.background, settings.start_timeout.value).await?;
+        let admin = AdminServer::start(admin, admin_tokens, Background::default())?;
+        let (node, verifier) = Self::wait_for_dependencies(&config, keys, &tls, admin, startup).await?;
+        let factory = ServiceFactory::new(node.engine.clone(), settings, node.observers.clone(), startup.drain.clone());
+        let handler = startup.serve(factory.build(&config, verifier.as_ref(), &tls)?, &node.engine, settings, &tls);
+        startup.store_answered.cancel();
+
         let store = node.engine.store();
         // Operations queued under an earlier configuration also need workers, and a failed read cannot rule them out.
-        let needs_workers =
-            has_async_route(&config) || !store.stats().await.is_ok_and(|gauges| gauges.oldest_queued.is_none());
-
-        let factory = ServiceFactory::new(node.engine.clone(), settings, node.observers.clone());
-        let handler = SharedHandler::new(factory.build(&config, verifier.as_ref(), &tls)?);
-        tracing::info!(
-            listen = %listeners.proxy.local_addr().unwrap_or(settings.listen),
-            tls = tls.listener.is_some(),
-            upstream = settings.describe_upstream(),
-            store = store.describe(),
-            "oncekey {VERSION} is listening"
-        );
-        let options = server_options(settings);
-        server::serve(listeners.proxy, tls.listener.clone(), handler.clone(), &options, &factory.drain);
-        let tls = watch::Sender::new(tls);
-        node.admin.background.spawn(tls::watch_files(tls.subscribe()));
-        if needs_workers {
+        if has_async_route(&config) || !store.stats().await.is_ok_and(|gauges| gauges.oldest_queued.is_none()) {
             factory.spawn_workers(&node.engine, settings.async_workers.value as usize, &handler);
         }
-        node.admin.readiness.send_replace(Readiness::Ready);
+        let tls = watch::Sender::new(tls);
+        node.admin.background.spawn(tls::watch_files(tls.subscribe()));
         Ok(Self { config, node, factory, handler, tls, verifier })
+    }
+
+    /// Opens the store and loads the JWT keys. If that takes long, clients are served as in an outage of whichever
+    /// is missing.
+    async fn wait_for_dependencies(
+        config: &Config,
+        keys: Option<Arc<Keys>>,
+        tls: &Tls,
+        admin: AdminServer,
+        startup: &mut Startup,
+    ) -> Result<(Node, Option<Arc<JwtVerifier>>), Error> {
+        let settings = &config.settings;
+        let (background, store_answered) = (admin.background.clone(), startup.store_answered.clone());
+        let mut opening = pin!(Node::start(settings, &config.routes, keys, admin, &store_answered));
+        let mut loading = pin!(jwt::verifier(settings, None, &background, settings.start_timeout.value));
+        let mut quick_start = pin!(sleep(QUICK_START));
+        let (mut node, mut verifier, mut has_keys) = (None, None, false);
+        let mut stand_in = None;
+        let node = loop {
+            tokio::select! {
+                biased;
+                result = &mut loading, if !has_keys => (verifier, has_keys) = (result?, true),
+                result = &mut opening, if node.is_none() => node = Some(result?),
+                () = &mut quick_start, if stand_in.is_none() => stand_in = Some(engine_without_store(settings).await?),
+            }
+            if let Some(node) = node.take_if(|_| has_keys) {
+                break node;
+            }
+            let Some(stand_in) = &stand_in else { continue };
+            let engine = node.as_ref().map_or(stand_in, |node| &node.engine);
+            let factory = ServiceFactory::new(engine.clone(), settings, Observers::default(), startup.drain.clone());
+            startup.serve(factory.build(config, verifier.as_ref(), tls)?, engine, settings, tls);
+            if node.is_some() {
+                store_answered.cancel();
+            }
+        };
+        if let Some(stand_in) = stand_in {
+            // Requests that failed open may still be running.
+            background.spawn(async move { _ = stand_in.shutdown(Duration::MAX).await });
+        }
+        Ok((node, verifier))
     }
 
     /// Reloads the configuration atomically: an error or cancellation keeps the previous one. Requests
@@ -256,6 +309,9 @@ impl Gateway {
         self.node.admin.readiness.send_replace(Readiness::Draining);
         let Settings { shutdown_delay: delay, shutdown_timeout: timeout, .. } = &self.config.settings;
         systemd::notify_stopping(delay.value.saturating_add(timeout.value));
+        // A long request or stream can use up the whole timeout. A queued operation that started meanwhile could
+        // still be running then, and would become unknown.
+        self.node.engine.set_workers(0);
         self.factory.drain.begin(delay.value).await;
         let deadline = Instant::now() + timeout.value;
         self.factory.drain.wait_for_connections(timeout.value).await;

@@ -93,8 +93,7 @@ impl Signals {
         }
     }
 
-    /// Runs `work`, or cancels it and returns `None` on a shutdown signal. Used during startup,
-    /// when there is nothing to drain.
+    /// Runs `work`, or cancels it and returns `None` on a shutdown signal. Used during startup.
     pub(crate) async fn run_until_shutdown<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
         tokio::select! {
             biased;

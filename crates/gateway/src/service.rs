@@ -27,12 +27,12 @@ pub(crate) struct ServiceFactory {
 }
 
 impl ServiceFactory {
-    pub(crate) fn new(engine: Engine, settings: &Settings, observers: Observers) -> Self {
+    pub(crate) fn new(engine: Engine, settings: &Settings, observers: Observers, drain: Drain) -> Self {
         let layer = IdempotencyLayer::new(engine, body_budget(settings))
             .with_observers(observers)
             .with_operations_path(&settings.operations_path)
             .before_enqueue(upstream::persist_client_info);
-        Self { layer, drain: Drain::new(), workers_started: Once::new() }
+        Self { layer, drain, workers_started: Once::new() }
     }
 
     /// Starts the queue workers, unless they are already running. Each operation runs on the
@@ -78,7 +78,7 @@ fn error_responses(config: &Config) -> Result<ErrorResponses, Error> {
     let response_options = config.defaults.response_options(&config.settings);
     let profile = response_options.format().profile;
     let has_other_profile = |route: &RouteConfig| route.route.get_response_options().format().profile != profile;
-    let routes = config.routes.iter().any(has_other_profile).then(|| scopes::routes(config, None)).transpose()?;
+    let routes = config.routes.iter().any(has_other_profile).then(|| scopes::unverified_routes(config)).transpose()?;
     let Settings { cors_origins: origins, cors_credentials, .. } = &config.settings;
     let cors = (!origins.is_empty()).then(|| Cors::new(origins.clone()).allow_credentials(*cors_credentials));
     Ok(ErrorResponses {

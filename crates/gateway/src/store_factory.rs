@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use oncekey::engine::ShutdownSignal;
 use oncekey_postgres::{PostgresOptions, PostgresStore};
 use oncekey_redis::{RedisLocks, RedisOptions, RedisStore};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};
@@ -16,12 +17,12 @@ use crate::error::Error;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Opens the gateway's store, retrying until `deadline`.
+/// Opens the gateway's store, retrying while it is unavailable.
 pub(crate) async fn open_for_gateway(
     settings: &Settings,
     keys: Option<Arc<Keys>>,
     migrate: bool,
-    deadline: Instant,
+    retry: Retry<'_>,
 ) -> Result<StoreHandle, Error> {
     if let Some(keys) = &keys {
         tracing::info!(key = %keys.primary_id(), "recorded responses and fingerprints are encrypted");
@@ -29,24 +30,35 @@ pub(crate) async fn open_for_gateway(
     if matches!(settings.store, StoreUrl::Memory) {
         tracing::warn!("store memory: all records are lost when the process exits");
     }
-    retry_until(deadline, || open(settings, keys.clone(), migrate)).await
+    retry.run(|| open(settings, keys.clone(), migrate)).await
 }
 
-/// Repeats a store call of the startup while the store is unavailable. Any other error fails immediately.
-pub(crate) async fn retry_until<T, F>(deadline: Instant, call: impl Fn() -> F) -> Result<T, Error>
-where
-    F: Future<Output = Result<T, StoreError>>,
-{
-    loop {
-        match call().await {
-            Err(error @ (StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_)))
-                if Instant::now() < deadline =>
-            {
-                tracing::warn!(%error, "the store is unavailable; retrying");
+/// Repeats the store calls of the startup.
+#[derive(Clone, Copy)]
+pub(crate) struct Retry<'a> {
+    pub(crate) deadline: Instant,
+    /// Cancelled when a call finds the store unavailable.
+    pub(crate) has_failed: &'a ShutdownSignal,
+}
+
+impl Retry<'_> {
+    /// Repeats `call` while the store is unavailable. Any other error fails immediately.
+    pub(crate) async fn run<T, F>(self, call: impl Fn() -> F) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, StoreError>>,
+    {
+        loop {
+            match call().await {
+                Err(error @ (StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_)))
+                    if Instant::now() < self.deadline =>
+                {
+                    tracing::warn!(%error, "the store is unavailable; retrying");
+                    self.has_failed.cancel();
+                }
+                result => return Ok(result?),
             }
-            result => return Ok(result?),
+            sleep(RETRY_INTERVAL).await;
         }
-        sleep(RETRY_INTERVAL).await;
     }
 }
 

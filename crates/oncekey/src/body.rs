@@ -2,6 +2,7 @@
 
 pub(crate) mod budget;
 pub(crate) mod buffer;
+pub(crate) mod pace;
 pub(crate) mod stream;
 pub(crate) mod trailers;
 

@@ -70,6 +70,7 @@ pub use self::spans::SPAN_TARGET;
 pub use self::timers::Timers;
 pub use self::waiters::DisconnectSignal;
 pub use self::worker::ResumeFn;
+pub use crate::body::pace::Pace;
 pub use crate::body::stream::ResponseStream;
 use crate::future::pin_in_place;
 pub use crate::shutdown::ShutdownSignal;
@@ -100,7 +101,8 @@ impl Engine {
     /// `response_timeout`, if that is set. A call that fails open returns when its handler finishes.
     pub fn run(&self, call: Call) -> impl Future<Output = CallResult> + Send {
         // Boxed so that the call does not enlarge each future that it passes through.
-        let call = Box::new(call);
+        let mut call = Box::new(call);
+        call.bound_durations();
         async move {
             let (id, enqueues) = (call.identity.id(), matches!(call.mode, ExecutionMode::Enqueue(_)));
             let result = self.lead_or_follow(call).await;

@@ -13,7 +13,7 @@ use foldhash::HashMap;
 use metrics::Gauge;
 use oncekey_core::Scope;
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 
 use crate::shutdown::ShutdownSignal;
 
@@ -43,6 +43,8 @@ pub(crate) struct FairLimiter(Arc<Shared>);
 struct Shared {
     state: Mutex<State>,
     closed: ShutdownSignal,
+    /// Notified when a waiter joins a queue.
+    enqueued: Notify,
 }
 
 /// The usage and waiters of a limiter.
@@ -89,7 +91,7 @@ impl FairLimiter {
             sequence: 0,
             gauge,
         };
-        Self(Arc::new(Shared { state: Mutex::new(state), closed: ShutdownSignal::default() }))
+        Self(Arc::new(Shared { state: Mutex::new(state), closed: ShutdownSignal::default(), enqueued: Notify::new() }))
     }
 
     /// Returns a permit for `scope` that holds no units yet.
@@ -122,6 +124,14 @@ impl State {
 
     fn fits(&self, scope: ScopeId, units: u64) -> bool {
         units <= self.capacity.saturating_sub(self.used) && self.used_by(scope) + units <= self.max_per_scope()
+    }
+
+    /// A waiter that is held back by its own scope's limit has no use for the units of other scopes.
+    fn has_waiter_for_units_of(&self, holder: ScopeId) -> bool {
+        self.queues.iter().any(|(scope, queue)| {
+            let is_within_limit = |ticket: &Ticket| self.used_by(*scope) + ticket.units <= self.max_per_scope();
+            *scope == holder || queue.waiters.keys().next().is_some_and(is_within_limit)
+        })
     }
 
     fn charge(&mut self, scope: ScopeId, units: u64) {
@@ -230,8 +240,20 @@ impl FairPermit {
             let missing = self.missing_units(units, &state);
             state.enqueue(self.scope, missing, sender)
         };
+        self.shared.enqueued.notify_waiters();
         let waiter = QueueGuard { permit: self, ticket };
         waiter.permit.shared.closed.run_until_cancelled(granted).await.is_some()
+    }
+
+    /// Resolves once a waiter could use this permit's units.
+    pub(crate) async fn contended(&self) {
+        loop {
+            let enqueued = self.shared.enqueued.notified();
+            if self.shared.state.lock().has_waiter_for_units_of(self.scope) {
+                return;
+            }
+            enqueued.await;
+        }
     }
 
     /// Keeps at most `units` and returns a permit with the rest.
@@ -347,6 +369,19 @@ mod tests {
         drop((queued, granted));
         let state = limiter.0.state.lock();
         assert_eq!((state.used, state.used_by_scope.len(), state.queues.len()), (0, 0, 0));
+    }
+
+    #[test]
+    fn permit_is_contended_only_by_waiters_that_could_use_it() {
+        let limiter = FairLimiter::new(2, |_| 1, Gauge::noop());
+        let [mut first, mut second] = [0, 1].map(|scope| limiter.empty_permit(ScopeId(scope)));
+        assert!(first.try_grow(1, 1) && second.try_grow(1, 1));
+        let mut contended = first.contended().boxed();
+        let _at_own_limit = wait(&limiter, 1);
+        assert!((&mut contended).now_or_never().is_none());
+        assert!(second.contended().now_or_never().is_some());
+        let _without_room = wait(&limiter, 2);
+        assert!(contended.now_or_never().is_some());
     }
 
     #[test]

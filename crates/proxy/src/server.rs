@@ -29,10 +29,11 @@ use std::time::Duration;
 use http::Extensions;
 use tokio::net::{TcpListener, TcpStream};
 
+use self::activity::ActivityTracker;
 pub use self::body::{ClientBody, ClientBodyError};
 pub use self::connection::ServerOptions;
 use self::connection::{Client, Protocol, Server};
-pub use self::handler::{ErrorResponses, Handler, HttpService, ServiceFuture, SharedHandler};
+pub use self::handler::{ErrorResponses, Handler, HandlerSource, HttpService, ServiceFuture, SharedHandler};
 use self::limiter::ConnectionPermit;
 pub use self::validate::validate_http1;
 pub use crate::client_info::TlsInfo;
@@ -46,19 +47,14 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 ///
 /// The service receives requests in origin form, with a valid `Host`, the original HTTP version and
 /// a streaming body. A service error becomes a problem response. A panic closes the connection.
-pub fn serve<S: HttpService>(
+pub fn serve(
     listener: TcpListener,
     tls: Option<Arc<ListenerTls>>,
-    handler: SharedHandler<S>,
+    handler: HandlerSource,
     options: &ServerOptions,
     drain: &Drain,
 ) {
-    spawn(listener, tls, Server::new(Arc::new(move || handler.get()), options.clone(), drain.clone()));
-}
-
-/// The part of [`serve`] that is not generic, and therefore not compiled in the caller's crate.
-fn spawn(listener: TcpListener, tls: Option<Arc<ListenerTls>>, server: Server) {
-    server.drain.clone().spawn(accept(listener, tls, server));
+    drain.spawn(accept(listener, tls, Server::new(handler, options.clone(), drain.clone())));
 }
 
 async fn accept(listener: TcpListener, tls: Option<Arc<ListenerTls>>, server: Server) {
@@ -101,10 +97,11 @@ async fn serve_connection(
     drop(permit);
 }
 
-/// Performs the handshake and serves the connection. A timeout or shutdown cancels the handshake,
+/// Performs the handshake and serves the connection. A timeout, eviction or shutdown cancels the handshake,
 /// which is safe because no request has been read.
 async fn serve_tls(server: Server, tls: Arc<ListenerTls>, stream: TcpStream, peer: SocketAddr) {
-    match server.drain.stopping().run_until_cancelled(tls.accept(stream)).await {
+    let handshake = server.open(tls.accept(stream), &ActivityTracker::default()).await;
+    match handshake {
         None => {}
         // Scanners and health checks cause this constantly, so log at debug level.
         Some(Err(error)) => tracing::debug!(%error, "client TLS handshake failed"),

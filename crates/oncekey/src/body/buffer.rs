@@ -4,12 +4,14 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use http_body::Body;
 use http_body_util::BodyExt;
 use oncekey_core::problem::{Code, Problem};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::body::budget::{MemoryPermit, SMALL_BODY_LIMIT, chargeable, into_shared};
+use crate::body::pace::Pace;
 use crate::future::with_deadline;
 use crate::limiter::{FairPermit, OVERLOAD_TIMEOUT};
 
@@ -51,12 +53,18 @@ where
     // Preallocate only for small bodies. Otherwise a client could use up memory by declaring a large
     // length and sending nothing.
     let mut buffer = BodyBuffer::new(hint.exact().filter(|exact| *exact <= SMALL_BODY_LIMIT), expected);
-    let mut permit = None;
+    let (mut permit, mut pace) = (None, Pace::default());
     loop {
-        let frame = match with_deadline(deadline, body.frame()).await {
+        // The body's error need not be `Send`.
+        let next = with_deadline(deadline, body.frame().map(|next| next.map(|frame| frame.map_err(drop))));
+        let next = match &permit {
+            None => next.await,
+            Some(permit) => Box::pin(unless_stalled(next, permit, &mut pace)).await?,
+        };
+        let frame = match next {
             Ok(Some(Ok(frame))) => frame,
             Ok(None) => break,
-            Ok(Some(Err(_))) => return Err(Problem::body_incomplete("the body is truncated or incorrectly framed")),
+            Ok(Some(Err(()))) => return Err(Problem::body_incomplete("the body is truncated or incorrectly framed")),
             Err(_) => return Err(Problem::body_incomplete("the body did not arrive in time")),
         };
         // Only the data is forwarded to the upstream, so request trailers are dropped.
@@ -68,6 +76,7 @@ where
         if len.max(hint.lower()) > SMALL_BODY_LIMIT {
             let permit = permit.get_or_insert_with(&new_permit);
             reserve(permit, buffer.capacity_after(&data) as u64, expected.saturating_add(decoding), deadline).await?;
+            pace.receive(data.len());
         }
         buffer.push(&data);
     }
@@ -88,6 +97,19 @@ where
     drop(permit.split_off(total));
     let decode_permit = into_shared(permit.split_off(size));
     Ok((BufferedBody { bytes: buffer.into_bytes(), permit: into_shared(permit) }, decode_permit))
+}
+
+/// Waits for the `next` part of a body. An upload that has stalled gives its memory to a request that waits for it.
+/// Otherwise a few strangers could block all requests that share their scope, such as webhooks.
+async fn unless_stalled<F: Future>(next: F, permit: &FairPermit, pace: &mut Pace) -> Result<F::Output, Problem> {
+    let started = Instant::now();
+    let result = tokio::select! {
+        biased;
+        next = next => Ok(next),
+        () = sleep(pace.until_stalled()).then(|()| permit.contended()) => Err(Problem::new(Code::Overloaded)),
+    };
+    pace.wait(started.elapsed());
+    result
 }
 
 /// Grows `permit` to `bytes` for a request that needs at most `eventual` bytes.

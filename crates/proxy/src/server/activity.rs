@@ -15,6 +15,8 @@ pub(super) struct ActivityTracker {
     /// Total number of requests started.
     started: AtomicU64,
     in_flight: AtomicUsize,
+    /// The number of requests in flight whose upload has stalled.
+    stalled: AtomicUsize,
     /// Bytes were read that do not belong to a started request.
     received: AtomicBool,
     /// A write is blocked because the client is not reading.
@@ -25,6 +27,8 @@ pub(super) struct ActivityTracker {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Activity {
     Busy,
+    /// Every request in flight waits for an upload that has stalled.
+    Stalled,
     /// No request is in flight. Holds the sequence number of the next request.
     Idle(u64),
 }
@@ -38,11 +42,22 @@ impl ActivityTracker {
         RequestGuard(Arc::clone(self))
     }
 
-    /// Returns the current activity and registers `waker` for the next change from busy to idle.
+    /// Counts a request as stalled until the guard is dropped.
+    pub(super) fn stall_request(self: &Arc<Self>) -> StallGuard {
+        self.stalled.fetch_add(1, Ordering::AcqRel);
+        self.waker.wake();
+        StallGuard(Arc::clone(self))
+    }
+
+    /// Returns the current activity and registers `waker` for when the connection stops being busy.
     pub(super) fn status(&self, waker: &Waker) -> Activity {
         self.waker.register(waker);
-        let busy = self.in_flight.load(Ordering::Acquire) > 0 || self.blocked.load(Ordering::Acquire);
-        if busy { Activity::Busy } else { Activity::Idle(self.started.load(Ordering::Acquire)) }
+        match self.in_flight.load(Ordering::Acquire) {
+            _ if self.blocked.load(Ordering::Acquire) => Activity::Busy,
+            0 => Activity::Idle(self.started.load(Ordering::Acquire)),
+            in_flight if in_flight == self.stalled.load(Ordering::Acquire) => Activity::Stalled,
+            _ => Activity::Busy,
+        }
     }
 
     /// Suspends wakeups until the next call to [`Self::status`]. Most requests end while their
@@ -73,6 +88,18 @@ impl Drop for RequestGuard {
         if self.0.in_flight.fetch_sub(1, Ordering::AcqRel) == 1 {
             self.0.received.store(false, Ordering::Release);
             self.0.waker.wake();
+        } else if self.0.stalled.load(Ordering::Acquire) > 0 {
+            self.0.waker.wake();
         }
+    }
+}
+
+/// Marks a request whose upload has stalled.
+#[derive(Debug)]
+pub(super) struct StallGuard(Arc<ActivityTracker>);
+
+impl Drop for StallGuard {
+    fn drop(&mut self) {
+        self.0.stalled.fetch_sub(1, Ordering::AcqRel);
     }
 }

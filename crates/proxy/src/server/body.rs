@@ -13,6 +13,7 @@ use bytes::Bytes;
 use http::Version;
 use http_body::{Body, Frame, SizeHint};
 use hyper::body::Incoming;
+use oncekey::engine::Pace;
 use tokio::time::{Instant, Sleep};
 
 use super::state::{ConnectionState, UnreadBody};
@@ -29,9 +30,17 @@ pub struct ClientBody {
     is_http2: bool,
     /// Whether the body has been polled.
     started: bool,
-    /// Runs while waiting for the next frame.
-    timer: Option<Pin<Box<Sleep>>>,
+    wait: Option<Wait>,
+    pace: Pace,
     timeout: Duration,
+}
+
+/// The wait for the next frame.
+#[derive(Debug)]
+struct Wait {
+    since: Instant,
+    /// Expires when the upload stalls, and again when it times out.
+    timer: Pin<Box<Sleep>>,
 }
 
 /// An error while reading a request body.
@@ -56,21 +65,29 @@ impl ClientBody {
             Arc::clone(state)
         });
         let is_http2 = version == Version::HTTP_2;
-        Self { incoming: Some(incoming), state, is_http2, started: false, timer: None, timeout }
+        Self { incoming: Some(incoming), state, is_http2, started: false, wait: None, pace: Pace::default(), timeout }
     }
 
     /// Resolves when the read times out. The timeout does not apply after the response starts, so
     /// bidirectional streams may stay idle.
     fn poll_timeout(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         let Some(state) = &self.state else { return Poll::Pending };
-        let deadline = || Instant::now() + self.timeout;
-        let timer = self.timer.get_or_insert_with(|| Box::pin(tokio::time::sleep_until(deadline())));
+        let Wait { since, timer } = self.wait.get_or_insert_with(|| {
+            let since = Instant::now();
+            let stalled_at = since + self.timeout.min(self.pace.until_stalled());
+            Wait { since, timer: Box::pin(tokio::time::sleep_until(stalled_at)) }
+        });
         loop {
             ready!(timer.as_mut().poll(cx));
-            if !state.has_responded() {
+            let deadline = *since + self.timeout;
+            if state.has_responded() {
+                timer.as_mut().reset(Instant::now() + self.timeout);
+            } else if timer.deadline() < deadline {
+                state.set_stalled(true);
+                timer.as_mut().reset(deadline);
+            } else {
                 return Poll::Ready(());
             }
-            timer.as_mut().reset(deadline());
         }
     }
 }
@@ -93,9 +110,12 @@ impl Body for ClientBody {
                 Some(Err(ClientBodyError::Timeout(this.timeout)))
             }
         };
-        this.timer = None;
+        if let (Some(wait), Some(state)) = (this.wait.take(), &this.state) {
+            this.pace.wait(wait.since.elapsed());
+            state.set_stalled(false);
+        }
         match &frame {
-            Some(Ok(frame)) if !frame.is_trailers() => {}
+            Some(Ok(frame)) if !frame.is_trailers() => this.pace.receive(frame.data_ref().map_or(0, Bytes::len)),
             last => {
                 if let Some(state) = this.state.take()
                     && matches!(last, Some(Err(_)))

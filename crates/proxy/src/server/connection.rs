@@ -113,23 +113,26 @@ impl Server {
         }
     }
 
+    /// Runs a step that precedes the first request. Returns `None` on a timeout, an eviction or a shutdown.
+    pub(super) async fn open<F: Future>(&self, step: F, activity: &ActivityTracker) -> Option<F::Output> {
+        // No request has started, so there is nothing to shut down gracefully or to wait for.
+        let signals = self.close_signals(Some(self.options.header_read_timeout), Duration::ZERO);
+        drive(pin!(step), |_| {}, activity, signals).await
+    }
+
     async fn serve_http<T: Transport>(self, mut client: Client<T>) {
         client.extensions.insert(ClientAddress::new(client.peer.ip()));
-        let state = Arc::new(ConnectionState::default());
         let activity = Arc::new(ActivityTracker::default());
+        let state = Arc::new(ConnectionState::new(&activity));
         let timeout = self.options.write_timeout;
         let mut socket = Socket::new(client.stream, Arc::clone(&state), Arc::clone(&activity), timeout);
         let is_http2 = match client.protocol {
             Protocol::Http1 => false,
             Protocol::Http2 => true,
-            Protocol::Detect => {
-                // No request has started, so there is nothing to shut down gracefully or to wait for.
-                let signals = self.close_signals(Some(self.options.header_read_timeout), Duration::ZERO);
-                match drive(pin!(socket.begins_with_preface()), |_| {}, &activity, signals).await {
-                    Some(Ok(has_preface)) => has_preface,
-                    Some(Err(_)) | None => return,
-                }
-            }
+            Protocol::Detect => match self.open(socket.begins_with_preface(), &activity).await {
+                Some(Ok(has_preface)) => has_preface,
+                Some(Err(_)) | None => return,
+            },
         };
         if is_http2 {
             // The client replies to our GOAWAY with its own. Closing with that frame unread would reset
@@ -149,7 +152,7 @@ impl Server {
         state: Arc<ConnectionState>,
         activity: Arc<ActivityTracker>,
     ) {
-        let dispatcher = self.dispatcher(extensions);
+        let dispatcher = self.dispatcher(extensions, &activity);
         let service_state = Arc::clone(&state);
         let tracker = Arc::clone(&activity);
         let service = service_fn(move |request: Request<Incoming>| {
@@ -188,7 +191,7 @@ impl Server {
     ) {
         let options = &self.options;
         let streams = StreamExecutor::new(options.write_timeout, options.max_streams);
-        let dispatcher = self.dispatcher(extensions);
+        let dispatcher = self.dispatcher(extensions, activity);
         let executor = streams.clone();
         let tracker = Arc::clone(activity);
         let service = service_fn(move |request: Request<Incoming>| {
@@ -217,9 +220,10 @@ impl Server {
         }
     }
 
-    fn dispatcher(&self, extensions: Extensions) -> Arc<Dispatcher> {
+    fn dispatcher(&self, extensions: Extensions, activity: &Arc<ActivityTracker>) -> Arc<Dispatcher> {
         let ServerOptions { body_read_timeout, max_headers, .. } = self.options;
-        Arc::new(Dispatcher { handler: self.handler.clone(), extensions, body_read_timeout, max_headers })
+        let activity = Arc::clone(activity);
+        Arc::new(Dispatcher { handler: self.handler.clone(), activity, extensions, body_read_timeout, max_headers })
     }
 
     fn close_signals(&self, head: Option<Duration>, shutdown: Duration) -> CloseSignals<'_> {

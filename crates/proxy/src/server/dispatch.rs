@@ -19,6 +19,7 @@ use hyper::upgrade::OnUpgrade;
 use oncekey::ResponseBody;
 use oncekey::engine::NotExecuted;
 
+use super::activity::ActivityTracker;
 use super::body::ClientBody;
 use super::handler::{Handler, HandlerSource, RequestErrors};
 use super::progress::{TrackedBody, WriteProgress};
@@ -35,6 +36,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 /// futures that it passes through.
 pub(super) struct Dispatcher {
     pub(super) handler: HandlerSource,
+    pub(super) activity: Arc<ActivityTracker>,
     /// Client information added to every request.
     pub(super) extensions: Extensions,
     /// Maximum time between two chunks of a request body.
@@ -106,7 +108,7 @@ impl Dispatcher {
         let handler = (self.handler)();
         let response = match validate::validate_http2(&mut request, self.max_headers) {
             Ok(()) => {
-                let state = Arc::new(ConnectionState::default());
+                let state = Arc::new(ConnectionState::new(&self.activity));
                 let awaits_continue = request.headers().contains_key(EXPECT);
                 let output = self.call_service(&handler, request, &state).await;
                 drain_body(state.take_unread_body(), awaits_continue).await;

@@ -1,13 +1,14 @@
 //! Polls a connection and closes it on timeout, eviction or shutdown.
 //!
-//! *Eviction* makes room for a new client at the connection limit. Idle connections wait in a queue by
-//! polling `ConnectionLimiter::eviction`, and the one that has waited longest is told to close.
+//! *Eviction* makes room for a new client at the connection limit. Idle and stalled connections wait in a
+//! queue by polling `ConnectionLimiter::eviction`, and the one that has waited longest is told to close. It is
+//! dropped once its client has had `Pace::STALL_TIMEOUT` to send a request or to acknowledge the close.
 
 use std::pin::{Pin, pin};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use oncekey::engine::ShutdownSignal;
+use oncekey::engine::{Pace, ShutdownSignal};
 use tokio::sync::futures::Notified;
 use tokio::time::{Instant, Sleep};
 
@@ -40,7 +41,7 @@ pub(super) struct CloseSignals<'a> {
 ///
 /// Calls `graceful_shutdown` at most once: when the gateway shuts down, or when an idle connection
 /// times out or is evicted. In-flight requests continue. Returns `None` if the head or shutdown
-/// timeout expires.
+/// timeout expires, or an evicted connection does not close in time.
 pub(super) async fn drive<'conn, H: Future>(
     http: Pin<&mut H>,
     graceful_shutdown: fn(Pin<&mut H>),
@@ -59,6 +60,8 @@ pub(super) async fn drive<'conn, H: Future>(
         eviction,
         timer,
         idle_before_request: None,
+        idle_since: Instant::now(),
+        place: Place::Outside,
         reading_head: false,
         closing: false,
     };
@@ -76,10 +79,20 @@ struct Driver<'pin, 'conn, H> {
     /// The sequence number of the next request while idle, or `None` while busy. A new number reveals
     /// that a request started and finished between two polls, so the idle timer must restart.
     idle_before_request: Option<u64>,
+    idle_since: Instant,
+    place: Place,
     /// Part of a request head has arrived, so `timer` measures the head timeout.
     reading_head: bool,
     /// `graceful_shutdown` has been called.
     closing: bool,
+}
+
+/// A connection's place in the eviction queue.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Place {
+    Outside,
+    Queued,
+    Evicted,
 }
 
 impl<H: Future> Driver<'_, '_, H> {
@@ -87,36 +100,60 @@ impl<H: Future> Driver<'_, '_, H> {
         loop {
             self.activity.forget_waker();
             if let Poll::Ready(output) = self.http.as_mut().poll(cx) {
+                // A connection that has only finished its handshake stays open.
+                if self.idle_before_request == Some(0) {
+                    self.leave_queue();
+                }
                 return Poll::Ready(Some(output));
             }
             let should_stop = !self.closing && self.stopping.as_mut().poll(cx).is_ready();
-            match self.activity.status(cx.waker()) {
+            let should_close = match self.activity.status(cx.waker()) {
                 Activity::Busy => {
-                    // Replacing the future takes this connection out of the eviction queue. If it
-                    // stayed, it could receive an eviction that it cannot act on, while an idle
-                    // connection stays open.
-                    if self.idle_before_request.take().is_some() {
-                        self.eviction.set(self.signals.limiter.eviction());
-                    }
-                    if !should_stop {
-                        return Poll::Pending;
-                    }
+                    self.idle_before_request = None;
+                    self.leave_queue();
+                    false
                 }
+                Activity::Stalled if self.poll_eviction(cx) => return Poll::Ready(None),
+                Activity::Stalled => false,
                 Activity::Idle(next) => {
                     self.update_idle_timer(next);
-                    if self.timer.as_mut().poll(cx).is_ready() && (self.closing || self.reading_head) {
+                    let is_evicted = self.poll_eviction(cx);
+                    if is_evicted && self.timer.deadline() > self.idle_since + Pace::STALL_TIMEOUT {
+                        self.timer.as_mut().reset(self.idle_since + Pace::STALL_TIMEOUT);
+                    }
+                    let timed_out = self.timer.as_mut().poll(cx).is_ready();
+                    if timed_out && (self.closing || self.reading_head) {
                         return Poll::Ready(None);
                     }
-                    let timed_out = self.timer.is_elapsed();
-                    let evicted = !self.closing && self.eviction.as_mut().poll(cx).is_ready();
-                    if !should_stop && !timed_out && !evicted {
-                        return Poll::Pending;
-                    }
+                    // Clients repeat a request that meets a closing connection only if they have used it before.
+                    timed_out || (is_evicted && next > 0 && !self.closing)
                 }
+            };
+            if !should_stop && !should_close {
+                return Poll::Pending;
             }
             (self.graceful_shutdown)(self.http.as_mut());
             self.closing = true;
-            self.idle_before_request = None;
+            if self.place != Place::Evicted {
+                self.idle_before_request = None;
+            }
+        }
+    }
+
+    /// Joins the eviction queue, and returns whether this connection has been told to close.
+    fn poll_eviction(&mut self, cx: &mut Context<'_>) -> bool {
+        let is_evicted = self.eviction.as_mut().poll(cx).is_ready();
+        self.place = if is_evicted { Place::Evicted } else { Place::Queued };
+        is_evicted
+    }
+
+    /// Passes on any eviction, which a connection with work to do cannot act on.
+    fn leave_queue(&mut self) {
+        if self.place != Place::Outside {
+            self.eviction.set(self.signals.limiter.eviction());
+        }
+        if std::mem::replace(&mut self.place, Place::Outside) == Place::Evicted {
+            self.signals.limiter.evict();
         }
     }
 
@@ -125,10 +162,11 @@ impl<H: Future> Driver<'_, '_, H> {
         let timeouts = self.signals.timeouts;
         if self.idle_before_request != Some(next) {
             self.idle_before_request = Some(next);
+            self.idle_since = Instant::now();
             self.reading_head = false;
-            self.eviction.set(self.signals.limiter.eviction());
+            self.leave_queue();
             let limit = if self.closing { timeouts.shutdown } else { timeouts.idle };
-            self.timer.as_mut().reset(Instant::now() + limit);
+            self.timer.as_mut().reset(self.idle_since + limit);
         }
         if let Some(limit) = timeouts.head
             && !self.closing

@@ -32,7 +32,7 @@ pub struct Handler<S: ?Sized = dyn HttpService> {
 }
 
 /// Returns the current handler. It hides the service's type, so that the server is compiled only once.
-pub(super) type HandlerSource = Arc<dyn Fn() -> Arc<Handler> + Send + Sync>;
+pub type HandlerSource = Arc<dyn Fn() -> Arc<Handler> + Send + Sync>;
 
 /// A replaceable handler. Clones share the same state.
 pub struct SharedHandler<S>(Arc<ArcSwap<Handler<S>>>);

@@ -15,9 +15,12 @@ use oncekey::engine::DisconnectSignal;
 use parking_lot::Mutex;
 use tokio::io::AsyncWriteExt;
 
+use super::activity::{ActivityTracker, StallGuard};
+
 /// State shared by a connection's socket, requests and request bodies.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct ConnectionState {
+    activity: Arc<ActivityTracker>,
     /// Tells a duplicate request that is waiting in the engine that its client has disconnected.
     pub(super) disconnect: Arc<DisconnectSignal>,
     body: Mutex<BodyState>,
@@ -39,6 +42,8 @@ pub(super) enum BodyState {
     /// There is no response yet. A dropped body is saved for draining.
     #[default]
     InUse,
+    /// Like `InUse`, but the upload has stalled.
+    Stalled { _guard: StallGuard },
     /// The service dropped the body before responding.
     Returned(UnreadBody),
     /// The response has started. A dropped body is not drained.
@@ -53,6 +58,31 @@ pub(super) struct UnreadBody {
 }
 
 impl ConnectionState {
+    pub(super) fn new(activity: &Arc<ActivityTracker>) -> Self {
+        Self {
+            activity: Arc::clone(activity),
+            disconnect: Arc::default(),
+            body: Mutex::default(),
+            unused_upgrade: Mutex::default(),
+            linger: AtomicBool::default(),
+            tunnel: AtomicBool::default(),
+            close_delimited: AtomicBool::default(),
+            body_failed: AtomicBool::default(),
+        }
+    }
+
+    /// Reports whether the upload has stalled. This has no effect once the response has started, so that
+    /// bidirectional streams may stay idle.
+    pub(super) fn set_stalled(&self, is_stalled: bool) {
+        let mut body = self.body.lock();
+        if let BodyState::InUse | BodyState::Stalled { .. } = *body {
+            *body = BodyState::InUse;
+            if is_stalled {
+                *body = BodyState::Stalled { _guard: self.activity.stall_request() };
+            }
+        }
+    }
+
     pub(super) fn begin_body(&self) {
         *self.body.lock() = BodyState::InUse;
         self.body_failed.store(false, Ordering::Relaxed);
@@ -61,7 +91,7 @@ impl ConnectionState {
     /// Receives a body that was dropped before its end.
     pub(super) fn return_body(&self, unread: UnreadBody) {
         let mut body = self.body.lock();
-        if let BodyState::InUse = *body {
+        if let BodyState::InUse | BodyState::Stalled { .. } = *body {
             *body = BodyState::Returned(unread);
         } else {
             // It is too late to drain the body, so hyper will close the connection. The client may
@@ -74,7 +104,7 @@ impl ConnectionState {
     pub(super) fn take_unread_body(&self) -> Option<UnreadBody> {
         match std::mem::replace(&mut *self.body.lock(), BodyState::Responded) {
             BodyState::Returned(unread) => Some(unread),
-            BodyState::InUse | BodyState::Responded => None,
+            BodyState::InUse | BodyState::Stalled { .. } | BodyState::Responded => None,
         }
     }
 

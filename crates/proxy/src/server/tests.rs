@@ -1,6 +1,7 @@
 //! Server tests that use raw clients and scripted upstreams.
 
 mod early_responses;
+mod eviction;
 mod framing;
 mod http10;
 mod http2;
@@ -70,7 +71,7 @@ impl Gateway {
         let address = listener.local_addr().unwrap();
         let errors = ErrorResponses { retry_after: Duration::from_secs(2), ..ErrorResponses::default() };
         let handler = SharedHandler::new(Handler { service: Tower(service), errors });
-        serve(listener, None, handler, &options, &drain);
+        serve(listener, None, Arc::new(move || handler.get()), &options, &drain);
         Self { address, drain }
     }
 

@@ -422,3 +422,22 @@ async fn resolved_response_does_not_carry_a_copied_key_header() {
         assert_eq!((response.status.as_u16(), response.header("x-key")), (200, key));
     }
 }
+
+#[tokio::test]
+async fn shutdown_starts_no_queued_operation_while_it_waits_for_a_client() {
+    let (upstream, mut gateway) = setup(&format!("async_workers = 1\n{SETTINGS}")).await;
+    gateway.send(&async_order("running").header("x-test-gate", "running")).await;
+    let client = gateway.send_in_background(&get("/feed").header("x-test-gate", "feed"));
+    upstream.wait_for_requests(2).await;
+    assert_eq!(gateway.send(&async_order("queued")).await.status, 202);
+
+    gateway.process.terminate().expect("SIGTERM");
+    wait_until("the listener to close", async || tokio::net::TcpStream::connect(gateway.address).await.err()).await;
+    upstream.open_gate("running");
+    let completed = async || gateway.admin_get("/api/v1/records?state=completed").await.json()["records"][0].clone();
+    wait_until("the worker to become free", async || completed().await.is_object().then_some(())).await;
+    upstream.open_gate("feed");
+    assert_eq!(client.await.status, 200);
+    gateway.process.wait_for_exit(oncekey_testkit::TEST_TIMEOUT).await.expect("process should exit");
+    assert_eq!(upstream.executions("acc-1", "queued"), 0);
+}

@@ -1,11 +1,14 @@
-//! Startup failures and their exit codes.
+//! Startup failures, their exit codes, and what clients get meanwhile.
 
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 
-use oncekey_testkit::{Client, Process, TEST_TIMEOUT, TestRequest, free_address, scratch_dir};
+use oncekey_testkit::{
+    Client, CountingUpstream, FaultProxy, PostgresServer, Process, TEST_TIMEOUT, TestRequest, free_address, scratch_dir,
+};
 
-use super::harness::serve_in;
+use super::harness::{assert_problem, order, serve_in};
 use crate::command::{EXIT_UNAVAILABLE, EXIT_USAGE, assert_failure, oncekey, stderr};
+use crate::server::{blocking, start_postgres};
 
 #[test]
 fn rejects_store_below_required_guarantee() {
@@ -95,4 +98,79 @@ fn reports_port_in_use() {
         let output = serve_in(directory.path(), "", &[flag, &address], &[]);
         assert_failure(&output, 1, &[&format!("{setting}: cannot listen on {address}")]);
     }
+}
+
+/// Starts a gateway that waits for its dependencies for longer than any test. Returns once its ports are open.
+async fn start_waiting(upstream: &CountingUpstream, store: &str, settings: &str) -> (Process, Client, SocketAddr) {
+    let [listen, admin] = [(); 2].map(|()| free_address().expect("allocate port"));
+    let directory = scratch_dir().expect("create directory");
+    let file = directory.path().join("oncekey.toml");
+    std::fs::write(&file, format!("start_timeout = '1h'\n{settings}")).expect("write file");
+    let mut command = oncekey();
+    command.args(["serve", "--upstream", &upstream.url(), "--store", store, "--config"]).arg(file);
+    command.args(["--listen", &listen.to_string(), "--admin", &admin.to_string()]);
+    let mut process = Process::start(&mut command).expect("run oncekey");
+    process.wait_until_ready(admin, "/healthz").await.expect("oncekey should be live");
+    (process, Client::new(listen), admin)
+}
+
+#[tokio::test]
+async fn store_outage_at_startup_is_like_any_other() {
+    let (upstream, server) = (CountingUpstream::start().await, start_postgres("").await);
+    let stopped = server.clone();
+    blocking(move || stopped.stop()).await.expect("stop server");
+    let routes = "[[route]]\npath = '/orders'\n[[route]]\npath = '/likes'\nfail_open = true\n\
+                  [[route]]\npath = '/payments'\ntransactional = true\n";
+    let (mut process, client, admin) = start_waiting(&upstream, &server.url("postgres"), routes).await;
+    let send = async |request: TestRequest| client.call(&request).await.expect("response");
+    assert_problem(&send(order("k")).await, 503, "store-unavailable");
+    assert_eq!(upstream.total(), 0);
+    assert_eq!(send(TestRequest::get("/orders")).await.status, 200);
+    let like = send(TestRequest::post("/likes").scope("acc-1").key("like")).await;
+    assert_eq!((like.status.as_u16(), like.header("oncekey-unguarded")), (201, Some("store-unavailable")));
+
+    let restarted = server.clone();
+    blocking(move || restarted.restart()).await.expect("restart server");
+    process.wait_until_ready(admin, "/readyz").await.expect("oncekey should become ready");
+    assert_eq!(send(order("k")).await.status, 201);
+    assert!(send(order("k")).await.is_replay());
+}
+
+#[tokio::test]
+async fn slow_store_at_startup_delays_only_writes() {
+    let (upstream, server) = (CountingUpstream::start().await, start_postgres("").await);
+    let proxy = FaultProxy::start(server.address()).await;
+    proxy.hold();
+    let store = PostgresServer::url_at(proxy.address(), "postgres");
+    let (_process, client, _) =
+        start_waiting(&upstream, &store, "store_timeout = '1m'\ndefaults.fail_open = true").await;
+    let request = order("k");
+    let read = async {
+        assert_eq!(client.call(&TestRequest::get("/orders")).await.expect("response").status, 200);
+        proxy.release();
+    };
+    let (write, ()) = tokio::join!(client.call(&request), read);
+    let write = write.expect("response");
+    assert_eq!((write.status.as_u16(), write.header("oncekey-unguarded")), (201, None));
+}
+
+#[tokio::test]
+async fn missing_key_set_at_startup_affects_only_tokens() {
+    let upstream = CountingUpstream::start().await;
+    let jwks = free_address().expect("allocate port");
+    let settings = format!("jwt.jwks = 'http://{jwks}/'\ndefaults.scope = ['jwt:sub', 'header:X-Account-Id']");
+    let (mut process, client, _) = start_waiting(&upstream, "memory:", &settings).await;
+    let with_token = order("k").header("authorization", "Bearer token");
+    assert_problem(&client.call(&with_token).await.expect("response"), 503, "auth-unavailable");
+
+    // A shutdown during startup finishes the requests that are running.
+    let running = order("k").header("x-test-gate", "running");
+    let shut_down = async {
+        upstream.wait_for_requests(1).await;
+        process.terminate().expect("SIGTERM");
+        process.stderr().wait_for("shutdown signal during startup").await.expect("shutdown should be logged");
+        upstream.open_gate("running");
+    };
+    assert_eq!(tokio::join!(client.call(&running), shut_down).0.expect("response").status, 201);
+    assert!(process.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit").success());
 }

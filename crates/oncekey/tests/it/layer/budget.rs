@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{Request, Response};
+use oncekey_core::problem::Profile;
 use oncekey_testkit::store::advance_time;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -272,4 +273,29 @@ async fn one_scope_cannot_take_all_memory() {
     let start = Instant::now();
     assert_eq!(harness.send(request).await.status(), 201);
     assert_eq!(start.elapsed(), Duration::ZERO);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_stalled_upload_loses_its_memory_to_a_waiting_webhook() {
+    // The bytes that the first upload sends every 100 ms, whether another request waits, and the upload's status.
+    for (chunk, is_contended, status) in [(0, true, 503), (1, true, 503), (KIB, true, 201), (0, false, 201)] {
+        let setup = Setup::with_route(orders().profile(Profile::Webhook));
+        let harness = Setup { budget: SMALL_BUDGET, ..setup }.start(Upstream::counting()).await;
+        let (sender, body) = channel_body();
+        let upload = harness.spawn(post("upload").body(body).unwrap());
+        sender.send(Ok(vec![7; 100 * KIB].into())).unwrap();
+        run_pending_tasks().await;
+        let delivery = is_contended.then(|| harness.spawn(large_request("event")));
+        for _ in 0..10 {
+            advance_time(Duration::from_millis(100)).await;
+            if chunk > 0 {
+                let _ = sender.send(Ok(vec![7; chunk].into()));
+            }
+        }
+        drop(sender);
+        assert_eq!(upload.await.unwrap().status(), status, "{chunk}");
+        if let Some(delivery) = delivery {
+            assert_eq!(delivery.await.unwrap().status(), 201, "{chunk}");
+        }
+    }
 }

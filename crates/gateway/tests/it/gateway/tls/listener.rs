@@ -195,3 +195,13 @@ async fn alpn_falls_back_to_http1() {
     assert!(!is_served(&[b"acme-tls/1"]).await);
     gateway.stop().await;
 }
+
+#[tokio::test]
+async fn stalled_handshake_makes_room_at_the_connection_limit() {
+    let certs = TlsFixture::new();
+    let (_upstream, gateway) = setup(&format!("max_connections = 1\n{}", certs.listener_settings())).await;
+    // Together, the timeouts of these handshakes would outlast the client's.
+    let _stalled = futures_util::future::join_all([(); 7].map(|()| gateway.raw())).await;
+    assert_eq!(tls_client(&gateway, &certs.connector()).call(&order("k")).await.expect("response").status, 201);
+    gateway.stop().await;
+}
