@@ -74,6 +74,7 @@ pub use self::spans::SPAN_TARGET;
 pub use self::timers::Timers;
 pub use self::waiters::DisconnectSignal;
 pub use self::worker::ResumeFn;
+pub use crate::body::pace::Pace;
 pub use crate::body::stream::ResponseStream;
 use crate::future::pin_in_place;
 pub use crate::shutdown::ShutdownSignal;
@@ -110,7 +111,8 @@ impl Engine {
     /// the ID of the call's identity.
     pub(crate) fn run_with_id(&self, call: Call) -> impl Future<Output = (RecordId, CallResult)> + Send {
         // Boxed so that the call does not enlarge each future that it passes through.
-        let call = Box::new(call);
+        let mut call = Box::new(call);
+        call.bound_durations();
         async move {
             let (id, enqueues) = (call.identity.id(), matches!(call.mode, ExecutionMode::Enqueue(_)));
             let (id, result) = match self.lead_or_follow(call).await {
