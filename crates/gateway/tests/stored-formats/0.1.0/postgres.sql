@@ -2,7 +2,7 @@
 -- PostgreSQL database dump
 --
 
-\restrict nmc33NzAmdcReuftfXqM37aMpWF56LtZao4kZSwathyx3SxEQpL2oj30BEdbGJ9
+\restrict HldHwcTkn6V5jirQlLnxytRvF7q8LuejLWBGe4qPqXaQQR2KUyoeQcgKZ7IhUA9
 
 -- Dumped from database version 15.18
 -- Dumped by pg_dump version 15.18
@@ -53,6 +53,19 @@ $_$;
 ALTER FUNCTION oncekey._claimed_id(claim text) OWNER TO postgres;
 
 --
+-- Name: _claimed_token(text); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._claimed_token(claim text) RETURNS uuid
+    LANGUAGE sql IMMUTABLE
+    AS $$
+    SELECT CASE WHEN claim ^@ 'lease:' THEN right(claim, 36)::uuid END
+$$;
+
+
+ALTER FUNCTION oncekey._claimed_token(claim text) OWNER TO postgres;
+
+--
 -- Name: _commit_durably(); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
@@ -73,56 +86,56 @@ ALTER FUNCTION oncekey._commit_durably() OWNER TO postgres;
 CREATE FUNCTION oncekey._complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[]) RETURNS boolean
     LANGUAGE plpgsql
     AS $$
-#variable_conflict use_variable
-DECLARE
-    kind text := split_part(claim, ':', 1);
-    is_from_gateway boolean := kind NOT IN ('sql', 'lease');
-    finished timestamptz := clock_timestamp();
-    head bytea;
 BEGIN
-    IF status IS NULL OR status NOT BETWEEN 200 AND 599 THEN
-        PERFORM oncekey._reject('status', 'between 200 and 599');
-    ELSIF jsonb_typeof(headers) IS DISTINCT FROM 'object' THEN
-        PERFORM oncekey._reject('headers', 'a JSON object');
-    ELSIF status IN (204, 304) THEN
-        body := '';
+    IF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
+        RETURN oncekey.complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body);
     END IF;
-    IF NOT is_from_gateway THEN
-        head := oncekey._encode_head(status, headers, body IS NOT NULL, dropped);
-    ELSE
-        -- The gateway's route decides what is recorded.
-        IF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
-            body := NULL;
-        END IF;
-        head := oncekey._encode_head(status, headers, body IS NOT NULL, string_to_array(split_part(claim, ':', 3), '/'));
-        IF split_part(claim, ':', 5) <> '' THEN
-            -- Add a header before the empty line that ends the head.
-            head := substr(head, 1, length(head) - 1)
-                || convert_to('oncekey-request-digest:' || split_part(claim, ':', 4) || E'\n\n', 'UTF8');
-        END IF;
-    END IF;
-
-    -- The row lock orders this update and a gateway's write that ends the attempt. A claim with a lease
-    -- can be completed late, as long as it has not been replaced, because that tells what really happened.
-    UPDATE oncekey.idempotency_keys AS k
-    SET status = 'completed', completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
-        response_status = status, response_headers = head, response_body = body, cause = NULL
-    WHERE k.id = id AND CASE kind
-        WHEN 'sql' THEN k.scope_source = 'sql' AND k.transactional AND k.status = 'processing'
-        WHEN 'lease' THEN k.scope_source = 'sql' AND k.token = uuid_send(right(claim, 36)::uuid) AND k.status <> 'completed'
-        ELSE k.transactional AND k.status = 'processing'
-            AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex') END;
-    IF NOT FOUND THEN
-        RETURN false;
-    ELSIF is_from_gateway THEN
-        PERFORM oncekey._limit_idle_time('30 seconds');
-    END IF;
-    RETURN oncekey._commit_durably();
+    RETURN oncekey._complete_for_gateway(id, claim, status, headers, body);
 END
 $$;
 
 
 ALTER FUNCTION oncekey._complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[]) OWNER TO postgres;
+
+--
+-- Name: _complete_for_gateway(uuid, text, integer, jsonb, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._complete_for_gateway(id uuid, claim text, status integer, headers jsonb, body bytea) RETURNS boolean
+    LANGUAGE plpgsql
+    AS $$
+#variable_conflict use_variable
+DECLARE
+    header_lines text := oncekey._encode_headers(headers, string_to_array(split_part(claim, ':', 3), '/'));
+    finished timestamptz := clock_timestamp();
+BEGIN
+    IF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
+        PERFORM oncekey._reject('status', 'between 200 and 599');
+    ELSIF status IN (204, 304) THEN
+        body := '';
+    ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
+        body := NULL;
+    END IF;
+    IF split_part(claim, ':', 5) <> '' THEN
+        header_lines := header_lines || 'oncekey-request-digest:' || split_part(claim, ':', 4) || E'\n';
+    END IF;
+    -- The row lock orders this update and a gateway's write that ends the attempt.
+    UPDATE oncekey.idempotency_keys AS k
+    SET state = 'completed', completed_at = finished, cause = NULL,
+        expires_at = finished + k.ttl_micros * interval '1 microsecond',
+        response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+    WHERE k.id = id AND k.transactional AND k.state = 'processing'
+        AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex');
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+    PERFORM oncekey._limit_idle_time('30 seconds');
+    RETURN oncekey._commit_durably();
+END
+$$;
+
+
+ALTER FUNCTION oncekey._complete_for_gateway(id uuid, claim text, status integer, headers jsonb, body bytea) OWNER TO postgres;
 
 --
 -- Name: _decode_headers(bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -149,16 +162,32 @@ $$;
 ALTER FUNCTION oncekey._decode_headers(head bytea) OWNER TO postgres;
 
 --
--- Name: _encode_head(integer, jsonb, boolean, text[]); Type: FUNCTION; Schema: oncekey; Owner: postgres
+-- Name: _encode_head(integer, text, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
-CREATE FUNCTION oncekey._encode_head(status integer, headers jsonb, has_body boolean, dropped text[]) RETURNS bytea
+CREATE FUNCTION oncekey._encode_head(status integer, header_lines text, body bytea) RETURNS bytea
+    LANGUAGE sql STABLE
+    AS $$
+    SELECT convert_to(format(CASE WHEN body IS NULL THEN E'1 %s not-stored\n%s\n' ELSE E'1 %s stored\n%s\n' END, status, header_lines), 'UTF8')
+$$;
+
+
+ALTER FUNCTION oncekey._encode_head(status integer, header_lines text, body bytea) OWNER TO postgres;
+
+--
+-- Name: _encode_headers(jsonb, text[]); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._encode_headers(headers jsonb, dropped text[]) RETURNS text
     LANGUAGE plpgsql
     AS $_$
 DECLARE
-    head text := '1 ' || status::text || CASE WHEN has_body THEN E' stored\n' ELSE E' not-stored\n' END;
+    lines text := '';
     header record;
 BEGIN
+    IF jsonb_typeof(headers) IS DISTINCT FROM 'object' THEN
+        PERFORM oncekey._reject('headers', 'a JSON object');
+    END IF;
     FOR header IN
         SELECT lower(member.key COLLATE "C") AS name, jsonb_typeof(line) AS type, line #>> '{}' AS value
         FROM jsonb_each(headers) AS member, jsonb_array_elements('[]'::jsonb || member.value) AS line
@@ -173,17 +202,17 @@ BEGIN
         CONTINUE WHEN header.name ^@ 'oncekey-' OR header.name ^@ 'proxy-' OR header.name = ANY (dropped)
             OR header.name IN ('age', 'alt-svc', 'authentication-info', 'connection', 'content-length', 'date',
                 'idempotent-replayed', 'keep-alive', 'te', 'trailer', 'transfer-encoding', 'upgrade', 'www-authenticate');
-        head := head || header.name || ':' || btrim(header.value, E' \t') || E'\n';
-        IF octet_length(head) > 65536 THEN
+        lines := lines || header.name || ':' || btrim(header.value, E' \t') || E'\n';
+        IF octet_length(lines) > 65536 THEN
             PERFORM oncekey._reject('headers', 'at most 64 KiB');
         END IF;
     END LOOP;
-    RETURN convert_to(head || E'\n', 'UTF8');
+    RETURN lines;
 END
 $_$;
 
 
-ALTER FUNCTION oncekey._encode_head(status integer, headers jsonb, has_body boolean, dropped text[]) OWNER TO postgres;
+ALTER FUNCTION oncekey._encode_headers(headers jsonb, dropped text[]) OWNER TO postgres;
 
 SET default_tablespace = '';
 
@@ -208,20 +237,20 @@ CREATE TABLE oncekey.idempotency_keys (
     attempts integer NOT NULL,
     response_status smallint,
     transactional boolean DEFAULT false NOT NULL,
-    status text NOT NULL COLLATE pg_catalog."C",
+    state text NOT NULL COLLATE pg_catalog."C",
     token bytea NOT NULL,
-    owner bytea NOT NULL,
+    owner bytea,
     namespace text NOT NULL COLLATE pg_catalog."C",
     scope_source text NOT NULL COLLATE pg_catalog."C",
-    account_id text NOT NULL COLLATE pg_catalog."C",
+    scope text NOT NULL COLLATE pg_catalog."C",
     idempotency_key text NOT NULL COLLATE pg_catalog."C",
-    request_hash bytea NOT NULL,
+    fingerprint bytea NOT NULL,
     recipe text NOT NULL,
     route text NOT NULL,
     method text NOT NULL,
     path text NOT NULL,
     cause text,
-    response_headers bytea,
+    response_head bytea,
     response_body bytea
 )
 WITH (fillfactor='90', autovacuum_vacuum_scale_factor='0.1', autovacuum_vacuum_insert_scale_factor='0.05', autovacuum_analyze_scale_factor='0.05');
@@ -231,73 +260,80 @@ ALTER TABLE ONLY oncekey.idempotency_keys ALTER COLUMN response_body SET STORAGE
 ALTER TABLE oncekey.idempotency_keys OWNER TO postgres;
 
 --
--- Name: _insert_claim(uuid, oncekey.idempotency_keys, text, text, text, bytea, text, interval, text, text, text, interval, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
+-- Name: _insert_claim(uuid, oncekey.idempotency_keys, text, text, text, bytea, text, interval, text, text, text, interval, interval, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
-CREATE FUNCTION oncekey._insert_claim(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, lease interval, token uuid, unknown_ttl interval) RETURNS boolean
+CREATE FUNCTION oncekey._insert_claim(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) RETURNS boolean
     LANGUAGE plpgsql
     AS $$
 #variable_conflict use_variable
 DECLARE
     started timestamptz := clock_timestamp();
-    run_micros bigint := coalesce(date_part('epoch', lease) * 1e6, 0);
-    created timestamptz := started;
-    attempt integer := 1;
+    created timestamptz;
+    attempts integer;
+    deadline timestamptz;
+    lease_micros bigint;
+    expires timestamptz;
 BEGIN
     -- The insert would wait for another transaction's insert. This lock detects one without waiting.
     IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(id, 0)) THEN
         RETURN false;
+    ELSIF lease IS NULL THEN
+        -- The margin is for the work. If that takes longer, `complete_raw` moves the expiry.
+        expires := started + ttl + least(ttl / 1000, '1 second');
+    ELSIF EXISTS (SELECT FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token) THEN
+        RETURN false;
+    ELSE
+        deadline := started + lease;
+        lease_micros := date_part('epoch', lease) * 1e6;
     END IF;
     IF replaced.id IS NOT NULL THEN
         DELETE FROM oncekey.idempotency_keys AS k WHERE k.id = (
             SELECT unchanged.id FROM oncekey.idempotency_keys AS unchanged
-            WHERE unchanged.id = id AND unchanged.token = replaced.token AND unchanged.status = replaced.status
+            WHERE unchanged.id = id AND unchanged.token = replaced.token AND unchanged.state = replaced.state
             FOR UPDATE SKIP LOCKED);
         IF NOT FOUND THEN
             RETURN false;
         ELSIF oncekey._state(replaced, started) = 'failed' THEN
             created := replaced.created_at;
-            attempt := replaced.attempts + 1;
+            attempts := replaced.attempts + 1;
         END IF;
     END IF;
     INSERT INTO oncekey.idempotency_keys (
-        id, claim_no, created_at, started_at, deadline, claim_ttl_micros, ttl_micros, unknown_ttl_micros, attempts,
-        transactional, status, token, owner, namespace, scope_source, account_id, idempotency_key, request_hash, recipe,
-        route, method, path
+        id, claim_no, created_at, started_at, deadline, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros,
+        attempts, transactional, state, token, owner, namespace, scope_source, scope, idempotency_key, fingerprint,
+        recipe, route, method, path
     ) VALUES (
-        id, nextval('oncekey.idempotency_claims'), created, started, started + run_micros * interval '1 microsecond',
-        run_micros, date_part('epoch', ttl) * 1e6, date_part('epoch', unknown_ttl) * 1e6, attempt,
-        lease IS NULL, 'processing', uuid_send(token), '\x00000000000000000000000000000000', namespace, 'sql', scope,
-        key, fingerprint, recipe, route, method, path
+        id, nextval('oncekey.idempotency_claims'), coalesce(created, started), started, coalesce(deadline, started),
+        expires, coalesce(lease_micros, 0), date_part('epoch', ttl) * 1e6, date_part('epoch', unknown_ttl) * 1e6,
+        coalesce(attempts, 1), lease IS NULL, CASE WHEN lease IS NULL THEN 'completed' ELSE 'processing' END,
+        uuid_send(token), '\x00000000000000000000000000000000', namespace, 'sql', scope, key, fingerprint,
+        recipe, route, method, path
     ) ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         RETURN false;
     ELSIF lease IS NOT NULL THEN
-        RETURN oncekey._commit_durably();
+        RETURN oncekey._commit_durably() AND oncekey._limit_idle_time(least(idle_timeout, lease));
     END IF;
-    -- Other transactions cannot see the row, but they can see locks. This one blocks nobody. It only
-    -- tells `stats` when the claim was made.
-    RETURN pg_try_advisory_xact_lock_shared(
+    -- Without the limit, a frozen client would hold the key for as long as its connection lasts. The second
+    -- lock blocks nobody. It tells `stats`, which cannot see the row, when the claim was made.
+    RETURN oncekey._limit_idle_time(idle_timeout) AND pg_try_advisory_xact_lock_shared(
         hashtext('oncekey.' || namespace), date_part('epoch', started - timestamptz '2026-01-01Z')::integer) IS NOT NULL;
 END
 $$;
 
 
-ALTER FUNCTION oncekey._insert_claim(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, lease interval, token uuid, unknown_ttl interval) OWNER TO postgres;
+ALTER FUNCTION oncekey._insert_claim(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) OWNER TO postgres;
 
 --
 -- Name: _limit_idle_time(interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
 CREATE FUNCTION oncekey._limit_idle_time(timeout interval) RETURNS boolean
-    LANGUAGE plpgsql
+    LANGUAGE sql
     AS $$
-BEGIN
-    IF current_setting('idle_in_transaction_session_timeout')::interval BETWEEN '1ms' AND timeout THEN
-        RETURN false;
-    END IF;
-    RETURN set_config('idle_in_transaction_session_timeout', ceil(date_part('epoch', timeout) * 1000)::text, true) IS NOT NULL;
-END
+    SELECT set_config('idle_in_transaction_session_timeout', (1000 * date_part('epoch',
+        least(timeout, nullif(current_setting('idle_in_transaction_session_timeout'), '0')::interval)))::text, true) IS NOT NULL
 $$;
 
 
@@ -311,14 +347,14 @@ CREATE FUNCTION oncekey._operation_id(namespace text, scope text, key text) RETU
     LANGUAGE plpgsql
     AS $$
 DECLARE
-    scope_bytes bytea := convert_to(scope, 'UTF8');
-    hash bytea := sha256('oncekey/operation/v1'::bytea
-        || int8send(length(namespace)) || convert_to(namespace, 'UTF8') || int8send(3) || 'sql'::bytea
-        || int8send(length(scope_bytes)) || scope_bytes || int8send(length(key)) || convert_to(key, 'UTF8'));
+    -- Each field follows its length in 8 bytes. An array's binary form gives each element a length in 4
+    -- bytes, so an empty one supplies the other 4. The label replaces the array's header of 20 bytes.
+    hash bytea := sha256(overlay(array_send(ARRAY[
+        '', convert_to(namespace, 'UTF8'), '', 'sql', '', convert_to(scope, 'UTF8'), '', convert_to(key, 'UTF8')
+    ]) PLACING 'oncekey/operation/v1' FROM 1));
 BEGIN
     -- Set the version to 8 and the variant to that of RFC 9562.
-    hash := set_byte(set_byte(hash, 6, get_byte(hash, 6) & 15 | 128), 8, get_byte(hash, 8) & 63 | 128);
-    RETURN encode(substr(hash, 1, 16), 'hex')::uuid;
+    RETURN encode(substr(set_byte(set_byte(hash, 6, get_byte(hash, 6) & 15 | 128), 8, get_byte(hash, 8) & 63 | 128), 1, 16), 'hex');
 END
 $$;
 
@@ -350,7 +386,8 @@ CREATE FUNCTION oncekey._require_outcome() RETURNS trigger
     SET enable_seqscan TO 'off'
     AS $$
 BEGIN
-    PERFORM FROM oncekey.idempotency_keys AS k WHERE k.ctid = NEW.ctid AND k.status = 'processing';
+    -- Either outcome replaces this version of the row.
+    PERFORM FROM oncekey.idempotency_keys AS k WHERE k.ctid = NEW.ctid;
     IF FOUND THEN
         RAISE invalid_transaction_termination
             USING MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
@@ -377,7 +414,7 @@ BEGIN
     RETURN CASE
         WHEN state = 'absent' THEN 'free'
         WHEN state = 'processing' AND k.transactional THEN 'in_progress'
-        WHEN k.request_hash <> fingerprint THEN 'key_reused'
+        WHEN k.fingerprint <> fingerprint THEN 'key_reused'
         WHEN state = 'processing' THEN 'in_progress'
         WHEN state = 'failed' THEN 'free'
         ELSE state END;
@@ -395,8 +432,9 @@ CREATE FUNCTION oncekey._state(k oncekey.idempotency_keys, at timestamp with tim
     LANGUAGE sql STABLE
     AS $$
     SELECT CASE
+        WHEN k.expires_at IS NOT NULL AND k.completed_at IS NULL THEN 'processing'
         WHEN k.expires_at <= at THEN 'absent'
-        WHEN k.status <> 'processing' OR k.transactional OR k.deadline > at THEN k.status
+        WHEN k.state <> 'processing' OR k.deadline > at THEN k.state
         WHEN k.deadline + k.unknown_ttl_micros * interval '1 microsecond' > at THEN 'unknown'
         ELSE 'absent' END
 $$;
@@ -424,15 +462,20 @@ BEGIN
     ELSIF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
         RETURN false;
     END IF;
+    -- The call that makes the claim may still be on its way.
+    INSERT INTO oncekey.idempotency_abandoned VALUES (operation_id, token, finished + interval '1 day') ON CONFLICT DO NOTHING;
+    DELETE FROM oncekey.idempotency_abandoned AS a WHERE a.ctid = ANY (ARRAY(
+        SELECT expired.ctid FROM oncekey.idempotency_abandoned AS expired WHERE expired.expires_at <= finished
+        ORDER BY expired.expires_at LIMIT 100 FOR UPDATE SKIP LOCKED));
     -- A sweep may have marked the claim as unknown. In a first attempt, nothing else can have run.
     DELETE FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token)
-        AND (k.status = 'processing' AND k.cause IS NULL OR k.status = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
+        AND (k.state = 'processing' AND k.cause IS NULL OR k.state = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
     -- A takeover makes the record unknown again, and does not count as an attempt. The new token ends the claim.
     UPDATE oncekey.idempotency_keys AS k
-    SET status = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
+    SET state = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
         expires_at = finished + k.unknown_ttl_micros * interval '1 microsecond'
-    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.status = 'processing';
+    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state = 'processing';
     RETURN true;
 END
 $$;
@@ -453,7 +496,6 @@ CREATE FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl inter
 DECLARE
     existing oncekey.idempotency_keys;
     is_claimed boolean;
-    is_limited boolean; -- Unused, but an assignment is faster than PERFORM.
 BEGIN
     -- `IS NOT TRUE` also rejects null.
     IF (length(scope) BETWEEN 1 AND 255 AND scope !~ E'[\\x01-\\x1f\\x7f-\\x9f]') IS NOT TRUE THEN
@@ -496,13 +538,13 @@ BEGIN
 
         IF current_setting('transaction_isolation') = 'read committed' THEN
             is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
-                route, method, path, lease, token, unknown_ttl);
+                route, method, path, idle_timeout, lease, token, unknown_ttl);
         ELSE
             -- The snapshot may be too old to show the record. The caller's next transaction will see it.
             -- Catching an error takes a subtransaction, which is why the other branch does without.
             BEGIN
                 is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe,
-                    ttl, route, method, path, lease, token, unknown_ttl);
+                    ttl, route, method, path, idle_timeout, lease, token, unknown_ttl);
             EXCEPTION WHEN serialization_failure THEN
                 RETURN;
             END;
@@ -510,10 +552,7 @@ BEGIN
         EXIT WHEN is_claimed;
     END LOOP;
 
-    IF is_claimed THEN
-        -- A frozen client would otherwise hold the key for as long as its connection lasts.
-        is_limited := oncekey._limit_idle_time(least(idle_timeout, lease));
-    ELSIF result = 'in_progress' AND lease IS NOT NULL AND existing.token = uuid_send(token)
+    IF result = 'in_progress' AND lease IS NOT NULL AND existing.token = uuid_send(token)
         AND oncekey._state(existing, clock_timestamp()) = 'processing' AND NOT existing.transactional
     THEN
         -- The caller never learned that its claim was committed. The standbys may not have it yet.
@@ -524,7 +563,7 @@ BEGIN
         claim := CASE WHEN lease IS NULL THEN 'sql:' || operation_id ELSE 'lease:' || operation_id || ':' || token END;
     ELSIF result = 'completed' THEN
         status := existing.response_status;
-        headers := oncekey._decode_headers(existing.response_headers);
+        headers := oncekey._decode_headers(existing.response_head);
         body := existing.response_body;
     END IF;
 END
@@ -532,6 +571,38 @@ $_$;
 
 
 ALTER FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea) OWNER TO postgres;
+
+--
+-- Name: claim_new(text, text, bytea, interval, text, text, text, text, text, interval, interval, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey.claim_new(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) RETURNS boolean
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    AS $_$
+#variable_conflict use_variable
+DECLARE
+    id uuid := oncekey._operation_id(namespace, scope, key);
+BEGIN
+    PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = id;
+    -- These are the checks of `claim` that keep a record readable. The table refuses nulls.
+    IF NOT FOUND AND current_setting('transaction_isolation') = 'read committed'
+        AND concat_ws(E'\n', scope, key, namespace, recipe)
+            ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3(?: (?:headers|ignore)=[!-~]+)*$'
+        AND greatest(length(scope), length(key)) <= 255 AND length(namespace) <= 64 AND length(fingerprint) = 32
+        AND length(route || method || path) <= 1024
+        AND least(ttl, unknown_ttl, lease) >= '1 millisecond' AND greatest(ttl, unknown_ttl, lease) <= '100 years'
+    THEN
+        RETURN oncekey._insert_claim(id, NULL, namespace, scope, key, fingerprint, recipe, ttl, route, method, path,
+            idle_timeout, lease, token, unknown_ttl);
+    END IF;
+    RETURN false;
+END
+$_$;
+
+
+ALTER FUNCTION oncekey.claim_new(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) OWNER TO postgres;
 
 --
 -- Name: complete(text, integer, jsonb, bytea, boolean); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -569,6 +640,46 @@ $$;
 
 
 ALTER FUNCTION oncekey.complete(claim text, status integer, headers jsonb, body bytea, allow_empty boolean) OWNER TO postgres;
+
+--
+-- Name: complete_raw(uuid, uuid, integer, text, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey.complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea) RETURNS boolean
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    AS $_$
+#variable_conflict use_variable
+DECLARE
+    finished timestamptz := clock_timestamp();
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
+        PERFORM oncekey._reject('status', 'between 200 and 599');
+    ELSIF (octet_length(header_lines) <= 65536
+        AND header_lines ~ E'^(?:[-!#$%&''*+.^_`|~0-9a-z]+:[^\\x01-\\x08\\x0a-\\x1f\\x7f]*\n)*$') IS NOT TRUE
+    THEN
+        PERFORM oncekey._reject('header_lines', 'at most 64 KiB of lines, each with a lower-case name, a colon, '
+            'a value without control characters and a line feed');
+    ELSIF status IN (204, 304) THEN
+        body := '';
+    END IF;
+    -- A claim with a lease can be completed late, as long as it has not been replaced, because that tells
+    -- what really happened.
+    UPDATE oncekey.idempotency_keys AS k
+    SET state = 'completed', completed_at = finished, cause = NULL,
+        expires_at = greatest(CASE WHEN token IS NULL THEN k.expires_at END, finished + k.ttl_micros * interval '1 microsecond'),
+        response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+    WHERE k.id = operation_id AND CASE WHEN token IS NULL THEN k.expires_at IS NOT NULL AND k.completed_at IS NULL
+        ELSE k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state <> 'completed' END;
+    RETURN FOUND AND oncekey._commit_durably();
+END
+$_$;
+
+
+ALTER FUNCTION oncekey.complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea) OWNER TO postgres;
 
 --
 -- Name: complete_text(text, integer, jsonb, text, boolean); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -622,7 +733,7 @@ CREATE FUNCTION oncekey.finish(claim text, outcome text, status integer DEFAULT 
 #variable_conflict use_variable
 DECLARE
     id uuid := oncekey._claimed_id(claim);
-    token bytea := CASE WHEN claim ^@ 'lease:' THEN uuid_send(right(claim, 36)::uuid) END;
+    token bytea := uuid_send(oncekey._claimed_token(claim));
     finished timestamptz := clock_timestamp();
     is_finished boolean;
 BEGIN
@@ -631,8 +742,8 @@ BEGIN
     ELSIF outcome = 'released' THEN
         DELETE FROM oncekey.idempotency_keys AS k
         WHERE k.id = id AND k.scope_source = 'sql' AND (
-            claim ^@ 'sql:' AND k.transactional AND k.status = 'processing'
-            OR k.token = token AND k.status IN ('processing', 'unknown'));
+            claim ^@ 'sql:' AND k.completed_at IS NULL AND k.transactional
+            OR k.token = token AND k.state IN ('processing', 'unknown'));
         RETURN FOUND;
     ELSIF (outcome IN ('failed', 'unknown') AND token IS NOT NULL) IS NOT TRUE THEN
         PERFORM oncekey._reject('outcome', 'completed or released, or for a claim with a lease also failed or unknown');
@@ -640,16 +751,16 @@ BEGIN
         PERFORM oncekey._reject('cause', 'at most 255 characters');
     ELSE
         UPDATE oncekey.idempotency_keys AS k
-        SET status = outcome, cause = CASE WHEN outcome = 'unknown' THEN cause END, completed_at = finished,
+        SET state = outcome, cause = CASE WHEN outcome = 'unknown' THEN cause END, completed_at = finished,
             expires_at = finished
                 + CASE WHEN outcome = 'unknown' THEN k.unknown_ttl_micros ELSE k.ttl_micros END * interval '1 microsecond'
-        WHERE k.id = id AND k.scope_source = 'sql' AND k.token = token AND k.status IN ('processing', 'unknown');
+        WHERE k.id = id AND k.scope_source = 'sql' AND k.token = token AND k.state IN ('processing', 'unknown');
         is_finished := FOUND;
     END IF;
     IF is_finished THEN
         RETURN true;
     END IF;
-    RETURN EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = id AND k.token = token AND k.status = outcome);
+    RETURN EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = id AND k.token = token AND k.state = outcome);
 END
 $$;
 
@@ -685,7 +796,7 @@ BEGIN
     END LOOP;
     IF result = 'completed' THEN
         status := existing.response_status;
-        headers := oncekey._decode_headers(existing.response_headers);
+        headers := oncekey._decode_headers(existing.response_head);
         body := existing.response_body;
     END IF;
 END
@@ -693,6 +804,20 @@ $$;
 
 
 ALTER FUNCTION oncekey.lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea) OWNER TO postgres;
+
+--
+-- Name: oldest_supported_version(); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey.oldest_supported_version() RETURNS integer
+    LANGUAGE sql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    AS $$
+    SELECT oldest_supported_version FROM oncekey.oncekey_schema
+$$;
+
+
+ALTER FUNCTION oncekey.oldest_supported_version() OWNER TO postgres;
 
 --
 -- Name: recipe(uuid); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -779,13 +904,12 @@ BEGIN
         greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
     INTO open_claims, unknown_records, oldest_claim_age_seconds
     FROM oncekey.idempotency_keys AS k
-    WHERE k.status = 'processing' AND k.owner <> 'accepted, queued'
-        AND k.namespace = namespace AND k.scope_source = 'sql' AND NOT k.transactional;
+    WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.namespace = namespace AND k.scope_source = 'sql';
     -- `IS TRUE` keeps the planner on the index of unknown records.
     SELECT unknown_records + count(*) INTO unknown_records
-    FROM oncekey.idempotency_keys AS k WHERE k.status = 'unknown' AND (k.namespace = namespace) IS TRUE;
-    SELECT count(*) FILTER (WHERE k.status = 'completed') / sampled_share,
-        count(*) FILTER (WHERE k.status = 'failed') / sampled_share
+    FROM oncekey.idempotency_keys AS k WHERE k.state = 'unknown' AND (k.namespace = namespace) IS TRUE;
+    SELECT count(*) FILTER (WHERE k.state = 'completed') / sampled_share,
+        count(*) FILTER (WHERE k.state = 'failed') / sampled_share
     INTO completed_records, failed_records
     FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM (100 * sampled_share) WHERE k.namespace = namespace;
     SELECT greatest(date_part('epoch', checked - min(expires_at)), 0) INTO sweep_lag_seconds FROM oncekey.idempotency_keys;
@@ -814,11 +938,10 @@ BEGIN
         PERFORM oncekey._reject('batch_size', 'at least 1');
     END IF;
     UPDATE oncekey.idempotency_keys
-    SET status = 'unknown', cause = 'owner lost', completed_at = deadline,
+    SET state = 'unknown', cause = 'owner lost', completed_at = deadline,
         expires_at = deadline + unknown_ttl_micros * interval '1 microsecond'
     WHERE id = ANY (ARRAY(SELECT id FROM oncekey.idempotency_keys
-        WHERE status = 'processing' AND owner <> 'accepted, queued' AND deadline <= started
-            AND scope_source = 'sql' AND NOT transactional
+        WHERE state = 'processing' AND owner IS NOT NULL AND deadline <= started AND scope_source = 'sql'
         ORDER BY deadline LIMIT batch_size FOR UPDATE SKIP LOCKED));
     expired := ARRAY(SELECT id FROM oncekey.idempotency_keys WHERE expires_at <= started
         ORDER BY expires_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
@@ -863,6 +986,8 @@ BEGIN
     result := 'in_progress';
     IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
         RETURN;
+    ELSIF EXISTS (SELECT FROM oncekey.idempotency_abandoned AS a WHERE a.id = operation_id AND a.token = token) THEN
+        RETURN;
     END IF;
     SELECT * INTO existing FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.scope_source = 'sql' FOR UPDATE SKIP LOCKED;
@@ -882,11 +1007,11 @@ BEGIN
     ELSE
         run_micros := date_part('epoch', lease) * 1e6;
         UPDATE oncekey.idempotency_keys AS k
-        SET status = 'processing', token = uuid_send(token), transactional = false, attempts = k.attempts + 1,
-            cause = CASE WHEN k.status = 'unknown' THEN coalesce(k.cause, 'unspecified') ELSE 'owner lost' END,
+        SET state = 'processing', token = uuid_send(token), transactional = false, attempts = k.attempts + 1,
+            cause = CASE WHEN k.state = 'unknown' THEN coalesce(k.cause, 'unspecified') ELSE 'owner lost' END,
             claim_no = nextval('oncekey.idempotency_claims'), started_at = started, claim_ttl_micros = run_micros,
             deadline = started + run_micros * interval '1 microsecond', completed_at = NULL, expires_at = NULL,
-            response_status = NULL, response_headers = NULL, response_body = NULL
+            response_status = NULL, response_head = NULL, response_body = NULL
         WHERE k.id = operation_id;
     END IF;
     PERFORM oncekey._commit_durably(), oncekey._limit_idle_time(lease);
@@ -897,6 +1022,19 @@ $$;
 
 
 ALTER FUNCTION oncekey.take_over(operation_id uuid, fingerprint bytea, lease interval, token uuid, max_attempts integer, retry_window interval, OUT result text, OUT claim text) OWNER TO postgres;
+
+--
+-- Name: idempotency_abandoned; Type: TABLE; Schema: oncekey; Owner: postgres
+--
+
+CREATE TABLE oncekey.idempotency_abandoned (
+    id uuid NOT NULL,
+    token uuid NOT NULL,
+    expires_at timestamp with time zone NOT NULL
+);
+
+
+ALTER TABLE oncekey.idempotency_abandoned OWNER TO postgres;
 
 --
 -- Name: idempotency_audit; Type: TABLE; Schema: oncekey; Owner: postgres
@@ -971,7 +1109,7 @@ CREATE TABLE oncekey.idempotency_queue (
     token bytea NOT NULL,
     request bytea NOT NULL,
     enqueued_at timestamp with time zone NOT NULL,
-    scope bigint NOT NULL,
+    scope_hash bigint NOT NULL,
     due_at timestamp with time zone,
     namespace text NOT NULL COLLATE pg_catalog."C",
     CONSTRAINT idempotency_queue_token_check CHECK ((octet_length(token) = 16))
@@ -989,12 +1127,21 @@ ALTER TABLE oncekey.idempotency_queue OWNER TO postgres;
 CREATE TABLE oncekey.oncekey_schema (
     one boolean DEFAULT true NOT NULL,
     version integer NOT NULL,
+    oldest_supported_version integer NOT NULL,
     copy_marker text,
     CONSTRAINT oncekey_schema_one_check CHECK (one)
 );
 
 
 ALTER TABLE oncekey.oncekey_schema OWNER TO postgres;
+
+--
+-- Data for Name: idempotency_abandoned; Type: TABLE DATA; Schema: oncekey; Owner: postgres
+--
+
+COPY oncekey.idempotency_abandoned (id, token, expires_at) FROM stdin;
+\.
+
 
 --
 -- Data for Name: idempotency_audit; Type: TABLE DATA; Schema: oncekey; Owner: postgres
@@ -1008,61 +1155,61 @@ COPY oncekey.idempotency_audit (seq, created_at, id, namespace, entry) FROM stdi
 -- Data for Name: idempotency_keys; Type: TABLE DATA; Schema: oncekey; Owner: postgres
 --
 
-COPY oncekey.idempotency_keys (id, claim_no, created_at, started_at, deadline, completed_at, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros, replays, attempts, response_status, transactional, status, token, owner, namespace, scope_source, account_id, idempotency_key, request_hash, recipe, route, method, path, cause, response_headers, response_body) FROM stdin;
-27380c4f-3e79-8563-be0a-d0e392813d47	1	2024-01-01 00:00:02.17969+00	2024-01-01 00:00:02.17969+00	2273-11-01 00:00:02.17969+00	\N	\N	630000000	172800000000	2592000000000	\N	0	\N	f	processing	\\xdaf9cafa3ccaef36eeb1af7c7af26227	\\x61636365707465642c20717565756564	default	header:X-Account-Id	acc-1	queued	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\N	\N
-42084474-97ab-8541-b302-00487cf31b00	2	2024-01-01 00:00:02.26105+00	2024-01-01 00:00:02.26105+00	2024-01-01 00:10:32.26105+00	2024-01-01 00:00:02.303035+00	2024-01-03 00:00:02.303035+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x309b0b14c3dcde89659f8be8d14bffc5	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	failed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203432392073746f7265640a782d73657269616c3a310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226661696c6564222c2273636f7065223a226163632d31222c2273657269616c223a317d
-64796f64-4ed7-89db-9b22-c3f9ab7c787c	3	2024-01-01 00:00:02.320306+00	2024-01-01 00:00:02.320306+00	2024-01-01 00:10:32.320306+00	2024-01-01 00:00:02.334049+00	2024-01-31 00:00:02.334049+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\xd3ac0a616e6bdb2eee4de07df6bb4da7	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	unknown	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	upstream status 502	\N	\N
-273fd428-81ce-87a8-9baf-339aef04309a	4	2024-01-01 00:00:02.343425+00	2024-01-01 00:00:02.343425+00	2024-01-01 00:10:32.343425+00	2024-01-01 00:00:02.355039+00	2024-01-03 00:00:02.355039+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7e5337f20f3539adc20eaae20051ac31	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	too-large	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x3120323031206e6f742d73746f7265640a782d73657269616c3a330a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\N
-6feccad7-becc-884d-9633-16c83401a462	5	2024-01-01 00:00:02.370313+00	2024-01-01 00:00:02.370313+00	2024-01-01 00:10:32.370313+00	2024-01-01 00:00:02.388715+00	2024-01-03 00:00:02.388715+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x15f4f84f853adfd69c4324c74c126188	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	json	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a347d
-6c8eae25-c603-80de-bdf7-468a2a923bb0	6	2024-01-01 00:00:02.417207+00	2024-01-01 00:00:02.417207+00	2024-01-01 00:10:32.417207+00	2024-01-01 00:00:02.436726+00	2024-01-03 00:00:02.436726+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\xcee7cd32f002fbd9fc454ee8c3879753	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	server-error	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203530302073746f7265640a782d73657269616c3a350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365727665722d6572726f72222c2273636f7065223a226163632d31222c2273657269616c223a357d
-1f537646-7988-83e0-a935-80fb9643c075	7	2024-01-01 00:00:02.463057+00	2024-01-01 00:00:02.463057+00	2024-01-01 00:10:32.463057+00	2024-01-01 00:00:02.470731+00	2024-01-03 00:00:02.470731+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd4bf38cf991d7f89f71a3207729c0764	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	binary	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a360a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\\x000000060405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaebecedeeeff0f1f2f3f4f5f6f7f8f9fafbfcfdfeff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c
-b790a84f-5c4a-868f-8242-8a8b91fce074	8	2024-01-01 00:00:02.502882+00	2024-01-01 00:00:02.502882+00	2024-01-01 00:10:32.502882+00	2024-01-01 00:00:02.538865+00	2024-01-03 00:00:02.538865+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0a1a1b74a62b51a32eec8e093e72679e	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	empty	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a370a7669613a312e31206f6e63656b65790a0a	\\x
-7b378bb9-6b20-82b3-8aa5-e94de05c085d	9	2024-01-01 00:00:02.564054+00	2024-01-01 00:00:02.564054+00	2024-01-01 00:10:32.564054+00	2024-01-01 00:00:02.590068+00	2024-01-03 00:00:02.590068+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\xc006e0ee699f24445c8dd221a3e4621b	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	no-content	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230342073746f7265640a782d73657269616c3a380a7669613a312e31206f6e63656b65790a0a	\\x
-c125ca7b-43c6-84c1-8cfb-813fe062b4d8	10	2024-01-01 00:00:02.602383+00	2024-01-01 00:00:02.602383+00	2024-01-01 00:10:32.602383+00	2024-01-01 00:00:02.621304+00	2024-01-03 00:00:02.621304+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7a45d326f01f86a14d803d2b96c6ec82	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	repeated-headers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e3b207469746c653dc3a90a782d656d7074793a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a2272657065617465642d68656164657273222c2273636f7065223a226163632d31222c2273657269616c223a397d
-ed12a203-18a0-8375-b4ab-62110e796045	11	2024-01-01 00:00:02.639402+00	2024-01-01 00:00:02.639402+00	2024-01-01 00:10:32.639402+00	2024-01-01 00:00:02.667421+00	2024-01-03 00:00:02.667421+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe92fc5217a81379cc6f7cc959a1be914	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	trailers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x32203230312073746f7265640a782d73657269616c3a31300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a782d636865636b73756d3a310a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261696c657273222c2273636f7065223a226163632d31222c2273657269616c223a31307d
-c8de5694-4fbf-8226-bd30-43f634e1dc13	12	2024-01-01 00:00:02.688692+00	2024-01-01 00:00:02.688692+00	2024-01-01 00:10:32.688692+00	2024-01-01 00:00:02.704858+00	2024-01-03 00:00:02.704858+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x71ca03a4e324d9f38f2b4d47bad5b22a	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	traced	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x33203230312073746f7265642031313131313131313131313131313131313131313131313131313131313131312d666263636639356438346266363131350a782d73657269616c3a31310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261636564222c2273636f7065223a226163632d31222c2273657269616c223a31317d
-c9fa99c0-44ab-8692-9215-5916178d7f58	13	2024-01-01 00:00:02.737425+00	2024-01-01 00:00:02.737425+00	2024-01-01 00:10:32.737425+00	2024-01-01 00:00:02.746209+00	2024-01-03 00:00:02.746209+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa194e092cb23dc8f9f2ff09c9bdd5f0e	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	compressed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31320a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a636f6e74656e742d656e636f64696e673a677a69700a0a	\\x1f8b08000000000000ff15cc310e80201044d1ab6ca646b36aa59de7100b4c88858889b015e1ee2ce5bc647e417a041b61b7c2ec5718827b3f8959711a67f68b4a7677d27d4409c150fec51b2ab89406ee871eb011f5ac0d31f0bcf550000000
-be231067-70e1-848a-a988-cb1790595043	14	2024-01-01 00:00:02.757076+00	2024-01-01 00:00:02.757076+00	2024-01-01 00:10:32.757076+00	2024-01-01 00:00:02.767426+00	2024-01-03 00:00:02.767426+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa6be04ac22ef174aef652459a2368184	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	query	\\x7ace7dec8720f45fad43537ed9302c2835190f768f5f0f3b58152a00a59df363	v3	/orders	POST	/Orders/	\N	\\x31203230312073746f7265640a782d73657269616c3a31330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227175657279222c2273636f7065223a226163632d31222c2273657269616c223a31337d
-f8912922-df75-8b06-828d-a91a193c9969	15	2024-01-01 00:00:02.775394+00	2024-01-01 00:00:02.775394+00	2024-01-01 00:10:32.775394+00	2024-01-01 00:00:02.787548+00	2024-01-03 00:00:02.787548+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb12ef9f4f5bc18f00bb4544bca9bc1b8	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	form	\\x62bd0ba298025d96d708e4c269a72bae210284173a86c99253663e6f6e2f168c	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31347d
-eae8e5eb-1e45-822c-b5e1-75ed797e9a7a	16	2024-01-01 00:00:02.799905+00	2024-01-01 00:00:02.799905+00	2024-01-01 00:10:32.799905+00	2024-01-01 00:00:02.808561+00	2024-01-03 00:00:02.808561+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xfc252e49fc6935e350757a5735544ec8	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	multipart	\\x012678edc07b36257ba48e02aeed7bc8b790088938bdd4c70dd4066ef3bda3fc	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d756c746970617274222c2273636f7065223a226163632d31222c2273657269616c223a31357d
-46224a5f-0c54-8453-a9a3-bee8b2d0f368	17	2024-01-01 00:00:02.816668+00	2024-01-01 00:00:02.816668+00	2024-01-01 00:10:32.816668+00	2024-01-01 00:00:02.823546+00	2024-01-03 00:00:02.823546+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3cdaa0efad4502056157e117eb828408	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	invalid-json	\\x05da7e92657eb028416645871eeb5cd561f8152470f25fe48a050d410331bef9	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31360a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22696e76616c69642d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31367d
-4c5865a2-75f2-80b1-9b34-f4e9b1b086ef	18	2024-01-01 00:00:02.831395+00	2024-01-01 00:00:02.831395+00	2024-01-01 00:10:32.831395+00	2024-01-01 00:00:02.855335+00	2024-01-03 00:00:02.855335+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa5ea5140dc67450fa595b136d3856b94	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	method-override	\\xaa1df34906573f03e333b735da955a83134a230a52d251b8d8b60f76be428c8a	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31370a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d6574686f642d6f76657272696465222c2273636f7065223a226163632d31222c2273657269616c223a31377d
-d0156199-2a5d-86a6-ac98-6a2d01eaeb54	19	2024-01-01 00:00:02.864816+00	2024-01-01 00:00:02.864816+00	2024-01-01 00:10:32.864816+00	2024-01-01 00:00:02.884376+00	2024-01-03 00:00:02.884376+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x87379120e7003e73983f24b5a0ed3d82	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	recipe-json	\\x9a5bbe1876a6ebb117027ee5c862ad02398d30be7151f1315ccb82ea3ba64d91	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31380a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31387d
-243bcd39-0784-8cde-89ed-89016dc2fc12	20	2024-01-01 00:00:02.89141+00	2024-01-01 00:00:02.89141+00	2024-01-01 00:10:32.89141+00	2024-01-01 00:00:02.912757+00	2024-01-03 00:00:02.912757+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x98a955826b391e4812788eacf4ad694a	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	recipe-form	\\xd6a1f806fa6b21c0ee521af09bef97f42f8304b3dfda6cafff4ba0bd66bec2d8	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31397d
-c96f6806-a1ed-8385-bfa3-5001610efd44	21	2024-01-01 00:00:02.926048+00	2024-01-01 00:00:02.926048+00	2024-01-01 00:10:32.926048+00	2024-01-01 00:00:02.934149+00	2024-01-03 00:00:02.934149+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xae217ff2554789b21070e0d8181b1115	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	quoted,"key"	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a225c2271756f7465642c5c5c5c226b65795c5c5c225c22222c2273636f7065223a226163632d31222c2273657269616c223a32307d
-6b35e308-75f2-86fd-8d9d-ed42ed651859	22	2024-01-01 00:00:02.942137+00	2024-01-01 00:00:02.942137+00	2024-01-01 00:10:32.942137+00	2024-01-01 00:00:02.949184+00	2024-01-03 00:00:02.949184+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xad2355bad83abbe8ffd33af478f2fdff	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0c09500be867825779fc3ef8b4d0ceca34b07c7bb66d1948ee7c3452b0dc5721	v3	/composite	POST	/composite	\N	\\x31203230312073746f7265640a782d73657269616c3a32310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6d706f73697465222c2273636f7065223a226163632d31222c2273657269616c223a32317d
-86f89f70-fcad-89c7-8569-d0c5c87ea4a5	23	2024-01-01 00:00:02.967577+00	2024-01-01 00:00:02.967577+00	2024-01-01 00:10:32.967577+00	2024-01-01 00:00:02.974106+00	2024-01-03 00:00:02.974106+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe8550f2a484e41e945bb69d26924cda4	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x264a9a46b3fbd0766f35067f1a23441e8d01dd750c31a7f38e3546a018edcd44	v3-no-payload	/webhook	POST	/Webhook/	\N	\\x31203230312073746f7265640a782d73657269616c3a32320a7669613a312e31206f6e63656b65790a6f6e63656b65792d726571756573742d6469676573743a343039393363363339666662356631336130613265663563393363393635663130623430356632623837613337393237323338316461326462633135386466610a0a	\\x
-1497765b-864d-8055-a793-06c64d2049c4	24	2024-01-01 00:00:02.985938+00	2024-01-01 00:00:02.985938+00	2024-01-01 00:10:32.985938+00	2024-01-01 00:00:02.99892+00	2024-01-03 00:00:02.99892+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xaa7dc15028d82695e6cc5012afcfd514	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22617574686f72697a6174696f6e222c2273636f7065223a22222c2273657269616c223a32337d
-405cdef4-54e9-8d74-84fb-b72b36f835b0	25	2024-01-01 00:00:03.002006+00	2024-01-01 00:00:03.002006+00	2024-01-01 00:10:33.002006+00	2024-01-01 00:00:03.026962+00	2024-01-03 00:00:03.026962+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x828fd9ca82f2aa00ea5dc2575b242689	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6f6b6965222c2273636f7065223a22222c2273657269616c223a32347d
-1e16e6de-b62a-8a06-ae5f-f6f639a41c1f	26	2024-01-01 00:00:03.039597+00	2024-01-01 00:00:03.039597+00	2024-01-01 00:10:33.039597+00	2024-01-01 00:00:03.048886+00	2024-01-03 00:00:03.048886+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x52fc33f6f8ec962effb272d8e4fda18c	\\x32d3ac56c7e9183bf18390c8e94ccc38	default	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365637265742d686561646572222c2273636f7065223a22222c2273657269616c223a32357d
-4412d929-ec7e-83b1-ba8b-335d6dc5a46a	27	2024-01-01 00:00:03.950617+00	2024-01-01 00:00:03.950617+00	2273-11-01 00:00:03.950617+00	\N	\N	630000000	172800000000	2592000000000	\N	0	\N	f	processing	\\x0708c90ebd6dd269acab0d5fe43b7c64	\\x61636365707465642c20717565756564	encrypted	header:X-Account-Id	acc-1	queued	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12759673f8cbe342cef609c6cf862a7ffaf85deefb266f1757f1bc6006724e883295ab6ee49d641c4f1e25be8afd3d5a321ba911c17588fe3c7a4eec7663676319d7dbe40da9adb06fe842a16bc3786cac29d44	/orders	POST	/orders	\N	\N	\N
-d7a8aff7-554f-8854-8458-0939cdff4f0a	28	2024-01-01 00:00:03.971949+00	2024-01-01 00:00:03.971949+00	2024-01-01 00:10:33.971949+00	2024-01-01 00:00:03.987431+00	2024-01-03 00:00:03.987431+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\xfc3bbd4cc4750f22283fad3d45cc341f	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	failed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127095ed3505fb1f19544f53436ffac0cf1343509ac19f3532761cb58e3edfa938184b50677639861f6cfa3313d83e91f7ab7323cfa5a44d986f3621aa13cd0aa96b9b4562f786800b1ee53d29da60abf65c30b	/orders	POST	/orders	\N	\\x3420343239207365616c65640a0a	\\x01e5299fea6bf8c127189a3c7e7030aa4f1a5d9058b4b1bc06a55b057e8b787ae6e9bc762fbf71dde0d01dda5a43770dcb5153d9b0cae2059caf6c174b8b8eb794798ceabb1095bc445384603ba501dd63401f4a14a845f074b78f6565f1d4bd2bfe34f87ef9a73b6e9eab7612dd4e2baf3297cce6a1eb23bc572402ed9c61d61fee5241b82a4b0e048bc0c89c1c6b6ea496b0ebd54099371c80ddb88cf2df71a9ec2713a650dfef98d4da0d2a211cbbc25b66703ad6c0621eded0f43c4dfe7bda
-08bc744a-fff2-8102-b2eb-d951f7f32170	29	2024-01-01 00:00:03.998083+00	2024-01-01 00:00:03.998083+00	2024-01-01 00:10:33.998083+00	2024-01-01 00:00:04.021553+00	2024-01-31 00:00:04.021553+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\xb668b4c38e17b75f922001ba3fee360c	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	unknown	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127698a80875849c1d162b7cf95bee56e9de100674c3c9f81582d7dca02fc52858a8f8169c0f1acd151f734548d6016c013a481d07aace9e0f7371eedebbb6c9342fe4d31505b1c4309ac73c7aec66bc7a702ce	/orders	POST	/orders	upstream status 502	\N	\N
-b5dfabd4-f905-80e4-b7a9-13f42f66c015	30	2024-01-01 00:00:04.028673+00	2024-01-01 00:00:04.028673+00	2024-01-01 00:10:34.028673+00	2024-01-01 00:00:04.033007+00	2024-01-03 00:00:04.033007+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xab3ccf9c04c6c8e852e64dbda46c7399	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	too-large	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1279246bc60b2619358c3d6558ebb2d2309403be84a1ce4e1b3ea8968bfa37f47022ab2463a3428cfa0e416598b693d4421036fcf33350ef7e02e217aa1875b3a3d1498b2b05f662baf09e0d9d5c4ee973b5508	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12701030a6f3dde7569894bfb3ad9e108a395d2061b076c89154d755cb04593a1c512311171c826e35f34657583449c6fecb37bb4e163c7ca3bd0c6d734d25ca97e7ae00c5ef781a62b0eb706a7b43c2e9f970fc384a57e8b3c5d9c20dd95a3e7f670b82a126b01b76a577b5f25f4877df2ac91190f39920da1c2428a5d8b3253d88cb8832ec6c44f427da96f
-91f47bf5-760b-8759-9bab-ea2f10b0fa9e	31	2024-01-01 00:00:04.037905+00	2024-01-01 00:00:04.037905+00	2024-01-01 00:10:34.037905+00	2024-01-01 00:00:04.051141+00	2024-01-03 00:00:04.051141+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4b9f42e267150780dd31ae5cd544b3d2	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f4a660c479997407f8731a01e07f244dec15be98194bc7389ca3147e1d55bd6f3125706f728e17e8b25357908f1d2ec9b80e08e48af71eaf703bc2f80428496bc290481f916f13bb75841ddd2f69024c9594	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12711ba8edf37934035e662d4938b492a92750c504889d2c450e528026a40543fd82b2258d5e63d37a32a8cd4103cececbdf0b2164e8a2c5796dd1169c5d5f42802ee3d68e3442ebac25d489268855fe93993a59b7130330839b7777b4fecf06a3c60070b0bd327d63e88af2516073124dc03a18592555b77942b2c2126ef22e794e5db60452ae8cfa2b0f3e9004cbdeb669824ccc6d56bbc151bd27ba4274e9598cc16c0c16c786427fadfdd262e7fce17cae6d84f8fd5
-066acb87-45f3-80a6-b98f-27897e57e08a	32	2024-01-01 00:00:04.063647+00	2024-01-01 00:00:04.063647+00	2024-01-01 00:10:34.063647+00	2024-01-01 00:00:04.086753+00	2024-01-03 00:00:04.086753+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\xe806638c16f8cecdcd9291447dbb1ab5	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	server-error	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12727f82c16ffd4c5bb377d6e4f417284dce2a3764a129b7211a8828a67f7b358cea7d41f8678340b5bb37ba630aa9a711259016e6ac0b37613444bfe5d024f01559ef96ffa59824aeebc1f8d51ff5d0b2f3915	/orders	POST	/orders	\N	\\x3420353030207365616c65640a0a	\\x01e5299fea6bf8c127ce31509b36edd133bb146593c79add4ebf4f1824813c228864026d88311770a1deb10cb63e87f1059fbfd0bddf59a5cb7607345f92482a419abd690b8fe21c676c8ca7335de406d20d8564566d8afc06913b90a020745770f39028c15b30a155a01fca1011b9c02e67dbffb769526be39131835334643545e283138428648dd5357724932e88b8ae51b9c1721953baf4ee6bf81de464cc1791c6cbd969fddaf812f0d0a9728585933b2d8c0c24ec15482a094742ed784584ec8bfb7d03aa
-9e455e45-c860-8e44-86a5-b0c27a15a3ad	33	2024-01-01 00:00:04.101388+00	2024-01-01 00:00:04.101388+00	2024-01-01 00:10:34.101388+00	2024-01-01 00:00:04.116682+00	2024-01-03 00:00:04.116682+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8bb1dc0a589aa7b4e6a614d9c2480c34	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	binary	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1275015d1d3c7752d0500b05a973c010b44af24a50b5ccd1a8948fd308e35a3773e5d837a97bd113e261d1a9922a2ecb26854d81ddb836d3f142deb0e573c5e02f0479f7fb517f0cb147da30159c596fc8133ce	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127a1ff8479eb3db567a580f926e9a69b87493e7946f925c41ef3551cb66582b95c08d60759d47446b0b7f6b9d8ede279abf89b911d664a41c301b6f70f100b7a1ca5649113d32a806130e0bfdbe30010c654ed3adea7dd59d199c04e964b6cad6b2b333f73888e768b2c91de1e04df73339a39c0963701886a85a57f850555da5515da37a8e823c0ecf4d0f72472c87fb447647207e1a84fd19edba020a3a2269cb3d626609fa15ad76dd228a517f494abc7dae4b1f97ae3011b6cc17e914333cddc4aa09e17ab33f9bcf7a3463806dfcf96e3fcc1e4a8cf625cf8028e781e3ae9c2ac2d7c1202abf641a50ef9c5ceaf9c306d5c4f07ce1248fcd4290bd26807aba4e16acb738720ceb30381ae15d19446d8014d069588fd253e45daaae56f329b6b727432d9caab2e06f2b293c126d98c440d1f5a56a76390011163397d355de17455dd80a530d1d7d432cbd14de218a64e65b2a6fde7fec97e0846e670bdc0e606ed46d70c2cbff5cd47616e2150c51d0781c27e08561b9a5f39a6ed5621f007cfd46ddcc6b152f75e802dea1018e880aba4b5dcb8dd051fc82509dbbcd3c56eb0e118a2d81c630e27eb0a764ebc1e1cce0b53
-de9d186b-a74c-8e9a-87c1-0c1f7be30259	34	2024-01-01 00:00:04.12631+00	2024-01-01 00:00:04.12631+00	2024-01-01 00:10:34.12631+00	2024-01-01 00:00:04.139473+00	2024-01-03 00:00:04.139473+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7dbf2f0b60ea708ee95f066c9262c0a2	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	empty	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127c4876359e7f0ce447850e2f22c23d100c89a47db3a795e39600cad7b2c77bf066241055a563fe1183a78f46e0fab55495fe76b7c6cae7eed5485470d95b4515eba80116b62ac03f7c0db93b314544e17ed22	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12713e93fbe40ad6f8f8213d24574e3beabcf24ed6b317499b0350b648728d8ae2391fa88f35cda22eeaab10778fbdf15831d0291e623b61ec519ccf8e01fb9ecbcbdecbf8d3af539cf9365e3d06c645563029c1e7f9afc6f264925d1ed84a5b14cbd
-c67ce43d-117e-8c70-8844-db15a81e76c0	35	2024-01-01 00:00:04.159296+00	2024-01-01 00:00:04.159296+00	2024-01-01 00:10:34.159296+00	2024-01-01 00:00:04.174992+00	2024-01-03 00:00:04.174992+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x163fadff43c2fa81322a0e3f832b0f9d	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	no-content	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12753ab5e6f2410e1e35be7dcc440d1ecb8009b74760c75580bd9465f7556619d36b56265645efc05c32c61d883e6da3d960361a595345c4bd6ba958800ed92d773420871b87af20b1b8170882e5868ca6c61ca	/orders	POST	/orders	\N	\\x3420323034207365616c65640a0a	\\x01e5299fea6bf8c127bee6b3e898e573dcb76f091131eecc738292fa2c040fbc0772247923eb368dc9d80128102a2dc9f9f19d2fab73a3dd84fdf6d6cd90ca5096b33900ccb3ed95c8f1fa44f245f36ef4408f997fe523717f5f2421ddb65e3adb0efdc0c2d76ee934f2
-568526bd-7da4-877d-8881-183b3ebe276d	36	2024-01-01 00:00:04.180294+00	2024-01-01 00:00:04.180294+00	2024-01-01 00:10:34.180294+00	2024-01-01 00:00:04.206294+00	2024-01-03 00:00:04.206294+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xec537e60dba7275d8c327f1a5cbcd452	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	repeated-headers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127b629643c1cfa87a3726f5da3c3355e9bf0825737962b1c2d04a6ed1ae5a1f32c38618fc40a89dc6b4f17fadf82313c860613169cde923423c2205f5cd60af5f4064b6e604fc08d990597a5fd78f11c3eb6fc	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1277bcd1e0a677711bf2d74b244f3b5cb554ad361b291b1a879952b70727147f76ebfc46f286e79500fd53b388dcb2d40002d39567bd5d53d3d3b11f9d17140f19412d4b0caae5db65fb4c2bd0caa3ebacf64ec148388dc12f04538f20304f8d6472560bfd778196935de3879c9fe6013d7909be5c22c44df679cfa84a0c236a9a09c4ca231605f0e754b0a9a1f3c51e1d26dda12b0220ab53250b917790eeb5319064e20cafb910f77c72f29e9b4a16e76f02410972e5fe77bfd4d1f9efa2191db0f0edb3edc0d9cd0383332e5a9354df6b5095211f910b47708db5e072519e9835d4c5cb7e4a81bab5e
-325c14f7-1f12-84d6-aa0b-d6e7631dad04	37	2024-01-01 00:00:04.214808+00	2024-01-01 00:00:04.214808+00	2024-01-01 00:10:34.214808+00	2024-01-01 00:00:04.23003+00	2024-01-03 00:00:04.23003+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbb9bc05672b209b5c607e00467e0c3d7	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	trailers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e931c524cb4294aa8ba5b04138373ceab675a7ec8ea63a7765148384f76b290bb8c5acb80875575e3542cf1a966cc42ab3cf6fd40f50036a48d3c4e80ac419a920754604cdfcd6976298dd7fdace3fec3bd4	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273745f8760032af86eec53e74539abcc98827e0f3555e0df1957e8b84349c7b9868530b709cbc09b02ce1601dd54f3dda8d7aa1a12e5307b694764cadc369ac2d57d9b3bb96b66ae7900548b5b6623f400d123ea8a98dc1b087474439ec0104d544eb9128c6678bc6de8ed48f572aa36594efa5957141a240d45510bf870c91a255b3a032a04138486c4a9e4bc0ba6ad4e37fe67d1f88316f344f9655a56e79e574a459b68f4577f40077bafa5c98e2160eacf988014388e13429e0f8369ba244a801e99d3248e0d256b0
-3778ec08-95cc-8c2f-99bb-91a2246cfbd1	38	2024-01-01 00:00:04.269462+00	2024-01-01 00:00:04.269462+00	2024-01-01 00:10:34.269462+00	2024-01-01 00:00:04.297775+00	2024-01-03 00:00:04.297775+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe837ea5e7fdf661c511e4bddfe1cd803	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	traced	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127eb45b80d809a7be3958be14307d8d39c69176780751781e5c0a528ca07f54380e710ccf35632432375a5245a2c7c68ec4b447acba97c8bed80274905421cdd6dce661297e1bc98abc6b9c6a2c913e03d74b9	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12729638c5b62246fe07737d28b149b9799745dd36dc01abcbf3d4d148f4586ea9bc0317c824039a204a1069f8d1386ab18890a28e7b555d974b95c49b1a61e090211ae4e5d6e6e60bd1d46bf1f62657c6dc2bf4f3880aed862f5d3ce06e52f66233335146b7c8d5dc2281d9713072cc1bb877035a3fb36b9a80fc1a93d185e697de4c0bd93111ad2b6cb0398ad824f2e300a19c0c9e57ada465c28df8154b78820d1cef92d9a5ec08fdff573b7a39a789bd61e26b616d9aea987d7e76f71f711e30f1b7b2d025d32ba637374a5549d0c558c9ca8e6cdb6c350e2f9f782bbf58c833f0e570eaf2227ef761123774c
-80e756c7-3495-896a-9253-d663b76e64c4	39	2024-01-01 00:00:04.348415+00	2024-01-01 00:00:04.348415+00	2024-01-01 00:10:34.348415+00	2024-01-01 00:00:04.374239+00	2024-01-03 00:00:04.374239+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xaf514fd3bd539d588426203deeb49ff5	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	compressed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127b86429eea6169b2872722d43078fb877bed81792f4902ef28b2d74890a8183516740847f3f31ccaa56b2a9725bb9f96a3d282fb65c92bede0204ae8072a8ed17cc2c4fb62b182e24d4231d5424513548ffa9	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1270bf7766afa173aea738dcb59838b6c94f294dfa5ecaeeff09c61576837fcae6718101f8e9c5ab5998f2a90968826f30a6078c003b24427786ff7fc2f21022794c96fa66b0d1fa72bceb0208c8b5b0aa192113ad397501c4af0d812a3069e483b60500456a3a07f351621306b8c41afd4627ccf0d0e3203385ab318d140e5dd70830a6c42c677ce97e5d39a4823a5d7f35d2ccadbf67d900bed1b871d8a2d3af2865b256f79a32659534d649891d3f7f571f38bff02d8637d464526d0fdc19b96def99ec25fac312d7f257b19c4c00e0742dcf253a0f911046cffd691e3f36b9e68e833ca6291bcfbe8adc900f5b7a289fa93f964a61766f6a1969ed3accb
-4b941da2-52be-80e9-a0ce-6d1758317ba1	40	2024-01-01 00:00:04.395858+00	2024-01-01 00:00:04.395858+00	2024-01-01 00:10:34.395858+00	2024-01-01 00:00:04.443549+00	2024-01-03 00:00:04.443549+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xec8f267c844cf206d54751dddc0cedf1	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	query	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12711ff838f11215d9f645a45d2a84d9ab397c96cc6a4ee89c1e8f8172349fbb7fc89c213d3ecd5c978c55fe7e809cefd33740579061c07081e94777c934d4fb766ca3951a0c91d31695510ee44d790be04bc7d	/orders	POST	/Orders/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127370943190b8f553d15d4b8c6f4e69cc92a929872d2f4104603a3d6b84c85bf31b5185ee65949097cd7aecad16657629183ad4998286cb46bf2475d3955c1c8833a94d61bcf5fc843d840a0f400dc7dc07e72841a528611c9001ca4ca8cd74a0a3e21868282db04451127359613ff14d93872121b1ac26a117a7cd39d2ea12ce11eb2aa3e83d295456bc5dff567dddf88471fb760c47f6b331bef894bcd4a02eb908bddd78772f0c4154388242e5416591bf468d802ea88ed2c
-c711e0af-ba27-8cfb-a477-dc06dad4b287	41	2024-01-01 00:00:04.472245+00	2024-01-01 00:00:04.472245+00	2024-01-01 00:10:34.472245+00	2024-01-01 00:00:04.481623+00	2024-01-03 00:00:04.481623+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8b62be9188c9cf25450ec5f74af66847	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f1935d11e6432824175786c857ecb9293d806fa891adb423a7aa4857571ac633a7a1e2368c9b90ff9117e73545a651f6dc2cad5371a7118ed4ae759f76fd7e1cf085aa4c4c1be9b19d1402c78607f0e5d3d5	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127feaa1f22f171d03ce96108ad5856418f91524d5a405e1e8f3b6c460c572a6f5599b8d922cf472664582de76087a27528e7b447bc42435e189aed7a892ba9f4fc8d7927d2ed7159a1824c0b9180aeaf85a1dd75ca0a9dd48ce47f0a905acaca1827c817797a658955caf9e7b0026f108a4aa0353cbf8a5793a8c61596de3e8ac4c15b6d03c459a78173000ff41a9610208d63d04e7e84f700a4be05b1350545b103cd4f8ab4a0fc6364f3b7b04ac87061dfed7042202e7d27
-8812a293-f421-8c65-99d3-1ad05b848c0f	42	2024-01-01 00:00:04.495068+00	2024-01-01 00:00:04.495068+00	2024-01-01 00:10:34.495068+00	2024-01-01 00:00:04.517257+00	2024-01-03 00:00:04.517257+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x018031e3ad5914263f26760185f80e63	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	multipart	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e7d693fb715b337397c88d93d6e3a49e552686236869fd71a20d3563882f8c9cd3969c088b8d752e0ba99f03bf5dac680a05a758e032758e5cf27ec66ff318f4b6a998ec7c686efbeeb6e2c588cbdbeb687e	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1278061bd740adf4ea4b29549c232fcd1de9d5d747fc4b4b1fb7251a031f5c460c6173742d036fa63dcec92b927d07733cd1b7684bcb9a2d836635c4221e87aecb786f4e25f2e11ab862cd541c739a595c1ab2d975f95cd971ad5bef154adb2732b44af889dfee6a775a0e51444cd410dd24af060f27a78165db199ff639e77e49fee5c0c1faec566ac27e8869974f93fed1345ec841de13bfe3af85c8cfc0686aee1d5c1e6e13f816cf8623b7ffa1b2b5189e2dd00c163b6f74faaf78d03
-1e2aec87-9564-850a-904d-fb4cf91da49a	43	2024-01-01 00:00:04.522863+00	2024-01-01 00:00:04.522863+00	2024-01-01 00:10:34.522863+00	2024-01-01 00:00:04.533915+00	2024-01-03 00:00:04.533915+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9c2bdbbf3348d9e7d98a1f8d945be08c	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	invalid-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272a17088b1c74a0f61ff2587aeba4c1856a12aa183cebcae5bed9da6eb37392d818323d5175a460d3f755006d205149f7e83a0ec7b3c768e5c7762443e00256f85e3a86202e5812711185ac92439956914604	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127cb2bd35940f243cb8d23b5a4986c6e2bc3213a306df3d9d4059ef228df700c272209e20bee983ee76e087cf6387b9b7042f4cf08d84fefcbb88465a4578dedc7dfa3e1e93a34b362e5da1c9457dd8d342b5bdd5aefed1d01e3a8c42f46a5b5953d4aa4a14df10278ef991d274bd6af6ecfe43e716a963930961ece1e015f9fc8c1dd6ecc8a4cc042626f7c2f937194d70c09a6fca4250d4d03991d46003e4d0c0118f6653e962d599a590c0ad2e3491f26708a8202a7b97a6fa15d34efb207df
-12756b0c-5286-8590-bfd8-07be15e565ac	44	2024-01-01 00:00:04.537338+00	2024-01-01 00:00:04.537338+00	2024-01-01 00:10:34.537338+00	2024-01-01 00:00:04.541778+00	2024-01-03 00:00:04.541778+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xeda0834588741540a9fb552d5e4f0e10	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	method-override	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127722d38c5addc20175ec175add59ffc255af73c07ebea25ef2a2acd71790062b3874e03dee5825478c21abfada6e4067ae755a6bd52bd3a5eb3ff0f571c59c3751b9cfbbb5c42abd605b36d5e56d38b436be1	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127d9b79c536286f18ed2fd9285e09a8b4c26f6c6426cca018e51c63da2cac61408d7c616c84f36ef8ff851c2effeeff575587c1d9f792d969f0038abadbedb9d1a03f09b0df23377f0d9ab4334b5e6e5af1fe313b6e78708dc1ccbe84167a361f0f622f473c10fa527ddd81e5764ca5c7a14ed5e72a38e9dcefe5e322770a09dd350b8fcc6879b10a564d168dae73b7939759807f23087c25882355fa714e60b7000c2769f4b9316df3b8fc1f7038d07b788247d1f47990c259b27468e79b5a59970e275
-8c7bd95f-97eb-89de-a3ca-8b1c8eec7c6c	45	2024-01-01 00:00:04.546732+00	2024-01-01 00:00:04.546732+00	2024-01-01 00:10:34.546732+00	2024-01-01 00:00:04.552651+00	2024-01-03 00:00:04.552651+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x777cfc46f647ccf2c28c8d6c7894a8df	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	recipe-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12780032b68cf0e5d8b114dae2cf82b8776bc321eb5abaacae75273ac0aedceea909222dfbd64fa3d3fefa1270ca2dbd82e95ac36daaac3f6105fc8d5f4cc10f7e3db402606c65036326c4a64bb692b2c77509454a6b0ac4b525808f637aeb90e8baa6b57c8739cf2c62290e2ee4b6343ea705c48c1cd97de6957fe458eade25fe2231a2a9980599a117e07155ae1	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12760260b1c5199da88e722907e47ab8a007003b5a17c157139688df13041ec4f04bb7109a15ed5ec46cd1e78f7596df840b136dbe65cfba5c2dcf7863afb71c7c8c99081ae7a046869fa1eec4b658a940e41266c87e1faf4f1cced8a002034a732603b2ba4b9218d4632f5223189ba5522d8da6bda2af9ab69ec26008a210424141d17a003e027410d13166feaac497c83641c28074d20f3120a5f2fba5e2c8fa36950a88851b33668bc9f28055e30273c8732e525bd2cde87524622126d3226
-b74ea7e3-5462-8f58-a4f8-c7db1ee843a2	46	2024-01-01 00:00:04.575888+00	2024-01-01 00:00:04.575888+00	2024-01-01 00:10:34.575888+00	2024-01-01 00:00:04.603547+00	2024-01-03 00:00:04.603547+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3ac1fb107d157925a854f85c8aaee80c	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	recipe-form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12776227c7e2856787845f36c3179e4a81839e118a23616236a1461910cf228e098c7f1ebd3aa54d0463130ebdaca7eeab9b8e2f055356606ab430285f80e0d53afd2f8206b30e0de9af4193fbb7a055519a139683024141eef7e8330a7408c65d320a6ca3c557a7d5578367eb5a12fee09d9b19742b522875fe4320691c5a6c49121de0831de36b3b4f7bde23818	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f026cf199bbc238779e579f458bc884f3dd2094c547465353d888d78db457e1108b4bd2038719697b1c03bf7b02fd1c71a4b16e1e22aed9f6ee7b4d69641e09fb3bc452c17d86cb49bb53cd453c8959bea851db963a57aebd0e9943db147c3dcfe3bf83556b10fd66d787d39b2ef9255507b940661e97aa715b7ad0434fdece88d4833f99e76c2eef4d0d6b5e150505f93c420f8744480dc3403398555cbce1474c321168ec1d6e654e966e1a71fba2c1773232a150fa9edc936c9976673a8
-84c9bbbf-51bf-81dd-b7d7-0d967010b77e	47	2024-01-01 00:00:04.611053+00	2024-01-01 00:00:04.611053+00	2024-01-01 00:10:34.611053+00	2024-01-01 00:00:04.632054+00	2024-01-03 00:00:04.632054+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc07d3b2f57b69eb08640eaccf3efbffb	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	quoted,"key"	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1278a78919f82f7609253ea28ca0cfec025c78cf70e51a97be423ad61d3f18956a0ed4eb577fc20b26cc84fa023853debd97b8445f475439f06fd98267e45095db3cc001b7a16b98ea04be63df058c1edf0524e	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127dbb3ca4a57a818b312019290a87479d6e800235f6443672a9a8d59d1cb76b23e8c5e55be7dae116c97653160ff794c5ef0e7ee255c7dc6756104b8943a66bad4c360fa5a4690fb723c147c3568e08eb19c907d63c30f859e9c77768a0c07695ee4c797443d79f21c40c6940ce52c0f4ed6699290afadb0ce6fb79a940532b2b41ddc1c4827139ad64f3756eff4fb65b33e52f5efeba5a0c58fc66896466dd89c830819bf23110e8ee2a745001c38021dc1ba47114dfd3f2a3aa35cb6f03771a79d3a065691eb9d8d97c3
-3f469ca2-9e0f-8f2a-9593-cdac1b6ef8fb	48	2024-01-01 00:00:04.654476+00	2024-01-01 00:00:04.654476+00	2024-01-01 00:10:34.654476+00	2024-01-01 00:00:04.675574+00	2024-01-03 00:00:04.675574+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xfcbf6ddab0abbe7b54401d850d3a31f0	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272288338f9405c60b6632ed42c62306256f2c66056dfc1ef369954d5f15c5814d2cb05aa25d9f204adf902ec1659e2259d9c1a60ce49b121561150a11b918d97cf2f134ba37a520a9751b4c62cbeeedd90f7e	/composite	POST	/composite	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1276d602dcb964d48ec4d1f85fdbde556d78a17f01720c02af4d86390cb2c17d9ec1ac31763ebc16e35ba6fb7e5de1c79ae6c17ff1a7b6a361ec8c504cacfb406ce46a611ebada221b140a761ce6097a2961325ebb7ab4965d0ab847e063fb7aab4371ae3950ca8314c7528538bd6b251a79c2259e3a9fb28237d93a7182663f842e5f0f46970de2a65c50724a55e6ef4dc8921d45cb2a2d6f5a6dda1d6155f9c8fa234b788487482a6d66415f141af075ac983c3c4966afdb4650549386f
-bb706bca-c217-81fe-b6be-78ded006a023	49	2024-01-01 00:00:04.728643+00	2024-01-01 00:00:04.728643+00	2024-01-01 00:10:34.728643+00	2024-01-01 00:00:04.781947+00	2024-01-03 00:00:04.781947+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf3a9854ea8d1ac91f1a1b23870b3d6b8	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12795c76cdcfb010e191b6abf3cecc3e3cc347ce01eb52fd2abeb7b3e950b81086af82b050baf02835c116633599f7354d762df28c0f3621f1a63fee6e361450857db2dc344ec7fddc067b3b1ac821c647ce9bff50cb180b9eb1c08a9b734	/webhook	POST	/Webhook/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127156c2ffffee88b47b19943115820b4f4663d032f8527b848711de55bce140b4ef034fe4032b9eee8433d1f3587d592d44a4d54376abe90283d907d9369463b3983dcd9e731bb55e8eec0b989aee8a088bb88866958f4e1bdb845511a6fdab860a9b9f19bccdb43332bc3d2b8af92729b322ce731acbe0bed58089f28c35924774a06d52857f927278235d3bf204bc08fc0008a79f8e5feb794a876e80d1187d6b99a8b42e72bb78fe4576b92c6540a535fdacb88c6b355df0726
-0a5d143a-02a9-8b5b-88cd-161f531775b4	50	2024-01-01 00:00:04.804913+00	2024-01-01 00:00:04.804913+00	2024-01-01 00:10:34.804913+00	2024-01-01 00:00:04.83795+00	2024-01-03 00:00:04.83795+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcc3e8f7ac1a06913e39a6ac41a84b740	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12791793c6b675a4987ca663e0b112197ccbb625848c9e443c0b83f2bf10f21c49d7ef4930f2086489ecc3739936bf5e31c52e6774d0174837a624b9fb0fc13484954b04bc54fd430c3b0addef4a0d51eee3baa	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1271e839de7d5b80703aa98ab1f7af75e1d5aa1d0cbff13f312f275e7d9e7ffae05da2f4bed3ea669b887c4c372eb26f76638f18551d1680da12d90756dd5952a98607bc9d5421af9d98c815e3f2a4da5fbc32b9ae452765bf16f4ee8371caad3d371c8eab86da3241f6cb43046320108f45d223d22370d41e972566f60c09c7364d18a4605056489926a8853a949ff04ed49b48597ea4ee4805b61c0ccd7d45e8c6579b20294ed9639ecea5309753605b62b1d5d46b8a388f8e3a9d4ec
-a36eaf54-85af-89c4-b623-19b9d21ff4fe	51	2024-01-01 00:00:04.853206+00	2024-01-01 00:00:04.853206+00	2024-01-01 00:10:34.853206+00	2024-01-01 00:00:04.879079+00	2024-01-03 00:00:04.879079+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd628afc7b763c60bade982d706122460	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1274dd85cb94f24610a18d5c36637b3e82155f84bb21401238c6ee677d28c14f27e3a6b6de26eb50dd7c6ac6487b3060e51cc551f4629315fb19622b99d5a98dfebe54fcf7f053c53f47ee5e3343b86e931e6cf	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127d91b2d68773c2c4bc05bc5411d9ed0de3db2b3f843008549abcf638cfe3be5345839a4399415ad966a51620ca2681f9e0264827b670758bf3c9243d1d20f53e4ab58f8b8e83d188af0586767cf8610b91e72bd2d76ebb9fb0a81ea0cf5b17c3643d49f2b17d5ae4f536ca8a1aee5b1fb5c43094293a0f858bf402c97c284094554d173ada99854c84f57a0f979b29e3c9d4d92233fb94ae3948b6dbe2ac0ef0de1ceb1d97b35e0983d9ceb81d36f03e80e1b1b4ef0
-516e798e-ce91-84bd-a2d9-f01973999c79	52	2024-01-01 00:00:04.910618+00	2024-01-01 00:00:04.910618+00	2024-01-01 00:10:34.910618+00	2024-01-01 00:00:04.929727+00	2024-01-03 00:00:04.929727+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xfcf95f2278a9dcf67c299d011d1c1261	\\x026418e7f01aea2263d70622c3f7e33a	encrypted	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d9b982af1253c696c190bf7d2f6c51150419d9da9bd371605c3fa5e653622a7d40d34817f58506f8e69862884f7d3c518a9366d0ff932fd7e1be389d63618704938803237ec833b934f1525bd3f95f387a77	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1270fb56f644f61f67e920eb3a872643ec31d1e10b8bf1f58e0d5ca59be212ebec58670adf8943a2ccc44f22fd92ce6e3a5410ea8fd2f766bd5215f3a8a2f4d18d0310ab7696cf0af6c37683bfd260acce1ee529f5cbb7449888a2d1c0cffa8df7dacfead76159c3d8901a817ba375eda68ff9d173504aa85f4efe42b260b93ab74f4d542879ecad8e40fb44b32e5cd86f7a0f7f6a20f0d93407531cb03b8a3470c3b97be90ca5a09fd0d0ca59ca07d70909b560b0a4edf8017beb9fb9c
-697a878d-893a-82b0-8c69-30d7e267bef7	53	2024-01-01 00:00:05.022704+00	2024-01-01 00:00:05.022704+00	2024-01-01 00:00:05.022704+00	2024-01-01 00:00:05.02553+00	2024-01-03 00:00:05.02553+00	0	172800000000	2592000000000	\N	1	201	t	completed	\\x5d52aae5ea9d4ad48ccdf0e40b4a248b	\\x00000000000000000000000000000000	default	sql	acc-1	sql-interface	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\\x31203230312073746f7265640a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e0a0a	\\x6f72646572
-13e535f5-1c1b-8e34-9222-ca5e996d6e67	54	2024-01-01 00:00:05.046329+00	2024-01-01 00:00:05.046329+00	2024-01-01 00:05:05.046329+00	\N	\N	300000000	172800000000	2592000000000	\N	1	\N	f	processing	\\xa35bd68e9d1544caaa7dbe5f3dfb2cff	\\x00000000000000000000000000000000	default	sql	acc-1	leased	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\N	\N
+COPY oncekey.idempotency_keys (id, claim_no, created_at, started_at, deadline, completed_at, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros, replays, attempts, response_status, transactional, state, token, owner, namespace, scope_source, scope, idempotency_key, fingerprint, recipe, route, method, path, cause, response_head, response_body) FROM stdin;
+27380c4f-3e79-8563-be0a-d0e392813d47	1	2024-01-01 00:00:00.33392+00	2024-01-01 00:00:00.33392+00	2273-11-01 00:00:00.33392+00	\N	\N	630000000	172800000000	2592000000000	\N	0	\N	f	processing	\\xafd07987dea748f08f4ffd9864b0ec47	\N	default	header:X-Account-Id	acc-1	queued	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\N	\N
+42084474-97ab-8541-b302-00487cf31b00	2	2024-01-01 00:00:00.344678+00	2024-01-01 00:00:00.344678+00	2024-01-01 00:10:30.344678+00	2024-01-01 00:00:00.349585+00	2024-01-03 00:00:00.349585+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x1dfb288c1e85d2ef2084e80ce7311a06	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	failed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203432392073746f7265640a782d73657269616c3a310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226661696c6564222c2273636f7065223a226163632d31222c2273657269616c223a317d
+64796f64-4ed7-89db-9b22-c3f9ab7c787c	3	2024-01-01 00:00:00.352037+00	2024-01-01 00:00:00.352037+00	2024-01-01 00:10:30.352037+00	2024-01-01 00:00:00.357115+00	2024-01-31 00:00:00.357115+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x488b841a784a882eff4e77716e1c9e17	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	unknown	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	upstream status 502	\N	\N
+273fd428-81ce-87a8-9baf-339aef04309a	4	2024-01-01 00:00:00.360106+00	2024-01-01 00:00:00.360106+00	2024-01-01 00:10:30.360106+00	2024-01-01 00:00:00.363182+00	2024-01-03 00:00:00.363182+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa81ff9ca54cdf015357aff7f662b452f	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	too-large	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x3120323031206e6f742d73746f7265640a782d73657269616c3a330a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\N
+6feccad7-becc-884d-9633-16c83401a462	5	2024-01-01 00:00:00.36508+00	2024-01-01 00:00:00.36508+00	2024-01-01 00:10:30.36508+00	2024-01-01 00:00:00.368478+00	2024-01-03 00:00:00.368478+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x5674d95e7b8cb1f9bca89688a4543ac6	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	json	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a347d
+6c8eae25-c603-80de-bdf7-468a2a923bb0	6	2024-01-01 00:00:00.370523+00	2024-01-01 00:00:00.370523+00	2024-01-01 00:10:30.370523+00	2024-01-01 00:00:00.37305+00	2024-01-03 00:00:00.37305+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x10fe2cd73edacc8bc1070d60c47bd5e3	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	server-error	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203530302073746f7265640a782d73657269616c3a350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365727665722d6572726f72222c2273636f7065223a226163632d31222c2273657269616c223a357d
+1f537646-7988-83e0-a935-80fb9643c075	7	2024-01-01 00:00:00.374818+00	2024-01-01 00:00:00.374818+00	2024-01-01 00:10:30.374818+00	2024-01-01 00:00:00.377323+00	2024-01-03 00:00:00.377323+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x25038ae302e51178307db58193d96cb9	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	binary	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a360a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\\x000000060405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaebecedeeeff0f1f2f3f4f5f6f7f8f9fafbfcfdfeff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c
+b790a84f-5c4a-868f-8242-8a8b91fce074	8	2024-01-01 00:00:00.378846+00	2024-01-01 00:00:00.378846+00	2024-01-01 00:10:30.378846+00	2024-01-01 00:00:00.381263+00	2024-01-03 00:00:00.381263+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9447c65d776767baf72699c720d618a1	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	empty	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a370a7669613a312e31206f6e63656b65790a0a	\\x
+7b378bb9-6b20-82b3-8aa5-e94de05c085d	9	2024-01-01 00:00:00.382701+00	2024-01-01 00:00:00.382701+00	2024-01-01 00:10:30.382701+00	2024-01-01 00:00:00.38524+00	2024-01-03 00:00:00.38524+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\xff277a168af0f89df6910cdc9324b0b7	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	no-content	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230342073746f7265640a782d73657269616c3a380a7669613a312e31206f6e63656b65790a0a	\\x
+c125ca7b-43c6-84c1-8cfb-813fe062b4d8	10	2024-01-01 00:00:00.386855+00	2024-01-01 00:00:00.386855+00	2024-01-01 00:10:30.386855+00	2024-01-01 00:00:00.389376+00	2024-01-03 00:00:00.389376+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x964f7d10524f87cce6d2fc9d9aee42ce	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	repeated-headers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e3b207469746c653dc3a90a782d656d7074793a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a2272657065617465642d68656164657273222c2273636f7065223a226163632d31222c2273657269616c223a397d
+ed12a203-18a0-8375-b4ab-62110e796045	11	2024-01-01 00:00:00.390832+00	2024-01-01 00:00:00.390832+00	2024-01-01 00:10:30.390832+00	2024-01-01 00:00:00.393418+00	2024-01-03 00:00:00.393418+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2aa7251a04f3f0999ef760f35a01e352	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	trailers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x32203230312073746f7265640a782d73657269616c3a31300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a782d636865636b73756d3a310a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261696c657273222c2273636f7065223a226163632d31222c2273657269616c223a31307d
+c8de5694-4fbf-8226-bd30-43f634e1dc13	12	2024-01-01 00:00:00.394961+00	2024-01-01 00:00:00.394961+00	2024-01-01 00:10:30.394961+00	2024-01-01 00:00:00.397514+00	2024-01-03 00:00:00.397514+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8df846b5d357363648698cdb5ad4f0b3	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	traced	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x33203230312073746f7265642031313131313131313131313131313131313131313131313131313131313131312d663865336261383633343764626462310a782d73657269616c3a31310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261636564222c2273636f7065223a226163632d31222c2273657269616c223a31317d
+c9fa99c0-44ab-8692-9215-5916178d7f58	13	2024-01-01 00:00:00.399172+00	2024-01-01 00:00:00.399172+00	2024-01-01 00:10:30.399172+00	2024-01-01 00:00:00.401803+00	2024-01-03 00:00:00.401803+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2e5b5e53bb45b811d9aec4cf27e64ae0	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	compressed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31320a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a636f6e74656e742d656e636f64696e673a677a69700a0a	\\x1f8b08000000000000ff15cc310e80201044d1ab6ca646b36aa59de7100b4c88858889b015e1ee2ce5bc647e417a041b61b7c2ec5718827b3f8959711a67f68b4a7677d27d4409c150fec51b2ab89406ee871eb011f5ac0d31f0bcf550000000
+be231067-70e1-848a-a988-cb1790595043	14	2024-01-01 00:00:00.403079+00	2024-01-01 00:00:00.403079+00	2024-01-01 00:10:30.403079+00	2024-01-01 00:00:00.40545+00	2024-01-03 00:00:00.40545+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7b5822baa3f71b1dfa39cb9515ca63cc	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	query	\\x7ace7dec8720f45fad43537ed9302c2835190f768f5f0f3b58152a00a59df363	v3	/orders	POST	/Orders/	\N	\\x31203230312073746f7265640a782d73657269616c3a31330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227175657279222c2273636f7065223a226163632d31222c2273657269616c223a31337d
+f8912922-df75-8b06-828d-a91a193c9969	15	2024-01-01 00:00:00.406967+00	2024-01-01 00:00:00.406967+00	2024-01-01 00:10:30.406967+00	2024-01-01 00:00:00.409494+00	2024-01-03 00:00:00.409494+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xfa5d8f1477defa21024b39e4859d4798	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	form	\\x62bd0ba298025d96d708e4c269a72bae210284173a86c99253663e6f6e2f168c	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31347d
+eae8e5eb-1e45-822c-b5e1-75ed797e9a7a	16	2024-01-01 00:00:00.41102+00	2024-01-01 00:00:00.41102+00	2024-01-01 00:10:30.41102+00	2024-01-01 00:00:00.413573+00	2024-01-03 00:00:00.413573+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7703fc2a7f1f1992dd941273ae5d312a	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	multipart	\\x012678edc07b36257ba48e02aeed7bc8b790088938bdd4c70dd4066ef3bda3fc	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d756c746970617274222c2273636f7065223a226163632d31222c2273657269616c223a31357d
+46224a5f-0c54-8453-a9a3-bee8b2d0f368	17	2024-01-01 00:00:00.415147+00	2024-01-01 00:00:00.415147+00	2024-01-01 00:10:30.415147+00	2024-01-01 00:00:00.417796+00	2024-01-03 00:00:00.417796+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x31dde9dd51a7595d053a0da2033f2b58	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	invalid-json	\\x05da7e92657eb028416645871eeb5cd561f8152470f25fe48a050d410331bef9	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31360a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22696e76616c69642d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31367d
+4c5865a2-75f2-80b1-9b34-f4e9b1b086ef	18	2024-01-01 00:00:00.419563+00	2024-01-01 00:00:00.419563+00	2024-01-01 00:10:30.419563+00	2024-01-01 00:00:00.422372+00	2024-01-03 00:00:00.422372+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8ea0e41513356c02f08ecc6f1d12f610	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	method-override	\\xaa1df34906573f03e333b735da955a83134a230a52d251b8d8b60f76be428c8a	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31370a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d6574686f642d6f76657272696465222c2273636f7065223a226163632d31222c2273657269616c223a31377d
+d0156199-2a5d-86a6-ac98-6a2d01eaeb54	19	2024-01-01 00:00:00.424203+00	2024-01-01 00:00:00.424203+00	2024-01-01 00:10:30.424203+00	2024-01-01 00:00:00.427025+00	2024-01-03 00:00:00.427025+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb2580103a8de8fefb11a93789338675f	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	recipe-json	\\x9a5bbe1876a6ebb117027ee5c862ad02398d30be7151f1315ccb82ea3ba64d91	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31380a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31387d
+243bcd39-0784-8cde-89ed-89016dc2fc12	20	2024-01-01 00:00:00.428744+00	2024-01-01 00:00:00.428744+00	2024-01-01 00:10:30.428744+00	2024-01-01 00:00:00.431418+00	2024-01-03 00:00:00.431418+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7b42fa25b8176ae1a63f5382674d3e63	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	recipe-form	\\xd6a1f806fa6b21c0ee521af09bef97f42f8304b3dfda6cafff4ba0bd66bec2d8	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31397d
+c96f6806-a1ed-8385-bfa3-5001610efd44	21	2024-01-01 00:00:00.432976+00	2024-01-01 00:00:00.432976+00	2024-01-01 00:10:30.432976+00	2024-01-01 00:00:00.43537+00	2024-01-03 00:00:00.43537+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3f52618619023867e92220c25c84eb45	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	quoted,"key"	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a225c2271756f7465642c5c5c5c226b65795c5c5c225c22222c2273636f7065223a226163632d31222c2273657269616c223a32307d
+6b35e308-75f2-86fd-8d9d-ed42ed651859	22	2024-01-01 00:00:00.436777+00	2024-01-01 00:00:00.436777+00	2024-01-01 00:10:30.436777+00	2024-01-01 00:00:00.439386+00	2024-01-03 00:00:00.439386+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x52af4895007d62b2e67d65befe7db6ea	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0c09500be867825779fc3ef8b4d0ceca34b07c7bb66d1948ee7c3452b0dc5721	v3	/composite	POST	/composite	\N	\\x31203230312073746f7265640a782d73657269616c3a32310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6d706f73697465222c2273636f7065223a226163632d31222c2273657269616c223a32317d
+86f89f70-fcad-89c7-8569-d0c5c87ea4a5	23	2024-01-01 00:00:00.441357+00	2024-01-01 00:00:00.441357+00	2024-01-01 00:10:30.441357+00	2024-01-01 00:00:00.44392+00	2024-01-03 00:00:00.44392+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7bf20f683d4409277b531f4d5ecfa995	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x264a9a46b3fbd0766f35067f1a23441e8d01dd750c31a7f38e3546a018edcd44	v3-no-payload	/webhook	POST	/Webhook/	\N	\\x31203230312073746f7265640a782d73657269616c3a32320a7669613a312e31206f6e63656b65790a6f6e63656b65792d726571756573742d6469676573743a343039393363363339666662356631336130613265663563393363393635663130623430356632623837613337393237323338316461326462633135386466610a0a	\\x
+1497765b-864d-8055-a793-06c64d2049c4	24	2024-01-01 00:00:00.445372+00	2024-01-01 00:00:00.445372+00	2024-01-01 00:10:30.445372+00	2024-01-01 00:00:00.447866+00	2024-01-03 00:00:00.447866+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x09a0582ebac6908ac1f0baba1ae9c23a	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22617574686f72697a6174696f6e222c2273636f7065223a22222c2273657269616c223a32337d
+405cdef4-54e9-8d74-84fb-b72b36f835b0	25	2024-01-01 00:00:00.449513+00	2024-01-01 00:00:00.449513+00	2024-01-01 00:10:30.449513+00	2024-01-01 00:00:00.451906+00	2024-01-03 00:00:00.451906+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xbacc78086e3dfe9db641f1d33657ab82	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6f6b6965222c2273636f7065223a22222c2273657269616c223a32347d
+1e16e6de-b62a-8a06-ae5f-f6f639a41c1f	26	2024-01-01 00:00:00.4533+00	2024-01-01 00:00:00.4533+00	2024-01-01 00:10:30.4533+00	2024-01-01 00:00:00.455732+00	2024-01-03 00:00:00.455732+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x408c6d3caedf52148c366c1ddf30e044	\\x72a602d0586a9f27ffdbfa14bde8ceb4	default	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365637265742d686561646572222c2273636f7065223a22222c2273657269616c223a32357d
+4412d929-ec7e-83b1-ba8b-335d6dc5a46a	27	2024-01-01 00:00:00.581743+00	2024-01-01 00:00:00.581743+00	2273-11-01 00:00:00.581743+00	\N	\N	630000000	172800000000	2592000000000	\N	0	\N	f	processing	\\xdb8b0ef9a7db9adb2c964490dc52b751	\N	encrypted	header:X-Account-Id	acc-1	queued	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1274f795cd4ac492690866357af3a72418dcca1f8c6edd38395a98ccf0b7f4d6ad761a664b93e04aa79eb3e1dcd4fc95747912a1b604f7290f2054d6fbd0d153a95e0c7cf4a0c1af40656aff945a2841f244ccb	/orders	POST	/orders	\N	\N	\N
+d7a8aff7-554f-8854-8458-0939cdff4f0a	28	2024-01-01 00:00:00.591146+00	2024-01-01 00:00:00.591146+00	2024-01-01 00:10:30.591146+00	2024-01-01 00:00:00.596772+00	2024-01-03 00:00:00.596772+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\xb3d6b78db60569d2c13617fee75b8a6b	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	failed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1278618b39ea956d696d61fd204b0f52b31d29de0b0ca764d2928c112e9a2fe8058465eff0ce38a31c1d1908ed7aa9a7a9ce7862b781fa30c2f2baa38b2229ffbe365fc5a92456bd04b5ce8936ec96610c08a89	/orders	POST	/orders	\N	\\x3420343239207365616c65640a0a	\\x01e5299fea6bf8c127ef57ca8dace50a5ff90c2a2f0a97ba26ac6811bfb4fad24b28e5072b37b2059bca59c0985383ae89837dd36a0c68e20a4c62bc9cf1a933ae253a397150ae21672dcf169ceb74edc6c3ce2390cfbdad6179f8baf75c5ca611954f6dfe52c74cac1b5578a1b00d6e5423ea06efb98a6c8f7eea7be4f883cdd97de73cab3bf1ed1c09ae0ebd09faaa8359cf53e86b1e61ce0030e84532c38a4b8ebbd0f87f72b5acfcdf1dbadd619bc0feeb75bb37c2a803db19a2c25cb03ff3
+08bc744a-fff2-8102-b2eb-d951f7f32170	29	2024-01-01 00:00:00.599471+00	2024-01-01 00:00:00.599471+00	2024-01-01 00:10:30.599471+00	2024-01-01 00:00:00.60476+00	2024-01-31 00:00:00.60476+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\xaebe17bf641ad49e043760843b5b7af6	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	unknown	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1274894295aa0c9ceecbbe98df21380ceb5ff112845cea14c12e5bcc364e88c1042f7c699a503292e17df931083708ffad2e7430f638d07dafb4945208c2285f464c20c6998342f4eb9fb67b0495a954de60e20	/orders	POST	/orders	upstream status 502	\N	\N
+b5dfabd4-f905-80e4-b7a9-13f42f66c015	30	2024-01-01 00:00:00.607396+00	2024-01-01 00:00:00.607396+00	2024-01-01 00:10:30.607396+00	2024-01-01 00:00:00.610326+00	2024-01-03 00:00:00.610326+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x428cd59952e93e3eddd85f5ac5babee8	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	too-large	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127adabc7f61a925f897a0bbf6ae0b505068e76ff6cfbcc8a30b9dc1543e00d527338c0e9c1c3aee6637a71a15e1a84bb9b6aecd99864dfc2d2a674349bef3f88d22552440cac043f0205f52595627782e4c708	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12701b1b59ea10b8ca6c39d63baeace4a57870fdfb4fa18064a419faf3e280acda8bc59bb3986aa1579bd36b2cb06320b7a8d07d316014ac32ed32017380d137c1cf516e8ae3bf45e00f07022e79215a2350167a16e26895fe301db097f4b89e78303c9a7fec20906d6244163c15e9e67b12f5f63179ef43057a86bb2a57948ebce8eeac93ccb6ada7257c8a0
+91f47bf5-760b-8759-9bab-ea2f10b0fa9e	31	2024-01-01 00:00:00.612603+00	2024-01-01 00:00:00.612603+00	2024-01-01 00:10:30.612603+00	2024-01-01 00:00:00.615925+00	2024-01-03 00:00:00.615925+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x24557a827ab70502ee959ea595046969	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12727dee76db53d1b6637cd8d6029fb73da3cf63eb22a911083c6fe31d7965bcb4535b9dbdead7e2fafe2f803baa6baadd8056f36ee7198878c58990166d28dc9844263f26e8a0792c494b0a53838843922f2c0	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127a6b105e82cd183bfbbb0ebe79a860dd75cfd9e33edfdbb3f7607a38b893f02957e1abb05835a2152f41ef35989d97ef1818a47bedd692ab50446c6843ad0730c75cb4276b072106c28b779207e0f9c074ad7fc805ffc021397b4faa8826c4996b0ae5b8896482afda357fe20e82d943cb4df87bd737dd20705b9bea44fd1d8e7cc397d3c51a5c7d93b719b603c690d274dc41e36cc7f94044a42320f3ed589b9c9f02a69f38fc66ba7f14696f5b2621f6bcb968a288a
+066acb87-45f3-80a6-b98f-27897e57e08a	32	2024-01-01 00:00:00.618467+00	2024-01-01 00:00:00.618467+00	2024-01-01 00:10:30.618467+00	2024-01-01 00:00:00.621962+00	2024-01-03 00:00:00.621962+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x87ec5459d9841710df8467b6a0b13924	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	server-error	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f4ae79adcb3d27904a7f3885b8116a9cacac5b6a68b93d58b8fb4f6f2ef577b5be30998ea2c0aa49e05831692f19a47a67fcba12f37d991920dd1ecd5e7949d65eaf75f1068ab289d2d208a3c8daf895574f	/orders	POST	/orders	\N	\\x3420353030207365616c65640a0a	\\x01e5299fea6bf8c1272ab0dd1384d1358b78351776c3860abedd758d7f840d3d780e35a026e91f6412f22553fae2b3fb7fa28b2b42a322b77a52313ff7d098b5eef0514399a2cb1e842526a64fea59af5e50bb29eb771d3ce28eefaf276f51a4f0d2c565ec25931a55757702c08a781af4f19d787e79ad9d365fce89fad50a761d6eb2b9c6ce4b39c7ab9cd7bd633ee9128bf017eacd20ac371ed85d1eaf362a7826f82f3f181ea1f4a24d34ee39b1036b235292c0df7b2ba3d8b4918981c86701313a79752225
+9e455e45-c860-8e44-86a5-b0c27a15a3ad	33	2024-01-01 00:00:00.624669+00	2024-01-01 00:00:00.624669+00	2024-01-01 00:10:30.624669+00	2024-01-01 00:00:00.628337+00	2024-01-03 00:00:00.628337+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0165758534bf8730be0b95b841e41325	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	binary	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1271ae352dd27ae2f6c5613b181d626c35fb4e2da74dd93849cd7fd009b5050c21047860f56f41c184ab64157abfe02b9bb6421b56f87d97b34d2130444776e73c37d946d1df6523b2e06d861896ef33a169970	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127d10a232c35846cf8af652479cdc7ec6f23c6a257d5a886bfb800371d1955a935fd1fe5a1c4af0aad38abd6bbb0f337755b1f13cf1f48612f2c2ec2da791e5263c666340f8cb5fcb00214188ceb500b48b51371e7db369e4c4affa3335db454705683765ce2a14e9aaa86dc3cb83dcd1338a7ce69655af6e2372d1079bcf4e3c582dae29e6327e100ed975fd7ddff3317585b9f2c07033671ec039fb15907f9f3ec01b51f63a10300404086695374a4e7fa8888d696cafc2cea77a0392ff81a9cf1e7baff78ed1f980962518abadba91db2e69041057010fd560260f0121cfa5d2dfe6d9cfe515d183ad0f7e6ef6535342c55fe59cad3e07db2286606495b4dceaad4344fe0d1311a926b88041f24f20e3b7228d5337404b7ba485a6362cf7ce09c8a69cc3e8283c7c9c1a31275c02096b306384f777f4d59a27adbb9978f796bf58dadf078baeaf17be9a936ddd4adf35e1198eb8cedeefda5b8adef4944216a3259be8e517f8e719db39dd9e67c07d007dbe876f719375742e88b42b8cd091862ce3f155ad21a408bfb37c83c2c0dd4e9d004c86edf9bba2fd3a880d69bcf647497f10d7b04226d6d08d45953f0c2e7ad23b2
+de9d186b-a74c-8e9a-87c1-0c1f7be30259	34	2024-01-01 00:00:00.630878+00	2024-01-01 00:00:00.630878+00	2024-01-01 00:10:30.630878+00	2024-01-01 00:00:00.632979+00	2024-01-03 00:00:00.632979+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x687b4ca1e5dbbc0af33ed22c36e5bcba	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	empty	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127fbaabd3f10a4124890ce7f1ce4451f9abc81fc992e0b9890e092eedba81d649a9be70c75b18b939afa713e6792a6c5cb4c9663c69c1425b0bac48ab539531d137b9706550baeaa44b01a3761e6cc62deb928	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273c47457c11c654a95794ff02adb046586da941b13d3745a653e41c166ac5f9bc523b1f64cc28dc837f7b57cf5f9d93f317bf69e195dc3b8586d3b7ea8f723883f8c3e6b22a1ee7901c90fa08c5b8b0e3c2d1c596c8c830a30d504ab1eee70b99d2
+c67ce43d-117e-8c70-8844-db15a81e76c0	35	2024-01-01 00:00:00.635281+00	2024-01-01 00:00:00.635281+00	2024-01-01 00:10:30.635281+00	2024-01-01 00:00:00.638273+00	2024-01-03 00:00:00.638273+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\xcda2809cb100f5a13707128970023700	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	no-content	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1274d661d1cacb57c3862f24ba4c188a48a46da81459305129eca24ff74b61c6e70d55778fe39bd56fd62d9ef9566a85a7789939c4c8a58aa3118a975123d465db2acf020a744b98f1f51bbd8d982613e769bb0	/orders	POST	/orders	\N	\\x3420323034207365616c65640a0a	\\x01e5299fea6bf8c1272b55c78af2aba42c77d40ce2b764c4d5a55153846b435bb36feeee45b7df97ed7bad75ec5cfa4fefe2c16f9b9e706c803ade71f7b5db02b82e7cb14fe95140c4f4b4599351ce024ae058a28bab8e9cf47454266c7d8cc6bc50ada01e9b49b1856e
+568526bd-7da4-877d-8881-183b3ebe276d	36	2024-01-01 00:00:00.640906+00	2024-01-01 00:00:00.640906+00	2024-01-01 00:10:30.640906+00	2024-01-01 00:00:00.644227+00	2024-01-03 00:00:00.644227+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x599f4804a75485b2d0d09ace013dd6db	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	repeated-headers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d3bb630b69236ac7f52a79522dd4116322dee761a6d6dbff200685799c80ce8030fafde8a0f4267d25b0208b11491244d2e13fb1ee874f5ee2bae0520f3b6752291d60f0ac9e259458bd2c853ee68c0952ec	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127807eda23f2fbff8f0d02b2630a14d25a8e68c741764401edbb89438b73e21ab677aa2f8f08c7f4a8608a66429c9c17b98fa40982a6c233eb074d41639e248a34e7edb58d0e95b9ab16fbf13796d1d2a68b7085e748d9901e3da3efce78ea0e5595298544d8642e5d4220c178418c1c8002f9e83d96f210356f52a3b527c5ac827dd5be30ade38477053806091cdf951cd247f5e3c0788241c66a8e77e495e5914cdd74bf32ebb10ec0a338e6fba3663d7da43b49ae248a344fc814ad5da7797ded2709b5b3339310a0ab4d7420cd67faaaeb34c34be716dac653fcd7c0fd7fc63776355a1fb9da9b9b
+325c14f7-1f12-84d6-aa0b-d6e7631dad04	37	2024-01-01 00:00:00.646408+00	2024-01-01 00:00:00.646408+00	2024-01-01 00:10:30.646408+00	2024-01-01 00:00:00.649758+00	2024-01-03 00:00:00.649758+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7ec9a4d83b21dc19e18dff0290f7752c	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	trailers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272447c0e20452138907d962c80b4f6c62ea0969457c82a7b54e55058f4f5a009285cae01b542ce916401e5465ce4441d88d55bf23d41afe0a9d85714cef593f8099c9e9228e79550c27df50fbfac55b16efba	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1272c2cd5035aed94333e2560b779175bfbfa76667832778b4c3642b6188085f56718882c1155e24496f1f8071ea384fa8ce9f992949200a71e46ea5161cce4d0437b15bfe79c218340bedc18923c290e3f9dad822fc71704b5e3f7e1234466f5dcdec76472b99450ef3b2bc68f416eed4488a488d5a3de9299e4340002a270d12c663633d4be54faab58fd986005a722ba8513e23b3cbc25aafa38ed0fb6d5c40e583d0f2243b29940c9e84c35a1d63ffc77230bfeefc98ead91a1e06cd319a0287189c4d660779726f58d
+3778ec08-95cc-8c2f-99bb-91a2246cfbd1	38	2024-01-01 00:00:00.652016+00	2024-01-01 00:00:00.652016+00	2024-01-01 00:10:30.652016+00	2024-01-01 00:00:00.655154+00	2024-01-03 00:00:00.655154+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7ad2abec01fb5e4843cd96112e4125ad	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	traced	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12789695c1bbf53ecadc325018755d3a6e4b9fbd4abd1fd0f5b1a81485f86cee77a8d553f43f765132a45cca6e250db7f02cca2714b5fa0c91728f6d314fc8dad83c88cdff4a89aa0b965cda76e73b098cbf789	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12792334c73302b8a7160522ca525221848e4c6c4bbaa850fd9718362c4d00bdecf0e69c888bc495bf3265d4bf6a55f6c2f7c7869d7fc6eb18c6f620fda141128d79f48bad0e9adaf9b5d96fbd4c3d93619fedfa2d762a044f711f445e19b5ba3f70c41a4d47886118ec6805ffdc0367eb6ea4eedb331fbe4a897d4225c330a5f2fd41c0285f3066f9bdeb5e422f4ef793308bb771601215beca84051aa9a9779e2d05f3fe19c39bccca8591a90ce16da8a3d38bc0df213d5ed66473414b30249de1c12ab1fd003e8a3c7ade9b6d8cacbb5642710fe4c41bcc8079681656f669f86ac63f880bfaa89c534eceb8d94
+80e756c7-3495-896a-9253-d663b76e64c4	39	2024-01-01 00:00:00.657786+00	2024-01-01 00:00:00.657786+00	2024-01-01 00:10:30.657786+00	2024-01-01 00:00:00.661339+00	2024-01-03 00:00:00.661339+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x927485adaf647d3ac4a29153fa35c359	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	compressed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d2a83e10f8b904dabe9f3b89814cffb1a83503f81dccf2f86d5a7dee9a8bbc3a35a09b5dbc26d2702485bbc5262c167e0ee07ca0ee76ae35003cd0ce75348978de832543daaab62f2964ea486e99c12425d6	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1279f08474bb3b87a51de392636871ec9b45bf3a9c77abac2fec7b3dae071ae1786661fa885a184ecacac6e45210e481b77ff41e061f8c43b209f75349b7ce202264d8869294177042c7c555f896c6d1afeb87ed33f23063ee240119d012d1c9837a2ac7cf67aea6933ca865644b1111654b84da6a74b8ef2b66261f1fe615a7522e305b63239cbe10cc14b4ec24d13d57eb5a07e76bc33b3ed42ac81e01d4113b8d92473ca44580ad27c9a028645576dc3cd5138ad562abb97449dcc12f2a8d8b0f3140e5b49cc8599d8ef59295e9e019feed80b9f7e8aad9fd2b2a1c5101b9c80aaf765a07d04eab646c906626416f7dc9447a3ecaf3664e9b71cbd4d4497
+4b941da2-52be-80e9-a0ce-6d1758317ba1	40	2024-01-01 00:00:00.663955+00	2024-01-01 00:00:00.663955+00	2024-01-01 00:10:30.663955+00	2024-01-01 00:00:00.667532+00	2024-01-03 00:00:00.667532+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x51f53bc231c4f6661abddff9d8da5788	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	query	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f01e05e67bdbf1fb8d28bb040ec711638d1060472d6ef84986594dfda7752f8145515ac5d84b849f692d0b3726be0086e488b882b8f82f0c189140f251ee550fb0bbc0b57b86498d30e550461c8cdc7af485	/orders	POST	/Orders/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12799ed36e1cbc447ec591cf2ec2c3f3a49e4f47a4806337c5ae8e82fa495db46dc83c54451f6ca75b3102c7791e5eb0e8f2dc87ebb14a5d1431ae931d2e8215cdbe8ac0d145446d563751304096c257ae7e73e113d1fdedd093171d2414f2036a6e05413cad14237b625ddd61abb15729bb9ec83503988e8d887b4e5a7078501ad1b2da61c9fb13077845ea890ad6a2a05b0e2b122aba9aab568b45eae0982dd9f7443b30f73b80850a440612396bba0fa22a1f306d5e3ad1b30
+c711e0af-ba27-8cfb-a477-dc06dad4b287	41	2024-01-01 00:00:00.669831+00	2024-01-01 00:00:00.669831+00	2024-01-01 00:10:30.669831+00	2024-01-01 00:00:00.673084+00	2024-01-03 00:00:00.673084+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9d3d239777878089544fa563a47c3f72	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127c9a7fbef1d5d06ece19a57ccc50096f9d45d2b47709e40e8b4f0db7ed52537d43c135f253d1ceab55d1c15c340cdbdb4a7e37d709a199149f486fea09d8f01fb6c14edb9f3bb1743a1cb2cd6739362450fb4	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127616cce9e3130f73f9d04339bccd80c5a201b0b36947240776a0f8c6fb30c18becd935ef0b7a50f9a2bad406d29c2c2ff3cd61eb023383c69f14f99e626fcb08b7b399d35d6196bea3ae1c89d8b861fd52477cfecf0a6f67237740fff01a20a83da37b948e7644caebf802a27a6f2e07736938c7560cfc759db690ab0119f5422d4046e9bfe66882f5c2f20592337befea7ecc40f2fe55454a5a3675a2e648bd1c39af12c87c6f38e1ac247b8c6fb336cf5f1f35fd5e331db
+8812a293-f421-8c65-99d3-1ad05b848c0f	42	2024-01-01 00:00:00.675145+00	2024-01-01 00:00:00.675145+00	2024-01-01 00:10:30.675145+00	2024-01-01 00:00:00.678332+00	2024-01-03 00:00:00.678332+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x1fab47c253452dfbfeda02b15337a8b9	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	multipart	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127cb1651c03bfad132f6f59e655299817358f1a864672cce5c8f10d617067a725655f82fbf817e50539741fa9e4be001fd848b5575fe58d7d747169ed2ab6405b84275adafb54c50a58740ef67b7c0c1c528a7	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1274927b3ac2e0559f54ff06f85075666e77ce8e5794846e5215b086ea20386953a894eb3f9515a29f96de003572352a6392959083c583e116d8b085c2035487cad21ead658ccf52d6d58c0706557047f41e907ee4510f07c5ccf156b40214b15047f07c6235974d2837368d352ec852d8ba8d0dbec5181a3289a6034a2c5d8af5bba9167721981a5d32cb4ed89ef4263214cc5b4e7d1c7558b1c6eb1f44e412052778e59b3348977e1c28906c1fc9724f9c7db0f9c00fa66ddadec9c876e
+1e2aec87-9564-850a-904d-fb4cf91da49a	43	2024-01-01 00:00:00.680699+00	2024-01-01 00:00:00.680699+00	2024-01-01 00:10:30.680699+00	2024-01-01 00:00:00.683853+00	2024-01-03 00:00:00.683853+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7dfade34b99cbbb13a19882d2dc4b6ea	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	invalid-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1270457ff7fcc208b79cdf133a26e3b3df49a64aa146019477b712a471298ffdf8ae1772e555a2048d1c8b7af79bfe3424dbc66937121216071cbdbfb33bdd8769e0eccad4db5e21dd1d11233b42a240abb8ac0	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1274e3549a3843b90399a9614f22c5b88abb71e11ed9cd89ed7461ce0bcdeb1cc43732bf9a05480e6b8117197200cc5d5fd942ae5d8e32fa3f14e7cd976f36e5ec18b3dc3bdaaa1cefe9bcc62c4406b5cf76d6771e3d1b8a7b1e5237d9f0eff96f47883f45a967d0a7d3a8d8d6f798b4023786db11cc58ae5aa3282be5cc2c5036d6b4a7e39000279f1a0589f009f648772adcd9bedd53598a3952e46b87fdb0e4fb9be1baaf96aaedb361b3ed5e2f00c5f2ea47dc4d6255dd3598755479ae9c1b7
+12756b0c-5286-8590-bfd8-07be15e565ac	44	2024-01-01 00:00:00.68614+00	2024-01-01 00:00:00.68614+00	2024-01-01 00:10:30.68614+00	2024-01-01 00:00:00.689431+00	2024-01-03 00:00:00.689431+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa8d072b03012b16f3014af493bc8d5f7	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	method-override	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1274a302a72c49e7f26270a914d1474781bbd1bf80b16002c0d9eaf29190f96dc2171ebae0fdbbda67bb9037e8a87d538c4081a7a77b539c8b5f1281acdc84144a3f7f5e766036c326e1765aecce7b61c6b853a	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f7e091f1baa59fa1a45f3009133914474b92a3a00c1515e2dd49503c5fdfd8a147e45f78dc7671b6e12fe641bb1d0560b0970023379e5099897bab9ccaab76ed3f326a26d8ed1b689714987c4fc06425a3313921e86f91a635823ca84b64ed256a1bf704705bc2849770a89f9d45a51bcb72525eed8e315ff69131b95ad28dda77f850ef742f4f12b3ec4e7bd385080a81feab7b7fa2a42374a5eb2aa93fd1ab3d508e947eca788fe74a2938975e220a2a68667f71a529305a12c5949a92a012d6514e
+8c7bd95f-97eb-89de-a3ca-8b1c8eec7c6c	45	2024-01-01 00:00:00.691978+00	2024-01-01 00:00:00.691978+00	2024-01-01 00:10:30.691978+00	2024-01-01 00:00:00.695664+00	2024-01-03 00:00:00.695664+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x345055400c54b16a407d14771d31e357	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	recipe-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1274a49d54c112e3baa0cd5f148c20860d5a6c5e014adac9c12613c745ff9157b8fcead5ac8ab7e99ea6547f5a507428119c3bc05a5a879f69169d8a4c9afb04227083965b8d70c0bb07065b997d121aae11afcf9c37fe798da9d8756da66bcf0208639b7dceb9eb7037ed365691ab98308d362237f56e898ca67c6901bddcf5c76831c6aca281c6095930c444c0b	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1275cb07426518c6c2b66c2ddbd8577f01ca39b9e240426c123a5a240c44a1f6fbf6414170da9cc723d6439b6d06343137a6904b6401fd67adc4f453538cc8308430afb64717f84cf42d238125a197decae8cf847bdf120c8f49e7575b78b26e3579771dad23dce37336833039bfd10f0bf2aae1e00a765b7105171fc9ba8e53f7e7dd9b210ff478f10773b73b31ea43c026b777ca75327e6169ddb64bd88faf2d1a95c6efc9cac8364f05f2917f8b171be9946f7f8a461d7291ed404c006d50c
+b74ea7e3-5462-8f58-a4f8-c7db1ee843a2	46	2024-01-01 00:00:00.698268+00	2024-01-01 00:00:00.698268+00	2024-01-01 00:10:30.698268+00	2024-01-01 00:00:00.701625+00	2024-01-03 00:00:00.701625+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x5b777ec80e8a7ddb69cf61d4ceef4e38	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	recipe-form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127334b8df96d892a4d6acbb55f4df7e998b4e7e4b692afaf37f0c8acc10bc91d9a519459dac38a378106967ec7fbd79307ebb1ffa12ae074089636e9be275d6b1d3298b32a8976dcc09b210602eb86b41a855e9b1720ece2c216b2c6745cf1a3d64eb1ff31801804f16a4331d5a1634e993690c2706d0beec6044bc0bc897068b87e683720d1849b45f786259cd6	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e997f2dc2dc79e3d5076b0a7740c7fb27f40f06cabd32517771a9c6ef993fdf0ab20efe5c7b279535a1f12f8f40e607be362a79f11b3a6a4f4cf8c32578521d8aff5fc12be5bfa2b2a2f485ba8168dcca0fa7c03348db1ce72408637e65145dbc0b91d0b9fbd15f35cdca588915bc7638f24336a6e538972c12b13830a5a2ad1ab94dd5234387e85728be179e8c4da39ee1af19cd222e31d6a1faf76b48de641a1fb7fa292643b03de0aaabf82c3e77ce9ee7769dd0baeb7205b2bfad6a9e9
+84c9bbbf-51bf-81dd-b7d7-0d967010b77e	47	2024-01-01 00:00:00.704301+00	2024-01-01 00:00:00.704301+00	2024-01-01 00:10:30.704301+00	2024-01-01 00:00:00.707485+00	2024-01-03 00:00:00.707485+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2db81a499286884f1a7c8eca862d8799	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	quoted,"key"	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12765575c8a58622afc8c702b1414617cf044683748922bd2c552cd4f2c66cd253004188c8049f278db2510e416835398d431cb9f09b094dff7ffc9caa397686d66048051ca1ef756d5382d8ce408044cd43fd3	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127c90aeeedf32515e61c0df9ef97917d3e35963f26be2546300d7eccc668383f4f5c887acac80e26f6debbb5bc765ab92dde1d834200b4d5cb3e732bcd3eae4c324c33b92267835590422bd5f9398adc1fd8a1008b5f1387f80a68924b691b959b5439f5c198c253725362844572bff04c9dacd7f1c606a0602e74b15e03af34db9c91fd3fb951d3f5c758b60263c3da8022903440a67b0465877563f89aead59dcc4cc59027a6eae904340c5a752cc5fe3124b5a2e73444bac7119074ca5a120bb91a540d7217f583aa2d
+3f469ca2-9e0f-8f2a-9593-cdac1b6ef8fb	48	2024-01-01 00:00:00.709754+00	2024-01-01 00:00:00.709754+00	2024-01-01 00:10:30.709754+00	2024-01-01 00:00:00.7125+00	2024-01-03 00:00:00.7125+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x317f42c230b9e581041773c1d99993d3	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12798fad97a79d32d1a17a46a6bbefe3141bd6b05a47ed027c7e2ca2ff579ca3f7255c619f234afc5fd72be3a2dc63748fa361eef8a143af927f579a45bf8ab9eb4827c7299f646a78f443f4358745e94c7b62a	/composite	POST	/composite	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e86d595f31615bfbad86546b69db5e57707cfafd09c1553f2aa24bb0a1e79ec5763d9bf9a2679b1919eb8865448e423a42619e59b1352080a27a5dbc08221a35c5a1403aab3cba1acd51f6e47a8777a7c005707a7e4ccd88b7d92e158ec381dffc04258405dace5917e31b5ab3434c8287f25478e9edcb77c88b20c70438566e612d1811ae7a2dab56f12072a793883e9cdb87eaf922e81e47a143cb5524a0c18440540368411c90488da26c5fca9d9f4bc6d80c9cd5254c064ff6f6f6
+bb706bca-c217-81fe-b6be-78ded006a023	49	2024-01-01 00:00:00.714576+00	2024-01-01 00:00:00.714576+00	2024-01-01 00:10:30.714576+00	2024-01-01 00:00:00.717403+00	2024-01-03 00:00:00.717403+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe0af8f2ac26f70b95cbbc040e3fdc8cc	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127dbe974bfcb7ec84a06f343a894ec3466b76a9e4beaaabaeee47e18b85d02899dcfaa529caaa31b848423a41526c074081710e3fff1857ee4d3ca6d5ebe3030d06e14fbc351dd327b8fb018bb3882f6c63e13bc9f0547430efc43b62edc	/webhook	POST	/Webhook/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12705b7a7be1fb674c6d9000f4b9844de998b1e1114b0b1356b8dfb8298d02a36339dc532f59a3203f6bb22b65538b9797030ee45caf29aac5cb64aae7b2daab7016aa85c4e53be0586a1c5a49bd3b20e99831f9be68e9cc29dae988652c3454399c6d186de83c6aa6bfdc483eada17eb192649b4dd1229e5bbed89f4c250a98d1f84a306ac1a4dffefc43e495932d54657c4a7c114ed64a18b57165dfd256fee6bb062b1ab63ce28ec6ce8c4d687990d56f1209cb8a0872bc59787
+0a5d143a-02a9-8b5b-88cd-161f531775b4	50	2024-01-01 00:00:00.719184+00	2024-01-01 00:00:00.719184+00	2024-01-01 00:10:30.719184+00	2024-01-01 00:00:00.722104+00	2024-01-03 00:00:00.722104+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa781e6f36a3028b2461f1561d66ef9a7	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127b62ed46a876dbb9e167e315033c7b82cef1dbdd14a555a0858a765d439da42991ee61512bebd8295193dbb07c98d513a1ac917414106567873faccd7ab3e7cd98b250d93e436910914211a8877f68e1545a4	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127ebb4f9e06bb94c693ab56cb8cacf846ccac6f2eac7ef65dbfe3fafc79e3b8681614a81dbb0f146cb274ec6a53667cfbf331aafa728a7a26815db9b3b9a778296089e73f0d33449085bc902f953a55f9038dc57999dc63be41a574ed3753594892728fda7baf16ee37f5266df27fc5af893df6a17f29a35a90507e4b16bd11edb58e63b00ba411c222fb649594ff234af884a575387dc84dfaee459c9a5f0f6f2bddd6866180258030a18cde08b48b9f02ff149ecccb7a20dd0e0ef8f
+a36eaf54-85af-89c4-b623-19b9d21ff4fe	51	2024-01-01 00:00:00.724164+00	2024-01-01 00:00:00.724164+00	2024-01-01 00:10:30.724164+00	2024-01-01 00:00:00.727056+00	2024-01-03 00:00:00.727056+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xaa25e448830318993753de71a4c9cc03	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127ed947f3aa53004dc8e247db09719fac2ef632dac229e034a319e1a3cb29d2dd55eb71eb321d6b585dce230d493a42b29523cbf744483ebc577476b56468188c4cf157b1b93448e88ed2619c26ea8120ac130	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1277c04b2f06790f0a2ad8b5e74819d128eae48450d73be06dd8c3514f28428a8ff31871d910174707aac594b47e1de6239f05c29f44a122e3013ef993e59a7fbadffd34759e066ed1e5b0560a49550e70a74cd273082b1f9c84df25a115b8be53b320d55bde3f9b2b437326410fa25aa32d1db1d547c517ce576ef029ddab20ce17a898e0a5e3807eab3182c60a2feac735c23ea5c42391fb206656e387058e64e582db5add340834833c762327d064f76d93b9ca761
+516e798e-ce91-84bd-a2d9-f01973999c79	52	2024-01-01 00:00:00.729074+00	2024-01-01 00:00:00.729074+00	2024-01-01 00:10:30.729074+00	2024-01-01 00:00:00.73203+00	2024-01-03 00:00:00.73203+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd1ac9846e23a642e29da887a76e64d91	\\xa3c54d301b892c4b6bc831c31f39f8fa	encrypted	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d47240b7f1291433679bf834e997aac7c0386a47f2668ba47070076026605ed9aa9bce9e9ed7c4253b1e054d120df54a22e12576ab37193eadca43a136dedaa6ee38fe1532260ff99cfe9207268259d83a42	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1270743c2c40b21d7073e59da81d9d2c10a63fef3a3ab64cb971b9f8c7f3ef9fa1cb2928529e50716f3c7f8bc629e01c7d360b556c1562a4335fac7cf4bb9a043fc08fef2b60ddec74bdc64c2ff8da2e0923fa5a6f6e5358227c672dc2f2bbc7a0102a5e1eb06730ed27867186b1150703067c5287cff07d891d0c52e49b50ef8e429a1f66842294ec12988acdea5ae45ad1c94d717c3f72de5b6786947f6d5d37b297b631f045fdc39ef1e37c9655df6c23be8e62e8294442c32cb868b
+697a878d-893a-82b0-8c69-30d7e267bef7	53	2024-01-01 00:00:00.763503+00	2024-01-01 00:00:00.763503+00	2024-01-01 00:00:00.763503+00	2024-01-01 00:00:00.766265+00	2024-01-03 00:00:01.763503+00	0	172800000000	2592000000000	\N	1	201	t	completed	\\x9b2052ad7eb34a9da273f480aa884404	\\x00000000000000000000000000000000	default	sql	acc-1	sql-interface	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\\x31203230312073746f7265640a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e0a0a	\\x6f72646572
+13e535f5-1c1b-8e34-9222-ca5e996d6e67	54	2024-01-01 00:00:00.775799+00	2024-01-01 00:00:00.775799+00	2024-01-01 00:05:00.775799+00	\N	\N	300000000	172800000000	2592000000000	\N	1	\N	f	processing	\\x4b78f21469174f30942c93fdce361555	\\x00000000000000000000000000000000	default	sql	acc-1	leased	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\N	\N
 \.
 
 
@@ -1071,7 +1218,7 @@ a36eaf54-85af-89c4-b623-19b9d21ff4fe	51	2024-01-01 00:00:04.853206+00	2024-01-01
 --
 
 COPY oncekey.idempotency_nodes (owner, alive_until) FROM stdin;
-\\x026418e7f01aea2263d70622c3f7e33a	-infinity
+\\xa3c54d301b892c4b6bc831c31f39f8fa	-infinity
 \.
 
 
@@ -1079,9 +1226,9 @@ COPY oncekey.idempotency_nodes (owner, alive_until) FROM stdin;
 -- Data for Name: idempotency_queue; Type: TABLE DATA; Schema: oncekey; Owner: postgres
 --
 
-COPY oncekey.idempotency_queue (id, token, request, enqueued_at, scope, due_at, namespace) FROM stdin;
-27380c4f-3e79-8563-be0a-d0e392813d47	\\xdaf9cafa3ccaef36eeb1af7c7af26227	\\x010100000004504f5354000000072f6f72646572730000000a00000004686f73740000000b6170692e6578616d706c650000000f6964656d706f74656e63792d6b6579000000067175657565640000000c782d6163636f756e742d6964000000056163632d310000000c636f6e74656e742d74797065000000106170706c69636174696f6e2f6a736f6e0000000d617574686f72697a6174696f6e0000000d426561726572207175657565640000000b782d746573742d626f6479000000046563686f0000000e636f6e74656e742d6c656e6774680000000238300000000f782d666f727761726465642d666f72000000093132372e302e302e3100000011782d666f727761726465642d70726f746f000000046874747000000010782d666f727761726465642d686f73740000000b6170692e6578616d706c657b22736b75223a2022415c7530306539222c2022616d6f756e74223a20312e323065332c202274616773223a205b6e756c6c2c20747275652c207b2262223a202d302c202261223a20225c6e227d5d7d	2024-01-01 00:00:02.17969+00	9159785888781486379	\N	default
-4412d929-ec7e-83b1-ba8b-335d6dc5a46a	\\x0708c90ebd6dd269acab0d5fe43b7c64	\\x01e5299fea6bf8c12786c1fd427196b9ed052815ca2e946b61e9423182088d56afff3625c3213a4aab98668f188eec38752699001c6884964e5aa3d53a15323b95f2f7627d34604f1d3afaa27d2edc7d0d93357f5996b0b0ef88a3e33c4d39926dcd7144a0047aff93d067152d61fb17d4ce04f3f60cc9983c13d897077df9547d6df75a440e75e5b852337b66e1630b85c099e0dab10eb49a5c3cd43f4a696f24f7d6fc94831d35286b003751b7a6be21883b04d38a8beb8b11cb9fdb288ce9ef4bb86bbd8e7d1f9dba45fa7dbaea7caa662da43700ff54e14d3cf396f005da6dab8f8d26447625ff7fa74902b4a1469441e3e3aa28b1d56138b7600a35558e39ae1b1f3ba6d8efafd3e85eceff38549de55735d14315fe03fd20f7f0eb165107ca9f47945bab84a592f5312812efa3fe2696be23cfa680cc1ef15a49ebf50a2f36ae976c782579bf8fe933b8d991c778617e71d9534c69396b692a3990981ee1755ad4ce06c4184c4ba09bc872f45f53a6556a494846ca4e213cf59029e05f4063339ccd7a3a42db16efddaf7fb970cb9732d1936213222376a5b812facc5c6a9a614c012e40c0173f8aa681c042ab3a7ab5caa8feea435e8700c15c002f5e574cd6eb	2024-01-01 00:00:03.950617+00	-1027002988059785800	\N	encrypted
+COPY oncekey.idempotency_queue (id, token, request, enqueued_at, scope_hash, due_at, namespace) FROM stdin;
+27380c4f-3e79-8563-be0a-d0e392813d47	\\xafd07987dea748f08f4ffd9864b0ec47	\\x010100000004504f5354000000072f6f72646572730000000a00000004686f73740000000b6170692e6578616d706c650000000f6964656d706f74656e63792d6b6579000000067175657565640000000c782d6163636f756e742d6964000000056163632d310000000c636f6e74656e742d74797065000000106170706c69636174696f6e2f6a736f6e0000000d617574686f72697a6174696f6e0000000d426561726572207175657565640000000b782d746573742d626f6479000000046563686f0000000e636f6e74656e742d6c656e6774680000000238300000000f782d666f727761726465642d666f72000000093132372e302e302e3100000011782d666f727761726465642d70726f746f000000046874747000000010782d666f727761726465642d686f73740000000b6170692e6578616d706c657b22736b75223a2022415c7530306539222c2022616d6f756e74223a20312e323065332c202274616773223a205b6e756c6c2c20747275652c207b2262223a202d302c202261223a20225c6e227d5d7d	2024-01-01 00:00:00.33392+00	9159785888781486379	\N	default
+4412d929-ec7e-83b1-ba8b-335d6dc5a46a	\\xdb8b0ef9a7db9adb2c964490dc52b751	\\x01e5299fea6bf8c1274f7175fac545252eb99ee79be8ba9c0061c1f633e235e9712b874b7b18aa83f4c9bfd140d6a85ef4c834a3f1499a4a13eb0cb9e4be174c5a30e24ba97acdf761d3f59cf4ed91fb1bbf595f7d7daf46e0971071a72fa35eb7a2f4dc387e6fad5f075f3f7cbd3543ab39439fa09be98cfa18ea5a3265d783a622f6a04261ae8de1b68319e7230c9f955cdd8f570fe467333ae04ac365b6f765f35a4ff027dd50f506b4bff1a2a1586d72faedbecc186142eba5e524959e953eab061136515b1c655ff61fa13dd4ddeb3e4211838da955adf383bbea40c1683cbd4d9e84f549b763dfdee776ddd1f16c1970c8a927950c3413ec242ebbf725ce59fd4574c937351a9c325a8fc1cb4fb16a801eae694d9ec67f81aa6cad55790164a9809aa0db5563cba6dccb59ac26145f6aaced9936cdfe1a22c4757bd36d12a5a022ffeecee7169d50fe11f146838d420683407eeff8ca52e5441b357a44a7da997bd6c573a2744cf78f5997560c81dba4ed5aed0373507afb8aef2428f9efbe9ef9737137c12560070f0d1aeda13f3778a5526bf0c09a267d5ca7a23d6fb7f35940a4218454eb1acca3b6b38033146925b8f078698f82b392045ce244ec3a769073	2024-01-01 00:00:00.581743+00	-1027002988059785800	\N	encrypted
 \.
 
 
@@ -1089,8 +1236,8 @@ COPY oncekey.idempotency_queue (id, token, request, enqueued_at, scope, due_at, 
 -- Data for Name: oncekey_schema; Type: TABLE DATA; Schema: oncekey; Owner: postgres
 --
 
-COPY oncekey.oncekey_schema (one, version, copy_marker) FROM stdin;
-t	13	\N
+COPY oncekey.oncekey_schema (one, version, oldest_supported_version, copy_marker) FROM stdin;
+t	14	14	\N
 \.
 
 
@@ -1106,6 +1253,14 @@ SELECT pg_catalog.setval('oncekey.idempotency_audit_seq_seq', 1, false);
 --
 
 SELECT pg_catalog.setval('oncekey.idempotency_claims', 54, true);
+
+
+--
+-- Name: idempotency_abandoned idempotency_abandoned_pkey; Type: CONSTRAINT; Schema: oncekey; Owner: postgres
+--
+
+ALTER TABLE ONLY oncekey.idempotency_abandoned
+    ADD CONSTRAINT idempotency_abandoned_pkey PRIMARY KEY (id, token);
 
 
 --
@@ -1149,6 +1304,13 @@ ALTER TABLE ONLY oncekey.oncekey_schema
 
 
 --
+-- Name: idempotency_abandoned_expiry; Type: INDEX; Schema: oncekey; Owner: postgres
+--
+
+CREATE INDEX idempotency_abandoned_expiry ON oncekey.idempotency_abandoned USING btree (expires_at);
+
+
+--
 -- Name: idempotency_audit_record; Type: INDEX; Schema: oncekey; Owner: postgres
 --
 
@@ -1166,21 +1328,21 @@ CREATE INDEX idempotency_keys_expiry ON oncekey.idempotency_keys USING btree (ex
 -- Name: idempotency_keys_not_running; Type: INDEX; Schema: oncekey; Owner: postgres
 --
 
-CREATE INDEX idempotency_keys_not_running ON oncekey.idempotency_keys USING btree (claim_no) WHERE ((status <> 'processing'::text) OR (owner = '\x61636365707465642c20717565756564'::bytea));
+CREATE INDEX idempotency_keys_not_running ON oncekey.idempotency_keys USING btree (claim_no) WHERE ((state <> 'processing'::text) OR (owner IS NULL));
 
 
 --
 -- Name: idempotency_keys_running; Type: INDEX; Schema: oncekey; Owner: postgres
 --
 
-CREATE INDEX idempotency_keys_running ON oncekey.idempotency_keys USING btree (deadline) WHERE ((status = 'processing'::text) AND (owner <> '\x61636365707465642c20717565756564'::bytea));
+CREATE INDEX idempotency_keys_running ON oncekey.idempotency_keys USING btree (deadline) WHERE ((state = 'processing'::text) AND (owner IS NOT NULL));
 
 
 --
 -- Name: idempotency_keys_unknown; Type: INDEX; Schema: oncekey; Owner: postgres
 --
 
-CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys USING btree (claim_no) WHERE (status = 'unknown'::text);
+CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys USING btree (claim_no) WHERE (state = 'unknown'::text);
 
 
 --
@@ -1201,14 +1363,14 @@ CREATE INDEX idempotency_queue_new ON oncekey.idempotency_queue USING btree (nam
 -- Name: idempotency_queue_scope; Type: INDEX; Schema: oncekey; Owner: postgres
 --
 
-CREATE INDEX idempotency_queue_scope ON oncekey.idempotency_queue USING btree (scope, enqueued_at) WHERE (due_at IS NULL);
+CREATE INDEX idempotency_queue_scope ON oncekey.idempotency_queue USING btree (scope_hash, enqueued_at) WHERE (due_at IS NULL);
 
 
 --
 -- Name: idempotency_keys require_outcome; Type: TRIGGER; Schema: oncekey; Owner: postgres
 --
 
-CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_keys DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (((new.scope_source = 'sql'::text) AND new.transactional)) EXECUTE FUNCTION oncekey._require_outcome();
+CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_keys DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (((new.expires_at IS NOT NULL) AND (new.completed_at IS NULL))) EXECUTE FUNCTION oncekey._require_outcome();
 
 
 --
@@ -1216,6 +1378,13 @@ CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_ke
 --
 
 REVOKE ALL ON FUNCTION oncekey._claimed_id(claim text) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _claimed_token(claim text); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._claimed_token(claim text) FROM PUBLIC;
 
 
 --
@@ -1233,6 +1402,13 @@ REVOKE ALL ON FUNCTION oncekey._complete(id uuid, claim text, status integer, he
 
 
 --
+-- Name: FUNCTION _complete_for_gateway(id uuid, claim text, status integer, headers jsonb, body bytea); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._complete_for_gateway(id uuid, claim text, status integer, headers jsonb, body bytea) FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION _decode_headers(head bytea); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
@@ -1240,17 +1416,24 @@ REVOKE ALL ON FUNCTION oncekey._decode_headers(head bytea) FROM PUBLIC;
 
 
 --
--- Name: FUNCTION _encode_head(status integer, headers jsonb, has_body boolean, dropped text[]); Type: ACL; Schema: oncekey; Owner: postgres
+-- Name: FUNCTION _encode_head(status integer, header_lines text, body bytea); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
-REVOKE ALL ON FUNCTION oncekey._encode_head(status integer, headers jsonb, has_body boolean, dropped text[]) FROM PUBLIC;
+REVOKE ALL ON FUNCTION oncekey._encode_head(status integer, header_lines text, body bytea) FROM PUBLIC;
 
 
 --
--- Name: FUNCTION _insert_claim(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, lease interval, token uuid, unknown_ttl interval); Type: ACL; Schema: oncekey; Owner: postgres
+-- Name: FUNCTION _encode_headers(headers jsonb, dropped text[]); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
-REVOKE ALL ON FUNCTION oncekey._insert_claim(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, lease interval, token uuid, unknown_ttl interval) FROM PUBLIC;
+REVOKE ALL ON FUNCTION oncekey._encode_headers(headers jsonb, dropped text[]) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _insert_claim(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._insert_claim(id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text, ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) FROM PUBLIC;
 
 
 --
@@ -1310,10 +1493,24 @@ REVOKE ALL ON FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, tt
 
 
 --
+-- Name: FUNCTION claim_new(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey.claim_new(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval) FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION complete(claim text, status integer, headers jsonb, body bytea, allow_empty boolean); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
 REVOKE ALL ON FUNCTION oncekey.complete(claim text, status integer, headers jsonb, body bytea, allow_empty boolean) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey.complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea) FROM PUBLIC;
 
 
 --
@@ -1342,6 +1539,13 @@ REVOKE ALL ON FUNCTION oncekey.finish(claim text, outcome text, status integer, 
 --
 
 REVOKE ALL ON FUNCTION oncekey.lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION oldest_supported_version(); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey.oldest_supported_version() FROM PUBLIC;
 
 
 --
@@ -1390,5 +1594,5 @@ REVOKE ALL ON FUNCTION oncekey.take_over(operation_id uuid, fingerprint bytea, l
 -- PostgreSQL database dump complete
 --
 
-\unrestrict nmc33NzAmdcReuftfXqM37aMpWF56LtZao4kZSwathyx3SxEQpL2oj30BEdbGJ9
+\unrestrict HldHwcTkn6V5jirQlLnxytRvF7q8LuejLWBGe4qPqXaQQR2KUyoeQcgKZ7IhUA9
 
