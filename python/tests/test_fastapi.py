@@ -378,6 +378,17 @@ def test_requests_that_arrive_during_a_claim_leave_a_thread_for_its_handler(data
     assert [response.json() for response in responses] == list(range(12))
 
 
+@pytest.mark.parametrize("options", [{"scope": lambda: ("tenant", "alice")}, {"store_body": False}])
+def test_route_cannot_silently_drop_its_routers_scope_or_secrecy(engine: Engine, options: dict[str, Any]) -> None:
+    app, idempotency = FastAPI(), Idempotency(engine, scope=account)
+    idempotency.init_app(app)
+    router = APIRouter(dependencies=[Depends(idempotency.with_options(**options))])
+    router.post("/", dependencies=[Depends(idempotency.with_options(require_key=False))])(lambda: unique())
+    app.include_router(router)
+    with pytest.raises(oncekey.ConfigurationError, match="must repeat the router's"):
+        TestClient(app).post("/", headers=KEY)
+
+
 def test_upload_is_compared_without_its_boundary(engine: Engine) -> None:
     def upload(file: UploadFile) -> int:
         return len(file.file.read())

@@ -105,7 +105,8 @@ fn without_dot_segments(path: &str) -> String {
     resolved
 }
 
-fn without_port(host: &str) -> &str {
+/// Returns the name in a `Host` value.
+pub fn without_port(host: &str) -> &str {
     host.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).map_or(host, |(name, _)| name)
 }
 

@@ -148,6 +148,14 @@ class ProtectedRoute:
         self.dependency.settings.check_mode(route.path)
         if any(other.get_db is not None for other in dependencies) and self.dependency.get_db is None:
             raise ConfigurationError(f"{route.path} is both transactional and ordinary; keep one of them")
+        for outer in explicit[:-1]:
+            drops_scope = outer.scope is not outer.root.scope and self.dependency.scope is self.dependency.root.scope
+            drops_secrecy = self.dependency.settings.store_body and not outer.settings.store_body
+            if self.dependency.settings.enabled and (drops_scope or drops_secrecy):
+                raise ConfigurationError(
+                    f"the oncekey dependency of {route.path} replaces its router's, so it must repeat the router's "
+                    "`scope` and `store_body=False`"
+                )
         ignores_body = any(not name.startswith("query:") for name in self.dependency.settings.fingerprint_ignore)
         if ignores_body and route.reads_body_before(self.dependency):
             raise ConfigurationError(

@@ -129,6 +129,24 @@ BEGIN
 END
 $$;
 
+-- Returns whether `abandon` has been called for a claim. The caller holds the operation's advisory lock.
+-- Raises a serialization failure if that call is newer than the transaction's snapshot.
+CREATE FUNCTION oncekey._is_abandoned(id uuid, token uuid) RETURNS boolean LANGUAGE plpgsql AS $$
+#variable_conflict use_variable
+BEGIN
+    IF current_setting('transaction_isolation') = 'read committed' THEN
+        RETURN EXISTS (SELECT FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token);
+    END IF;
+    -- Only an insert notices a row that the snapshot does not show.
+    INSERT INTO oncekey.idempotency_abandoned VALUES (id, token, 'infinity') ON CONFLICT DO NOTHING;
+    IF NOT FOUND THEN
+        RETURN true;
+    END IF;
+    DELETE FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token;
+    RETURN false;
+END
+$$;
+
 -- Inserts the record of a new claim in place of `replaced`, whose ID is null if there is none. Returns
 -- false instead of waiting if another transaction is using the record, or has changed it.
 --
@@ -153,7 +171,7 @@ BEGIN
     ELSIF lease IS NULL THEN
         -- The margin is for the work. If that takes longer, `complete_raw` moves the expiry.
         expires := started + ttl + least(ttl / 1000, '1 second');
-    ELSIF EXISTS (SELECT FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token) THEN
+    ELSIF oncekey._is_abandoned(id, token) THEN
         RETURN false;
     ELSE
         deadline := started + lease;
@@ -365,7 +383,7 @@ BEGIN
     result := 'in_progress';
     IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
         RETURN;
-    ELSIF EXISTS (SELECT FROM oncekey.idempotency_abandoned AS a WHERE a.id = operation_id AND a.token = token) THEN
+    ELSIF oncekey._is_abandoned(operation_id, token) THEN
         RETURN;
     END IF;
     SELECT * INTO existing FROM oncekey.idempotency_keys AS k
@@ -759,7 +777,8 @@ $$;
 REVOKE ALL ON FUNCTION
     oncekey._reject, oncekey._operation_id, oncekey._encode_headers, oncekey._encode_head, oncekey._decode_headers,
     oncekey._limit_idle_time, oncekey._commit_durably, oncekey._state, oncekey._result, oncekey._insert_claim,
-    oncekey._require_outcome, oncekey._claimed_id, oncekey._claimed_token, oncekey._complete_for_gateway, oncekey._complete,
+    oncekey._is_abandoned, oncekey._require_outcome,
+    oncekey._claimed_id, oncekey._claimed_token, oncekey._complete_for_gateway, oncekey._complete,
     oncekey.claim, oncekey.claim_new, oncekey.lookup, oncekey.take_over, oncekey.abandon, oncekey.complete,
     oncekey.complete_text, oncekey.complete_raw, oncekey.finish, oncekey.release, oncekey.confirm, oncekey.sweep,
     oncekey.recipe, oncekey.stats, oncekey.schema_version, oncekey.oldest_supported_version

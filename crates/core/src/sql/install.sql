@@ -1,10 +1,11 @@
 DO $install$
 DECLARE
-    callers_path text := pg_catalog.current_setting('search_path');
-    callers_lock_timeout text := pg_catalog.current_setting('lock_timeout');
+    callers_path pg_catalog.text := pg_catalog.current_setting('search_path');
+    callers_lock_timeout pg_catalog.text := pg_catalog.current_setting('lock_timeout');
     installed integer;
     oldest_supported integer;
-    other name;
+    other pg_catalog.name;
+    revocation pg_catalog.text;
 BEGIN
 -- Other roles could put functions on the caller's path, and have them run with the caller's privileges.
 PERFORM pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
@@ -69,6 +70,15 @@ IF installed IS NULL THEN
 {OBJECTS}
 INSERT INTO oncekey.oncekey_schema (version, oldest_supported_version) VALUES ({FIRST_VERSION}, {FIRST_VERSION});
 installed := {FIRST_VERSION};
+-- Default privileges may have granted this. A trigger would run with the privileges of the functions' owner.
+FOR revocation IN
+    SELECT format('REVOKE TRIGGER ON %s FROM %s', c.oid::regclass, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+    FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace, aclexplode(relacl)
+    WHERE nspname = '{NAME}' AND privilege_type = 'TRIGGER' AND grantee <> relowner
+        AND relname ~ '^(oncekey_schema|idempotency_(keys|nodes|abandoned|audit|queue))$'
+LOOP
+    EXECUTE revocation;
+END LOOP;
 END IF;
 
 -- While an upgrade waits for a table, so does every request. It therefore waits briefly, and tries again.

@@ -7,7 +7,7 @@ use http::header::LOCATION;
 use http::uri::Scheme;
 use http::{HeaderMap, HeaderName, HeaderValue, Uri, request};
 use oncekey_core::fingerprint::{Body, RequestParts};
-use oncekey_core::redirect::{Address, Location};
+use oncekey_core::redirect::{Address, Location, without_port};
 use oncekey_core::{Fingerprint, Recipe, Record};
 
 use crate::engine::Relation;
@@ -110,7 +110,9 @@ pub(crate) fn relation(request: &BufferedRequest, route: &Route, record: &Record
     };
     if location(response, path).is_some_and(is_followed) {
         Relation::Follows
-    } else if is_same_but_for_path && address.path == path && address.hosts[1].eq_ignore_ascii_case(redirected.hosts[1])
+    } else if is_same_but_for_path
+        && address.path == path
+        && without_port(address.hosts[1]).eq_ignore_ascii_case(without_port(redirected.hosts[1]))
     {
         Relation::Repeats
     } else {

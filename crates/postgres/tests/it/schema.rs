@@ -193,12 +193,27 @@ async fn schema_that_another_role_controls_is_refused() {
 }
 
 #[tokio::test]
+async fn default_privileges_do_not_allow_triggers() {
+    let database = database_with("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC").await;
+    migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
+    let db = SqlClient::connect(&database).await;
+    for (privilege, tables) in [("SELECT", 6), ("TRIGGER", 0)] {
+        let granted = format!(
+            "SELECT count(*) FROM pg_class WHERE relnamespace = 'oncekey'::regnamespace AND relkind = 'r' \
+             AND has_table_privilege('public', oid, '{privilege}')"
+        );
+        assert_eq!(db.count(&granted).await, tables, "{privilege}");
+    }
+}
+
+#[tokio::test]
 async fn installer_ignores_and_restores_the_search_path() {
     let database = database_with(
         "CREATE FUNCTION public.pg_advisory_xact_lock(bigint) RETURNS void LANGUAGE plpgsql AS 'BEGIN RAISE ''hijacked''; END'",
     )
     .await;
     let db = SqlClient::connect(&database).await;
+    db.execute("CREATE DOMAIN public.text AS pg_catalog.text CHECK (false)").await;
     db.execute("BEGIN; SET LOCAL search_path = public, pg_catalog").await;
     db.execute(&migration_sql(&options("postgres://unused"))).await;
     assert_eq!(db.count("SELECT count(*) WHERE current_setting('search_path') = 'public, pg_catalog'").await, 1);

@@ -126,7 +126,7 @@ async fn migrate_prints_and_applies_schema_without_leaking_password() {
     assert!(printed.status.success() && stdout(&printed).contains("CREATE TABLE oncekey.idempotency_keys ("));
     let stats = run(&["stats", "--store", &store]);
     assert_eq!(stats.status.code(), Some(EXIT_UNAVAILABLE), "--print-sql should not migrate: {}", stderr(&stats));
-    for expected in ["created schema version 13", "version 13 is up to date"] {
+    for expected in ["created schema version 14", "version 14 is up to date"] {
         let migrated = run(&["migrate", "--store", &store]);
         assert!(migrated.status.success() && stderr(&migrated).contains(expected), "{}", stderr(&migrated));
         assert!(!stderr(&migrated).contains("s3cret"));

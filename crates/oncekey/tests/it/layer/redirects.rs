@@ -264,3 +264,12 @@ async fn queued_request_for_the_location_can_be_polled_by_its_owner() {
         assert_eq!(poll("acc-2").await.status(), 404);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn cycle_executes_nothing_again_on_another_port() {
+    let harness = start(&["/b", "/a"]).await;
+    for url in ["http://api:81/a", "http://api:81/b"] {
+        assert_eq!(send(&harness, url).await, "moved");
+    }
+    assert_eq!(send(&harness, "http://api:82/a").await, "replay moved");
+}

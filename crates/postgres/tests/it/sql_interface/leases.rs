@@ -296,8 +296,15 @@ async fn abandon_never_forgets_an_earlier_attempt() {
 async fn claim_that_arrives_after_its_abandonment_is_not_granted() {
     let shop = Shop::open(Target::Postgres15).await;
     let db = shop.connect().await;
-    db.assert(&abandon_call("k", SECOND)).await;
-    db.assert(&format!("result = 'in_progress' FROM {}", lease_call("k", "order", SECOND))).await;
+    let late = shop.connect().await;
+    for isolation in ISOLATION_LEVELS {
+        db.execute(FORGET_ABANDONED).await;
+        late.begin(isolation).await;
+        late.execute("SELECT FROM orders").await;
+        db.assert(&abandon_call("k", SECOND)).await;
+        late.assert(&format!("result = 'in_progress' FROM {}", lease_call("k", "order", SECOND))).await;
+        late.execute("COMMIT").await;
+    }
     db.assert_rows(0, 0).await;
     db.lose("k").await;
     db.assert(&format!("result = 'in_progress' FROM {}", take_over_call("k", SECOND))).await;
