@@ -378,15 +378,26 @@ def test_requests_that_arrive_during_a_claim_leave_a_thread_for_its_handler(data
     assert [response.json() for response in responses] == list(range(12))
 
 
-@pytest.mark.parametrize("options", [{"scope": lambda: ("tenant", "alice")}, {"store_body": False}])
-def test_route_cannot_silently_drop_its_routers_scope_or_secrecy(engine: Engine, options: dict[str, Any]) -> None:
+@pytest.mark.parametrize(
+    "options", [{"scope": lambda: ("tenant", "alice")}, {"store_body": False}, {"drop_headers": ["X-Token"]}]
+)
+def test_route_cannot_silently_drop_its_routers_options(engine: Engine, options: dict[str, Any]) -> None:
     app, idempotency = FastAPI(), Idempotency(engine, scope=account)
     idempotency.init_app(app)
     router = APIRouter(dependencies=[Depends(idempotency.with_options(**options))])
     router.post("/", dependencies=[Depends(idempotency.with_options(require_key=False))])(lambda: unique())
     app.include_router(router)
-    with pytest.raises(oncekey.ConfigurationError, match="must repeat the router's"):
+    with pytest.raises(oncekey.ConfigurationError, match=f"which sets {next(iter(options))};"):
         TestClient(app).post("/", headers=KEY)
+
+
+def test_route_that_repeats_its_routers_options_works(engine: Engine) -> None:
+    app, idempotency = FastAPI(), Idempotency(engine, scope=account)
+    idempotency.init_app(app)
+    router = APIRouter(dependencies=[Depends(idempotency.with_options(store_body=False))])
+    router.post("/", dependencies=[Depends(idempotency.with_options(store_body=True))])(lambda: unique())
+    app.include_router(router)
+    post_twice(app)
 
 
 def test_upload_is_compared_without_its_boundary(engine: Engine) -> None:

@@ -177,6 +177,8 @@ class IdempotentMixin:
             api_view = next((base for base in cls.__mro__ if base.__module__ == "rest_framework.views"), None)
             if api_view is None:
                 raise ConfigurationError(f"{cls.__name__} is not a REST Framework view; use @idempotent instead")
+            if hasattr(cls, "get_idempotency_scope"):
+                _refuse_actions_without_scope(cls)
             if cls.__mro__.index(api_view) < cls.__mro__.index(IdempotentMixin):
                 raise ConfigurationError(f"list IdempotentMixin before the view class in the bases of {cls.__name__}")
 
@@ -193,6 +195,17 @@ class IdempotentMixin:
 
 # Schema generators would publish the docstring as the description of every view that has the mixin.
 IdempotentMixin.__doc__ = None
+
+
+def _refuse_actions_without_scope(view_class: type) -> None:
+    """Such an action would use `ONCEKEY["SCOPE"]`, under which callers that the view keeps apart may share keys."""
+    for name, member in inspect.getmembers_static(view_class, inspect.isfunction):
+        protection = getattr(member, _PROTECTION, None)
+        if protection is not None and protection.scope is None:
+            raise ConfigurationError(
+                f"@idempotent on {view_class.__name__}.{name} does not use the view's get_idempotency_scope; "
+                "pass `scope` to the decorator"
+            )
 
 
 def find_protection(view: Any, method: str) -> Protection | None:

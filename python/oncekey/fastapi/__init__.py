@@ -68,8 +68,7 @@ class Idempotency(Dependency):
         self, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
     ) -> Callable[..., Any]:
         """Returns a dependency for ordinary routes that need other options, or another scope."""
-        settings = self.settings.for_route(options, transactional=False)
-        return Dependency(self.database, settings, scope or self.scope, root=self)
+        return self._derive(scope, options)
 
     def transactional(
         self, get_db: Callable[..., Any], /, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
@@ -86,8 +85,15 @@ class Idempotency(Dependency):
             raise ConfigurationError(f"transactional needs the dependency that yields the session, not {get_db!r}")
         # Before, a dependency closed its session before the response was ready to be recorded.
         require_fastapi((0, 118), "a transactional route")
-        settings = self.settings.for_route(options, transactional=True)
-        return Dependency(self.database, settings, scope or self.scope, get_db, root=self)
+        return self._derive(scope, options, get_db)
+
+    def _derive(
+        self, scope: Callable[..., Any] | None, options: RouteOptions, get_db: Callable[..., Any] | None = None
+    ) -> Dependency:
+        settings = self.settings.for_route(options, transactional=get_db is not None)
+        dependency = Dependency(self.database, settings, scope or self.scope, get_db, root=self)
+        dependency.overridden = frozenset(options if scope is None else [*options, "scope"])
+        return dependency
 
     @cached_property
     def exempt(self) -> Callable[..., Any]:

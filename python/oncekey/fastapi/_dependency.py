@@ -28,6 +28,9 @@ class Dependency:
     is_fallback = False
     """Whether it applies only to a route that has no other."""
 
+    overridden: frozenset[str] = frozenset()
+    """The names of the arguments that were passed to `with_options` or `transactional`."""
+
     has_route_class = False
     """Whether the application has asked this `Idempotency` to protect whole routers."""
 
@@ -148,14 +151,13 @@ class ProtectedRoute:
         self.dependency.settings.check_mode(route.path)
         if any(other.get_db is not None for other in dependencies) and self.dependency.get_db is None:
             raise ConfigurationError(f"{route.path} is both transactional and ordinary; keep one of them")
-        for outer in explicit[:-1]:
-            drops_scope = outer.scope is not outer.root.scope and self.dependency.scope is self.dependency.root.scope
-            drops_secrecy = self.dependency.settings.store_body and not outer.settings.store_body
-            if self.dependency.settings.enabled and (drops_scope or drops_secrecy):
-                raise ConfigurationError(
-                    f"the oncekey dependency of {route.path} replaces its router's, so it must repeat the router's "
-                    "`scope` and `store_body=False`"
-                )
+        # Without its router's scope or `ttl`, for example, the route could leak a response or repeat an operation.
+        lost = {name for outer in explicit[:-1] for name in outer.overridden} - self.dependency.overridden
+        if lost and self.dependency.settings.enabled:
+            raise ConfigurationError(
+                f"the oncekey dependency of {route.path} replaces its router's, which sets {', '.join(sorted(lost))}; "
+                "pass the same options to the route's `with_options` or `transactional`"
+            )
         ignores_body = any(not name.startswith("query:") for name in self.dependency.settings.fingerprint_ignore)
         if ignores_body and route.reads_body_before(self.dependency):
             raise ConfigurationError(

@@ -66,6 +66,7 @@ from django.test import Client, TestCase, TransactionTestCase, modify_settings, 
 from django.test.runner import DiscoverRunner
 from django.test.utils import CaptureQueriesContext
 from django.urls import path
+from django.utils.decorators import method_decorator
 from django.views import View
 from drf_spectacular.generators import SchemaGenerator
 from ninja import NinjaAPI, Schema
@@ -230,6 +231,16 @@ class Requests(SignedIn):
 
     def test_ordinary_view_is_replayed(self) -> None:
         self.check_retry("/ordinary", "a", 201, ["a"])
+
+    def test_decorated_action_cannot_silently_drop_its_views_scope(self) -> None:
+        with self.assertRaisesMessage(oncekey.ConfigurationError, "pass `scope` to the decorator"):
+
+            class Tenanted(IdempotentMixin, APIView):
+                def get_idempotency_scope(self, request: Any) -> Any:
+                    return ("tenant", request.user.pk)
+
+                @method_decorator(idempotent(store_body=False))
+                def post(self, request: Any) -> Any: ...
 
     def test_transactional_view_is_replayed(self) -> None:
         self.check_retry("/transactional", "a", 201, ["a"])

@@ -777,8 +777,8 @@ $$;
 REVOKE ALL ON FUNCTION
     oncekey._reject, oncekey._operation_id, oncekey._encode_headers, oncekey._encode_head, oncekey._decode_headers,
     oncekey._limit_idle_time, oncekey._commit_durably, oncekey._state, oncekey._result, oncekey._insert_claim,
-    oncekey._is_abandoned, oncekey._require_outcome,
-    oncekey._claimed_id, oncekey._claimed_token, oncekey._complete_for_gateway, oncekey._complete,
+    oncekey._is_abandoned, oncekey._require_outcome, oncekey._claimed_id, oncekey._claimed_token,
+    oncekey._complete_for_gateway, oncekey._complete,
     oncekey.claim, oncekey.claim_new, oncekey.lookup, oncekey.take_over, oncekey.abandon, oncekey.complete,
     oncekey.complete_text, oncekey.complete_raw, oncekey.finish, oncekey.release, oncekey.confirm, oncekey.sweep,
     oncekey.recipe, oncekey.stats, oncekey.schema_version, oncekey.oldest_supported_version

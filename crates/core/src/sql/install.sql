@@ -1,5 +1,6 @@
 DO $install$
 DECLARE
+    -- These types are resolved on the caller's search path, so they name their schema. `integer` is a keyword.
     callers_path pg_catalog.text := pg_catalog.current_setting('search_path');
     callers_lock_timeout pg_catalog.text := pg_catalog.current_setting('lock_timeout');
     installed integer;
@@ -70,7 +71,7 @@ IF installed IS NULL THEN
 {OBJECTS}
 INSERT INTO oncekey.oncekey_schema (version, oldest_supported_version) VALUES ({FIRST_VERSION}, {FIRST_VERSION});
 installed := {FIRST_VERSION};
--- Default privileges may have granted this. A trigger would run with the privileges of the functions' owner.
+-- Default privileges may let other roles create triggers, which would run with the privileges of our functions.
 FOR revocation IN
     SELECT format('REVOKE TRIGGER ON %s FROM %s', c.oid::regclass, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace, aclexplode(relacl)
