@@ -17,6 +17,7 @@ from oncekey._errors import ConfigurationError, describe, is_transient, logger, 
 from oncekey._options import Settings
 from oncekey._sql import Functions
 from oncekey._sweep import sweep
+from oncekey._watchdog import Watchdog
 
 Work = Callable[[Connection], Coroutine[Any, Any, T]]
 
@@ -48,6 +49,7 @@ class Store(ABC):
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self.functions = Functions(settings.schema)
+        self._watchdog = Watchdog(settings.store_timeout)
         self._backlog: deque[Write] = deque()
         self._backlog_bytes = 0
         self._backlog_lock = threading.Lock()
@@ -98,6 +100,8 @@ class Store(ABC):
         """Does without the driver's block. Django's would replace a lost connection with one that lacks its role."""
         try:
             await connection.execute("BEGIN ISOLATION LEVEL READ COMMITTED")
+            # Otherwise each repetition of a blocked write could leave a process waiting in the server.
+            await connection.execute(f"SET LOCAL lock_timeout = '{self.settings.store_timeout.total_seconds():f}s'")
             result = await work(connection)
             await connection.execute("COMMIT")
         except BaseException:
@@ -136,12 +140,13 @@ class Store(ABC):
             self._backlog_bytes += write.size
 
     async def maintain(self) -> None:
-        """Repeats failed writes, sweeps and closes idle connections. It never returns."""
+        """Repeats failed writes, sweeps, and closes idle and silent connections. It never returns."""
         interval = self.settings.sweep_interval
         tick = min(_TICK_SECONDS, interval.total_seconds()) if interval else _TICK_SECONDS
         swept = time.monotonic()
         while True:
             await self.sleep(tick)
+            self._watchdog.cut_overdue_calls()
             await self.flush_backlog()
             if interval and time.monotonic() >= swept + interval.total_seconds():
                 swept = time.monotonic()

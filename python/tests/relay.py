@@ -1,4 +1,4 @@
-"""A TCP relay between an application and PostgreSQL, which loses the acknowledgement of one commit."""
+"""A TCP relay between an application and PostgreSQL, which loses an acknowledgement or goes silent."""
 
 import socket
 import threading
@@ -22,6 +22,12 @@ class Relay:
         self._key = key
         self._listener = listener
         self._has_cut = False
+        self._connections: list[socket.socket] = []
+        self._silent: set[socket.socket] = set()
+
+    def go_silent(self) -> None:
+        """Drops whatever the open connections send from now on, as a firewall does. New connections work."""
+        self._silent.update(self._connections)
 
     def serve(self) -> None:
         with suppress(OSError):
@@ -31,6 +37,7 @@ class Relay:
     def _connect(self, application: socket.socket) -> None:
         host, port = self._target.address.split(":")
         has_sent_key = threading.Event()
+        self._connections.append(application)
         with application, socket.create_connection((host, int(port))) as postgresql:
             queries = in_background(self._forward_queries, application, postgresql, has_sent_key)
             with suppress(OSError):
@@ -46,7 +53,8 @@ class Relay:
                 seen = seen[-len(self._key) :] + data
                 if self._key.encode() in seen:
                     has_sent_key.set()
-                target.sendall(data)
+                if source not in self._silent:
+                    target.sendall(data)
         with suppress(OSError):
             target.shutdown(socket.SHUT_RDWR)
 
@@ -60,7 +68,7 @@ class Relay:
 
 
 @contextmanager
-def losing_acknowledgement(database: Database, key: str) -> Iterator[Relay]:
+def relaying(database: Database, key: str = "none of the keys") -> Iterator[Relay]:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         relay = Relay(database, key, listener)
         serving = in_background(relay.serve)

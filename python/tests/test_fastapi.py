@@ -16,7 +16,7 @@ from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, Form, Header, 
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.responses import JSONResponse
 from fastapi.testclient import TestClient
-from harness import Database, Server, in_background, is_replay, problem, unique
+from harness import Database, Server, in_background, is_replay, problem, unique, wait_until
 from sqlalchemy import Engine, NullPool, create_engine, text
 from sqlmodel import Field, Session, SQLModel
 
@@ -621,3 +621,24 @@ def test_more_requests_than_threads_do_not_deadlock_a_synchronous_pool(database:
         paths = ["/ordinary", "/transactional"] * 50
         requests = [in_background(server.post, path, unique(), "insert order") for path in paths]
         assert {request.result().status_code for request in requests} == {201}
+
+
+def test_requests_without_a_claim_leave_threads_to_the_others(database: Database) -> None:
+    entered = []
+
+    def authenticate() -> Iterator[str]:
+        entered.append(1)
+        yield "alice"
+
+    async def send_burst() -> None:
+        app = protect(database.url(), unique, scope=authenticate, store_timeout=timedelta(minutes=1))
+        async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://shop") as client:
+            with database.connect() as connection, connection.transaction():
+                connection.execute("LOCK oncekey.idempotency_keys")
+                burst = asyncio.gather(*(client.post("/", headers={"Idempotency-Key": unique()}) for _ in range(50)))
+                await asyncio.to_thread(wait_until, "the first requests", lambda: len(entered) >= 30)
+                await asyncio.sleep(0.1)
+                assert len(entered) == 30
+            assert {response.status_code for response in await burst} == {200}
+
+    asyncio.run(send_burst())

@@ -9,7 +9,7 @@ from contextlib import ExitStack, contextmanager
 import httpx
 import pytest
 from harness import Database, Route, Server, gunicorn, in_background, is_replay, problem, unique, wait_until
-from relay import losing_acknowledgement
+from relay import relaying
 
 MODES = ["/ordinary", "/transactional"]
 PGBOUNCER_POOL_SIZE = 10
@@ -196,13 +196,25 @@ def test_handler_runs_once_after_the_acknowledgement_of_its_claim_is_lost(
     database: Database, server_kind: str, path: str, first_status: int
 ) -> None:
     key = unique()
-    with losing_acknowledgement(database, key) as relay, Server.start(relay.database, server_kind) as server:
+    with relaying(database, key) as relay, Server.start(relay.database, server_kind) as server:
         first = server.post(path, key, "insert order")
         assert (first.status_code, relay.record_at_loss) == (first_status, "processing")
         assert database.entries(key) == (["order"] if first.is_success else [])
         retry = server.post(path, key, "insert order")
         assert (retry.status_code, is_replay(retry)) == (201, first.is_success)
     assert database.entries(key) == ["order"]
+
+
+@pytest.mark.parametrize("server_kind", ["sqlalchemy+asyncpg", "sqlalchemy+psycopg2", "psycopg", "gunicorn"])
+def test_silent_connection_is_replaced(database: Database, server_kind: str) -> None:
+    """Only the sweeps use a connection here, so they never let it become idle."""
+    options = {"max_connections": 1, "store_timeout": 0.5, "sweep_interval": 0.1}
+    with relaying(database) as relay, Server.start(relay.database, server_kind, **options) as server:
+        wait_until("a sweep", lambda: server.metric("oncekey_store_up") == 1)
+        relay.go_silent()
+        database.execute("SELECT oncekey.claim('alice', 'key', sha256(''), lease => '1 millisecond')")
+        database.wait_for_record("key", "unknown")
+        assert server.metric("oncekey_store_errors_total") >= 1
 
 
 def test_retry_takes_over_an_expired_claim_with_the_same_derived_key(tuned: Server) -> None:

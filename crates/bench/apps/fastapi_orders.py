@@ -90,7 +90,13 @@ def create_app(database, get_db, endpoints, open_state) -> FastAPI:
 
             app.state.idempotency_store = RedisAcquirer(Redis.from_url(os.environ["REDIS_URL"]))
             app.router.route_class = idemgate.IdempotencyRoute
-            endpoint = idemgate.idempotent(namespace=account_of)(endpoint)
+
+            # It runs the route in another task, where FastAPI cannot enter a dependency that has `yield`.
+            @idemgate.idempotent(namespace=account_of)
+            async def endpoint(order: NewOrder, account_id: Account, request: Request) -> Response:
+                async with asynccontextmanager(get_db)(request) as db:
+                    return await endpoints["none"](order, account_id, db)
+
     app.post("/orders", dependencies=dependencies)(endpoint)
     app.get("/pid")(lambda: os.getpid())
     return app

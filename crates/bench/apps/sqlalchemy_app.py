@@ -37,7 +37,7 @@ async def open_state(stack):
     stack.push_async_callback(engine.dispose)
 
 
-async def get_session():
+async def get_session(request: Request):
     async with create_session() as session:
         yield session
 

@@ -194,8 +194,12 @@ impl<N: Copy + Display + PartialEq> Comparison<N> {
                 sleep_until(cache_expires_at[index]).await;
                 let sample = measure(config, target).await.map_err(|error| format!("{name}: {error}"))?;
                 cache_expires_at[index] = Instant::now() + CACHE_EXPIRY;
-                let Sample { per_second, p99, .. } = sample;
-                eprintln!("round {}: {name}: {per_second:.0} requests/s, p99 {:.1} ms", round + 1, p99 / 1e3);
+                let Sample { per_second, p99, cpu, database_cpu, .. } = sample;
+                eprintln!(
+                    "round {}: {name}: {per_second:.0} requests/s, p99 {:.1} ms, CPU {cpu:.0} + {database_cpu:.0} µs",
+                    round + 1,
+                    p99 / 1e3
+                );
                 let (_, Series(samples)) = &mut series[index];
                 samples.push(sample);
             }

@@ -20,6 +20,7 @@ const UPGRADES: &[Upgrade] = &[];
 ///
 /// The previous release's processes keep running during and after it. So it may add tables, functions and
 /// nullable columns, and replace the bodies of functions. Only a later release may remove what they use.
+/// Like the installation, it revokes `TRIGGER` on its new tables, and `EXECUTE` on its new functions from `PUBLIC`.
 #[derive(Clone, Copy, Debug)]
 pub struct Upgrade {
     /// PL/pgSQL statements, each with its semicolon. They name their objects as `oncekey.NAME`.
@@ -40,6 +41,12 @@ pub const SCOPE_SOURCE: &str = "sql";
 pub const INSTALL_LOCK: i64 = 0x006f_6e63_656b_6579;
 
 const DEFAULT_NAME: &str = "oncekey";
+
+/// Queries for the roles that control the schema `n`.
+const OWNERS: &str =
+    "SELECT nspowner UNION SELECT relowner FROM pg_class WHERE relnamespace = n.oid AND relname = 'oncekey_schema'";
+const CREATORS: &str = "SELECT grantee FROM aclexplode(nspacl) WHERE privilege_type = 'CREATE' \
+    UNION SELECT proowner FROM pg_proc WHERE pronamespace = n.oid";
 
 /// The name of the PostgreSQL schema that holds all of oncekey's objects. The default is `oncekey`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,37 +88,34 @@ impl Schema {
                  SET version = {version}, oldest_supported_version = {oldest_supported_version};\nEND IF;"
             );
         }
-        let creators = "SELECT grantee FROM aclexplode(nspacl) WHERE privilege_type = 'CREATE' \
-            UNION SELECT proowner FROM pg_proc WHERE pronamespace = n.oid";
         let statement = include_str!("sql/install.sql")
             .trim_end()
             .replace("{INSTALL_LOCK}", &INSTALL_LOCK.to_string())
             .replace("{NAME}", &self.0)
             .replace("{FIRST_VERSION}", &FIRST_VERSION.to_string())
             .replace("{VERSION}", &version_after(upgrades).to_string())
-            .replace("{UNTRUSTED_OWNER}", &self.untrusted_owner_query())
-            .replace("{UNTRUSTED_CREATOR}", &self.untrusted_role_query(creators))
+            .replace("{UNTRUSTED_OWNER}", &self.untrusted_role_query(OWNERS, "true"))
+            .replace("{UNTRUSTED_CREATOR}", &self.untrusted_role_query(CREATORS, "true"))
             .replace("{OBJECTS}", concat!(include_str!("sql/tables.sql"), "\n", include_str!("sql/functions.sql")))
             .replace("{UPGRADES}", &steps);
         self.qualify(&statement).into_owned()
     }
 
-    /// Returns a query for the name of an owner of the schema whom the installer does not trust. It has no row if
+    /// Returns a query for the name of an owner of the schema whom a gateway must not trust. It has no row if
     /// there is none. It reads only the catalog, because even reading that owner's tables could run its code.
+    ///
+    /// A role that can create nothing in the schema may use it, because the owner has granted it that.
     pub fn untrusted_owner_query(&self) -> String {
-        self.untrusted_role_query(
-            "SELECT nspowner UNION SELECT relowner FROM pg_class WHERE relnamespace = n.oid AND relname = 'oncekey_schema'",
-        )
+        let can_create = "(has_schema_privilege(n.oid, 'CREATE') OR has_schema_privilege(session_user, n.oid, 'CREATE'))";
+        self.untrusted_role_query(OWNERS, can_create)
     }
 
-    /// `roles` selects role IDs for the schema `n`. A role that can create nothing there is not installing, so
-    /// it may check a schema that belongs to anyone.
-    fn untrusted_role_query(&self, roles: &str) -> String {
+    fn untrusted_role_query(&self, roles: &str, condition: &str) -> String {
         format!(
             "SELECT coalesce(rolname, 'PUBLIC') FROM pg_namespace AS n CROSS JOIN LATERAL ({roles}) AS roles (id)
     LEFT JOIN pg_roles AS r ON r.oid = CASE WHEN id <> 'pg_database_owner'::regrole::oid THEN id
         ELSE (SELECT datdba FROM pg_database WHERE datname = current_database()) END
-    WHERE nspname = '{self}' AND has_schema_privilege(n.oid, 'CREATE')
+    WHERE nspname = '{self}' AND {condition}
         AND rolname IS DISTINCT FROM current_user AND rolsuper IS NOT TRUE LIMIT 1"
         )
     }

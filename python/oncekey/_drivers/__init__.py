@@ -1,8 +1,10 @@
 """Adapts the application's database objects. A driver's module is imported only when it is used."""
 
 import re
+from functools import lru_cache
 from importlib import import_module
 from importlib.util import find_spec
+from types import ModuleType
 
 from oncekey._drivers.base import Connection, Pool
 from oncekey._errors import ConfigurationError
@@ -19,16 +21,20 @@ _ADAPTERS = {
 
 def adapt(source: object) -> Connection | Pool:
     """Wraps a session, a connection or a source of them. Raises `ConfigurationError` for anything else."""
-    for cls in type(source).__mro__:
-        adapter = _ADAPTERS.get(cls.__module__.partition(".")[0])
-        if adapter is not None:
-            adapted: Connection | Pool | None = import_module(f"{__name__}.{adapter}").adapt(source)
-            if adapted is not None:
-                return adapted
+    for adapter in _adapters_of(type(source).__mro__):
+        adapted: Connection | Pool | None = adapter.adapt(source)
+        if adapted is not None:
+            return adapted
     raise ConfigurationError(
         "oncekey needs a session, connection, engine or pool of SQLAlchemy, asyncpg, psycopg 3 or Django, "
         f"not {type(source).__module__}.{type(source).__qualname__}"
     )
+
+
+@lru_cache(maxsize=64)
+def _adapters_of(classes: tuple[type, ...]) -> list[ModuleType]:
+    packages = [cls.__module__.partition(".")[0] for cls in classes]
+    return [import_module(f"{__name__}.{_ADAPTERS[package]}") for package in packages if package in _ADAPTERS]
 
 
 def pool_for_url(url: str) -> Pool:

@@ -15,6 +15,8 @@ from oncekey._drivers.base import (
     number_placeholders,
 )
 
+_RESET_SECONDS = 5
+
 
 def adapt(source: object) -> Connection | Pool | None:
     # A pool's connections pass this check too.
@@ -87,7 +89,7 @@ class AsyncpgConnection(Connection):
         return tuple(await self.native.fetchrow(number_placeholders(statement), *parameters))
 
     async def close(self) -> None:
-        await self.native.close(timeout=1)
+        await self.native.close()
 
 
 class AsyncpgPool(Pool):
@@ -100,4 +102,5 @@ class AsyncpgPool(Pool):
         return AsyncpgConnection(await self._pool.acquire())
 
     async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
-        await self._pool.release(connection.native)
+        # The pool resets the connection, and would lose it for good if the server never answered.
+        await self._pool.release(connection.native, timeout=_RESET_SECONDS)

@@ -1,5 +1,6 @@
 """What oncekey needs from a database driver."""
 
+import asyncio
 import time
 from abc import ABC, abstractmethod
 from collections import deque
@@ -9,7 +10,6 @@ from enum import Enum, auto
 from functools import lru_cache
 from typing import Any
 
-from oncekey._coroutines import T
 from oncekey._errors import TransactionError
 from oncekey._options import Settings
 
@@ -71,6 +71,10 @@ class Connection(ABC):
     @abstractmethod
     async def close(self) -> None: ...
 
+    def driver_connection(self) -> Any:
+        """Returns the asyncpg or psycopg connection behind one that a `Pool.separate` has provided."""
+        return self.native
+
     def explain(self, error: BaseException) -> None:  # noqa: B027, because most drivers need not
         """Adds the fix to an error with which the driver refused to end the transaction."""
 
@@ -89,17 +93,6 @@ class Pool(ABC):
 
     @abstractmethod
     async def release(self, connection: Connection, *, has_failed: bool = False) -> None: ...
-
-    async def run(self, work: Callable[[Connection], Awaitable[T]]) -> T:
-        """Calls `work` with a connection."""
-        connection = await self.acquire()
-        has_failed = True
-        try:
-            result = await work(connection)
-            has_failed = False
-            return result
-        finally:
-            await self.release(connection, has_failed=has_failed)
 
     def separate(self) -> "Pool":
         """Returns a pool with the same settings, in autocommit mode. It has its own connections if it can."""
@@ -149,7 +142,8 @@ class OwnPool(Pool):
 
 async def _discard(connection: Connection) -> None:
     with suppress(Exception):
-        await connection.close()
+        # asyncpg waits for the server, which may never answer.
+        await (asyncio.wait_for(connection.close(), 1) if connection.is_async else connection.close())
 
 
 @asynccontextmanager

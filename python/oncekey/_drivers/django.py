@@ -131,6 +131,9 @@ class DjangoConnection(Connection):
     async def close(self) -> None:
         self.native.close()
 
+    def driver_connection(self) -> Any:
+        return self.native.connection
+
     def explain(self, error: BaseException) -> None:
         if isinstance(error, transaction.TransactionManagementError) and "forbidden" in str(error):
             error.add_note(f"{COMMIT_ADVICE} To undo the writes, raise an exception or call set_rollback(True).")

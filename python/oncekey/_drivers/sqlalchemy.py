@@ -217,6 +217,10 @@ class CoreConnection(_SqlalchemyConnection):
         connection: sqlalchemy.Connection = self.native.sync_connection if self.is_async else self.native
         return connection
 
+    def driver_connection(self) -> Any:
+        connection: Any = self._connection()
+        return connection.dialect.get_driver_connection(connection.connection.dbapi_connection)
+
     async def begin(self, *, nested: bool = False) -> None:
         connection = self._connection()
         if nested and connection.in_transaction():

@@ -59,6 +59,8 @@ class IdempotencyMiddleware:
             except BaseException as error:
                 visit.abort(error)
                 raise
+            finally:
+                _forget_visit(request)
 
     async def _acall(self, request: HttpRequest) -> HttpResponseBase:
         with Slot() as slot:
@@ -89,6 +91,8 @@ class IdempotencyMiddleware:
         except BaseException as error:
             await sync_to_async(visit.abort)(error)
             raise
+        finally:
+            _forget_visit(request)
 
     def _begin(self, request: HttpRequest, slot: Slot) -> Visit:
         settings = configuration().settings
@@ -137,6 +141,11 @@ class IdempotencyMiddleware:
                 'make that function authenticate as the view does, or add the path to ONCEKEY["EXEMPT_PATHS"]',
                 route,
             )
+
+
+def _forget_visit(request: HttpRequest) -> None:
+    """They refer to each other, so only the garbage collector could free the request's body and its response."""
+    setattr(request, VISIT, None)
 
 
 def _task_context() -> Context:

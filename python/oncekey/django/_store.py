@@ -76,15 +76,15 @@ class DjangoStore(Store):
         wrapper.settings_dict["OPTIONS"].pop("pool", None)
         wrapper.settings_dict["CONN_HEALTH_CHECKS"] = False
         wrapper.inc_thread_sharing()
+        wrapper.ensure_connection()
         return _TimedConnection(wrapper, self.settings.store_timeout)
 
     async def _run(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
-        if threading.current_thread() is self._maintenance:
-            return await self._pool.run(work)
-        connection = _TimedConnection(connections[self._config.alias], self.settings.store_timeout)
-        if not connection.in_transaction():
-            return await work(connection)
-        future = self._threads.submit(lambda: run_sync(self._pool.run(work)))
+        if threading.current_thread() is not self._maintenance:
+            connection = _TimedConnection(connections[self._config.alias], self.settings.store_timeout)
+            if not connection.in_transaction():
+                return await work(connection)
+        future = self._threads.submit(lambda: run_sync(self._watchdog.run(self._pool, work)))
         try:
             return future.result(timeout)
         finally:

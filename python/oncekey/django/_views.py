@@ -53,6 +53,10 @@ class Protection:
         self._options = _Options(options)
 
     @property
+    def argument_names(self) -> set[str]:
+        return {*self._options, "scope"} if self.scope else set(self._options)
+
+    @property
     def settings(self) -> Settings:
         return _route_settings(configuration(), self._options)
 
@@ -161,14 +165,14 @@ class IdempotentMixin:
     """Protects the writing methods of a REST Framework view or viewset, as `idempotent` does for a function.
 
     List it before the view class. Define `get_idempotency_scope(self, request)`, unless `ONCEKEY["SCOPE"]` fits.
-    An action that has its own `idempotent` decorator uses that one's scope and options.
+    An action that has its own `idempotent` decorator must repeat the view's scope and options in it.
 
     Authentication, permissions and throttles also run before a replay. Object permissions do not, because the
     handler checks them.
     """
 
     idempotency_options: ClassVar[ViewOptions] = {}
-    """Options that differ from the `ONCEKEY` setting, including `transactional`. An `@action` can replace them."""
+    """Options that differ from the `ONCEKEY` setting, including `transactional`. An `@action` can add to them."""
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
         super().__init_subclass__(**kwargs)
@@ -177,8 +181,7 @@ class IdempotentMixin:
             api_view = next((base for base in cls.__mro__ if base.__module__ == "rest_framework.views"), None)
             if api_view is None:
                 raise ConfigurationError(f"{cls.__name__} is not a REST Framework view; use @idempotent instead")
-            if hasattr(cls, "get_idempotency_scope"):
-                _refuse_actions_without_scope(cls)
+            _check_decorated_actions(cls)
             if cls.__mro__.index(api_view) < cls.__mro__.index(IdempotentMixin):
                 raise ConfigurationError(f"list IdempotentMixin before the view class in the bases of {cls.__name__}")
 
@@ -188,7 +191,8 @@ class IdempotentMixin:
         name = request.method.lower()
         handler = getattr(self, name, None)
         if request.method not in SAFE_METHODS and handler is not None and not hasattr(handler, _PROTECTION):
-            protection = Protection(getattr(self, "get_idempotency_scope", None), self.idempotency_options)
+            options = {**type(self).idempotency_options, **self.idempotency_options}
+            protection = Protection(getattr(self, "get_idempotency_scope", None), options)
             call = protection.acall if iscoroutinefunction(handler) else protection.call
             setattr(self, name, partial(call, handler))
 
@@ -197,14 +201,17 @@ class IdempotentMixin:
 IdempotentMixin.__doc__ = None
 
 
-def _refuse_actions_without_scope(view_class: type) -> None:
-    """Such an action would use `ONCEKEY["SCOPE"]`, under which callers that the view keeps apart may share keys."""
+def _check_decorated_actions(view_class: type[IdempotentMixin]) -> None:
+    """Without its view's scope or `ttl`, for example, an action could leak a response or repeat an operation."""
+    needed = view_class.idempotency_options.keys() - {"transactional"}
+    if hasattr(view_class, "get_idempotency_scope"):
+        needed.add("scope")
     for name, member in inspect.getmembers_static(view_class, inspect.isfunction):
         protection = getattr(member, _PROTECTION, None)
-        if protection is not None and protection.scope is None:
+        if protection is not None and (lost := needed - protection.argument_names):
             raise ConfigurationError(
-                f"@idempotent on {view_class.__name__}.{name} does not use the view's get_idempotency_scope; "
-                "pass `scope` to the decorator"
+                f"@idempotent on {view_class.__name__}.{name} replaces the protection of its view; "
+                f"pass `{'` and `'.join(sorted(lost))}` to the decorator"
             )
 
 
@@ -229,5 +236,5 @@ def find_handler_protection(view_class: type, handler_name: str, attributes: Map
         return cast(Protection, getattr(handler, _PROTECTION))
     if not issubclass(view_class, IdempotentMixin):
         return None
-    options = attributes.get("idempotency_options", view_class.idempotency_options)
+    options = {**view_class.idempotency_options, **attributes.get("idempotency_options", {})}
     return Protection(getattr(view_class, "get_idempotency_scope", None), options)

@@ -21,6 +21,8 @@ from oncekey.fastapi._internals import Route, find_routes, is_generator
 from oncekey.fastapi._store import Database
 from oncekey.fastapi._visit import VISIT, Skipped, Visit, to_request
 
+_ROUTE = "oncekey.route"  # A key of the ASGI scope.
+
 
 class Dependency:
     """Protects the routes that depend on it. `get_db` makes them transactional."""
@@ -206,6 +208,7 @@ class RouteTable:
         self._app = app
         # A router can be included several times, so one of its routes can have several entries.
         self._entries: dict[int, list[tuple[Route, ProtectedRoute | None]]] = {}
+        self._with_admission: list[ProtectedRoute] = []
         self.mounted_apps: list[FastAPI] = []
 
     @staticmethod
@@ -227,7 +230,9 @@ class RouteTable:
             entries.setdefault(id(route.original), []).append((route, protected))
         self._entries = entries
         self.mounted_apps = mounted_apps
-        return [protected for routes in entries.values() for _, protected in routes if protected is not None]
+        routes = [protected for routes in entries.values() for _, protected in routes if protected is not None]
+        self._with_admission = [route for route in routes if route.needs_admission]
+        return routes
 
     def unprotected_writes(self) -> list[str]:
         """Returns the paths of the loaded routes that accept a write and have no oncekey dependency."""
@@ -237,14 +242,25 @@ class RouteTable:
     def has_protected_routes(self) -> bool:
         return bool(self.load()) or any(RouteTable(app).has_protected_routes() for app in self.mounted_apps)
 
+    def find_admission(self, scope: Scope) -> ProtectedRoute | None:
+        """Returns a route that needs admission, and that the router is likely to choose for a request."""
+        for protected in self._with_admission:
+            if scope["method"] in protected.route.methods and protected.route.matches(scope):
+                return protected
+        return None
+
     def find(self, scope: Scope) -> ProtectedRoute | None:
         """Returns the route that the router has chosen for a request, if it is protected."""
         if not isinstance(scope.get("route"), APIRoute) or scope["app"] is not self._app:
             return None
+        found: ProtectedRoute | None = scope.get(_ROUTE)
+        if found is not None and found.route.original is scope["route"]:
+            return found
         for is_reloaded in (False, True):
             if is_reloaded:
                 self.load()  # The route was added after the application started.
             for route, protected in self._entries.get(id(scope["route"]), ()):
                 if route.matches(scope):
+                    scope[_ROUTE] = protected
                     return protected
         return None

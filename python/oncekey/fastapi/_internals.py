@@ -76,10 +76,9 @@ class Route:
         return any(dependant.body_params for dependant in self._solved_before(dependency, {}))
 
     def opens_session_before(self, dependency: Function) -> bool:
-        """Returns whether FastAPI reads a body, and enters a synchronous `yield` dependency before `dependency`."""
-        has_body = any(dependant.body_params for dependant in (self._root, *self._solved))
+        """Returns whether FastAPI enters a synchronous `yield` dependency before `dependency`."""
         earlier = takewhile(lambda call: call is not dependency, self.dependencies)
-        return has_body and any(inspect.isgeneratorfunction(call) for call in earlier)
+        return any(inspect.isgeneratorfunction(call) for call in earlier)
 
     def _solved_before(self, dependency: Function, overrides: Mapping[Any, Any]) -> Iterator[Dependant]:
         order = _in_solving_order(self._root, skipped=overrides, unopened=dependency)

@@ -13,7 +13,7 @@ import anyio
 from fastapi import FastAPI
 from starlette.concurrency import run_in_threadpool
 from starlette.middleware import Middleware
-from starlette.requests import Request
+from starlette.requests import ClientDisconnect, Request
 from starlette.responses import PlainTextResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
@@ -80,6 +80,11 @@ class InnerMiddleware:
         visit = scope[VISIT] = Visit(call, self._owner, Body(receive))
         unrouted_scope = dict(scope)
         try:
+            route = RouteTable.of(self._owner).find_admission(scope)
+            if route is not None and _may_have_key(route, self._owner, scope):
+                with suppress(ClientDisconnect):
+                    await visit.body.read_all(route.dependency.settings.max_request_size)  # An upload needs no place.
+                    visit.admission = await route.dependency.database.store().admit()
             while not await _Pass(self.app, visit, scope, send).run():
                 visit.is_skipped = False
                 visit.body.rewind()
@@ -88,6 +93,11 @@ class InnerMiddleware:
         finally:
             visit.leave_admission()
             visit.is_over = True
+
+
+def _may_have_key(route: ProtectedRoute, app: FastAPI, scope: Scope) -> bool:
+    dependency = route.dependency
+    return dependency not in app.dependency_overrides and to_request(scope).may_have_key(dependency.settings_in(app))
 
 
 class _Pass:
@@ -126,26 +136,15 @@ class _Pass:
         if not self._has_received:
             # The router has chosen a route by now. The bodies of other requests are not copied or limited.
             self._has_received = True
-            self._keyed_route = self._find_keyed_route()
+            route = RouteTable.of(self._visit.app).find(self._scope)
+            if route is not None and _may_have_key(route, self._visit.app, self._scope):
+                self._keyed_route = route
         limit = self._keyed_route.dependency.settings.max_request_size if self._keyed_route else None
         message = await self._visit.body.receive(limit)
         if message is None:
             self._visit.is_skipped = True
             raise Skipped
-        if self._keyed_route and self._keyed_route.needs_admission and self._ends_unclaimed_body(message):
-            self._visit.admission = await self._keyed_route.dependency.database.store().admit()
         return message
-
-    def _ends_unclaimed_body(self, message: Message) -> bool:
-        is_last = message["type"] == "http.request" and not message.get("more_body", False)
-        return is_last and self._visit.exchange is None and self._visit.admission is None
-
-    def _find_keyed_route(self) -> ProtectedRoute | None:
-        app = self._visit.app
-        route = RouteTable.of(app).find(self._scope)
-        if route is None or route.dependency in app.dependency_overrides:
-            return None
-        return route if to_request(self._scope).may_have_key(route.dependency.settings_in(app)) else None
 
     def _reject_body(self) -> Response:
         assert self._keyed_route is not None
@@ -267,10 +266,10 @@ class _Ending:
     @property
     def is_unanswered(self) -> bool:
         """Whether the handler has raised an exception, for which there is no response yet."""
-        visit = self._call.visit
-        return (
-            self._status is None and visit is not None and visit.delivery is None and isinstance(visit.error, Exception)
-        )
+        return self._call.visit is not None and self._lacks_answer(self._call.visit)
+
+    def _lacks_answer(self, visit: Visit) -> bool:
+        return self._status is None and visit.delivery is None and isinstance(visit.error, Exception)
 
     async def send(self, send: Send, message: Message) -> None:
         if message["type"] == "http.response.start":
@@ -286,6 +285,9 @@ class _Ending:
 
     async def end(self, error: BaseException | None = None) -> None:
         visit = self._call.visit
+        if visit is not None and visit.is_over:
+            # They refer to each other, so only the garbage collector could free the body and the response.
+            self._call.visit = None
         if visit is None or visit.exchange is None or not visit.exchange.is_running:
             return
         if visit.exchange.settings.transactional and not visit.is_over:
@@ -300,7 +302,7 @@ class _Ending:
     def _response_to_record(self, visit: Visit, error: BaseException | None) -> Response | None:
         if not isinstance(visit.exchange, OrdinaryExchange):
             return None  # A transaction that has a response has already ended.
-        if self.is_unanswered:
+        if self._lacks_answer(visit):
             return Response(500, [(b"content-type", b"text/plain; charset=utf-8")], b"Internal Server Error")
         delivery = visit.delivery or self._delivery
         if delivery is None or delivery.response is None:

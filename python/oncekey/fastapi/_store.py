@@ -143,7 +143,7 @@ class LoopStore(Store):
     async def _run_in_turn(self, work: Work[T]) -> T:
         assert self._pool is not None
         async with self._places:
-            step = self._pool.run(work)
+            step = self._watchdog.run(self._pool, work)
             return await (step if self._pool.is_async else self._finish_in_thread(step))
 
     async def _finish_in_thread(self, step: Coroutine[Any, Any, T]) -> T:

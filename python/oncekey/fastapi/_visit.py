@@ -45,31 +45,27 @@ class Body:
     async def receive(self, limit: int | None) -> Message | None:
         """Returns the next message, or None if the body exceeds `limit`. Without a limit, it keeps no copy."""
         if self._unread:
-            return self._unread.popleft()
-        if limit is None or self._is_complete:
-            return await self._receive()
-        return await self._receive_and_keep(limit)
+            message = self._unread.popleft()
+        else:
+            message = await (self._receive() if limit is None or self._is_complete else self._receive_and_keep())
+        return message if limit is None or self._size <= limit else None
 
     async def read_all(self, limit: int) -> bytes | None:
         """Returns the whole body without taking it from the application, or None if it exceeds `limit`."""
-        while not self._is_complete:
-            message = await self._receive_and_keep(limit)
-            if message is None:
-                return None
+        while not self._is_complete and self._size <= limit:
+            message = await self._receive_and_keep()
             if message["type"] == "http.disconnect":
                 raise ClientDisconnect
             self._unread.append(message)
-        return b"".join(message.get("body", b"") for message in self._messages)
+        return b"".join([message.get("body", b"") for message in self._messages]) if self._size <= limit else None
 
     def rewind(self) -> None:
         self._unread = deque(self._messages)
 
-    async def _receive_and_keep(self, limit: int) -> Message | None:
+    async def _receive_and_keep(self) -> Message:
         message = await self._receive()
         if message["type"] == "http.request":
             self._size += len(message.get("body", b""))
-            if self._size > limit:
-                return None
             self._is_complete = not message.get("more_body", False)
             # Empty messages would otherwise take memory without counting toward the limit.
             if message.get("body") or self._is_complete:

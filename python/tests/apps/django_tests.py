@@ -242,6 +242,20 @@ class Requests(SignedIn):
                 @method_decorator(idempotent(store_body=False))
                 def post(self, request: Any) -> Any: ...
 
+    def test_action_keeps_its_views_options(self) -> None:
+        class Secretive(IdempotentMixin, ThirdParty):
+            idempotency_options = {"store_body": False}  # noqa: RUF012
+
+        with self.assertRaisesMessage(oncekey.ConfigurationError, "pass `store_body` to the decorator"):
+
+            class Decorated(Secretive):
+                @method_decorator(idempotent())
+                def post(self, request: Any) -> Any: ...
+
+        with override_settings(ROOT_URLCONF=(path("", Secretive.as_view(idempotency_options={"max_attempts": 1})),)):
+            self.post("/", "a")
+            assert self.post("/", "a")["Oncekey-Problem"] == "response-not-stored"
+
     def test_transactional_view_is_replayed(self) -> None:
         self.check_retry("/transactional", "a", 201, ["a"])
 

@@ -68,7 +68,8 @@ pub(super) const PROTECTIONS: [Protection; 7] = [
 
 pub(crate) async fn run(config: Config) -> Result<Report> {
     let package = build_package()?;
-    let config = Config { clients: CLIENTS, duration: config.duration / 2, ..config };
+    // oncekey closes idle connections between trials, so the warm-up has to open them and prepare its statements.
+    let config = Config { clients: CLIENTS, duration: config.duration / 2, warm_up: config.duration / 4, ..config };
     let mut comparisons = Vec::new();
     for application in APPLICATIONS {
         let mut targets = Vec::new();

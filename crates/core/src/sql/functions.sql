@@ -9,6 +9,7 @@
 -- another role can write to. They disable sequential scans, because a plan that was cached while the
 -- table was small would scan it forever. Functions whose names start with an underscore are
 -- internal. They run with their caller's privileges and settings, so granting them gives nothing away.
+-- Calls between functions have the exact argument types, so that no overload could be a better match.
 --
 -- PL/pgSQL prepares each operator and each call again in every transaction, which costs more than
 -- evaluating them. `claim_new` and `complete_raw` serve a first request with as few as possible.
@@ -314,10 +315,11 @@ BEGIN
             ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3(?: (?:headers|ignore)=[!-~]+)*$'
         AND greatest(length(scope), length(key)) <= 255 AND length(namespace) <= 64 AND length(fingerprint) = 32
         AND length(route || method || path) <= 1024
-        AND least(ttl, unknown_ttl, lease) >= '1 millisecond' AND greatest(ttl, unknown_ttl, lease) <= '100 years'
+        AND least(ttl, unknown_ttl, lease, idle_timeout) >= '1 millisecond'
+        AND greatest(ttl, unknown_ttl) <= '100 years' AND greatest(lease, idle_timeout) <= '24 days'
     THEN
-        RETURN oncekey._insert_claim(id, NULL, namespace, scope, key, fingerprint, recipe, ttl, route, method, path,
-            idle_timeout, lease, token, unknown_ttl);
+        RETURN oncekey._insert_claim(id, NULL::oncekey.idempotency_keys, namespace, scope, key, fingerprint, recipe, ttl,
+            route, method, path, idle_timeout, lease, token, unknown_ttl);
     END IF;
     RETURN false;
 END
@@ -398,7 +400,9 @@ BEGIN
         PERFORM oncekey.confirm();
     ELSIF found_result <> 'unknown' THEN
         RETURN;
-    ELSIF existing.attempts >= max_attempts OR existing.created_at + retry_window <= started THEN
+    ELSIF existing.attempts >= max_attempts OR existing.created_at + retry_window <= started
+        OR existing.token = uuid_send(token) -- This call was delayed, and its attempt is over.
+    THEN
         result := 'unknown';
         RETURN;
     ELSE
@@ -553,7 +557,7 @@ BEGIN
     IF NOT FOUND THEN
         RETURN false;
     END IF;
-    PERFORM oncekey._limit_idle_time('30 seconds');
+    PERFORM oncekey._limit_idle_time(interval '30 seconds');
     RETURN oncekey._commit_durably();
 END
 $$;
@@ -594,7 +598,7 @@ BEGIN
             HINT = 'Call oncekey.complete in the same transaction as your writes, with autocommit off. '
                 'If the request needs no writes, pass allow_empty => true.';
     END IF;
-    IF NOT oncekey._complete(id, claim, status, headers, body, '{set-cookie}') THEN
+    IF NOT oncekey._complete(id, claim, status, headers, body, ARRAY['set-cookie']) THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = 'oncekey: the claim is no longer current',
             HINT = 'Roll back. If every request fails like this, check that you complete a claim in the transaction '
                 'that made it, or that the gateway uses this database and schema.';
@@ -627,7 +631,7 @@ DECLARE
     is_finished boolean;
 BEGIN
     IF outcome = 'completed' THEN
-        is_finished := oncekey._complete(id, claim, status, headers, body, '{}');
+        is_finished := oncekey._complete(id, claim, status, headers, body, ARRAY[]::text[]);
     ELSIF outcome = 'released' THEN
         DELETE FROM oncekey.idempotency_keys AS k
         WHERE k.id = id AND k.scope_source = 'sql' AND (

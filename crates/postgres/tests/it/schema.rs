@@ -192,6 +192,35 @@ async fn schema_that_another_role_controls_is_refused() {
     }
 }
 
+/// The owner's code could reset the role.
+#[tokio::test]
+async fn schema_of_another_role_is_refused_to_one_that_cannot_create_in_it() {
+    let database = database_with("CREATE SCHEMA oncekey; CREATE TABLE oncekey.oncekey_schema ()").await;
+    let db = SqlClient::connect(&database).await;
+    let roles = format!("CREATE ROLE {database}_a; CREATE ROLE {database}_b");
+    db.execute(&format!("{roles}; ALTER SCHEMA oncekey OWNER TO {database}_a; SET ROLE {database}_b")).await;
+    let options = options("postgres://unused");
+    let manual = db.client.batch_execute(&migration_sql(&options)).await;
+    assert_eq!(manual.expect_err("refused").code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
+    assert_eq!(db.count(&format!("SELECT count(*) FROM ({}) AS owners", options.schema.untrusted_owner_query())).await, 1);
+}
+
+/// A role that may create functions later must not get our functions to call them.
+#[tokio::test]
+async fn overloads_are_never_called() {
+    let db = SqlClient::connect(&migrated(&POSTGRES_15).await).await;
+    let claim = "text, text, text, bytea, text, interval, text, text, text, interval, interval, uuid, interval";
+    for overload in [format!("_insert_claim(uuid, text, {claim})"), "_complete(uuid, text, int, jsonb, bytea, text)".into()] {
+        db.execute(&format!("CREATE FUNCTION oncekey.{overload} RETURNS boolean RETURN false")).await;
+    }
+    let claim_new = "claim_new('a', 'a', sha256(''), '1h', 'a', '', '', '', 'v3', '1h', '1h', gen_random_uuid(), '1h')";
+    assert_eq!(db.count(&format!("SELECT count(*) WHERE oncekey.{claim_new}")).await, 1);
+    for (key, end) in [("b", "complete(claim, 200, '{}', '')"), ("c", "finish(claim, 'completed', 200)")] {
+        let call = format!("SELECT count(*) FROM oncekey.claim('a', '{key}', sha256('')) WHERE oncekey.{end}");
+        assert_eq!(db.count(&call).await, 1);
+    }
+}
+
 #[tokio::test]
 async fn default_privileges_do_not_allow_triggers() {
     let database = database_with("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC").await;

@@ -101,9 +101,9 @@ async fn claim_new_writes_nothing_that_claim_refuses() {
         };
         format!("oncekey.claim_new(lease => '1 hour', {})", CLAIM.iter().map(assign).collect::<Vec<_>>().join(", "))
     };
-    // The idle timeout is not stored.
-    for (name, _, values) in CLAIM.iter().filter(|(name, ..)| *name != "idle_timeout") {
-        for value in values.iter().chain(&["NULL"]) {
+    for (name, _, values) in CLAIM {
+        // The idle timeout is not stored, so the table cannot refuse a null.
+        for value in values.iter().chain((*name != "idle_timeout").then_some(&"NULL")) {
             let is_claimed = db.client.query_typed(&format!("SELECT {}", call(name, value)), &[]).await;
             assert!(!is_claimed.is_ok_and(|rows| rows[0].get(0)), "{name} => {value}");
         }

@@ -118,6 +118,8 @@ async fn unacknowledged_calls_can_be_repeated() {
     let takeover = db.granted(&take_over_call("k", SECOND)).await;
     assert_eq!(db.granted(&take_over_call("k", SECOND)).await, takeover);
     db.assert_record("k", "attempts = 2").await;
+    db.assert(&format!("oncekey.finish({takeover}, 'unknown')")).await;
+    db.assert_result(&take_over_call("k", SECOND), "unknown").await;
 
     for body in ["first", "second"] {
         db.assert(&format!("oncekey.finish({takeover}, 'completed', 201, '{{}}', '{body}')")).await;

@@ -1,0 +1,63 @@
+"""Ends calls that a network or a server has left unanswered."""
+
+import socket
+import threading
+import time
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from datetime import timedelta
+from typing import Any
+
+from oncekey._coroutines import T
+from oncekey._drivers.base import Connection, Pool
+
+
+class Watchdog:
+    """Cuts the connection of an overdue call, which would otherwise keep its thread and its place in a pool.
+
+    The server may be only stalled, and then keeps a process for each such connection. So every cut doubles the
+    time that calls are given, until one succeeds.
+    """
+
+    def __init__(self, store_timeout: timedelta) -> None:
+        # An asynchronous driver first gets the time to cancel its statement.
+        self._least_patience = self._patience = 2 * store_timeout.total_seconds()
+        self._calls: dict[Connection, tuple[Any, float]] = {}
+        self._lock = threading.Lock()
+
+    async def run(self, pool: Pool, work: Callable[[Connection], Awaitable[T]]) -> T:
+        """Calls `work` with one of the pool's connections."""
+        connection = await pool.acquire()
+        has_failed = True
+        try:
+            self._calls[connection] = (connection.driver_connection(), time.monotonic())
+            result = await work(connection)
+            has_failed = False
+            self._patience = self._least_patience
+            return result
+        finally:
+            with self._lock:
+                has_failed |= self._calls.pop(connection, None) is None
+            await pool.release(connection, has_failed=has_failed)
+
+    def cut_overdue_calls(self) -> None:
+        earliest_start = time.monotonic() - self._patience
+        with self._lock:
+            overdue = [connection for connection, (_, start) in self._calls.copy().items() if start < earliest_start]
+            for connection in overdue:
+                with suppress(Exception):  # It has just been closed.
+                    _cut(self._calls.pop(connection)[0])
+        if overdue:
+            self._patience *= 2
+
+
+def _cut(driver_connection: Any) -> None:
+    if hasattr(driver_connection, "terminate"):
+        driver_connection.terminate()  # asyncpg
+        return
+    # Unlike closing, this is safe while another thread waits for the socket, and wakes that thread.
+    descriptor = driver_connection.fileno()
+    with socket.socket(fileno=socket.dup(descriptor)) as duplicate:
+        # If the driver had closed it before the copy was made, the number could belong to another socket.
+        if driver_connection.fileno() == descriptor:
+            duplicate.shutdown(socket.SHUT_RDWR)
