@@ -10,6 +10,7 @@ A framework integration drives an `Exchange`:
 
 import time
 from abc import ABC, abstractmethod
+from functools import partial
 
 from oncekey import _core, _metrics
 from oncekey._coroutines import T
@@ -126,13 +127,7 @@ class Exchange(ABC):
                 raise ProblemError("key-missing", _advise_on_key(self.settings))
             self._count("no_key")
             return None
-
-        def fingerprint_with(recipe: str) -> bytes:
-            fingerprint = parsed.fingerprint(recipe)
-            if fingerprint is None:
-                raise body_too_large(self.settings)
-            return fingerprint
-
+        fingerprint_with = partial(_fingerprint, parsed, self.settings)
         scope_text = encode_scope(scope)
         if scope_text is None:
             raise ProblemError("scope-missing")
@@ -246,6 +241,13 @@ class Exchange(ABC):
 
     def _count(self, outcome: str) -> None:
         _metrics.counter(_metrics.requests, self.route, outcome).inc()
+
+
+def _fingerprint(request: _core.Request, settings: Settings, recipe: str) -> bytes:
+    fingerprint = request.fingerprint(recipe)
+    if fingerprint is None:
+        raise body_too_large(settings)
+    return fingerprint
 
 
 def _advise_on_key(settings: Settings) -> str:

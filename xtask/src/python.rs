@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::thread;
 
-use crate::workspace::{root, run};
+use crate::workspace::{cargo, root, run};
 use crate::{Result, tools};
 
 /// The code that ruff checks, relative to the package's directory.
@@ -29,6 +30,21 @@ const OTHER_VERSIONS: [(&str, &[&str]); 3] = [
     ("newest", &["fastapi==0.168.5"]),
 ];
 
+/// The oldest and newest supported interpreters, which run the tests with the pinned packages.
+const OTHER_INTERPRETERS: [&str; 2] = ["3.11", "3.14"];
+
+/// Installs and builds only what the package's tests need. The downloads and the compiler run side by side.
+pub(crate) fn build() -> Result {
+    tools::install_pgbouncer()?;
+    thread::scope(|scope| -> Result {
+        let downloads = scope.spawn(|| tools::install_for_python().map_err(|error| error.to_string()));
+        let packages = ["--package", "oncekey-python", "--package", "oncekey-testkit"];
+        run(cargo().args(["build", "--locked", "--lib", "--bins"]).args(packages))?;
+        Ok(downloads.join().map_err(|_| "the installation panicked")??)
+    })?;
+    place_extension()
+}
+
 /// Copies the library that Cargo has built to where Python imports it.
 pub(crate) fn place_extension() -> Result {
     let library = built_file("lib_core.so")?;
@@ -38,7 +54,7 @@ pub(crate) fn place_extension() -> Result {
     Ok(fs::rename(temporary, directory().join("oncekey/_core.abi3.so"))?)
 }
 
-/// Runs ruff, mypy and pytest. The workspace must have been built.
+/// Runs ruff, mypy and pytest.
 pub(crate) fn check() -> Result {
     let programs = tools::install_python_apps()?.join("bin");
     for arguments in [&["format", "--check"][..], &["check"]] {
@@ -49,12 +65,20 @@ pub(crate) fn check() -> Result {
     run(&mut pytest(&programs)?)
 }
 
-/// Runs pytest with other versions of the frameworks and drivers. The workspace must have been built.
+/// Runs pytest with other versions of Python, the frameworks and the drivers.
 pub(crate) fn test_other_versions() -> Result {
-    let mut failed = Vec::new();
+    let mut environments = Vec::new();
     for (name, overrides) in OTHER_VERSIONS {
-        println!("{name}: {}", overrides.join(" "));
-        if let Err(error) = run(&mut pytest(&tools::install_python_variant(name, overrides)?.join("bin"))?) {
+        environments.push((name, tools::install_python_variant(name, overrides)?));
+    }
+    for version in OTHER_INTERPRETERS {
+        let (name, spec) = (format!("python-{version}"), format!("python={version}"));
+        environments.push((version, tools::install_pinned_packages(&name, &spec)?));
+    }
+    let mut failed = Vec::new();
+    for (name, environment) in environments {
+        println!("-- {name} --");
+        if let Err(error) = run(&mut pytest(&environment.join("bin"))?) {
             failed.push(format!("{name}: {error}"));
         }
     }
@@ -68,7 +92,7 @@ pub(crate) fn test_crashes() -> Result {
     run(command.env("ONCEKEYTEST_TIER", "full"))
 }
 
-/// Protects Wagtail's API and runs Wagtail's own tests of it. The workspace must have been built.
+/// Protects Wagtail's API and runs Wagtail's own tests of it.
 pub(crate) fn test_wagtail() -> Result {
     let requirements = fs::read_to_string(root().join("crates/testkit/apps/requirements-wagtail.txt"))?;
     let packages: Vec<_> = requirements.lines().filter(|line| !line.starts_with('#')).collect();
@@ -78,7 +102,8 @@ pub(crate) fn test_wagtail() -> Result {
 
 fn pytest(programs: &Path) -> Result<Command> {
     let mut command = command(&built_file("with-servers")?);
-    command.arg(root().join("target/python/server-logs")).arg(programs.join("python")).args(["-m", "pytest"]);
+    command.arg("--postgres-only").arg(root().join("target/python/server-logs"));
+    command.arg(programs.join("python")).args(["-m", "pytest"]);
     Ok(command)
 }
 

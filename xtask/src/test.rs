@@ -55,7 +55,11 @@ const STEPS: [Step; 13] = [
     Step { name: "fmt", tier: Tier::Quick, run: |_| workspace::run(cargo().args(["fmt", "--all", "--check"])) },
     Step { name: "tidy", tier: Tier::Quick, run: |_| tidy::run() },
     Step { name: "deny", tier: Tier::Default, run: |_| deny() },
-    Step { name: "build", tier: Tier::Quick, run: |_| build() },
+    Step {
+        name: "build",
+        tier: Tier::Quick,
+        run: |options| if options.is_python_only() { python::build() } else { build() },
+    },
     Step { name: "clippy", tier: Tier::Default, run: |_| clippy() },
     Step { name: "tests", tier: Tier::Quick, run: tests },
     Step { name: "python", tier: Tier::Default, run: |_| python::check() },
@@ -110,9 +114,13 @@ impl<'a> Options<'a> {
         Ok(options)
     }
 
+    fn is_python_only(&self) -> bool {
+        matches!(self.only, Some("python" | "versions" | "crashes" | "wagtail"))
+    }
+
     fn includes(&self, step: &Step) -> bool {
         match self.only {
-            Some(name @ ("clippy" | "tests" | "python" | "versions" | "crashes" | "wagtail")) => {
+            Some(name) if self.is_python_only() || ["clippy", "tests"].contains(&name) => {
                 ["build", name].contains(&step.name)
             }
             Some(name) => step.name == name,
@@ -124,7 +132,7 @@ impl<'a> Options<'a> {
 /// Runs the selected steps and prints how long each one took.
 pub(crate) fn run(options: &Options) -> Result {
     // Install first, so that a password prompt or a missing package does not wait for the build.
-    if matches!(options.only, None | Some("tests" | "python" | "versions" | "crashes" | "wagtail")) {
+    if matches!(options.only, None | Some("tests")) {
         match options.tier {
             Tier::Quick => drop(tools::nextest()?),
             Tier::Default | Tier::Full => tools::install_all()?,

@@ -46,17 +46,21 @@ const CHROMIUM: SystemPackage = SystemPackage { name: "chromium", probe: &["chro
 
 const PROMTOOL: SystemPackage = SystemPackage { name: "prometheus", probe: &["promtool", "--version"] };
 
+const PGBOUNCER: SystemPackage = SystemPackage { name: "pgbouncer", probe: &["/usr/sbin/pgbouncer", "--version"] };
+
+const SETPRIV: SystemPackage = SystemPackage { name: "util-linux", probe: &["setpriv", "--version"] };
+
 const SYSTEM_PACKAGES: [SystemPackage; 10] = [
     PYTHON,
     SystemPackage { name: "curl", probe: &["curl", "--version"] },
     SystemPackage { name: "faketime", probe: &["faketime", "--version"] },
     SystemPackage { name: "openssl", probe: &["openssl", "version"] },
     SystemPackage { name: "nghttp2-client", probe: &["h2load", "--version"] },
-    SystemPackage { name: "pgbouncer", probe: &["/usr/sbin/pgbouncer", "--version"] },
+    PGBOUNCER,
     SystemPackage { name: "pgpool2", probe: &["/usr/sbin/pgpool", "--version"] },
     PROMTOOL,
     SystemPackage { name: "sqlite3", probe: &["sqlite3", "--version"] },
-    SystemPackage { name: "util-linux", probe: &["setpriv", "--version"] },
+    SETPRIV,
 ];
 
 /// Packages that start a service of the same name when they are installed. The tests run their own instances.
@@ -90,6 +94,18 @@ pub(crate) fn install_all() -> Result {
     let node = conda_install("node", "nodejs=22")?;
     let node_apps = install_node_apps(&node)?;
     install_browser(&node, &node_apps)
+}
+
+/// Installs the system packages that the Python package's tests need. It may ask for a password.
+pub(crate) fn install_pgbouncer() -> Result {
+    apt_install(&[PYTHON, PGBOUNCER, SETPRIV])
+}
+
+/// Installs the rest of what those tests need.
+pub(crate) fn install_for_python() -> Result {
+    let (name, spec) = SERVERS[0];
+    conda_install(name, spec)?;
+    install_python_apps().map(drop)
 }
 
 /// Installs the tools that build and check the packages. Returns the Python environment with maturin.
@@ -133,10 +149,14 @@ pub(crate) fn cargo_deny() -> Result<PathBuf> {
 
 /// Returns the Python environment of the tests, installing it if necessary.
 pub(crate) fn install_python_apps() -> Result<PathBuf> {
+    install_pinned_packages("python", "python=3.12")
+}
+
+/// Returns an environment with the tests' packages on the interpreter that the conda specification `spec` selects.
+pub(crate) fn install_pinned_packages(name: &str, spec: &str) -> Result<PathBuf> {
     let requirements = root().join(APPS).join("requirements.txt");
-    let spec = "python=3.12";
-    let python = conda_install("cpython", spec)?.join("bin/python");
-    install_once("python", (spec, fs::read(&requirements)?), |directory| {
+    let python = conda_install(&format!("c{name}"), spec)?.join("bin/python");
+    install_once(name, (spec, fs::read(&requirements)?), |directory| {
         run(create_venv(&python, directory)?.arg("--requirement").arg(&requirements))
     })
 }

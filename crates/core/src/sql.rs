@@ -106,7 +106,8 @@ impl Schema {
     ///
     /// A role that can create nothing in the schema may use it, because the owner has granted it that.
     pub fn untrusted_owner_query(&self) -> String {
-        let can_create = "(has_schema_privilege(n.oid, 'CREATE') OR has_schema_privilege(session_user, n.oid, 'CREATE'))";
+        let can_create =
+            "(has_schema_privilege(n.oid, 'CREATE') OR has_schema_privilege(session_user, n.oid, 'CREATE'))";
         self.untrusted_role_query(OWNERS, can_create)
     }
 

@@ -80,6 +80,16 @@ pub fn start_all() -> Vec<(String, String)> {
             scope.spawn(move || LazyLock::force(url));
         }
     });
+    variables()
+}
+
+/// Like [`start_all`], for only [`POSTGRES_15`] and [`PGBOUNCER`].
+pub fn start_postgres() -> Vec<(String, String)> {
+    LazyLock::force(&PGBOUNCER);
+    variables()
+}
+
+fn variables() -> Vec<(String, String)> {
     STARTED.lock().iter().map(|server| (variable(server.name), server.location.clone())).collect()
 }
 

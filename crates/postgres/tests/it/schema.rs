@@ -202,7 +202,10 @@ async fn schema_of_another_role_is_refused_to_one_that_cannot_create_in_it() {
     let options = options("postgres://unused");
     let manual = db.client.batch_execute(&migration_sql(&options)).await;
     assert_eq!(manual.expect_err("refused").code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
-    assert_eq!(db.count(&format!("SELECT count(*) FROM ({}) AS owners", options.schema.untrusted_owner_query())).await, 1);
+    assert_eq!(
+        db.count(&format!("SELECT count(*) FROM ({}) AS owners", options.schema.untrusted_owner_query())).await,
+        1
+    );
 }
 
 /// A role that may create functions later must not get our functions to call them.
@@ -210,7 +213,9 @@ async fn schema_of_another_role_is_refused_to_one_that_cannot_create_in_it() {
 async fn overloads_are_never_called() {
     let db = SqlClient::connect(&migrated(&POSTGRES_15).await).await;
     let claim = "text, text, text, bytea, text, interval, text, text, text, interval, interval, uuid, interval";
-    for overload in [format!("_insert_claim(uuid, text, {claim})"), "_complete(uuid, text, int, jsonb, bytea, text)".into()] {
+    for overload in
+        [format!("_insert_claim(uuid, text, {claim})"), "_complete(uuid, text, int, jsonb, bytea, text)".into()]
+    {
         db.execute(&format!("CREATE FUNCTION oncekey.{overload} RETURNS boolean RETURN false")).await;
     }
     let claim_new = "claim_new('a', 'a', sha256(''), '1h', 'a', '', '', '', 'v3', '1h', '1h', gen_random_uuid(), '1h')";

@@ -13,12 +13,14 @@ use oncekey_testkit::shared;
 const EX_USAGE: u8 = 64;
 
 fn main() -> io::Result<ExitCode> {
-    let args: Vec<_> = std::env::args_os().skip(1).collect();
+    let mut args = std::env::args_os().skip(1).peekable();
+    let start = if args.next_if_eq("--postgres-only").is_some() { shared::start_postgres } else { shared::start_all };
+    let args: Vec<_> = args.collect();
     let [log_dir, program, args @ ..] = args.as_slice() else {
-        eprintln!("usage: with-servers LOG_DIR PROGRAM [ARGS]");
+        eprintln!("usage: with-servers [--postgres-only] LOG_DIR PROGRAM [ARGS]");
         return Ok(ExitCode::from(EX_USAGE));
     };
-    if Command::new(program).args(args).envs(shared::start_all()).status()?.success() {
+    if Command::new(program).args(args).envs(start()).status()?.success() {
         return Ok(ExitCode::SUCCESS);
     }
     shared::save_logs(Path::new(log_dir))?;
