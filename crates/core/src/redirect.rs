@@ -3,7 +3,7 @@
 //! Such a redirect may come from a router, or from a handler that has done its work. So it is recorded, and
 //! only a request for its `Location` may execute. A proxy can strip a path prefix or hide the port and scheme,
 //! so that request cannot be recognized by its exact URL. It is the one that comes *closer* to the location
-//! than the redirected request did, which a retry never does.
+//! than every earlier request of its key did, which a retry never does.
 
 use http::StatusCode;
 use percent_encoding::percent_decode_str;
@@ -29,7 +29,7 @@ pub struct Address<'a> {
 
 /// How much of a [`Location`] an [`Address`] matches. The fields are compared in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Closeness {
+struct Closeness {
     path_len: usize,
     has_port: bool,
     has_https: bool,
@@ -66,23 +66,58 @@ impl<'a> Location<'a> {
         Some(Self { is_https: scheme.eq_ignore_ascii_case("https:"), host, path, query })
     }
 
-    /// Returns how close `address` is, or `None` if it is somewhere else. The caller compares the queries.
-    pub fn closeness(&self, address: &Address<'_>) -> Option<Closeness> {
-        let has_host = |part: fn(&str) -> &str| {
-            self.host.is_none_or(|host| address.hosts.iter().any(|own| part(own).eq_ignore_ascii_case(part(host))))
-        };
+    /// Returns whether `address` can be this location. The caller compares the queries.
+    pub fn matches(&self, address: &Address<'_>) -> bool {
+        self.closeness(address).is_some()
+    }
+
+    /// Returns how close `address` is, or `None` if it is somewhere else.
+    fn closeness(&self, address: &Address<'_>) -> Option<Closeness> {
         let path = decode(address.path);
-        (has_host(without_port) && self.path.ends_with(&path)).then(|| Closeness {
+        (self.has_host(address, without_port) && self.path.ends_with(&path)).then(|| Closeness {
             path_len: path.len(),
-            has_port: has_host(without_default_port),
+            has_port: self.has_host(address, without_default_port),
             has_https: self.is_https && !address.is_plain,
         })
+    }
+
+    fn has_host(&self, address: &Address<'_>, part: fn(&str) -> &str) -> bool {
+        self.host.is_none_or(|host| address.hosts.iter().any(|own| part(own).eq_ignore_ascii_case(part(host))))
     }
 
     /// Returns whether this is `address` with the scheme `https`, on any port.
     pub fn is_https_of(&self, address: &Address<'_>) -> bool {
         self.is_https && self.closeness(address).is_some_and(|closeness| closeness.path_len == self.path.len())
     }
+}
+
+/// A recorded redirect.
+#[derive(Clone, Debug)]
+pub struct Hop<'a> {
+    /// The address of the redirected request.
+    pub from: Address<'a>,
+    /// Where it was sent.
+    pub to: Location<'a>,
+}
+
+impl Hop<'_> {
+    /// Returns whether the location names another host or port than its request had, or upgrades it to `https`.
+    fn changes_origin(&self) -> bool {
+        !self.to.has_host(&self.from, without_default_port) || (self.to.is_https && self.from.is_plain)
+    }
+}
+
+/// Returns whether `address` is closer to where consecutive `hops` lead than their first request was.
+///
+/// A client can reach one handler under many names. So the host, port and scheme count only if a hop changed them.
+pub fn is_closer(address: &Address<'_>, hops: &[Hop<'_>]) -> bool {
+    let (Some(first), Some(last)) = (hops.first(), hops.last()) else { return false };
+    let is_closer_at = |is_https, host| {
+        let end = Location { is_https, host, ..last.to.clone() };
+        end.closeness(address) > end.closeness(&first.from)
+    };
+    let change = hops.iter().rfind(|hop| hop.changes_origin());
+    is_closer_at(false, None) || change.is_some_and(|hop| is_closer_at(hop.to.is_https, hop.to.host))
 }
 
 /// Clients differ in which characters they escape.
@@ -106,7 +141,7 @@ fn without_dot_segments(path: &str) -> String {
 }
 
 /// Returns the name in a `Host` value.
-pub fn without_port(host: &str) -> &str {
+fn without_port(host: &str) -> &str {
     host.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).map_or(host, |(name, _)| name)
 }
 

@@ -61,7 +61,7 @@ use tracing::Span;
 
 pub use self::attempt::{Attempt, NotExecuted};
 use self::call::Answer;
-pub use self::call::{Call, CallResult, Classified, Execution, ExecutionMode, Failure, Handler, Relation, Reply};
+pub use self::call::{Call, CallResult, Classified, Execution, ExecutionMode, Failure, Handler, Reply};
 use self::flight::{LeaderGuard, Phase, Role};
 use self::follower::Follower;
 use self::leader::{Caller, Leader};

@@ -6,9 +6,9 @@ use futures_util::future::BoxFuture;
 use http::Response;
 use oncekey_core::policy::{Policy, ResponseClass, Timing};
 use oncekey_core::record::Origin;
-use oncekey_core::{Cause, Fingerprint, Identity, Recipe, Record, RecordedResponse, Token};
-use oncekey_store::QueuedRequest;
+use oncekey_core::{Cause, Fingerprint, Identity, Recipe, RecordedResponse, Token};
 use oncekey_store::queue::FOREVER;
+use oncekey_store::{QueuedRequest, RecordSnapshot};
 
 use super::attempt::{Attempt, NotExecuted};
 use super::settings::MAX_TIMEOUT;
@@ -80,9 +80,10 @@ pub trait Handler: Send + Sync {
     /// Computes the request's fingerprint under an existing record's recipe.
     fn fingerprint(&self, recipe: &Recipe) -> Fingerprint;
 
-    /// Compares the request with a record of its key, whose response is `redirect`.
-    fn relation_to(&self, _record: &Record, _redirect: &RecordedResponse) -> Relation {
-        Relation::Unrelated
+    /// Returns whether this is the request for the location of the last of `redirects`, the key's first records.
+    /// It must not repeat the request of any of them, because it executes in the next record.
+    fn follows(&self, _redirects: &[RecordSnapshot]) -> bool {
+        false
     }
 
     /// Executes the request under a claim.
@@ -90,17 +91,6 @@ pub trait Handler: Send + Sync {
 
     /// Sends the request without a claim, because the store is unavailable and the route fails open.
     fn forward(self: Box<Self>) -> BoxFuture<'static, Result<Response<ResponseBody>, Failure>>;
-}
-
-/// How a request relates to a recorded redirect.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Relation {
-    /// It is the request that was redirected.
-    Repeats,
-    /// It is that request, sent to the redirect's location. It continues in the key's next record.
-    Follows,
-    /// It is any other request.
-    Unrelated,
 }
 
 /// The response to an attempt.

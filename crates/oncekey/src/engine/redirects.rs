@@ -15,7 +15,7 @@ use oncekey_store::{RecordSnapshot, StoreError};
 use tokio::time::timeout;
 
 use super::Engine;
-use super::call::{Call, CallResult, Relation, Reply};
+use super::call::{Call, CallResult, Reply};
 use super::node::Node;
 
 /// Returns whether a call that got `reply` may belong to a later record. Even a running record does not rule
@@ -70,19 +70,14 @@ async fn find_place(node: &Node, call: &Call) -> Result<(Vec<RecordSnapshot>, Op
     let mut place = 0;
     for step in 0..=MAX_REDIRECTS {
         let Some(found) = read(node, call.identity.after_redirects(step).id()).await? else { break };
-        let redirect = completed_response(&found).filter(|sent| moves_request(sent.status) && step < MAX_REDIRECTS);
-        let relation = redirect.map(|redirect| call.handler.relation_to(&found.record, redirect));
+        let is_redirect = completed_response(&found).is_some_and(|sent| moves_request(sent.status));
         chain.push(found);
-        match relation {
-            Some(Relation::Follows) => place = step + 1,
-            // A later redirect may lead back to this URL, but its handler must not run again.
-            Some(Relation::Repeats) => {
-                place = step;
-                break;
-            }
-            // The call may be for the location of a later redirect.
-            Some(Relation::Unrelated) => {}
-            None => break,
+        if !is_redirect || step == MAX_REDIRECTS {
+            break;
+        }
+        // Read on in either case, because the call may be for the location of a later redirect.
+        if call.handler.follows(&chain) {
+            place = step + 1;
         }
     }
     let own = chain.drain(place..).next();

@@ -1,23 +1,25 @@
 //! Compares a request with a recorded redirect (protocol rule E17).
 //!
 //! A record has the path of its request, but not the host, scheme or query. So a redirect is recorded with a
-//! *note*, a header that is never sent. The note leaves out the query, which can hold a secret.
+//! *note*, a header that is never sent. The query can hold a secret, so the note has the request's fingerprint
+//! without it instead. That lets a request be compared even if the location drops the query.
 
+use bytes::Bytes;
 use http::header::LOCATION;
 use http::uri::Scheme;
-use http::{HeaderMap, HeaderName, HeaderValue, Uri, request};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri, request};
 use oncekey_core::fingerprint::{Body, RequestParts};
-use oncekey_core::redirect::{Address, Location, without_port};
-use oncekey_core::{Fingerprint, Recipe, Record};
+use oncekey_core::redirect::{Address, Hop, Location, is_closer};
+use oncekey_core::{Fingerprint, Recipe, Record, Scope};
+use oncekey_store::RecordSnapshot;
 
-use crate::engine::Relation;
 use crate::request::uri::{hosts, original_uri};
 use crate::request::{BufferedRequest, request_parts};
 use crate::response::REDIRECT_NOTE;
 use crate::route::Route;
 
 /// The parts of a request's head that make up its URL. They are parsed only for a redirect.
-pub(crate) struct RequestUrl {
+struct RequestUrl {
     uri: Uri,
     hosts: [Option<HeaderValue>; 2],
     forwarded_scheme: Option<HeaderValue>,
@@ -25,7 +27,7 @@ pub(crate) struct RequestUrl {
 }
 
 impl RequestUrl {
-    pub(crate) fn new(head: &request::Parts) -> Self {
+    fn new(head: &request::Parts) -> Self {
         static FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
         let uri = original_uri(head).clone();
         let is_tls = head.extensions.get().or(uri.scheme()) == Some(&Scheme::HTTPS);
@@ -45,35 +47,68 @@ impl RequestUrl {
     fn query(&self) -> &str {
         self.uri.query().unwrap_or_default()
     }
+}
+
+/// What is kept of a request while it executes, in case its response is a redirect.
+pub(crate) struct SentRequest {
+    url: RequestUrl,
+    /// Kept only if the URL has a query. Otherwise the record's own fingerprint serves.
+    content: Option<Box<(Method, HeaderMap, Bytes)>>,
+}
+
+impl SentRequest {
+    pub(crate) fn new(head: &request::Parts, body: &Bytes) -> Self {
+        let url = RequestUrl::new(head);
+        let content = url.uri.query().map(|_| Box::new((head.method.clone(), head.headers.clone(), body.clone())));
+        Self { url, content }
+    }
 
     /// Returns whether a response with these headers asks for `https` although the request's scheme is
     /// unknown. The request that follows it would look exactly like a retry.
     pub(crate) fn is_hidden_upgrade(&self, response: &HeaderMap, recipe: &Recipe) -> bool {
+        let url = &self.url;
         let is_upgrade = |location: Location<'_>| {
-            location.is_https_of(&self.address()) && recipe.is_same_query(location.query, self.query())
+            location.is_https_of(&url.address()) && recipe.is_same_query(location.query, url.query())
         };
-        self.forwarded_scheme.is_none() && !self.is_tls && location(response, self.uri.path()).is_some_and(is_upgrade)
+        url.forwarded_scheme.is_none() && !url.is_tls && location(response, url.uri.path()).is_some_and(is_upgrade)
     }
 
-    /// Returns the note to record with a redirect that has these headers.
-    pub(crate) fn note(&self, response: &HeaderMap, recipe: &Recipe) -> Option<HeaderValue> {
-        let location = location(response, self.uri.path())?;
-        let loses_query = !self.query().is_empty() && !recipe.is_same_query(location.query, self.query());
-        let Address { is_plain, hosts: [host, forwarded_host], .. } = self.address();
+    /// Returns the note to record with a redirect.
+    pub(crate) fn note(&self, route: &Route) -> Option<HeaderValue> {
+        let Address { is_plain, hosts: [host, forwarded_host], .. } = self.url.address();
         let scheme = if is_plain { PLAIN } else { "-" };
-        let query = if loses_query { LOSES_QUERY } else { "-" };
-        HeaderValue::try_from(format!("{scheme},{host},{forwarded_host},{query}")).ok()
+        let digest = self.fingerprint_without_query(route).as_ref().map(encode_digest).unwrap_or_default();
+        HeaderValue::try_from(format!("{scheme},{host},{forwarded_host},{digest}")).ok()
+    }
+
+    fn fingerprint_without_query(&self, route: &Route) -> Option<Fingerprint> {
+        let (method, headers, bytes) = self.content.as_deref()?;
+        let body = Body::decode(headers, bytes, route.max_request_size).ok()?;
+        let parts = RequestParts { method, path: self.url.uri.path(), query: None, headers, body: &body };
+        Some(Fingerprint::compute(&parts, &route.recipe))
     }
 }
 
 const PLAIN: &str = "http";
-const LOSES_QUERY: &str = "query";
 
-/// Returns the address of the redirected request, and whether the location lacks its query.
-fn read_note<'a>(response: &'a HeaderMap, path: &'a str) -> Option<(Address<'a>, bool)> {
-    let mut fields = response.get(REDIRECT_NOTE)?.to_str().ok()?.split(',');
+fn encode_digest(fingerprint: &Fingerprint) -> String {
+    Scope::digest(fingerprint.digest())
+}
+
+/// Returns the address of the redirected request and, if it had a query, its digest without that.
+fn read_note(redirect: &RecordSnapshot) -> Option<(Address<'_>, &str)> {
+    let mut fields = redirect.response.as_ref()?.headers.get(REDIRECT_NOTE)?.to_str().ok()?.split(',');
+    let path = &redirect.record.origin.path;
     let address = Address { is_plain: fields.next()? == PLAIN, hosts: [fields.next()?, fields.next()?], path };
-    Some((address, fields.next()? == LOSES_QUERY))
+    Some((address, fields.next()?))
+}
+
+/// A redirect that an application or an operator recorded has no note. It is then assumed to come from the
+/// origin of `address`, so that only its path can show progress.
+fn read_hop<'a>(redirect: &'a RecordSnapshot, address: Address<'a>) -> Option<Hop<'a>> {
+    let path = &redirect.record.origin.path;
+    let from = read_note(redirect).map_or(Address { path, ..address }, |(from, _)| from);
+    Some(Hop { from, to: location(&redirect.response.as_ref()?.headers, path)? })
 }
 
 /// Returns the member that the proxy nearest to the client added to a list.
@@ -85,37 +120,29 @@ fn location<'a>(response: &'a HeaderMap, base: &str) -> Option<Location<'a>> {
     Location::resolve(str::from_utf8(response.get(LOCATION)?.as_bytes()).ok()?, base)
 }
 
-/// Compares a request with a record whose response is a redirect with these headers.
-pub(crate) fn relation(request: &BufferedRequest, route: &Route, record: &Record, response: &HeaderMap) -> Relation {
-    let Ok(body) = Body::decode(&request.head.headers, &request.body.bytes, route.max_request_size) else {
-        return Relation::Unrelated;
-    };
-    let (path, recipe) = (&*record.origin.path, record.fingerprint.recipe());
-    let parts = request_parts(&request.head, &body);
-    let matches_with =
-        |query| Fingerprint::compute(&RequestParts { path, query, ..parts }, recipe) == record.fingerprint;
-
+/// Returns whether a request is for the location of the last of `redirects`, and repeats none of their requests.
+pub(crate) fn follows(request: &BufferedRequest, route: &Route, redirects: &[RecordSnapshot]) -> bool {
     let url = RequestUrl::new(&request.head);
     let address = url.address();
-    // A redirect that an application or an operator recorded has no note. Only its path can then show progress.
-    let (redirected, loses_query) = read_note(response, path).unwrap_or((Address { path, ..address }, false));
-    let is_same_but_for_path = matches_with(parts.query);
-    let is_followed = |location: Location<'_>| {
-        let closeness_before = location.closeness(&redirected).filter(|_| is_same_but_for_path);
-        // The fingerprint cannot be computed without the query, so only the method is left to compare.
-        let cannot_compare = loses_query && request.origin(route).method == record.origin.method;
-        recipe.is_same_query(location.query, url.query())
-            && location.closeness(&address) > closeness_before
-            && (is_same_but_for_path || cannot_compare || matches_with(None))
-    };
-    if location(response, path).is_some_and(is_followed) {
-        Relation::Follows
-    } else if is_same_but_for_path
-        && address.path == path
-        && without_port(address.hosts[1]).eq_ignore_ascii_case(without_port(redirected.hosts[1]))
-    {
-        Relation::Repeats
-    } else {
-        Relation::Unrelated
+    let hops: Option<Vec<_>> = redirects.iter().map(|redirect| read_hop(redirect, address)).collect();
+    let (Some(hops @ [.., Hop { to, .. }]), Some(last)) = (hops.as_deref(), redirects.last()) else { return false };
+    if !to.matches(&address) || !last.record.fingerprint.recipe().is_same_query(to.query, url.query()) {
+        return false;
     }
+
+    let Ok(body) = Body::decode(&request.head.headers, &request.body.bytes, route.max_request_size) else {
+        return false;
+    };
+    let parts = request_parts(&request.head, &body);
+    let fingerprint_at = |record: &Record, query| {
+        Fingerprint::compute(&RequestParts { path: &record.origin.path, query, ..parts }, record.fingerprint.recipe())
+    };
+    let is_same_but_for_path = |record: &Record| fingerprint_at(record, parts.query) == record.fingerprint;
+    let is_same_but_for_url = || {
+        let without_query = fingerprint_at(&last.record, None);
+        without_query == last.record.fingerprint
+            || read_note(last).is_some_and(|(_, digest)| digest == encode_digest(&without_query))
+    };
+    let repeats = |step: usize| !is_closer(&address, &hops[step..]) && is_same_but_for_path(&redirects[step].record);
+    (is_same_but_for_path(&last.record) || is_same_but_for_url()) && !(0..hops.len()).any(repeats)
 }

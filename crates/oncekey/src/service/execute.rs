@@ -17,7 +17,8 @@ use http_body_util::BodyExt;
 use oncekey_core::policy::{RecordingPolicy, ResponseClass};
 use oncekey_core::redirect::moves_request;
 use oncekey_core::response::{RecordedBody, RecordedResponse, strip_hop_by_hop, strip_reserved};
-use oncekey_core::{Cause, Fingerprint, Identity, Recipe, Record, TraceContext, claim_header};
+use oncekey_core::{Cause, Fingerprint, Identity, Recipe, TraceContext, claim_header};
+use oncekey_store::RecordSnapshot;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout, timeout_at};
 use tower::ServiceExt;
@@ -26,9 +27,9 @@ use crate::body::budget::{MemoryPermit, MemoryPool, SMALL_BODY_LIMIT};
 use crate::body::buffer::BodyBuffer;
 use crate::body::stream::{BufferedPrefix, CaptureLimits, failed_body, stream, stream_and_capture};
 use crate::body::{BodyError, InnerBody, RequestBody, ResponseBody, is_event_stream, trailers};
-use crate::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted, Relation};
+use crate::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
 use crate::future::{pin_in_place, with_deadline};
-use crate::request::redirect::{self, RequestUrl};
+use crate::request::redirect::{self, SentRequest};
 use crate::request::{BufferedRequest, jsonrpc};
 use crate::response::{OPERATION_ID, REDIRECT_NOTE, REQUEST_DIGEST, grpc, header_value, original_response};
 use crate::service::{InnerService, MatchedRoute};
@@ -59,8 +60,8 @@ impl<S: InnerService> Handler for Executor<S> {
         self.request.fingerprint(&self.route, recipe).expect("the body was already decoded within the same limit")
     }
 
-    fn relation_to(&self, record: &Record, redirect: &RecordedResponse) -> Relation {
-        redirect::relation(&self.request, &self.route, record, &redirect.headers)
+    fn follows(&self, redirects: &[RecordSnapshot]) -> bool {
+        redirect::follows(&self.request, &self.route, redirects)
     }
 
     fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
@@ -98,6 +99,7 @@ impl<S: InnerService> Executor<S> {
             attempt.begin().await.map_err(Failure::NotSent)?;
         }
 
+        let sent = SentRequest::new(&head, &body.bytes);
         let headers = &mut head.headers;
         // This fails only if the map is close to its maximum size.
         let _ = headers.try_reserve(ADDED_HEADERS);
@@ -117,7 +119,6 @@ impl<S: InnerService> Executor<S> {
             head.headers.insert(name, header_value(identity.forwarded_key()));
         }
 
-        let url = RequestUrl::new(&head);
         let response = service.call(Request::from_parts(*head, RequestBody::budgeted(body.bytes, body.permit)));
         let (mut head, body) = response.await.map_err(|error| failure(&*error.into()))?.into_parts();
         strip_hop_by_hop(&mut head.headers);
@@ -128,7 +129,7 @@ impl<S: InnerService> Executor<S> {
         strip_reserved(&mut head.headers, &route.key_header);
         let trace = head.extensions.remove();
         let is_redirect = moves_request(head.status) && route.policy.recording.listed_class(head.status).is_none();
-        let redirected = is_redirect.then(|| Box::new(url));
+        let redirected = is_redirect.then(|| Box::new(sent));
         Ok((ResponseHead { head, redirected, declared, trace, route, identity, request_digest }, body))
     }
 }
@@ -164,8 +165,8 @@ fn error_chain(error: &(dyn std::error::Error + 'static)) -> String {
 struct ResponseHead {
     /// Excludes hop-by-hop headers and oncekey's own headers.
     head: response::Parts,
-    /// The request's URL, if the response is a redirect that no status list covers.
-    redirected: Option<Box<RequestUrl>>,
+    /// The request, if the response is a redirect that no status list covers.
+    redirected: Option<Box<SentRequest>>,
     /// The outcome that the upstream declared in `Oncekey-Outcome`.
     declared: Option<ResponseClass>,
     /// The trace context of the execution, if the inner service provided one.
@@ -367,7 +368,7 @@ impl ResponseHead {
             response = response.with_trailers(trailers, self.recording());
         }
         response.headers.extend(self.request_digest.iter().map(|digest| (REQUEST_DIGEST, header_value(digest))));
-        if let Some(note) = self.redirected.as_ref().and_then(|url| url.note(headers, &self.route.recipe)) {
+        if let Some(note) = self.redirected.as_ref().and_then(|sent| sent.note(&self.route)) {
             response.headers.insert(REDIRECT_NOTE, note);
         }
         let by_success =
@@ -381,7 +382,7 @@ impl ResponseHead {
         let recording = self.recording();
         let headers = &self.head.headers;
         let is_hidden_upgrade =
-            self.redirected.as_ref().is_some_and(|url| url.is_hidden_upgrade(headers, &self.route.recipe));
+            self.redirected.as_ref().is_some_and(|sent| sent.is_hidden_upgrade(headers, &self.route.recipe));
         let by_status = |status, may_retry| {
             if is_hidden_upgrade || recording.is_payment_challenge(status, headers) {
                 ResponseClass::Released

@@ -28,7 +28,7 @@ use proptest::test_runner::{Config, RngSeed, TestError, TestRunner, contextualiz
 use proptest_state_machine::ReferenceStateMachine as _;
 
 use crate::model::cluster::{Backend, Cluster, Encryption};
-use crate::model::steps::{Action, Fault, Key, Pick, Scenario, ScheduledFault, Step, Until, Upstream};
+use crate::model::steps::{Action, Fault, Key, Pick, Route, Scenario, ScheduledFault, Step, Until, Upstream};
 
 const STEPS_PER_SCENARIO: usize = 100;
 
@@ -95,7 +95,7 @@ fn check_redis(seed: u64, encryption: Encryption) {
     });
 }
 
-const KEY: Key = Key { namespace: 0, scope: "alice", retries_unknown: false, is_moved: false };
+const KEY: Key = Key { namespace: 0, scope: "alice", route: Route::HoldsUnknown, is_moved: false };
 
 /// Runs one scenario on SQLite.
 fn check_steps(steps: impl IntoIterator<Item = Step>) {
@@ -137,6 +137,32 @@ fn redirect_outlasts_the_unknown_outcome_that_follows_it() {
         (moved, Action::Request, Upstream::Created),
     ];
     check_steps(steps.map(|(key, action, upstream)| Step { key, node: 0, action, upstream, slow: false, fault: None }));
+}
+
+/// The redirect is committed while its request still runs, and the node that commits the next record crashes.
+#[test]
+fn transaction_after_a_redirect_commits_once() {
+    let [first, moved] = Key { route: Route::Transactional, ..KEY }.chain();
+    for redirect in [Upstream::Redirects, Upstream::Moves] {
+        let steps = [
+            (first, Action::Duplicates, redirect),
+            (moved, Action::Duplicates, Upstream::Disconnects),
+            (first, Action::Respond(Pick::Oldest), Upstream::Created),
+            (moved, Action::Enqueue, Upstream::Created),
+            (moved, Action::Work, Upstream::Disconnects),
+            (moved, Action::Crash, Upstream::Created),
+            (moved, Action::Wait(Until::LeasesExpire), Upstream::Created),
+            (moved, Action::Duplicates, Upstream::Created),
+        ];
+        check_steps(steps.map(|(key, action, upstream)| Step {
+            key,
+            node: 0,
+            action,
+            upstream,
+            slow: true,
+            fault: None,
+        }));
+    }
 }
 
 #[test]

@@ -123,12 +123,16 @@ async fn no_other_request_executes() {
 
 #[tokio::test(start_paused = true)]
 async fn request_for_the_location_needs_the_same_method_and_body() {
-    let harness = start(&["/new?a=1"]).await;
-    send(&harness, "/old?a=1").await;
-    let mut put = request("/new?a=1", "order");
-    *put.method_mut() = http::Method::PUT;
-    for other in [request("/new?a=1", "other"), put] {
-        assert_eq!(describe(&harness.send(other).await), "key-reused");
+    for location in [&["/new?a=1"], &["/new?a=2"], &["/new"], &["/old"]] {
+        let harness = start(location).await;
+        let [url] = location;
+        send(&harness, "/old?a=1").await;
+        let mut put = request(url, "order");
+        *put.method_mut() = http::Method::PUT;
+        for other in [request(url, "other"), put] {
+            assert_eq!(describe(&harness.send(other).await), "key-reused", "{url}");
+        }
+        assert_eq!(send(&harness, url).await, "run 2", "{url}");
     }
 }
 
@@ -153,10 +157,36 @@ async fn chain_has_at_most_five_steps() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn redirect_back_to_an_earlier_url_does_not_execute_it_again() {
-    let harness = start(&["/b", "/a"]).await;
-    for (url, expected) in [("/a", "moved"), ("/b", "moved"), ("/a", "replay moved")] {
-        assert_eq!(send(&harness, url).await, expected);
+async fn earlier_path_executes_again_only_at_an_origin_that_a_redirect_named() {
+    const REPLAY: &str = "replay moved";
+    // The URLs that are redirected, their locations, and a last request.
+    let cases: [(&[&str], &[&str], &str, &str); 17] = [
+        (&["/a", "/b"], &["/b", "/a"], "/a", REPLAY),
+        (&["/a", "/b"], &["/b", "/a"], "http://alias/a", REPLAY),
+        (&["/a", "/b"], &["/b", "/a"], "http://api:81/a", REPLAY),
+        (&["/a", "/b"], &["/b", "/a"], "https://api/a", REPLAY),
+        (&["/a", "/b"], &["/b", "/%61"], "/%61", "key-reused"),
+        (&["/s", "/a", "/b"], &["/a", "/b", "/a"], "http://alias/a", REPLAY),
+        // The location only repeats the name that the client chose.
+        (&["/a", "http://alias/b"], &["/b", "http://alias/a"], "http://alias/a", REPLAY),
+        (&["/a", "/b"], &["/b", "http://www/a"], "http://www/a", "run 3"),
+        (&["/a", "/b"], &["/b", "http://api:81/a"], "http://api:81/a", "run 3"),
+        (&["/a", "/b"], &["/b", "https://api/a"], "https://api/a", "run 3"),
+        (&["/a", "http://api:81/b"], &["http://api:81/b", "/a"], "http://api:81/a", "run 3"),
+        (&["/a", "http://www/b"], &["http://www/b", "/a"], "http://www/a", "run 3"),
+        (&["/a", "http://www/b"], &["http://www/b", "/a"], "/a", REPLAY),
+        (&["/a", "http://www/b"], &["http://www/b", "/a"], "http://alias/a", REPLAY),
+        (&["/a", "http://www/b"], &["http://www/b", "http://api/a"], "/a", REPLAY),
+        (&["/a", "http://www/b", "/c"], &["http://www/b", "http://api/c", "/a"], "http://www/a", REPLAY),
+        // The port was named before `/a` ran, and a proxy hid it that time.
+        (&["/s", "/a", "/b"], &["http://api:81/a", "/b", "/a"], "http://api:81/a", REPLAY),
+    ];
+    for (urls, locations, last, expected) in cases {
+        let harness = start(locations).await;
+        for url in urls {
+            assert_eq!(send(&harness, url).await, "moved", "{url} of {locations:?}");
+        }
+        assert_eq!(send(&harness, last).await, expected, "{last} after {locations:?}");
     }
 }
 
@@ -266,10 +296,15 @@ async fn queued_request_for_the_location_can_be_polled_by_its_owner() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn cycle_executes_nothing_again_on_another_port() {
-    let harness = start(&["/b", "/a"]).await;
-    for url in ["http://api:81/a", "http://api:81/b"] {
-        assert_eq!(send(&harness, url).await, "moved");
+async fn only_a_purge_of_the_first_record_frees_the_key() {
+    for (purged, expected) in [(0, "run 4"), (1, "key-reused")] {
+        let harness = start(&["/b", "/c"]).await;
+        let mut ids = Vec::new();
+        for url in ["/a", "/b", "/c"] {
+            let response = harness.send(request(url, "order")).await;
+            ids.push(header_values(&response, "oncekey-operation-id")[0].parse().unwrap());
+        }
+        harness.store.purge(ids[purged]).await.unwrap();
+        assert_eq!(send(&harness, "/c").await, expected);
     }
-    assert_eq!(send(&harness, "http://api:82/a").await, "replay moved");
 }

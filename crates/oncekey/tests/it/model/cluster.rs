@@ -26,7 +26,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use crate::model::model::{MAX_ATTEMPTS, MOVED_BODY, ORIGINAL_BODY, OTHER_BODY, Request, TTL, UNKNOWN_TTL};
 use crate::model::network::{Connection, Network, Sender, SharedNetwork, key_of};
-use crate::model::steps::{Action, Key, Pick, Step, Until, Upstream, namespace};
+use crate::model::steps::{Action, Key, Pick, Route, Step, Until, Upstream, namespace};
 
 const LEASE: Duration = Duration::from_secs(90);
 const WORKERS: usize = 16;
@@ -137,11 +137,11 @@ impl<'a> Cluster<'a> {
             run_until_idle(&runtime);
             self.run_store_calls();
         }
-        let network = Arc::clone(&self.network);
+        let own_connection = Arc::clone(&connection);
         let resume = move |reserved: &ReservedOperation| {
             let key = key_of(reserved.snapshot.record.identity.id());
             let body = reserved.snapshot.record.fingerprint.digest()[0];
-            Ok(new_call(&network, Request { key, body, queued: Some(reserved.request.clone()) }))
+            Ok(new_call(&own_connection, Request { key, body, queued: Some(reserved.request.clone()) }))
         };
         let engine = runtime.block_on(async {
             let engine = starting.await.expect("join task").expect("start engine");
@@ -296,7 +296,7 @@ impl<'a> Cluster<'a> {
 
     fn send(&self, node: usize, key: Key, body: u8, mode: ExecutionMode) {
         let [first, moved] = key.chain();
-        let call = Call { mode, ..new_call(&self.network, Request { key: first, body, queued: None }) };
+        let call = Call { mode, ..new_call(&self.nodes[node].connection, Request { key: first, body, queued: None }) };
         let (engine, network) = (self.nodes[node].engine.clone(), Arc::clone(&self.network));
         self.nodes[node].runtime.spawn(async move {
             if let CallResult::Reply(outcome) = engine.run(call).await {
@@ -465,16 +465,17 @@ fn take<T>(queue: &mut VecDeque<T>, pick: Pick) -> Option<T> {
     }
 }
 
-fn new_call(network: &SharedNetwork, request: Request) -> Call {
+fn new_call(connection: &Arc<Connection>, request: Request) -> Call {
     let key = request.key;
-    let handler = Box::new(Sender(Arc::clone(network), request));
+    let handler = Box::new(Sender(Arc::clone(connection), request));
     Call {
         identity: key.identity(),
         fingerprint: handler.fingerprint(&Recipe::default()),
         origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
         policy: Arc::new(Policy {
             timing: Timing { ttl: TTL, unknown_ttl: UNKNOWN_TTL, ..Timing::default() },
-            on_unknown: if key.retries_unknown { OnUnknown::Retry } else { OnUnknown::Hold },
+            on_unknown: if key.route == Route::RetriesUnknown { OnUnknown::Retry } else { OnUnknown::Hold },
+            transactional: key.route == Route::Transactional,
             max_attempts: MAX_ATTEMPTS,
             ..Policy::default()
         }),

@@ -12,7 +12,7 @@ use oncekey_core::{EffectiveState, OwnerId, RecordedResponse, Timestamp, Token, 
 use oncekey_store::{QueuedRequest, RecordSnapshot};
 use oncekey_testkit::store::samples;
 
-use crate::model::steps::{Key, Upstream};
+use crate::model::steps::{Key, Route, Upstream};
 
 pub(crate) const TTL: Duration = Duration::from_mins(10);
 pub(crate) const UNKNOWN_TTL: Duration = Duration::from_mins(20);
@@ -105,14 +105,14 @@ impl KeyModel {
         ensure(self.recorded(now).is_none(), "a completed operation ran again")?;
         ensure(!self.is_sent, "an operation ran twice at once")?;
         if let Some(effect) = self.effect(now) {
-            ensure(request.key.retries_unknown, "an operation ran again after it took effect")?;
+            ensure(request.key.route == Route::RetriesUnknown, "an operation ran again after it took effect")?;
             ensure(request.body == effect.body, "a different request took over a key")?;
         }
-        if matches!(upstream, Upstream::Created | Upstream::Disconnects | Upstream::Redirects) {
+        if upstream.takes_effect() {
             self.effect = Some(Effect { body: request.body, protected_until: now.after(UNKNOWN_TTL) });
         }
         self.is_sent = self.claim.is_some();
-        self.may_be_unknown |= upstream == Upstream::Disconnects;
+        self.may_be_unknown |= upstream == Upstream::Disconnects && request.key.route != Route::Transactional;
         // A queued operation must be sent again only if it was throttled and has attempts left.
         self.must_run &= upstream == Upstream::Throttles && attempt < MAX_ATTEMPTS;
         Ok(())

@@ -11,10 +11,11 @@ use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use http::{Response, StatusCode};
 use oncekey::ResponseBody;
-use oncekey::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted, Relation};
+use oncekey::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{
-    Cause, Event, Fingerprint, OwnerId, Recipe, Record, RecordId, RecordedResponse, Scope, State, Timestamp, Token,
+    Cause, Event, Fingerprint, OwnerId, Recipe, RecordId, RecordedResponse, Scope, State, Timestamp, Token,
+    claim_header,
 };
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee, ManualClock,
@@ -25,7 +26,7 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use crate::model::model::{CheckResult, KeyModel, MOVED_BODY, ORIGINAL_BODY, Request};
-use crate::model::steps::{Fault, Key, ScheduledFault, Upstream};
+use crate::model::steps::{Fault, Key, Route, ScheduledFault, Upstream};
 
 /// A claim that arrives later than this may be past its deadline, so it counts as lost.
 const MAX_CLAIM_DELAY: Duration = Duration::from_mins(10);
@@ -81,6 +82,18 @@ impl Network {
         }
     }
 
+    fn on_finished(&mut self, key: Key, token: Token, outcome: &Outcome) {
+        self.model_for_update(key).on_claim_ended(token);
+        if let (Event::Complete, Some(response)) = (outcome.event, &outcome.response) {
+            self.check(key, |model, now| model.on_completed(response, now));
+            let [first, moved] = key.chain();
+            if key == first && self.delayed.is_empty() {
+                let now = self.clock.now();
+                self.model_for_update(moved).on_first_completed(response, now);
+            }
+        }
+    }
+
     fn next_fault(&mut self) -> Option<Fault> {
         let ScheduledFault { fault, after_calls } = self.fault.take()?;
         if after_calls > 0 {
@@ -102,54 +115,48 @@ pub(crate) fn key_of(id: RecordId) -> Key {
 }
 
 /// Sends a request to the upstream.
-async fn execute(network: SharedNetwork, request: Request, attempt: Attempt) -> Result<Execution, Failure> {
-    if let Err(error) = attempt.begin().await {
-        return Err(Failure::NotSent(error));
-    }
+async fn execute(connection: Arc<Connection>, request: Request, attempt: Attempt) -> Result<Execution, Failure> {
+    attempt.begin().await.map_err(Failure::NotSent)?;
     let request = Request { key: key_of(attempt.id), ..request };
-    let (release, released) = oneshot::channel();
-    let result = {
-        let mut network = network.lock();
-        let upstream = network.upstream;
-        let model = network.model_for_update(request.key);
-        let mut respond = |status: StatusCode, class| {
-            let response = model.new_response(request.key, Some(request.body), status).into();
-            let classified = Classified { response, class, conclusive: status.is_success() };
-            Ok(Execution { original: Response::new(ResponseBody::whole("".into())).into(), classified, stream: None })
-        };
-        let result = match upstream {
-            Upstream::Created => respond(StatusCode::CREATED, ResponseClass::Completed),
-            Upstream::Redirects => respond(StatusCode::TEMPORARY_REDIRECT, ResponseClass::Completed),
-            Upstream::Unauthorized => respond(StatusCode::UNAUTHORIZED, ResponseClass::Released),
-            Upstream::Throttles => respond(StatusCode::TOO_MANY_REQUESTS, ResponseClass::Failed),
-            Upstream::Disconnects => Err(Failure::Lost(Cause::ConnectionLost, String::new())),
-            Upstream::Unreachable => return Err(Failure::NotSent(NotExecuted::because("refused"))),
-        };
-        network.check(request.key, |model, now| model.on_sent(&request, attempt.number, upstream, now));
-        if !network.slow {
-            return result;
-        }
-        network.held_responses.push_back(release);
-        result
+    let (key, network) = (request.key, &connection.network);
+    let upstream = network.lock().upstream;
+    let (status, class) = match upstream {
+        Upstream::Created | Upstream::Disconnects => (StatusCode::CREATED, ResponseClass::Completed),
+        Upstream::Redirects | Upstream::Moves => (StatusCode::TEMPORARY_REDIRECT, ResponseClass::Completed),
+        Upstream::Unauthorized => (StatusCode::UNAUTHORIZED, ResponseClass::Released),
+        Upstream::Throttles => (StatusCode::TOO_MANY_REQUESTS, ResponseClass::Failed),
+        Upstream::Unreachable => return Err(Failure::NotSent(NotExecuted::because("refused"))),
     };
-    let _ = released.await;
-    result
+    let response = Arc::new(network.lock().model_for_update(key).new_response(key, Some(request.body), status));
+    let mut responds = upstream != Upstream::Disconnects;
+    if key.route == Route::Transactional && upstream.takes_effect() {
+        responds &= connection.commit(request, attempt, upstream, Arc::clone(&response)).await;
+    } else {
+        network.lock().check(key, |model, now| model.on_sent(&request, attempt.number, upstream, now));
+    }
+    if network.lock().slow {
+        let (release, released) = oneshot::channel();
+        network.lock().held_responses.push_back(release);
+        let _ = released.await;
+    }
+    if !responds {
+        return Err(Failure::Lost(Cause::ConnectionLost, String::new()));
+    }
+    let classified = Classified { response, class, conclusive: status.is_success() };
+    Ok(Execution { original: Response::new(ResponseBody::whole("".into())).into(), classified, stream: None })
 }
 
 /// Sends a request to the simulated upstream.
-pub(crate) struct Sender(pub(crate) SharedNetwork, pub(crate) Request);
+pub(crate) struct Sender(pub(crate) Arc<Connection>, pub(crate) Request);
 
 impl Handler for Sender {
     fn fingerprint(&self, recipe: &Recipe) -> Fingerprint {
         Fingerprint::from_parts([self.1.body; 32], recipe.clone())
     }
 
-    fn relation_to(&self, record: &Record, _: &RecordedResponse) -> Relation {
-        match (record.fingerprint.digest()[0], self.1.body) {
-            (ORIGINAL_BODY, MOVED_BODY) => Relation::Follows,
-            (redirected, body) if redirected == body => Relation::Repeats,
-            _ => Relation::Unrelated,
-        }
+    fn follows(&self, redirects: &[RecordSnapshot]) -> bool {
+        self.1.body == MOVED_BODY
+            && matches!(redirects, [first] if first.record.fingerprint.digest()[0] == ORIGINAL_BODY)
     }
 
     fn execute(self: Box<Self>, attempt: Attempt) -> BoxFuture<'static, Result<Execution, Failure>> {
@@ -228,6 +235,30 @@ impl Connection {
         reply.await.expect("the network outlives the nodes")
     }
 
+    /// Stands for an application's transaction that calls `oncekey.complete`. Returns whether it committed.
+    async fn commit(
+        &self,
+        request: Request,
+        attempt: Attempt,
+        upstream: Upstream,
+        response: Arc<RecordedResponse>,
+    ) -> bool {
+        let transaction = |store: StoreHandle, network: SharedNetwork| async move {
+            let Some(RecordSnapshot { record, .. }) = store.get(attempt.id).await? else { return Ok(false) };
+            let claim = claim_header::encode(attempt.id, record.token, &attempt.policy.recording, None);
+            if record.state != State::Processing || attempt.claim_header() != Some(claim) {
+                return Ok(false);
+            }
+            let outcome = Outcome { event: Event::Complete, response: Some(response) };
+            store.finish(attempt.id, record.token, outcome.clone()).await?;
+            let mut network = network.lock();
+            network.check(request.key, |model, now| model.on_sent(&request, attempt.number, upstream, now));
+            network.on_finished(request.key, record.token, &outcome);
+            Ok(true)
+        };
+        self.send(None, transaction).await.unwrap_or(false)
+    }
+
     async fn enqueue(&self, claim: Claim, request: QueuedRequest) -> Result<ClaimResult, StoreError> {
         let (key, retries_unknown) = (key_of(claim.identity.id()), claim.cause.is_some());
         self.send(self.next_fault(), |store, network| async move {
@@ -274,16 +305,7 @@ impl Store for Connection {
         self.send(self.next_fault(), |store, network| async move {
             let result = store.finish(id, token, outcome.clone()).await?;
             if let WriteResult::Written { .. } = result {
-                let mut network = network.lock();
-                network.model_for_update(key_of(id)).on_claim_ended(token);
-                if let (Event::Complete, Some(response)) = (outcome.event, &outcome.response) {
-                    network.check(key_of(id), |model, now| model.on_completed(response, now));
-                    let [first, moved] = key_of(id).chain();
-                    if key_of(id) == first && network.delayed.is_empty() {
-                        let now = network.clock.now();
-                        network.model_for_update(moved).on_first_completed(response, now);
-                    }
-                }
+                network.lock().on_finished(key_of(id), token, &outcome);
             }
             Ok(result)
         })

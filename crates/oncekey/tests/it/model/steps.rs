@@ -12,17 +12,24 @@ pub(crate) fn namespace(index: usize) -> Namespace {
     NAMESPACES[index].parse().expect("valid namespace")
 }
 
-/// Identifies an operation. There are only sixteen, so that steps often act on the same one.
-/// Every namespace and scope uses the same two key strings, which tests their isolation.
+/// Identifies an operation. There are only 24, so that steps often act on the same one.
+/// Every namespace and scope uses the same three key strings, which tests their isolation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Key {
     /// An index into [`NAMESPACES`].
     pub(crate) namespace: usize,
     pub(crate) scope: &'static str,
-    /// Whether the key's route has `on_unknown = "retry"` instead of `"hold"`.
-    pub(crate) retries_unknown: bool,
+    pub(crate) route: Route,
     /// Whether this is the record that follows the key's redirect. Requests for it go to the redirect's location.
     pub(crate) is_moved: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Route {
+    HoldsUnknown,
+    RetriesUnknown,
+    /// The upstream takes effect only by committing its response to the store.
+    Transactional,
 }
 
 impl Key {
@@ -31,12 +38,8 @@ impl Key {
         for namespace in 0..NAMESPACES.len() {
             for scope in ["alice", "bob"] {
                 for is_moved in [false, true] {
-                    keys.extend([false, true].map(|retries_unknown| Self {
-                        namespace,
-                        scope,
-                        retries_unknown,
-                        is_moved,
-                    }));
+                    let routes = [Route::HoldsUnknown, Route::RetriesUnknown, Route::Transactional];
+                    keys.extend(routes.map(|route| Self { namespace, scope, route, is_moved }));
                 }
             }
         }
@@ -44,8 +47,7 @@ impl Key {
     }
 
     pub(crate) fn identity(self) -> Identity {
-        let key = if self.retries_unknown { "retry" } else { "hold" };
-        samples::identity(self.scope, key)
+        samples::identity(self.scope, &format!("{:?}", self.route))
             .with_namespace(namespace(self.namespace))
             .after_redirects(self.is_moved.into())
     }
@@ -131,11 +133,19 @@ pub(crate) enum Upstream {
     Disconnects,
     /// Takes effect and responds with 307.
     Redirects,
+    /// Responds with 307 before any effect or commit, as a router does.
+    Moves,
     /// Responds with 401, which releases the key.
     Unauthorized,
     /// Responds with 429, which allows a retry.
     Throttles,
     Unreachable,
+}
+
+impl Upstream {
+    pub(crate) const fn takes_effect(self) -> bool {
+        matches!(self, Self::Created | Self::Disconnects | Self::Redirects)
+    }
 }
 
 /// A failure of one call from a node to the store.
@@ -214,7 +224,8 @@ impl ReferenceStateMachine for Scenario {
         let upstream = weighted([
             (2, Upstream::Created),
             (2, Upstream::Disconnects),
-            (if state.key.is_moved { 1 } else { 3 }, Upstream::Redirects),
+            (if state.key.is_moved { 1 } else { 2 }, Upstream::Redirects),
+            (usize::from(!state.key.is_moved), Upstream::Moves),
             (1, Upstream::Unauthorized),
             (1, Upstream::Throttles),
             (1, Upstream::Unreachable),
@@ -249,7 +260,7 @@ impl ReferenceStateMachine for Scenario {
                     Action::Work => state.has_queued = false,
                     _ => {}
                 }
-                state.has_redirect = step.upstream == Upstream::Redirects;
+                state.has_redirect = matches!(step.upstream, Upstream::Redirects | Upstream::Moves);
                 state.has_slow_response |= step.slow;
                 state.has_delayed_call |= step.fault.is_some();
             }
