@@ -150,6 +150,9 @@ class Exchange(ABC):
 
     def _parse(self) -> _core.Request:
         request = self.request
+        if request.is_truncated:
+            # Its fingerprint would make the complete retry a different request.
+            raise ProblemError("request-invalid", "the body ended early", is_recoverable=True)
         if request.body is None:
             raise body_too_large(self.settings)
         try:

@@ -18,6 +18,7 @@ class Request:
     query: str
     headers: Headers
     body: bytes | None = b""  # None if it exceeds `max_request_size`. Empty if it is not needed.
+    is_truncated: bool = False  # Whether the connection ended before the body did.
 
     def may_have_key(self, settings: Settings) -> bool:
         """Returns whether oncekey needs the body, either to find the key or to fingerprint the request."""
@@ -44,7 +45,7 @@ class ProblemError(Exception):
     code: str
     detail: str | None = None
     original_status: int | None = None
-    is_recoverable: bool = False  # For `outcome-unknown`: whether the next retry may execute.
+    is_recoverable: bool = False  # For `outcome-unknown` and a truncated body: whether the next retry may execute.
 
     def render(self, settings: Settings, operation_id: str | None = None) -> Response:
         # A committed claim does not prove that its owner is alive, so clients must not take it for a success.

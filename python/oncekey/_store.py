@@ -55,7 +55,7 @@ class Store(ABC):
         self._backlog_lock = threading.Lock()
 
     @abstractmethod
-    async def _run(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+    async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
         """Runs `work` with autocommit. Raises `TimeoutError` after `timeout` seconds, even if it still runs."""
 
     @abstractmethod
@@ -82,7 +82,7 @@ class Store(ABC):
             while True:
                 try:
                     attempt = partial(self._transact, work) if is_atomic else work
-                    return await self._run(attempt, deadline - time.monotonic())
+                    return await self._run(op, attempt, deadline - time.monotonic())
                 except ConfigurationError:
                     raise
                 except Exception as error:
@@ -114,7 +114,8 @@ class Store(ABC):
         if isinstance(error, TimeoutError):
             return (
                 "no answer within store_timeout; if PostgreSQL is healthy, the application's requests may hold "
-                "every connection of a pool or a PgBouncer that oncekey shares with them"
+                "every connection of a pool or a PgBouncer that oncekey shares with them, so give oncekey another "
+                '(in Django, ONCEKEY["CLAIM_DATABASE"])'
             )
         return describe(error)
 
@@ -169,6 +170,15 @@ class Store(ABC):
                 with self._backlog_lock:
                     self._backlog.rotate(-1)
                 return
+
+    async def shut_down(self) -> None:
+        """Tries the waiting writes for the last time."""
+        try:
+            await self.flush_backlog()
+        finally:
+            for write in list(self._backlog):
+                _log_lost(write, "the process is stopping")
+                self._remove(write)
 
     def _remove(self, write: Write) -> None:
         with self._backlog_lock:

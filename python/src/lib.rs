@@ -243,6 +243,7 @@ mod _core {
         let mut format = ProblemFormat::new(profile.ok_or_else(|| invalid("unknown profile"))?);
         format.in_progress = StatusCode::from_u16(in_progress_status).map_err(invalid)?;
         let mut problem = match detail {
+            Some(reason) if is_recoverable => Problem::body_incomplete(&reason),
             Some(detail) => Problem::with_detail(code, detail),
             None if is_recoverable => Problem::recoverable_unknown(),
             None => Problem::new(code),

@@ -1,6 +1,7 @@
 """What is particular to Django. `apps/django_tests.py` has the tests that run under its own test runner."""
 
 import os
+import socket
 import subprocess
 import sys
 
@@ -105,6 +106,20 @@ def test_forms_are_compared_by_their_fields(django_server: Server) -> None:
         for tag in "aab"
     )
     assert (first.status_code, is_replay(retry), problem(other)) == (201, True, (409, "key-reused"))
+
+
+@pytest.mark.parametrize("django_server", ["gunicorn"], indirect=True)
+def test_truncated_upload_leaves_the_key_free(django_server: Server) -> None:
+    """Django does not keep the bytes of an upload this large."""
+    headers = {"X-Account": "alice", "Idempotency-Key": unique(), "Accept-Encoding": "identity"}
+    form = {"data": {"tag": "upload", "steps": "insert a"}, "files": {"f": bytes(200_000)}}
+    request = django_server.client.build_request("POST", "/ordinary/function", headers=headers, **form)
+    head = "".join(f"{name}: {value}\r\n" for name, value in request.headers.items())
+    with socket.create_connection(django_server.address) as client:
+        client.sendall(f"POST /ordinary/function HTTP/1.1\r\n{head}\r\n".encode() + request.read()[:150_000])
+        client.shutdown(socket.SHUT_WR)
+        assert b'"retry":"same-key"' in client.makefile("rb").read()
+    assert django_server.client.send(request).status_code == 201
 
 
 @pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])

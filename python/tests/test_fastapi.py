@@ -18,6 +18,7 @@ from fastapi.responses import JSONResponse
 from fastapi.testclient import TestClient
 from harness import Database, Server, in_background, is_replay, problem, unique, wait_until
 from sqlalchemy import Engine, NullPool, create_engine, text
+from sqlalchemy.ext.asyncio import create_async_engine
 from sqlmodel import Field, Session, SQLModel
 
 import oncekey
@@ -632,13 +633,40 @@ def test_requests_without_a_claim_leave_threads_to_the_others(database: Database
 
     async def send_burst() -> None:
         app = protect(database.url(), unique, scope=authenticate, store_timeout=timedelta(minutes=1))
-        async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://shop") as client:
-            with database.connect() as connection, connection.transaction():
-                connection.execute("LOCK oncekey.idempotency_keys")
-                burst = asyncio.gather(*(client.post("/", headers={"Idempotency-Key": unique()}) for _ in range(50)))
-                await asyncio.to_thread(wait_until, "the first requests", lambda: len(entered) >= 30)
-                await asyncio.sleep(0.1)
-                assert len(entered) == 30
-            assert {response.status_code for response in await burst} == {200}
+        with database.connect() as connection, connection.transaction():
+            connection.execute("LOCK oncekey.idempotency_keys")
+            burst = asyncio.gather(post_all(app, [unique() for _ in range(50)]))
+            await asyncio.to_thread(wait_until, "the first requests", lambda: len(entered) >= 30)
+            await asyncio.sleep(0.1)
+            assert len(entered) == 30
+        assert await burst == [{200}]
 
     asyncio.run(send_burst())
+
+
+async def post_all(app: FastAPI, keys: list[str]) -> set[int]:
+    async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://shop") as client:
+        responses = await asyncio.gather(*(client.post("/", headers={"Idempotency-Key": key}) for key in keys))
+    return {response.status_code for response in responses}
+
+
+def test_asyncpg_engine_works_through_pgbouncer(database: Database, caplog: pytest.LogCaptureFixture) -> None:
+    options = {"statement_cache_size": 0, "prepared_statement_cache_size": 0, "prepared_statement_name_func": unique}
+    engine = create_async_engine(database.through_pgbouncer().url("postgresql+asyncpg"), connect_args=options)
+    app = protect(engine, unique, store_timeout=timedelta(minutes=1), duplicate_wait=timedelta(minutes=1))
+    assert asyncio.run(post_all(app, [unique() for _ in range(20)] * 2)) == {200}
+    assert not caplog.records
+
+
+def test_records_do_not_queue_behind_claims(database: Database) -> None:
+    unrecorded = []
+
+    async def count_unrecorded() -> None:
+        unrecorded.append(database.count("oncekey.idempotency_keys WHERE state = 'processing'"))
+
+    async def scope() -> str:
+        return "alice"
+
+    app = protect(database.url(), count_unrecorded, scope=scope, max_connections=1, store_timeout=timedelta(minutes=1))
+    assert asyncio.run(post_all(app, [unique() for _ in range(30)])) == {200}
+    assert max(unrecorded) < 15

@@ -142,6 +142,14 @@ def test_record_is_given_up_after_record_retry_timeout(database: Database, kind:
     assert database.entries("key") == ["order"]
 
 
+def test_record_that_a_shutdown_gives_up_is_logged(database: Database, kind: str) -> None:
+    database.execute("ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT fault CHECK (state = 'processing')")
+    with Server.start(database, kind) as server:
+        operation_id = server.post("/ordinary", "key", "insert order").headers["oncekey-operation-id"]
+        server.process.terminate()
+        wait_until("the error", lambda: f"operation {operation_id} was not recorded" in server.log())
+
+
 @pytest.mark.parametrize("driver", ["sqlalchemy+asyncpg", "sqlalchemy+psycopg"])
 def test_slow_claim_gets_503_and_is_abandoned(database: Database, driver: str) -> None:
     with Server.start(database, driver, store_timeout=1) as server:

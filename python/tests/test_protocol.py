@@ -1,6 +1,7 @@
 """What both modes have in common, on every framework and driver, behind real servers."""
 
 import json
+import socket
 
 import pytest
 from harness import Route, Server, in_background, is_replay, problem, unique, wait_until
@@ -158,6 +159,14 @@ def test_client_disconnect_does_not_cancel_the_handler(route: Route) -> None:
     assert is_replay(route.post(key, steps))
     assert route.database.entries(key) == ["a", "b"]
     wait_until("the end of all transactions", lambda: route.database.open_transactions() == 0)
+
+
+def test_truncated_body_leaves_the_key_free(route: Route) -> None:
+    key = unique()
+    with route.send(key, "insert a", missing=5) as client:
+        client.shutdown(socket.SHUT_WR)
+        client.recv(1)
+    assert route.post(key, "insert a").status_code == 201
 
 
 def test_derived_key_survives_a_failed_attempt(route: Route) -> None:

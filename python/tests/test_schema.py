@@ -48,6 +48,13 @@ def test_installation_is_concurrent_and_refuses_a_development_build() -> None:
         oncekey.install_schema(engine)
 
 
+@pytest.mark.parametrize("scheme", ["postgresql", "postgresql+psycopg"])
+def test_installation_takes_a_url(database: Database, scheme: str) -> None:
+    empty = Database.create(install=False)
+    oncekey.install_schema(empty.url(scheme))
+    assert empty.execute(FUNCTIONS) == database.execute(FUNCTIONS)
+
+
 def test_later_schema_is_refused_only_if_it_says_so() -> None:
     database = Database.create(install=False)
     engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)

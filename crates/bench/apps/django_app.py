@@ -33,6 +33,7 @@ settings.configure(
             "CONN_MAX_AGE": None,
         }
     },
+    ONCEKEY={"SWEEP_INTERVAL": None},
     LOGGING_CONFIG=None,  # Python then prints errors to stderr.
 )
 app = get_wsgi_application()

@@ -75,7 +75,7 @@ def create_app(database, get_db, endpoints, open_state) -> FastAPI:
     dependencies = []
     match orders.KEYS:
         case "transactional" | "ordinary":
-            idempotency = Idempotency(database, scope=current_account)
+            idempotency = Idempotency(database, scope=current_account, sweep_interval=None)
             idempotency.init_app(app)
             dependencies = [Depends(idempotency if orders.KEYS == "ordinary" else idempotency.transactional(get_db))]
         case "fastapi-idempotency":

@@ -31,8 +31,7 @@ def pool_for_url(url: str) -> Pool:
     async def connect() -> Connection:
         connection = await asyncpg.connect(url)
         try:
-            # A pooler reports a process ID of its own, and may not keep prepared statements.
-            if await connection.execute(f"SELECT WHERE pg_backend_pid() = {connection.get_server_pid()}") == "SELECT 1":
+            if not await is_behind_pooler(connection):
                 return AsyncpgConnection(connection)
         except BaseException:
             connection.terminate()
@@ -41,6 +40,13 @@ def pool_for_url(url: str) -> Pool:
         return AsyncpgConnection(await asyncpg.connect(url, statement_cache_size=0))
 
     return OwnPool(connect, is_async=True)
+
+
+async def is_behind_pooler(connection: Any) -> bool:
+    """A pooler reports a process ID of its own. It may keep a prepared statement only within a transaction."""
+    return bool(
+        await connection.execute(f"SELECT WHERE pg_backend_pid() = {connection.get_server_pid()}") == "SELECT 0"
+    )
 
 
 class AsyncpgConnection(Connection):

@@ -1,11 +1,12 @@
 """SQLAlchemy and SQLModel: sessions, connections, engines and sessionmakers, synchronous and asynchronous."""
 
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Any
 
 import sqlalchemy
 from sqlalchemy import Engine, event
+from sqlalchemy.exc import InvalidRequestError
 from sqlalchemy.orm import Session, SessionTransaction, sessionmaker
 from sqlalchemy.orm.attributes import set_committed_value
 
@@ -102,6 +103,10 @@ class _SqlalchemyConnection(Connection):
 
     async def close(self) -> None:
         await resolve(self.native.close())
+
+    def explain(self, error: BaseException) -> None:
+        if isinstance(error, InvalidRequestError) and "already" in str(error) and "transaction" in str(error).lower():
+            error.add_note("oncekey has begun this transaction. Remove `begin()`, or use `begin_nested()`.")
 
 
 class OrmSession(_SqlalchemyConnection):
@@ -262,6 +267,18 @@ class CoreConnection(_SqlalchemyConnection):
             event.remove(self._connection(), "commit", self._refuse_commit)
 
 
+class _PooledConnection(CoreConnection):
+    """On asyncpg, SQLAlchemy prepares every statement. Only a transaction keeps its execution on the same server."""
+
+    async def execute(self, statement: str) -> None:
+        await self.driver_connection().execute(statement)
+
+    async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
+        driver = self.driver_connection()
+        async with nullcontext() if driver.is_in_transaction() else driver.transaction():
+            return await super().fetch_row(statement, *parameters)
+
+
 class EnginePool(Pool):
     def __init__(self, engine: Any) -> None:
         self.is_async = not isinstance(engine, Engine)
@@ -285,7 +302,16 @@ class EnginePool(Pool):
             await resolve(connection.execution_options(isolation_level="AUTOCOMMIT"))
             # oncekey's limits apply to the connection, instead of those that the application chose for its pool.
             (connection.sync_connection if self.is_async else connection).detach()
-            return CoreConnection(connection)
+            own = CoreConnection(connection)
+            if engine.dialect.driver != "asyncpg":
+                return own
+            from oncekey._drivers.asyncpg import is_behind_pooler
+
+            try:
+                return _PooledConnection(connection) if await is_behind_pooler(own.driver_connection()) else own
+            except BaseException:
+                own.driver_connection().terminate()
+                raise
 
         return OwnPool(connect, is_async=self.is_async)
 

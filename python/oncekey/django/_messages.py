@@ -1,6 +1,7 @@
 """Converts Django's requests and responses."""
 
 import json
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache, lru_cache
 from http.cookies import SimpleCookie
@@ -17,6 +18,41 @@ from django.utils.module_loading import import_string
 
 from oncekey._messages import Headers, Request, Response
 from oncekey._options import Settings
+
+_INPUT = "oncekey.input"  # A key of the WSGI environment.
+
+
+class _Input:
+    """Notes whether `wsgi.input` ends early. WSGI servers and Django pass such a body on as if it were complete."""
+
+    def __init__(self, stream: Any, length: int) -> None:
+        self.is_truncated = False
+        self._stream = stream
+        self._missing = length
+
+    def read(self, size: int = -1) -> bytes:
+        data: bytes = self._stream.read(size)
+        self._missing -= len(data)
+        self.is_truncated = self._missing > 0 and len(data) != size
+        return data
+
+    def readline(self, size: int = -1) -> bytes:
+        line: bytes = self._stream.readline(size)
+        self._missing -= len(line)
+        return line
+
+    def __iter__(self) -> Iterator[bytes]:
+        return iter(self.readline, b"")
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stream, name)
+
+
+def watch_input(environ: dict[str, Any]) -> None:
+    """Call it before Django creates the request, which other middleware may read first."""
+    length = _content_length(environ)
+    if length > 0:
+        environ["wsgi.input"] = environ[_INPUT] = _Input(environ["wsgi.input"], length)
 
 
 def route_of(request: HttpRequest) -> str:
@@ -36,6 +72,7 @@ def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> 
     result = Request(request.method or "", escape_uri_path(request.path), query, headers)
     if result.may_have_key(settings):
         result.body = _read_body(request, parsed or request, settings.max_request_size)
+        result.is_truncated = _INPUT in request.META and request.META[_INPUT].is_truncated
     return result
 
 
@@ -51,7 +88,7 @@ def has_key_header(request: HttpRequest, settings: Settings) -> bool:
 
 def keep_body(request: HttpRequest, limit: int) -> bool:
     """Reads a small body into memory, because a parser would consume it. Returns False if it is too large."""
-    if _content_length(request) > limit:
+    if _content_length(request.META) > limit:
         return False
     try:
         with suppress(RawPostDataException):
@@ -63,14 +100,14 @@ def keep_body(request: HttpRequest, limit: int) -> bool:
     return True
 
 
-def _content_length(request: HttpRequest) -> int:
-    length = request.META.get("CONTENT_LENGTH") or "0"
+def _content_length(variables: dict[str, Any]) -> int:
+    length = str(variables.get("CONTENT_LENGTH"))
     return int(length) if length.isdecimal() else 0
 
 
 def _read_body(request: HttpRequest, parsed: Any, limit: int) -> bytes | None:
     """Returns None if the body is too large."""
-    if _content_length(request) > limit:
+    if _content_length(request.META) > limit:
         return None
     body: bytes | None
     try:

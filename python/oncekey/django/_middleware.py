@@ -22,8 +22,7 @@ from oncekey.django._store import on_request_started
 from oncekey.django._views import find_protection
 from oncekey.django._visit import VISIT, Skipped, Visit
 
-# The attribute of a request that has a key, but was let through because it has no scope.
-_IS_UNSCOPED = "oncekey_is_unscoped"
+_NO_CALLER = 'ONCEKEY["SCOPE"] found no caller; make that function authenticate as the view does'
 
 
 class IdempotencyMiddleware:
@@ -37,11 +36,12 @@ class IdempotencyMiddleware:
         if config.settings.enabled:
             check_database(connections[config.alias])
             request_started.connect(on_request_started)
+            request_started.connect(_watch_input)
         else:
             logger.warning("oncekey is disabled, so a retried request executes again")
         self.get_response = get_response
         self._is_async = iscoroutinefunction(get_response)
-        self._unscoped_routes: set[str] = set()
+        self._reported_routes: set[str] = set()
         if self._is_async:
             markcoroutinefunction(self)
 
@@ -107,7 +107,11 @@ class IdempotencyMiddleware:
         config = configuration()
         visit: Visit | None = getattr(request, VISIT, None)
         method = request.method or ""
-        if visit is None or not config.covers(request.path_info) or find_protection(view, method):
+        if visit is None or not config.paths or config.is_exempt(request.path_info) or find_protection(view, method):
+            return None
+        if not config.is_listed(request.path_info):
+            if _messages.has_key_header(request, config.settings):
+                visit.omission = 'ONCEKEY["PATHS"] does not list it; add it there'
             return None
         message = _messages.to_request(request, config.settings)
         has_key = message.may_have_key(config.settings)
@@ -118,7 +122,8 @@ class IdempotencyMiddleware:
         scope = config.scope(request)
         if encode_scope(scope) is None:
             # The view knows how to refuse a caller who is not signed in, and some views need no caller.
-            setattr(request, _IS_UNSCOPED, has_key)
+            if has_key:
+                visit.omission = _NO_CALLER
             return None
         return visit.start(config.settings, scope)
 
@@ -128,19 +133,23 @@ class IdempotencyMiddleware:
             visit.roll_back()
 
     def _finish(self, request: HttpRequest, visit: Visit, response: HttpResponseBase) -> HttpResponseBase:
-        if getattr(request, _IS_UNSCOPED, False) and response.status_code < 300:
-            self._report_unscoped(_messages.route_of(request))
+        if visit.omission is not None and response.status_code < 300:
+            self._report_unprotected(_messages.route_of(request), visit.omission)
         return visit.finish(response)
 
-    def _report_unscoped(self, route: str) -> None:
-        _metrics.requests.labels(route, "no_scope").inc()
-        if route not in self._unscoped_routes:
-            self._unscoped_routes.add(route)
+    def _report_unprotected(self, route: str, omission: str) -> None:
+        if omission is _NO_CALLER:
+            _metrics.requests.labels(route, "no_scope").inc()
+        if route not in self._reported_routes and configuration().settings.enabled:
+            self._reported_routes.add(route)
             logger.warning(
-                '%s ran unprotected, because ONCEKEY["SCOPE"] found no caller; '
-                'make that function authenticate as the view does, or add the path to ONCEKEY["EXEMPT_PATHS"]',
-                route,
+                '%s ran unprotected, because %s, or add the path to ONCEKEY["EXEMPT_PATHS"]', route, omission
             )
+
+
+def _watch_input(environ: dict[str, Any] | None = None, **_: object) -> None:
+    if environ is not None:
+        _messages.watch_input(environ)
 
 
 def _forget_visit(request: HttpRequest) -> None:

@@ -29,8 +29,13 @@ class Configuration:
     scope_setting: object
 
     def covers(self, path: str) -> bool:
-        is_listed = any(pattern.match(path) for pattern in self.paths)
-        return is_listed and not any(pattern.match(path) for pattern in self.exempt_paths)
+        return self.is_listed(path) and not self.is_exempt(path)
+
+    def is_listed(self, path: str) -> bool:
+        return any(pattern.match(path) for pattern in self.paths)
+
+    def is_exempt(self, path: str) -> bool:
+        return any(pattern.match(path) for pattern in self.exempt_paths)
 
     @cached_property
     def scope(self) -> ScopeFunction | None:

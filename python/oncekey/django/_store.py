@@ -65,7 +65,7 @@ class DjangoStore(Store):
     def _start(self) -> None:
         if self.settings.enabled:
             self._maintenance.start()
-            atexit.register(lambda: run_sync(self.flush_backlog()))
+            atexit.register(lambda: run_sync(self.shut_down()))
 
     def _maintain(self) -> None:
         run_sync(self.maintain())
@@ -79,7 +79,7 @@ class DjangoStore(Store):
         wrapper.ensure_connection()
         return _TimedConnection(wrapper, self.settings.store_timeout)
 
-    async def _run(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+    async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
         if threading.current_thread() is not self._maintenance:
             connection = _TimedConnection(connections[self._config.alias], self.settings.store_timeout)
             if not connection.in_transaction():
@@ -116,7 +116,7 @@ class TestCaseStore(DjangoStore):
     def _start(self) -> None:
         pass
 
-    async def _run(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+    async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
         async with transaction(DjangoConnection(connections[self._config.alias])) as connection:
             return await work(connection)
 

@@ -40,6 +40,7 @@ class Visit:
     def __init__(self, request: HttpRequest, slot: Slot) -> None:
         self.is_cancelled = False
         self.must_finish = False  # Whether the view has a claim or a transaction, so that it must not be cancelled.
+        self.omission: str | None = None  # Why `ONCEKEY["PATHS"]` leaves a request with a key unprotected.
         self._request = request
         self._slot = slot
         self._exchange: Exchange | None = None
@@ -56,6 +57,7 @@ class Visit:
 
         `view_request` is the request as the view gets it. It is None if `ONCEKEY["PATHS"]` protects the view.
         """
+        self.omission = None
         route = _messages.route_of(self._request)
         if self._exchange is not None:
             self._check_second_protection(self._exchange, settings, scope)

@@ -196,8 +196,8 @@ class ProtectedRoute:
         # It would block the event loop while it waits for a lock, and the lock's holder needs the loop to commit.
         if self._is_async:
             raise ConfigurationError(
-                f"{self.route.path} is transactional and its session is synchronous, so declare its handler with "
-                "`def` instead of `async def`, or make the route ordinary"
+                f"{self.route.path} is transactional, and its session or the engine of `Idempotency` is synchronous; "
+                "declare its handler with `def` instead of `async def`, or make the route ordinary"
             )
 
 

@@ -3,7 +3,7 @@
 import asyncio
 import sys
 from collections.abc import Coroutine
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from contextvars import Context
 from typing import Any
 
@@ -72,6 +72,7 @@ class LoopStore(Store):
         super().__init__(settings)
         self._pool = pool
         self._places = asyncio.Semaphore(settings.max_connections)
+        self._queue = asyncio.Semaphore(settings.max_connections)
         self._threads = anyio.CapacityLimiter(_MAX_THREADS)
         self._admissions = asyncio.Semaphore(_admission_limit())
         self._calls: set[asyncio.Task[Any]] = set()  # Those that were given up, until they end.
@@ -109,7 +110,7 @@ class LoopStore(Store):
         try:
             await self.maintain()
         finally:
-            await self.flush_backlog()
+            await self.shut_down()
             await self._close_idle_connections(0)
 
     async def _close_idle_connections(self, seconds: float = IDLE_SECONDS) -> None:
@@ -121,9 +122,9 @@ class LoopStore(Store):
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    async def _run(self, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+    async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
         # In a task of its own, the driver can take its time to clean up after a timeout.
-        task = asyncio.create_task(self._run_in_turn(work))
+        task = asyncio.create_task(self._run_in_turn(op, work))
         try:
             await asyncio.wait([task], timeout=timeout)
             if not task.done():
@@ -140,9 +141,10 @@ class LoopStore(Store):
         if not task.cancelled():
             task.exception()  # Nobody else retrieves it.
 
-    async def _run_in_turn(self, work: Work[T]) -> T:
+    async def _run_in_turn(self, op: str, work: Work[T]) -> T:
         assert self._pool is not None
-        async with self._places:
+        # A record passes the queue of claims. Its client has been answered, so a crash would block that key.
+        async with nullcontext() if op == "complete" else self._queue, self._places:
             step = self._watchdog.run(self._pool, work)
             return await (step if self._pool.is_async else self._finish_in_thread(step))
 

@@ -319,6 +319,13 @@ class Requests(SignedIn):
             assert not is_replay(self.post("/api/function"))
         assert "ran unprotected" in logs.output[0]
 
+    def test_key_for_an_unlisted_path_is_reported(self) -> None:
+        with override_settings(ONCEKEY={**ONCEKEY, "PATHS": ["/v2/"]}), self.assertLogs("oncekey") as logs:
+            for url in ("/api/exempt", "/ninja/ordinary?name=a", "/api/entries"):
+                self.post(url)
+        (warning,) = logs.output
+        assert "/api/entries ran unprotected" in warning
+
     def test_listed_view_keeps_its_own_mode(self) -> None:
         self.check_retry("/api/transactional", "a", 201, ["a"])
 

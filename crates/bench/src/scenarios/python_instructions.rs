@@ -47,7 +47,9 @@ pub(crate) async fn run(quick: bool) -> Result<Report> {
 async fn count_python(application: Application, keys: &str, package: &Path, requests: u64) -> Result<f64> {
     let file = workspace::output_dir("callgrind")?.join(format!("{}-{keys}", application.name));
     let mut command = Command::new("valgrind");
-    command.args(callgrind::options(&file)).arg("--instr-atstart=no").arg(oncekey_testkit::python()?);
+    // Otherwise gunicorn's worker takes no commands.
+    command.args(callgrind::options(&file)).args(["--instr-atstart=no", "--trace-children=yes"]);
+    command.arg(oncekey_testkit::python()?);
     let target = application.start_with(command, Database::start(Store::Postgres)?, keys, package).await?;
     let pid = Client::new(target.server.address).call(&TestRequest::get("/pid")).await?.body;
     let pid = str::from_utf8(&pid)?.parse()?;

@@ -203,7 +203,11 @@ async fn schema_of_another_role_is_refused_to_one_that_cannot_create_in_it() {
     let manual = db.client.batch_execute(&migration_sql(&options)).await;
     assert_eq!(manual.expect_err("refused").code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
     assert_eq!(
-        db.count(&format!("SELECT count(*) FROM ({}) AS owners", options.schema.untrusted_owner_query())).await,
+        db.count(&format!(
+            "SELECT count(*) FROM ({}) AS owners",
+            oncekey_core::sql::Schema::default().untrusted_owner_query()
+        ))
+        .await,
         1
     );
 }
