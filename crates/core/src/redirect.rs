@@ -66,6 +66,12 @@ impl<'a> Location<'a> {
         Some(Self { is_https: scheme.eq_ignore_ascii_case("https:"), host, path, query })
     }
 
+    /// Drops the host if it is `upstream_host`, which the request was given in place of the client's.
+    #[must_use]
+    pub fn relative_to(self, upstream_host: &str) -> Self {
+        Self { host: self.host.filter(|host| !host.eq_ignore_ascii_case(upstream_host)), ..self }
+    }
+
     /// Returns whether `address` can be this location. The caller compares the queries.
     pub fn matches(&self, address: &Address<'_>) -> bool {
         self.closeness(address).is_some()

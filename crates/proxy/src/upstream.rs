@@ -54,6 +54,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use http::header::HOST;
+use http::uri::Authority;
 use http::{Method, Request, Response};
 use hyper::ext::ReasonPhrase;
 use oncekey::RequestBody;
@@ -211,6 +212,13 @@ impl Shared {
                 Err(SendError::Unsent(unsent, reason)) => {
                     request = unsent;
                     last_error = Some(reason);
+                }
+                Ok(mut response) if !keep_host && attempt.is_some() => {
+                    // The layer needs this host to recognize it in `Location` (protocol rule E17).
+                    if let Ok(host) = Authority::try_from(transport.host.as_bytes()) {
+                        response.extensions_mut().insert(host);
+                    }
+                    return Ok(response);
                 }
                 result => return Ok(result?),
             }

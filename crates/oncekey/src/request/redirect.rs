@@ -6,7 +6,7 @@
 
 use bytes::Bytes;
 use http::header::LOCATION;
-use http::uri::Scheme;
+use http::uri::{Authority, Scheme};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri, request};
 use oncekey_core::fingerprint::{Body, RequestParts};
 use oncekey_core::redirect::{Address, Hop, Location, is_closer};
@@ -54,13 +54,23 @@ pub(crate) struct SentRequest {
     url: RequestUrl,
     /// Kept only if the URL has a query. Otherwise the record's own fingerprint serves.
     content: Option<Box<(Method, HeaderMap, Bytes)>>,
+    /// The `Host` that replaced the client's. The upstream builds its own URLs from that.
+    upstream_host: Option<Box<Authority>>,
 }
 
 impl SentRequest {
     pub(crate) fn new(head: &request::Parts, body: &Bytes) -> Self {
         let url = RequestUrl::new(head);
         let content = url.uri.query().map(|_| Box::new((head.method.clone(), head.headers.clone(), body.clone())));
-        Self { url, content }
+        Self { url, content, upstream_host: None }
+    }
+
+    pub(crate) fn with_upstream_host(self, host: Option<Authority>) -> Self {
+        Self { upstream_host: host.map(Box::new), ..self }
+    }
+
+    fn upstream_host(&self) -> &str {
+        self.upstream_host.as_deref().map_or("", Authority::as_str)
     }
 
     /// Returns whether a response with these headers asks for `https` although the request's scheme is
@@ -68,6 +78,7 @@ impl SentRequest {
     pub(crate) fn is_hidden_upgrade(&self, response: &HeaderMap, recipe: &Recipe) -> bool {
         let url = &self.url;
         let is_upgrade = |location: Location<'_>| {
+            let location = location.relative_to(self.upstream_host());
             location.is_https_of(&url.address()) && recipe.is_same_query(location.query, url.query())
         };
         url.forwarded_scheme.is_none() && !url.is_tls && location(response, url.uri.path()).is_some_and(is_upgrade)
@@ -78,7 +89,7 @@ impl SentRequest {
         let Address { is_plain, hosts: [host, forwarded_host], .. } = self.url.address();
         let scheme = if is_plain { PLAIN } else { "-" };
         let digest = self.fingerprint_without_query(route).as_ref().map(encode_digest).unwrap_or_default();
-        HeaderValue::try_from(format!("{scheme},{host},{forwarded_host},{digest}")).ok()
+        HeaderValue::try_from(format!("{scheme},{host},{forwarded_host},{digest},{}", self.upstream_host())).ok()
     }
 
     fn fingerprint_without_query(&self, route: &Route) -> Option<Fingerprint> {
@@ -95,20 +106,30 @@ fn encode_digest(fingerprint: &Fingerprint) -> String {
     Scope::digest(fingerprint.digest())
 }
 
-/// Returns the address of the redirected request and, if it had a query, its digest without that.
-fn read_note(redirect: &RecordSnapshot) -> Option<(Address<'_>, &str)> {
+struct Note<'a> {
+    /// The address of the redirected request.
+    from: Address<'a>,
+    /// The digest of that request without its query. Empty if it had none.
+    digest: &'a str,
+    upstream_host: &'a str,
+}
+
+fn read_note(redirect: &RecordSnapshot) -> Option<Note<'_>> {
     let mut fields = redirect.response.as_ref()?.headers.get(REDIRECT_NOTE)?.to_str().ok()?.split(',');
     let path = &redirect.record.origin.path;
-    let address = Address { is_plain: fields.next()? == PLAIN, hosts: [fields.next()?, fields.next()?], path };
-    Some((address, fields.next()?))
+    let from = Address { is_plain: fields.next()? == PLAIN, hosts: [fields.next()?, fields.next()?], path };
+    Some(Note { from, digest: fields.next()?, upstream_host: fields.next().unwrap_or_default() })
 }
 
 /// A redirect that an application or an operator recorded has no note. It is then assumed to come from the
 /// origin of `address`, so that only its path can show progress.
 fn read_hop<'a>(redirect: &'a RecordSnapshot, address: Address<'a>) -> Option<Hop<'a>> {
     let path = &redirect.record.origin.path;
-    let from = read_note(redirect).map_or(Address { path, ..address }, |(from, _)| from);
-    Some(Hop { from, to: location(&redirect.response.as_ref()?.headers, path)? })
+    let to = location(&redirect.response.as_ref()?.headers, path)?;
+    Some(match read_note(redirect) {
+        Some(note) => Hop { from: note.from, to: to.relative_to(note.upstream_host) },
+        None => Hop { from: Address { path, ..address }, to },
+    })
 }
 
 /// Returns the member that the proxy nearest to the client added to a list.
@@ -141,7 +162,7 @@ pub(crate) fn follows(request: &BufferedRequest, route: &Route, redirects: &[Rec
     let is_same_but_for_url = || {
         let without_query = fingerprint_at(&last.record, None);
         without_query == last.record.fingerprint
-            || read_note(last).is_some_and(|(_, digest)| digest == encode_digest(&without_query))
+            || read_note(last).is_some_and(|note| note.digest == encode_digest(&without_query))
     };
     let repeats = |step: usize| !is_closer(&address, &hops[step..]) && is_same_but_for_path(&redirects[step].record);
     (is_same_but_for_path(&last.record) || is_same_but_for_url()) && !(0..hops.len()).any(repeats)

@@ -129,7 +129,7 @@ impl<S: InnerService> Executor<S> {
         strip_reserved(&mut head.headers, &route.key_header);
         let trace = head.extensions.remove();
         let is_redirect = moves_request(head.status) && route.policy.recording.listed_class(head.status).is_none();
-        let redirected = is_redirect.then(|| Box::new(sent));
+        let redirected = is_redirect.then(|| Box::new(sent.with_upstream_host(head.extensions.remove())));
         Ok((ResponseHead { head, redirected, declared, trace, route, identity, request_digest }, body))
     }
 }

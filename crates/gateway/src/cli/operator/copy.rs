@@ -74,7 +74,10 @@ pub(crate) async fn copy(from: &Settings, to: &Settings, console: &mut Console<'
         )));
     }
     stores.finish(copy_id).await?;
-    console.note(&format!("The copy is complete, and {} is retired. Start the gateways on {}.", from.store, to.store));
+    console.note(&format!(
+        "The copy is complete, and {} is retired. Start the gateways with the URL in --to.",
+        from.store
+    ));
     // On Redis, a mistyped database or prefix looks like an empty store, so the copy would appear to
     // succeed while the real records stay behind.
     if !already_copied && totals.records == 0 {

@@ -77,6 +77,25 @@ async fn bodiless_redirect_and_error_responses_are_replayed() {
     gateway.stop().await;
 }
 
+/// A proxy in front replaces that host in `Location` with the client's.
+#[tokio::test]
+async fn redirect_to_the_upstream_host_is_followed_under_the_clients() {
+    for (location, executions) in [("api.internal", 2), ("bank.example", 1)] {
+        let (upstream, gateway) = setup("upstream_host = 'api.internal'").await;
+        let lines = ["X-Test-Status: 307", &format!("X-Test-Header: Location: http://{location}/orders/new")];
+        let first = raw_order("key", &lines);
+        send_and_replay(&gateway, &first).await;
+        let next = String::from_utf8(raw_order("key", &[])).expect("text").replacen("/orders", "/orders/new", 1);
+        let mut client = gateway.raw().await;
+        for _ in 0..2 {
+            client.write(&next).await.expect("send");
+            client.read_response().await.expect("response");
+        }
+        assert_eq!(upstream.total(), executions, "{location}");
+        gateway.stop().await;
+    }
+}
+
 #[tokio::test]
 async fn empty_body_is_replayed() {
     let (_upstream, gateway) = setup("").await;
