@@ -111,7 +111,10 @@ groups:
           runbook: docs/operations/runbooks.md#oncekeyqueuedelayed
 
       - alert: OncekeyUnknownOutcomes
-        expr: oncekey:records:max{state="unknown"} > scalar(oncekey:alert_parameter{name="unknown_records"})
+        # A restarted process reports no records until its first sweep, which must not end the alert.
+        expr: >-
+          last_over_time(oncekey:records:max{state="unknown"}[5m])
+          > scalar(oncekey:alert_parameter{name="unknown_records"})
         for: 1m
         labels: {severity: critical}
         annotations:

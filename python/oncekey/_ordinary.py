@@ -146,7 +146,7 @@ class OrdinaryExchange(Exchange):
                 is_current = await functions.finish(connection, operation_id, outcome, token, cause)
             if not is_current and outcome != "released":
                 _metrics.fenced_writes.inc()
-                logger.warning("operation %s ended after its claim had been replaced or purged", operation_id)
+                logger.warning("outcome rejected: the claim of operation %s was replaced or purged", operation_id)
             return True
 
         if outcome == "unknown":

@@ -49,8 +49,8 @@ _NOT_INSTALLED = (
     "`oncekey.alembic.install_schema()` in a migration, or `oncekey.install_schema(engine)`"
 )
 _NOT_GRANTED = (
-    "this role cannot call oncekey's functions; run `GRANT USAGE ON SCHEMA {schema} TO role; "
-    "GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA {schema} TO role`"
+    "the application's role cannot call oncekey's functions; as their owner, run `GRANT USAGE ON SCHEMA {schema} "
+    "TO <role>; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA {schema} TO <role>`"
 )
 _CONFIGURATION_ERRORS = {
     "3F000": _NOT_INSTALLED,  # invalid_schema_name

@@ -26,7 +26,7 @@ async def sweep(transact: Transact, functions: Functions, namespace: str) -> Non
     except Exception as error:
         # Above READ COMMITTED, the sweeps of two workers can conflict. The other one did the work.
         if not sqlstate(error).startswith("40"):
-            logger.warning("cannot sweep expired records: %s", describe(error))
+            logger.warning("sweep failed: %s", describe(error))
             _set_store_up(False)
     else:
         _set_store_up(True)

@@ -170,6 +170,7 @@ impl FromStr for StoreUrl {
             "redis" | "rediss" | "valkey" | "valkeys" | "redis+unix" | "redis-cluster" | "redis-sentinel" => {
                 Ok(Self::Redis(RedisOptions::from_url(text).map_err(|error| error.to_string())?.into()))
             }
+            _ if scheme.starts_with("postgresql+") => Err("remove the `+` and the driver from the scheme".to_owned()),
             _ => Err("unsupported store scheme".to_owned()),
         }
     }

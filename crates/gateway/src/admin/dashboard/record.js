@@ -13,7 +13,7 @@ const CAUSES = [
   ["timeout", "Execution took longer than upstream_timeout."],
   ["upstream status", "This status does not show whether the application executed the request."],
   ["reported by upstream", "The upstream's response marked the outcome as unknown."],
-  ["owner lost", "The gateway crashed, was paused or could not reach the store during execution."],
+  ["owner lost", "Its process crashed or lost the store, or its lease passed. The handler may still be running."],
   ["shutdown", "The operation was still running when the gateway finished draining."],
   ["handler failed", "A handler panicked, returned an error or ended its own transaction."],
   ["success response without a commit", "The application returned a 2xx but did not commit the record."],
