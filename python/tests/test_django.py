@@ -5,6 +5,7 @@ import socket
 import subprocess
 import sys
 
+import httpx
 import pytest
 from harness import APPS, PACKAGE, Database, Route, Server, in_background, is_replay, problem, unique, wait_until
 
@@ -106,6 +107,18 @@ def test_forms_are_compared_by_their_fields(django_server: Server) -> None:
         for tag in "aab"
     )
     assert (first.status_code, is_replay(retry), problem(other)) == (201, True, (409, "key-reused"))
+
+
+def test_chunked_body_reaches_the_view_and_is_compared(django_server: Server) -> None:
+    def upload(mode: str, key: str, size: int) -> httpx.Response:
+        headers = {"X-Account": "alice", "Idempotency-Key": key, "Content-Type": "multipart/form-data; boundary=a"}
+        return django_server.client.post(f"/{mode}/upload", headers=headers, content=iter([bytes(size)]))
+
+    key = unique()
+    assert upload("plain", key, 101_000).text == "101000"
+    first, retry, other = (upload("ordinary", key, size) for size in (10, 10, 11))
+    assert (first.text, is_replay(retry), problem(other)) == ("10", True, (409, "key-reused"))
+    assert problem(upload("ordinary", unique(), 1001)) == (413, "body-too-large")
 
 
 @pytest.mark.parametrize("django_server", ["gunicorn"], indirect=True)

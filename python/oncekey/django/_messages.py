@@ -6,6 +6,7 @@ from contextlib import suppress
 from functools import cache, lru_cache
 from http.cookies import SimpleCookie
 from io import BytesIO
+from types import SimpleNamespace
 from typing import Any
 
 from django.conf import settings as django_settings
@@ -87,17 +88,35 @@ def has_key_header(request: HttpRequest, settings: Settings) -> bool:
 
 
 def keep_body(request: HttpRequest, limit: int) -> bool:
-    """Reads a small body into memory, because a parser would consume it. Returns False if it is too large."""
-    if _content_length(request.META) > limit:
+    """Reads a body into memory, because a parser would consume it. Returns False unless it is known to be small."""
+    if not 0 < _content_length(request.META) <= limit:
         return False
     try:
         with suppress(RawPostDataException):
-            body = request.body
-            if "wsgi.input" in request.META:
-                request.META["wsgi.input"] = BytesIO(body)  # A view may pass the request to another WSGI application.
+            _load_body(request)
     except RequestDataTooBig:
         return False
     return True
+
+
+def _load_body(request: HttpRequest) -> bytes:
+    body: bytes = request.body
+    if body and "wsgi.input" in request.META:
+        request.META["wsgi.input"] = BytesIO(body)  # A view may pass the request to another WSGI application.
+    return body
+
+
+def _load_chunked_body(variables: dict[str, Any], limit: int) -> bytes:
+    """Under WSGI, Django takes a chunked body for empty. A view can still read it from `wsgi.input`."""
+    if not variables.get("wsgi.input_terminated") or "HTTP_TRANSFER_ENCODING" not in variables:
+        return b""
+    try:
+        body: bytes = variables["wsgi.input"].read(limit + 1)
+    except OSError:
+        variables[_INPUT] = SimpleNamespace(is_truncated=True)
+        return b""
+    variables["wsgi.input"] = BytesIO(body)
+    return body
 
 
 def _content_length(variables: dict[str, Any]) -> int:
@@ -107,14 +126,15 @@ def _content_length(variables: dict[str, Any]) -> int:
 
 def _read_body(request: HttpRequest, parsed: Any, limit: int) -> bytes | None:
     """Returns None if the body is too large."""
-    if _content_length(request.META) > limit:
+    length = _content_length(request.META)
+    if length > limit:
         return None
     body: bytes | None
     try:
-        body = request.body
+        body = _load_body(request) or _load_chunked_body(request.META, limit)
     except (RequestDataTooBig, RawPostDataException):
         # Django does not keep the bytes of a large upload, or of a body that has been parsed.
-        body = _encode_again(request, parsed)
+        body = _encode_again(request, parsed) if length else None
     return body if body is not None and len(body) <= limit else None
 
 

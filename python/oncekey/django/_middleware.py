@@ -22,7 +22,7 @@ from oncekey.django._store import on_request_started
 from oncekey.django._views import find_protection
 from oncekey.django._visit import VISIT, Skipped, Visit
 
-_NO_CALLER = 'ONCEKEY["SCOPE"] found no caller; make that function authenticate as the view does'
+_NO_CALLER = 'ONCEKEY["SCOPE"] found no caller with an ID; make that function authenticate as the view does'
 
 
 class IdempotencyMiddleware:
@@ -119,7 +119,11 @@ class IdempotencyMiddleware:
         if message.body is None or (not has_key and not config.settings.requires_key(method)):
             return visit.start(config.settings, None)
         assert config.scope is not None
-        scope = config.scope(request)
+        try:
+            scope = config.scope(request)
+        except Exception as error:
+            error.add_note('ONCEKEY["SCOPE"] runs before the view. If it cannot, mark the view or write your own.')
+            raise
         if encode_scope(scope) is None:
             # The view knows how to refuse a caller who is not signed in, and some views need no caller.
             if has_key:

@@ -207,6 +207,11 @@ async def asynchronous(request: Any) -> Any:
     return await sync_to_async(run_without_blocks)(json.loads(request.body))
 
 
+def count_bytes(request: Any) -> Any:
+    """Streams the body, as a view for uploads does."""
+    return HttpResponse(len(request.META.get("wsgi.input", request).read()))
+
+
 ACTIONS = {"get": "list", "post": "create"}
 non_atomic = transaction.non_atomic_requests
 urlpatterns = [
@@ -217,6 +222,8 @@ urlpatterns = [
     path("transactional", non_atomic(TransactionalViewSet.as_view(ACTIONS))),
     path("transactional/atomic", TransactionalViewSet.as_view(ACTIONS)),
     path("personal", OrdinaryViewSet.as_view({"post": "personal"})),
+    path("plain/upload", count_bytes),
+    path("ordinary/upload", idempotent(scope=account, max_request_size=1000)(count_bytes)),
     path("metrics", non_atomic(lambda request: HttpResponse(generate_latest()))),
 ]
 for mode in ("ordinary", "transactional"):
