@@ -10,7 +10,7 @@ from fastapi import APIRouter, Depends, Header, HTTPException, Request
 from pydantic import BaseModel, Field
 
 import oncekey
-from database import OrderRow, PaymentRow, new_session
+from database import Db, OrderRow, PaymentRow
 from dependencies import Account, idempotency
 from schemas import Item, Order
 
@@ -36,17 +36,18 @@ class NewPayment(BaseModel):
 
 
 @router.post("/payments", status_code=201, dependencies=[Depends(resumable)])
-async def pay(payment: NewPayment, account_id: Account) -> dict[str, int | str]:
+async def pay(payment: NewPayment, account_id: Account, db: Db) -> dict[str, int | str]:
     operation = oncekey.current_operation()
+    await db.commit()  # Ends the transaction that real authentication may have begun.
 
     # 1. Save the payment. A retry gets the same ID, so the provider sees the same parameters.
-    async with oncekey.once(new_session, scope=account_id, key=operation.derive_key("save"), payload=payment) as save:
+    async with oncekey.once(db, scope=account_id, key=operation.derive_key("save"), payload=payment) as save:
         if not save.is_replay:
             row = PaymentRow(
                 account_id=account_id, operation_id=str(operation.id), sku=payment.sku, cents=payment.cents
             )
-            save.db.add(row)
-            await save.db.flush()
+            db.add(row)
+            await db.flush()
             save.result = row.payment_id
     payment_id = save.result
 
@@ -63,41 +64,41 @@ async def pay(payment: NewPayment, account_id: Account) -> dict[str, int | str]:
             {"idempotency_key": operation.derive_key("charge")},
         )
     except stripe.CardError as error:
-        await mark_declined(payment_id)
+        await mark_declined(db, payment_id)
         # After a crash, only a success or this header ends the operation.
         raise HTTPException(402, error.user_message, headers={"Oncekey-Outcome": "completed"}) from None
 
     # 3. Mark it paid, unless the webhook has already done so.
-    return {"payment_id": payment_id, "order_id": await mark_paid(payment_id)}
+    return {"payment_id": payment_id, "order_id": await mark_paid(db, payment_id)}
 
 
 @router.post("/webhooks/stripe", status_code=204)
-async def receive_event(request: Request, stripe_signature: Annotated[str, Header()]) -> None:
+async def receive_event(request: Request, stripe_signature: Annotated[str, Header()], db: Db) -> None:
     try:
         event = provider.construct_event(await request.body(), stripe_signature, WEBHOOK_SECRET)
     except (ValueError, stripe.SignatureVerificationError):
         raise HTTPException(400, "invalid signature") from None
     if event.type == "payment_intent.succeeded":
-        await mark_paid(int(event.data.object["metadata"]["payment_id"]))
+        await mark_paid(db, int(event.data.object["metadata"]["payment_id"]))
 
 
-async def mark_paid(payment_id: int) -> str:
+async def mark_paid(db: Db, payment_id: int) -> str:
     """Places the payment's order and returns its ID. The record outlasts the provider's redeliveries."""
-    async with oncekey.once(new_session, scope="paid", key=payment_id, ttl=timedelta(days=60)) as job:
+    async with oncekey.once(db, scope="paid", key=payment_id, ttl=timedelta(days=60)) as job:
         if not job.is_replay:
-            payment = await job.db.get_one(PaymentRow, payment_id)
+            payment = await db.get_one(PaymentRow, payment_id)
             payment.status = "paid"
             items = [Item(sku=payment.sku, qty=1)]
             content = Order(items=items, amount=Decimal(payment.cents) / 100, currency="EUR").to_json()
             order = OrderRow(account_id=payment.account_id, operation_id=payment.operation_id, content=content)
-            job.db.add(order)
-            await job.db.flush()
+            db.add(order)
+            await db.flush()
             job.result = order.order_id
     return job.result
 
 
-async def mark_declined(payment_id: int) -> None:
+async def mark_declined(db: Db, payment_id: int) -> None:
     """Repeating this changes nothing, so it needs no key."""
-    async with new_session.begin() as session:
-        payment = await session.get_one(PaymentRow, payment_id)
+    async with db.begin():
+        payment = await db.get_one(PaymentRow, payment_id)
         payment.status = "declined"

@@ -602,6 +602,17 @@ def test_handler_keeps_its_isolation_level(engine: Engine, mode: str) -> None:
     assert post_twice(protect(serializable, show, mode)).json() == "serializable"
 
 
+@pytest.mark.filterwarnings("ignore:Connection is already established")
+def test_isolation_level_is_never_silently_dropped(engine: Engine) -> None:
+    def show(session: Db) -> str:
+        return session.connection(execution_options={"isolation_level": "SERIALIZABLE"}).get_isolation_level()
+
+    with pytest.raises(oncekey.TransactionError, match="isolation level"):
+        TestClient(protect(engine, show, "transactional")).post("/", headers=KEY)
+    serializable = engine.execution_options(isolation_level="SERIALIZABLE")
+    assert post_twice(protect(serializable, show, "transactional")).json() == "SERIALIZABLE"
+
+
 def test_asyncpg_pool_can_be_bound_in_the_lifespan(database: Database) -> None:
     idempotency = Idempotency(scope=account)
 

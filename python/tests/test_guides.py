@@ -36,7 +36,7 @@ from oncekey.django import idempotent
 class User: id: int
 class NewOrder: sku: str
 class Order: ...
-class Db: ...
+Db = Any
 app: FastAPI
 INSTALLED_APPS: list[str]
 MIDDLEWARE: list[str]
@@ -44,7 +44,7 @@ MIDDLEWARE: list[str]
 NAMES = {
     **dict.fromkeys(["engine", "test_engine"], "Engine"),
     **dict.fromkeys(["ModelViewSet", "NewPayment", "NewRefund", "OrderRow", "Refund", "celery", "stripe"], "Any"),
-    **dict.fromkeys(["current_account_id", "current_user", "get_db", "new_session", "send_receipt"], "Any"),
+    **dict.fromkeys(["current_account_id", "current_user", "get_db", "send_receipt"], "Any"),
     **dict.fromkeys(["charge", "create_invoice", "place_order", "save_order", "save_payment"], "Any"),
     "idempotency": "oncekey.fastapi.Idempotency",
 }

@@ -7,7 +7,8 @@ import asyncpg
 from fastapi import Depends, Request, Response
 
 import orders
-from fastapi_orders import POOL_SIZE, Account, NewOrder, create_app, created, identify, replay
+from fastapi_orders import Account, NewOrder, create_app, created, identify, replay
+from orders import POOL_SIZE
 
 INSERT = "INSERT INTO orders (account_id, items, amount, currency) VALUES ($1, $2, $3, $4) RETURNING id"
 CLAIM, RECORD, FIND = orders.own_statements("$1", "$2", "$3", "$3", "$4", "$5")

@@ -11,8 +11,7 @@ from pydantic import BaseModel
 
 import orders
 from oncekey.fastapi import Idempotency
-
-POOL_SIZE = 10
+from orders import POOL_SIZE
 
 
 class Item(BaseModel):
@@ -75,7 +74,9 @@ def create_app(database, get_db, endpoints, open_state) -> FastAPI:
     dependencies = []
     match orders.KEYS:
         case "transactional" | "ordinary":
-            idempotency = Idempotency(database, scope=current_account, sweep_interval=None)
+            idempotency = Idempotency(
+                database, scope=current_account, sweep_interval=None, max_connections=min(POOL_SIZE, 5)
+            )
             idempotency.init_app(app)
             dependencies = [Depends(idempotency if orders.KEYS == "ordinary" else idempotency.transactional(get_db))]
         case "fastapi-idempotency":

@@ -18,6 +18,7 @@ import oncekey
 
 DATABASE_URL = os.environ["DATABASE_URL"]
 KEYS = os.environ["KEYS"]
+POOL_SIZE = int(os.environ["POOL_SIZE"])
 
 TABLES = """
     CREATE TABLE IF NOT EXISTS orders (

@@ -9,7 +9,8 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
 import orders
-from fastapi_orders import POOL_SIZE, Account, NewOrder, create_app, created, identify, replay
+from fastapi_orders import Account, NewOrder, create_app, created, identify, replay
+from orders import POOL_SIZE
 
 CLAIM, RECORD, FIND = map(text, orders.own_statements(":account", ":key", ":hash", "201", ":location", ":body"))
 

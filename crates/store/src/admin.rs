@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use oncekey_core::redirect::{MAX_REDIRECTS, moves_request};
 use oncekey_core::{Event, OwnerId, Record, RecordId, RecordedResponse, State, Token};
 
 use crate::audit::{AuditChange, AuditEntry, AuditFilter, AuditSubject, Operator};
@@ -40,7 +41,7 @@ pub enum Resolution {
 pub enum AdminAction {
     /// Resolves records whose effective state is `unknown`. All of them get the same token.
     Resolve(Resolution),
-    /// Deletes records unless they are `processing` under a live claim.
+    /// Deletes records unless they are `processing` under a live claim, or precede a record that stays.
     Purge,
 }
 
@@ -67,6 +68,8 @@ pub enum ActionResult {
     /// The record cannot be purged because it is `processing` under a live claim, or was claimed
     /// while the command ran.
     Live,
+    /// The record cannot be purged because it is a redirect through which its key's later records are found.
+    HasNextRecord,
     /// The record cannot be resolved because it is in this state.
     NotUnknown(State),
     /// The record is encrypted but the new response is not: the caller has no encryption keys.
@@ -103,6 +106,10 @@ impl StoreHandle {
                 result => result?,
             }
         }
+        // The command may have purged their later records by now.
+        let redirects: Vec<_> =
+            results.extract_if(|_, result| *result == ActionResult::HasNextRecord).map(|(id, _)| id).collect();
+        self.apply_batch(&redirects, command, &mut results).await?;
         Ok(ids.iter().map(|id| results.get(id).copied().unwrap_or(ActionResult::NotFound)).collect())
     }
 
@@ -137,6 +144,7 @@ impl StoreHandle {
                 let result = match (self.plan(&found, command, is_correction)?, &command.action) {
                     (ControlFlow::Break(result), _) => result,
                     (_, AdminAction::Purge) if is_busy => ActionResult::Live,
+                    (_, AdminAction::Purge) if self.has_next_record(&found).await? => ActionResult::HasNextRecord,
                     (_, AdminAction::Resolve(_)) if is_busy => ActionResult::NotUnknown(State::Processing),
                     (ControlFlow::Continue(update), _) => {
                         updates.push(update);
@@ -151,6 +159,17 @@ impl StoreHandle {
             pending.retain(|id| !results.contains_key(id));
         }
         Ok(())
+    }
+
+    /// Returns whether a key continues after its first record. Without that record, the rest would protect nothing.
+    async fn has_next_record(&self, first: &RecordSnapshot) -> Result<bool, StoreError> {
+        let status = first.record.response_status.and_then(|status| status.try_into().ok());
+        if !status.is_some_and(moves_request) {
+            return Ok(false);
+        }
+        let ids: Vec<_> = (1..=MAX_REDIRECTS).map(|step| first.record.identity.after_redirects(step).id()).collect();
+        let found = self.measure(Call::Untimed, self.backend().get_many(&ids)).await?;
+        Ok(found.iter().any(|next| next.record.times.expires.is_none_or(|expires| expires > next.now)))
     }
 
     /// Returns whether the command changes an outcome that an operator has set. An outcome that the upstream has

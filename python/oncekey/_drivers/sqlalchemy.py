@@ -113,6 +113,7 @@ class OrmSession(_SqlalchemyConnection):
     # The transaction that holds the claim: the session's own, or a savepoint in it.
     _transaction: SessionTransaction | None = None
     _was_rolled_back = False
+    _is_unused = False  # Whether oncekey has begun the transaction, and has not yet sent a statement.
 
     def __init__(self, native: Any) -> None:
         super().__init__(native)
@@ -120,9 +121,25 @@ class OrmSession(_SqlalchemyConnection):
         self._loaded: list[tuple[object, str, object]] = []
 
     def _connection(self) -> sqlalchemy.Connection:
-        return self._session.connection()
+        if self._is_unused:
+            self._is_unused = False
+            self._session.connection = self._refuse_isolation_level  # type: ignore[method-assign]
+        return type(self._session).connection(self._session)
+
+    def _refuse_isolation_level(self, bind_arguments: Any = None, execution_options: Any = None) -> Any:
+        """After the claim, SQLAlchemy would ignore the level that the application relies on. It has no event for it."""
+        connection = type(self._session).connection(self._session, bind_arguments, execution_options)
+        level = (execution_options or {}).get("isolation_level")
+        if level is not None and level.replace("_", " ").upper() != connection.get_isolation_level():
+            self.misuse = TransactionError(
+                "oncekey has begun this transaction, so its isolation level cannot change; set the level where the "
+                "session is created, such as in get_db"
+            )
+            raise self.misuse
+        return connection
 
     async def begin(self, *, nested: bool = False) -> None:
+        self._is_unused = not self.in_transaction()
         if nested and self.in_transaction():
             self._transaction = await self._call(self._session.begin_nested)
         else:
@@ -171,6 +188,9 @@ class OrmSession(_SqlalchemyConnection):
     def _stop_watching(self) -> None:
         with suppress(KeyError, ValueError):
             self._session.info[_WATCHERS].remove(self)
+        self._is_unused = False
+        if vars(self._session).get("connection") == self._refuse_isolation_level:
+            del self._session.connection
 
 
 def _loaded_attributes(session: Session) -> list[tuple[object, str, object]]:

@@ -19,6 +19,9 @@ use crate::{Result, workspace};
 
 const CLIENTS: usize = 32;
 
+/// The connections of an application, and the threads of Django.
+pub(super) const POOL_SIZE: usize = 10;
+
 /// An application in `apps`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Application {
@@ -41,7 +44,7 @@ const SQLALCHEMY: Application = Application {
 };
 pub(super) const DJANGO: Application = Application {
     name: "Django",
-    arguments: "gunicorn django_app:app --threads=10 --keep-alive=60 --timeout=0 --no-control-socket --bind=127.0.0.1:",
+    arguments: "gunicorn django_app:app -k gthread --keep-alive=60 --timeout=0 --no-control-socket --bind=127.0.0.1:",
     protections: 5,
 };
 pub(super) const APPLICATIONS: [Application; 3] = [ASYNCPG, SQLALCHEMY, DJANGO];
@@ -121,7 +124,7 @@ pub(super) fn build_package() -> Result<PathBuf> {
 impl Application {
     /// Starts the application with its own databases.
     pub(super) async fn start(self, keys: &str, package: &Path) -> Result<Target> {
-        self.start_with(Command::new(python()?), Database::start(Store::Postgres)?, keys, package).await
+        self.start_with(Command::new(python()?), Database::start(Store::Postgres)?, keys, package, POOL_SIZE).await
     }
 
     /// `python` runs the interpreter. Checks that the application replays a retry if it has keys.
@@ -131,12 +134,14 @@ impl Application {
         database: Database,
         keys: &str,
         package: &Path,
+        pool_size: usize,
     ) -> Result<Target> {
         let address = free_address()?;
         let key_store = Database::start(if keys == "idemgate" { Store::Redis } else { Store::Memory })?;
         python.args(["-B", "-m"]).args(format!("{}{}", self.arguments, address.port()).split(' '));
         python.current_dir(workspace::root().join("crates/bench/apps")).env("PYTHONHASHSEED", "0");
         python.env("PYTHONPATH", package).env("DATABASE_URL", database.url()).env("KEYS", keys);
+        python.env("POOL_SIZE", pool_size.to_string()).env("GUNICORN_CMD_ARGS", format!("--threads={pool_size}"));
         python.envs(key_store.address().map(|address| ("REDIS_URL", format!("redis://{address}"))));
         let mut process = Process::start(&mut python)?;
         // Under Valgrind, starting can take longer than one wait.

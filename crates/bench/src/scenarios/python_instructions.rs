@@ -8,7 +8,7 @@ use std::process::Command;
 
 use oncekey_testkit::{Client, PostgresServer, Release, TestRequest, scratch_dir};
 
-use super::python::{self, APPLICATIONS, ASYNCPG, Application, PROTECTIONS, Protection};
+use super::python::{self, APPLICATIONS, ASYNCPG, Application, POOL_SIZE, PROTECTIONS, Protection};
 use crate::callgrind::{self, Profile};
 use crate::database::{Database, Store};
 use crate::format::integer;
@@ -50,7 +50,7 @@ async fn count_python(application: Application, keys: &str, package: &Path, requ
     // Otherwise gunicorn's worker takes no commands.
     command.args(callgrind::options(&file)).args(["--instr-atstart=no", "--trace-children=yes"]);
     command.arg(oncekey_testkit::python()?);
-    let target = application.start_with(command, Database::start(Store::Postgres)?, keys, package).await?;
+    let target = application.start_with(command, Database::start(Store::Postgres)?, keys, package, POOL_SIZE).await?;
     let pid = Client::new(target.server.address).call(&TestRequest::get("/pid")).await?.body;
     let pid = str::from_utf8(&pid)?.parse()?;
 
@@ -73,7 +73,8 @@ async fn count_postgres(application: Application, keys: &str, package: &Path, re
     valgrind.extend(callgrind::options(&profiles.path().join("%p")));
     valgrind.push("--toggle-collect=PostgresMain".to_owned());
     let database = Database::Postgres(PostgresServer::start_under(Release::V15, "autovacuum = off", valgrind)?);
-    let target = application.start_with(Command::new(oncekey_testkit::python()?), database, keys, package).await?;
+    // A larger pool would open more connections in the longer run, and each costs as much as many requests.
+    let target = application.start_with(Command::new(oncekey_testkit::python()?), database, keys, package, 1).await?;
     Load::execute(Keys::fresh(), requests).send(target.server.address, 1).await?;
     if let Database::Postgres(server) = &target.database {
         server.stop()?;

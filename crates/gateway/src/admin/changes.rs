@@ -203,7 +203,10 @@ impl Change {
                 if result == ActionResult::Done {
                     self.changed.push(id);
                 } else {
-                    self.skipped += usize::from(matches!(result, ActionResult::Live | ActionResult::Unmatched));
+                    self.skipped += usize::from(matches!(
+                        result,
+                        ActionResult::Live | ActionResult::HasNextRecord | ActionResult::Unmatched
+                    ));
                     self.refused.push((id, result));
                 }
             }
@@ -245,6 +248,9 @@ pub(crate) fn explain(id: RecordId, result: ActionResult) -> String {
         ActionResult::Done => format!("{id} was changed."),
         ActionResult::NotFound => format!("There is no record {id}, or it has expired."),
         ActionResult::Live => format!("{id} is being executed; purging it could let a retry execute it twice."),
+        ActionResult::HasNextRecord => {
+            format!("{id} is a redirect that protects its key's later records; purge all of them by their key.")
+        }
         ActionResult::NotUnknown(state) => {
             format!("{id} is {state}; only unknown records can be resolved, and only resolutions can be corrected.")
         }

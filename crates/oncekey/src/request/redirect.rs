@@ -5,7 +5,7 @@
 //! without it instead. That lets a request be compared even if the location drops the query.
 
 use bytes::Bytes;
-use http::header::LOCATION;
+use http::header::{CONTENT_TYPE, LOCATION};
 use http::uri::{Authority, Scheme};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri, request};
 use oncekey_core::fingerprint::{Body, RequestParts};
@@ -52,7 +52,7 @@ impl RequestUrl {
 /// What is kept of a request while it executes, in case its response is a redirect.
 pub(crate) struct SentRequest {
     url: RequestUrl,
-    /// Kept only if the URL has a query. Otherwise the record's own fingerprint serves.
+    /// Kept only if the URL has a query or the body is empty. Otherwise the record's own fingerprint serves.
     content: Option<Box<(Method, HeaderMap, Bytes)>>,
     /// The `Host` that replaced the client's. The upstream builds its own URLs from that.
     upstream_host: Option<Box<Authority>>,
@@ -61,7 +61,8 @@ pub(crate) struct SentRequest {
 impl SentRequest {
     pub(crate) fn new(head: &request::Parts, body: &Bytes) -> Self {
         let url = RequestUrl::new(head);
-        let content = url.uri.query().map(|_| Box::new((head.method.clone(), head.headers.clone(), body.clone())));
+        let is_needed = url.uri.query().is_some() || body.is_empty();
+        let content = is_needed.then(|| Box::new((head.method.clone(), head.headers.clone(), body.clone())));
         Self { url, content, upstream_host: None }
     }
 
@@ -89,7 +90,13 @@ impl SentRequest {
         let Address { is_plain, hosts: [host, forwarded_host], .. } = self.url.address();
         let scheme = if is_plain { PLAIN } else { "-" };
         let digest = self.fingerprint_without_query(route).as_ref().map(encode_digest).unwrap_or_default();
-        HeaderValue::try_from(format!("{scheme},{host},{forwarded_host},{digest},{}", self.upstream_host())).ok()
+        let (upstream_host, media_type) = (self.upstream_host(), self.type_of_empty_body().unwrap_or_default());
+        HeaderValue::try_from(format!("{scheme},{host},{forwarded_host},{digest},{upstream_host},{media_type}")).ok()
+    }
+
+    fn type_of_empty_body(&self) -> Option<&str> {
+        let (_, headers, _) = self.content.as_deref().filter(|(.., body)| body.is_empty())?;
+        first_member(headers.get(CONTENT_TYPE)?)
     }
 
     fn fingerprint_without_query(&self, route: &Route) -> Option<Fingerprint> {
@@ -109,16 +116,19 @@ fn encode_digest(fingerprint: &Fingerprint) -> String {
 struct Note<'a> {
     /// The address of the redirected request.
     from: Address<'a>,
-    /// The digest of that request without its query. Empty if it had none.
+    /// The digest of that request without its query. It may be empty if there was none.
     digest: &'a str,
     upstream_host: &'a str,
+    /// The `Content-Type` of that request if its body was empty. Clients drop the header when they follow a 301.
+    media_type: &'a str,
 }
 
 fn read_note(redirect: &RecordSnapshot) -> Option<Note<'_>> {
     let mut fields = redirect.response.as_ref()?.headers.get(REDIRECT_NOTE)?.to_str().ok()?.split(',');
     let path = &redirect.record.origin.path;
     let from = Address { is_plain: fields.next()? == PLAIN, hosts: [fields.next()?, fields.next()?], path };
-    Some(Note { from, digest: fields.next()?, upstream_host: fields.next().unwrap_or_default() })
+    let [digest, upstream_host, media_type] = [(); 3].map(|()| fields.next().unwrap_or_default());
+    Some(Note { from, digest, upstream_host, media_type })
 }
 
 /// A redirect that an application or an operator recorded has no note. It is then assumed to come from the
@@ -155,15 +165,26 @@ pub(crate) fn follows(request: &BufferedRequest, route: &Route, redirects: &[Rec
         return false;
     };
     let parts = request_parts(&request.head, &body);
-    let fingerprint_at = |record: &Record, query| {
-        Fingerprint::compute(&RequestParts { path: &record.origin.path, query, ..parts }, record.fingerprint.recipe())
+    let fingerprint_at = |redirect: &RecordSnapshot, query| {
+        let Record { origin, fingerprint, .. } = &redirect.record;
+        let mut headers = parts.headers.clone();
+        let media_type = read_note(redirect).map(|note| note.media_type).filter(|name| !name.is_empty());
+        if let Some(Ok(media_type)) = media_type.map(HeaderValue::from_str) {
+            // This fails only if the map has its maximum size.
+            let _ = headers.try_entry(CONTENT_TYPE).map(|entry| entry.or_try_insert(media_type).map(drop));
+        }
+        Fingerprint::compute(
+            &RequestParts { path: &origin.path, query, headers: &headers, ..parts },
+            fingerprint.recipe(),
+        )
     };
-    let is_same_but_for_path = |record: &Record| fingerprint_at(record, parts.query) == record.fingerprint;
+    let is_same_but_for_path =
+        |redirect: &RecordSnapshot| fingerprint_at(redirect, parts.query) == redirect.record.fingerprint;
     let is_same_but_for_url = || {
-        let without_query = fingerprint_at(&last.record, None);
+        let without_query = fingerprint_at(last, None);
         without_query == last.record.fingerprint
             || read_note(last).is_some_and(|note| note.digest == encode_digest(&without_query))
     };
-    let repeats = |step: usize| !is_closer(&address, &hops[step..]) && is_same_but_for_path(&redirects[step].record);
-    (is_same_but_for_path(&last.record) || is_same_but_for_url()) && !(0..hops.len()).any(repeats)
+    let repeats = |step: usize| !is_closer(&address, &hops[step..]) && is_same_but_for_path(&redirects[step]);
+    (is_same_but_for_path(last) || is_same_but_for_url()) && !(0..hops.len()).any(repeats)
 }

@@ -7,8 +7,8 @@ use http::{Request, Response};
 use oncekey::engine::{Engine, Settings};
 use oncekey::{AsyncMode, Route};
 use oncekey_core::policy::Timing;
-use oncekey_store::{Filter, Store as _};
-use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time};
+use oncekey_store::{AdminAction, Filter, Store as _};
+use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, samples};
 
 use crate::layer::bodies::{TestBody, full};
 use crate::layer::harness::*;
@@ -296,15 +296,29 @@ async fn queued_request_for_the_location_can_be_polled_by_its_owner() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_a_purge_of_the_first_record_frees_the_key() {
-    for (purged, expected) in [(0, "run 4"), (1, "key-reused")] {
+async fn key_is_freed_only_by_a_purge_of_all_its_records() {
+    for (purged, expected) in [(0..1, "replay run 3"), (0..2, "key-reused"), (0..3, "run 4")] {
         let harness = start(&["/b", "/c"]).await;
         let mut ids = Vec::new();
         for url in ["/a", "/b", "/c"] {
             let response = harness.send(request(url, "order")).await;
             ids.push(header_values(&response, "oncekey-operation-id")[0].parse().unwrap());
         }
-        harness.store.purge(ids[purged]).await.unwrap();
+        harness.store.handle().apply(&ids[purged], &samples::command(AdminAction::Purge)).await.unwrap();
         assert_eq!(send(&harness, "/c").await, expected);
+    }
+}
+
+/// Python's requests does that after a 301.
+#[tokio::test(start_paused = true)]
+async fn media_type_of_an_empty_body_may_be_dropped() {
+    for (location, expected) in [("/orders/", "done"), ("/orders", "key-reused")] {
+        let harness = start_redirecting(301, location).await;
+        let mut first = request("/orders", "");
+        first.headers_mut().insert("Content-Type", "application/json".parse().unwrap());
+        harness.send(first).await;
+        let mut next = request(location, "");
+        next.headers_mut().remove("Content-Type");
+        assert_eq!(describe(&harness.send(next).await), expected);
     }
 }

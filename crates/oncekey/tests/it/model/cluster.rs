@@ -88,10 +88,10 @@ impl Backend {
     }
 
     /// Deletes the previous scenario's records. Its leases must expire first, because a running
-    /// operation cannot be purged.
+    /// operation cannot be purged. Nor can a redirect before its next record.
     fn clear(&self) {
         self.clock.advance(2 * LEASE);
-        for key in Key::all() {
+        for key in Key::all().rev() {
             let admin = &self.stores[nodes_of(key.namespace).start];
             self.call(admin.purge(key.identity().id())).expect("purge");
         }

@@ -33,7 +33,7 @@ pub(crate) enum Route {
 }
 
 impl Key {
-    pub(crate) fn all() -> impl Iterator<Item = Self> {
+    pub(crate) fn all() -> impl DoubleEndedIterator<Item = Self> {
         let mut keys = Vec::new();
         for namespace in 0..NAMESPACES.len() {
             for scope in ["alice", "bob"] {
