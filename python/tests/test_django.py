@@ -7,7 +7,19 @@ import sys
 
 import httpx
 import pytest
-from harness import APPS, PACKAGE, Database, Route, Server, in_background, is_replay, problem, unique, wait_until
+from harness import (
+    APPS,
+    PACKAGE,
+    Database,
+    Route,
+    Server,
+    gunicorn,
+    in_background,
+    is_replay,
+    problem,
+    unique,
+    wait_until,
+)
 
 SEES_TENANT = "sql INSERT INTO entries (tag) SELECT 'a' WHERE current_setting('app.tenant') <> 'acme'"
 
@@ -78,6 +90,16 @@ def test_ordinary_view_can_close_its_connection(django_server: Server) -> None:
     route, key = Route(django_server, "/ordinary/function"), unique()
     assert [is_replay(route.post(key, "insert a, close, violate, insert b")) for _ in range(2)] == [False, True]
     assert route.database.entries(key) == ["a", "b"]
+
+
+def test_neither_a_claim_nor_a_waiter_keeps_a_connection_of_the_pool(database: Database) -> None:
+    with Server(
+        database, gunicorn("django_app:wsgi"), {"POOL_SIZE": "1", "OPTIONS": '{"duplicate_wait": 60}'}
+    ) as server:
+        requests = [in_background(server.post, "/meet", "first", "") for _ in range(2)]
+        wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
+        assert server.post("/meet", "second", "").status_code == 200
+        assert sorted(is_replay(request.result()) for request in requests) == [False, True]
 
 
 def test_action_with_its_own_decorator_uses_its_own_scope(django_server: Server) -> None:

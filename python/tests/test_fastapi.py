@@ -12,9 +12,21 @@ import anyio
 import asyncpg
 import httpx
 import pytest
-from fastapi import APIRouter, BackgroundTasks, Depends, FastAPI, Form, Header, HTTPException, Request, UploadFile
+from fastapi import (
+    APIRouter,
+    BackgroundTasks,
+    Depends,
+    FastAPI,
+    Form,
+    Header,
+    HTTPException,
+    Request,
+    Security,
+    UploadFile,
+)
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.responses import JSONResponse
+from fastapi.security import SecurityScopes
 from fastapi.testclient import TestClient
 from harness import Database, Server, in_background, is_replay, problem, unique, wait_until
 from sqlalchemy import Engine, NullPool, create_engine, text
@@ -470,6 +482,8 @@ def test_routes_that_cannot_work_fail_the_startup(engine: Engine) -> None:
 
     def has_another_session(session: Annotated[Session, Depends(get_session, use_cache=False)]) -> None: ...
 
+    def has_a_session_per_scope(session: Annotated[Session, Security(get_session, scopes=["orders"])]) -> None: ...
+
     def streams(session: Db) -> Any:
         yield 1
 
@@ -478,12 +492,36 @@ def test_routes_that_cannot_work_fail_the_startup(engine: Engine) -> None:
         (protect(engine, blocks_the_loop, "transactional"), "instead of `async def`"),
         (protect(engine, closes_early, "transactional"), "the same session"),
         (protect(engine, has_another_session, "transactional"), "the same session"),
+        (protect(engine, has_a_session_per_scope, "transactional"), "the same session"),
         (protect(engine, create_order, gateway=True), "needs a transactional route"),
         (protect(None, create_order), "call `bind`"),
     ]:
         with pytest.raises(oncekey.ConfigurationError, match=message), TestClient(app):
             pass
     post_twice(protect(engine, blocks_the_loop))
+
+
+def test_handler_without_oncekeys_session_is_noticed(engine: Engine, caplog: pytest.LogCaptureFixture) -> None:
+    def tenant_session(scopes: SecurityScopes) -> Iterator[None]:
+        yield
+
+    def service(session: Annotated[None, Depends(tenant_session)]) -> None: ...
+
+    def under_security(orders: Annotated[None, Security(service, scopes=["orders"])]) -> None: ...
+
+    def start(handler: Callable[..., Any]) -> None:
+        app, idempotency = FastAPI(), Idempotency(engine, scope=account)
+        idempotency.init_app(app)
+        app.post("/", dependencies=[Depends(idempotency.transactional(tenant_session))])(handler)
+        with TestClient(app):
+            pass
+
+    start(service)
+    assert not caplog.text
+    start(create_order)
+    assert "does not depend on tenant_session" in caplog.text
+    with pytest.raises(oncekey.ConfigurationError, match="the same session"):
+        start(under_security)
 
 
 def test_check_that_reads_an_ignored_value_of_the_body_is_refused(engine: Engine) -> None:

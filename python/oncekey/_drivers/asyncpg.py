@@ -97,6 +97,13 @@ class AsyncpgConnection(Connection):
     async def close(self) -> None:
         await self.native.close()
 
+    def explain(self, error: BaseException) -> None:
+        if isinstance(error, asyncpg.NoActiveSQLTransactionError):
+            error.add_note(
+                "oncekey has already ended this transaction. If a dependency yields inside `transaction()`, pass that "
+                "one to `transactional`."
+            )
+
 
 class AsyncpgPool(Pool):
     is_async = True

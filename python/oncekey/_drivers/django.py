@@ -1,7 +1,7 @@
 """Django's database connections."""
 
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -31,6 +31,20 @@ def forget_outer_blocks(wrapper: BaseDatabaseWrapper) -> None:
 
 def _depth(wrapper: BaseDatabaseWrapper) -> int:
     return wrapper.in_atomic_block + len(wrapper.savepoint_ids)
+
+
+@contextmanager
+def returning_to_pool(wrapper: BaseDatabaseWrapper) -> Iterator[None]:
+    """Gives back a connection that the block takes from Django's pool. The view may not need one for a long time.
+
+    A connection that the request already had may have a role or a tenant, and stays open.
+    """
+    is_borrowed = wrapper.connection is None and wrapper.settings_dict["OPTIONS"].get("pool")
+    try:
+        yield
+    finally:
+        if is_borrowed and not wrapper.in_atomic_block:
+            wrapper.close()
 
 
 def adapt(source: Any) -> Connection | Pool | None:

@@ -12,7 +12,7 @@ from django.db import connections
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 
 from oncekey import _metrics
-from oncekey._drivers.django import check_database
+from oncekey._drivers.django import check_database, returning_to_pool
 from oncekey._errors import logger
 from oncekey._operation import Slot, encode_scope
 from oncekey._options import SAFE_METHODS
@@ -120,8 +120,9 @@ class IdempotencyMiddleware:
             return visit.start(config.settings, None)
         assert config.scope is not None
         try:
-            scope = config.scope(request)
-        except Exception as error:
+            with returning_to_pool(connections[config.alias]):
+                scope = config.scope(request)
+        except AttributeError as error:
             error.add_note('ONCEKEY["SCOPE"] runs before the view. If it cannot, mark the view or write your own.')
             raise
         if encode_scope(scope) is None:

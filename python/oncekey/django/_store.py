@@ -15,7 +15,7 @@ from django.db import connections
 
 from oncekey._coroutines import T, run_sync
 from oncekey._drivers.base import Connection, OwnPool, transaction
-from oncekey._drivers.django import DjangoConnection, forget_outer_blocks, note_outer_blocks
+from oncekey._drivers.django import DjangoConnection, forget_outer_blocks, note_outer_blocks, returning_to_pool
 from oncekey._store import IDLE_SECONDS, Store, Work, Write
 from oncekey.django._settings import Configuration, configuration
 
@@ -83,7 +83,8 @@ class DjangoStore(Store):
         if threading.current_thread() is not self._maintenance:
             connection = _TimedConnection(connections[self._config.alias], self.settings.store_timeout)
             if not connection.in_transaction():
-                return await work(connection)
+                with returning_to_pool(connection.native):
+                    return await work(connection)
         future = self._threads.submit(lambda: run_sync(self._watchdog.run(self._pool, work)))
         try:
             return future.result(timeout)

@@ -8,7 +8,7 @@ from django.db import connections
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 
 from oncekey._coroutines import run_sync
-from oncekey._drivers.django import DjangoConnection
+from oncekey._drivers.django import DjangoConnection, returning_to_pool
 from oncekey._errors import ConfigurationError
 from oncekey._exchange import Exchange
 from oncekey._messages import Response
@@ -75,7 +75,7 @@ class Visit:
         self.must_finish = settings.transactional or request.may_have_key(settings)
         if self.is_cancelled and self.must_finish:
             return HttpResponse(status=503)  # The client has gone, and so has the middleware that would record.
-        while not run_sync(exchange.start(scope)):
+        while not self._claim(exchange, scope):
             reply = run_sync(exchange.answer())
             if reply is not None:
                 return _messages.from_response(reply)
@@ -84,6 +84,10 @@ class Visit:
         self._is_from_settings = view_request is None
         self._slot.operation = exchange.operation
         return None
+
+    def _claim(self, exchange: Exchange, scope: object) -> bool:
+        with returning_to_pool(self._connection.native):
+            return run_sync(exchange.start(scope))
 
     def _refuse_open_transaction(self, route: str) -> None:
         has_atomic_requests = self._connection.native.settings_dict["ATOMIC_REQUESTS"]

@@ -12,7 +12,7 @@ from starlette.types import Scope
 
 from oncekey._drivers import adapt
 from oncekey._drivers.base import Connection
-from oncekey._errors import ConfigurationError
+from oncekey._errors import ConfigurationError, logger
 from oncekey._exchange import Exchange
 from oncekey._options import SAFE_METHODS, Settings
 from oncekey._ordinary import OrdinaryExchange
@@ -175,7 +175,8 @@ class ProtectedRoute:
         if get_db is not None and not route.shares_result(get_db, self.dependency):
             raise ConfigurationError(
                 f"{route.path} is transactional, so its handler must use the same session as oncekey, until the "
-                'response is sent; declare it with a plain `Depends(get_db)`, without scope="function" or use_cache'
+                'response is sent; declare it with a plain `Depends(get_db)`, without scope="function" or use_cache, '
+                "and not under `Security`"
             )
 
     def check_at_startup(self) -> None:
@@ -183,6 +184,16 @@ class ProtectedRoute:
         get_db = self.dependency.get_db
         if get_db is not None and (self.dependency.database.is_synchronous or inspect.isgeneratorfunction(get_db)):
             self._refuse_async_handler()
+
+    def warn_of_unused_session(self) -> None:
+        """A plain function may return a session that the handler gets elsewhere, such as from middleware."""
+        get_db = self.dependency.get_db
+        if get_db is not None and is_generator(get_db) and not self.route.uses_of(get_db):
+            logger.warning(
+                "%s is transactional, but its handler does not depend on %s, the only session that oncekey commits",
+                self.route.path,
+                getattr(get_db, "__name__", get_db),
+            )
 
     def adapt(self, db: object) -> Connection:
         connection = adapt(db)

@@ -18,6 +18,7 @@ from fastapi import Depends, FastAPI, Header
 from fastapi.dependencies.models import Dependant
 from fastapi.dependencies.utils import request_params_to_args
 from fastapi.routing import APIRoute
+from fastapi.security.base import SecurityBase
 from starlette.middleware import Middleware
 from starlette.middleware.base import BaseHTTPMiddleware
 from starlette.middleware.errors import ServerErrorMiddleware
@@ -91,12 +92,25 @@ class Route:
         lifetimes = [use for use in self._solved if use.call is get_db] + list(_in_solving_order(own))
         if any(getattr(dependant, "scope", None) == "function" for dependant in lifetimes):
             return False
+        return all(use.use_cache and _cached_scopes(use) == _cached_scopes(own) for use in self.uses_of(get_db))
+
+    def uses_of(self, get_db: Function) -> list[Dependant]:
+        """Returns the handler's arguments that are `get_db`, or else the places where its arguments depend on it."""
         arguments = [argument for argument in self._root.dependencies if argument.name is not None]
-        reached = [use for argument in arguments for use in (*_in_solving_order(argument), argument)]
-        uses = [use for use in reached if use.call is get_db]
-        # Up to FastAPI 0.122, the cache has a result for each set of OAuth scopes.
-        cache_key = getattr(own, "cache_key", None)
-        return not uses or any(use.use_cache and getattr(use, "cache_key", None) == cache_key for use in uses)
+        reached = [use for argument in arguments for use in _in_solving_order(argument)]
+        return [use for use in arguments if use.call is get_db] or [use for use in reached if use.call is get_db]
+
+
+def _cached_scopes(dependant: Any) -> set[str]:
+    """FastAPI calls a dependency once for each set of OAuth scopes. Since 0.123, only if it can see them."""
+    if not hasattr(dependant, "own_oauth_scopes"):
+        return set(dependant.security_scopes or ())
+    tree: list[Any] = [dependant, *_in_solving_order(dependant)]
+    if any(
+        part.own_oauth_scopes or part.security_scopes_param_name or isinstance(part.call, SecurityBase) for part in tree
+    ):
+        return {*(dependant.parent_oauth_scopes or ()), *(dependant.own_oauth_scopes or ())}
+    return set()
 
 
 def _in_solving_order(

@@ -209,6 +209,8 @@ class OuterMiddleware:
         if not _internals.is_outermost(self._owner, OuterMiddleware):
             raise ConfigurationError("other middleware was put in front of oncekey's; call `init_app` after that")
         protected = _check_routes(self._owner)
+        for route in protected:
+            route.warn_of_unused_session()
         unprotected = RouteTable.of(self._owner).unprotected_writes()
         if unprotected and (not protected or any(route.dependency.root.has_route_class for route in protected)):
             logger.warning(

@@ -7,6 +7,7 @@ Each mode also has a viewset under `ATOMIC_REQUESTS` at `/MODE/atomic`, and func
 import asyncio
 import json
 import os
+import threading
 import time
 import uuid
 from contextlib import suppress
@@ -48,6 +49,8 @@ def database_settings(url: str) -> dict[str, Any]:
 
 databases = {"default": {**database_settings(steps.DATABASE_URL), "ATOMIC_REQUESTS": True}}
 options = steps.options()
+if "POOL_SIZE" in os.environ and django.VERSION >= (5, 1):
+    databases["default"]["OPTIONS"]["pool"] = {"min_size": 1, "max_size": int(os.environ["POOL_SIZE"]), "timeout": 60}
 if "CLAIM_DATABASE_URL" in os.environ:
     databases["claims"] = database_settings(os.environ["CLAIM_DATABASE_URL"])
     options["claim_database"] = "claims"
@@ -212,6 +215,13 @@ def count_bytes(request: Any) -> Any:
     return HttpResponse(len(request.META.get("wsgi.input", request).read()))
 
 
+def meet(request: Any) -> Any:
+    """Needs no database, and returns once a second request has come."""
+    BARRIER.wait(60)
+    return HttpResponse()
+
+
+BARRIER = threading.Barrier(2)
 ACTIONS = {"get": "list", "post": "create"}
 non_atomic = transaction.non_atomic_requests
 urlpatterns = [
@@ -224,6 +234,7 @@ urlpatterns = [
     path("personal", OrdinaryViewSet.as_view({"post": "personal"})),
     path("plain/upload", count_bytes),
     path("ordinary/upload", idempotent(scope=account, max_request_size=1000)(count_bytes)),
+    path("meet", non_atomic(idempotent(scope=lambda request: "alice")(meet))),
     path("metrics", non_atomic(lambda request: HttpResponse(generate_latest()))),
 ]
 for mode in ("ordinary", "transactional"):
