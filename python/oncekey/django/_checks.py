@@ -11,6 +11,7 @@ from django.urls import URLResolver, get_resolver
 
 from oncekey._drivers.django import check_database
 from oncekey._errors import ConfigurationError
+from oncekey._options import Settings
 from oncekey.django._scopes import authenticated_user
 from oncekey.django._settings import configuration
 from oncekey.django._views import Protection, find_protection
@@ -25,7 +26,9 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
         if config.settings.enabled:
             check_database(connections[config.alias])
         scopes = {config.scope} if config.paths else set()
+        largest_request = config.settings.max_request_size
         for name, protection in _protected_views():
+            largest_request = max(largest_request, protection.settings.max_request_size)
             protection.settings.check_mode(name)
             scopes.add(protection.find_scope(name))
     except ConfigurationError as error:
@@ -42,6 +45,11 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
         message = "All tenants share oncekey's records, and users of different tenants can have the same ID."
         hint = "Return (connection.schema_name, request.user.pk) from each scope function, then silence this check."
         messages.append(checks.Warning(message, hint=hint, id="oncekey.W002"))
+    memory_limit = django_settings.DATA_UPLOAD_MAX_MEMORY_SIZE
+    if scopes and memory_limit is not None and largest_request > max(memory_limit, Settings.max_request_size):
+        message = "Django keeps oncekey from reading a body over DATA_UPLOAD_MAX_MEMORY_SIZE, so it may get 413."
+        hint = f"Raise that setting to {largest_request} too."
+        messages.append(checks.Warning(message, hint=hint, id="oncekey.W004"))
     return messages
 
 

@@ -106,9 +106,10 @@ class _TimedConnection(DjangoConnection):
         self._milliseconds = int(timeout.total_seconds() * 1000)
 
     async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
-        # PostgreSQL evaluates this condition first.
-        condition = f"(SELECT set_config('lock_timeout', '{self._milliseconds}', true)) IS NOT NULL"
-        return await super().fetch_row(f"{statement} WHERE {condition}", *parameters)
+        setting = f"set_config('lock_timeout', '{self._milliseconds}', true)"
+        # A condition runs before the select list. Only a subquery, which costs more, also runs before FROM.
+        condition = f"(SELECT {setting})" if " FROM " in statement else setting
+        return await super().fetch_row(f"{statement} WHERE {condition} IS NOT NULL", *parameters)
 
 
 class TestCaseStore(DjangoStore):

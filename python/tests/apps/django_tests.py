@@ -432,6 +432,8 @@ class InTestCase(Requests, TestCase):
             assert (error.id, text in error.msg) == ("oncekey.E001", True), error
         with modify_settings(MIDDLEWARE={"append": "django.middleware.gzip.GZipMiddleware"}):
             assert failed_checks() == ["oncekey.W001"]
+        with override_settings(ONCEKEY={**ONCEKEY, "MAX_REQUEST_SIZE": 10_000_000}):
+            assert failed_checks() == ["oncekey.W004"]
 
     @modify_settings(MIDDLEWARE={"remove": MIDDLEWARE})
     def test_missing_middleware_is_reported(self) -> None:
