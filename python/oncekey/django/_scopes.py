@@ -1,23 +1,25 @@
 """A scope function for Django's and REST Framework's users."""
 
+from contextlib import ExitStack
 from typing import Any
 
 from django.apps import apps
 from django.contrib.auth import get_user_model
 from django.core.exceptions import PermissionDenied
-from django.db import connections
+from django.db import connections, transaction
 from django.http import Http404, HttpRequest
 
 from oncekey._operation import Scope, ScopePart
 from oncekey.django._messages import keep_body
 from oncekey.django._settings import configuration
+from oncekey.django._visit import Skipped
 
 
 def authenticated_user(request: Any) -> Scope | None:
     """Returns the ID of the signed-in user, or None. With django-tenants, it returns `(schema, ID)`.
 
     For a REST Framework view that `ONCEKEY["PATHS"]` protects, it runs the view's authentication classes, so a
-    revoked token gets no replay. The view then runs them again.
+    revoked token gets no replay. If they refuse the request, that is its answer. Otherwise the view runs them again.
     """
     user = _rest_framework_user(request) if _is_before_rest_framework(request) else getattr(request, "user", None)
     if user is None or not user.is_authenticated:
@@ -60,6 +62,28 @@ def _rest_framework_user(request: Any) -> Any:
         api_request.accepted_renderer, api_request.accepted_media_type = view.perform_content_negotiation(api_request)
         version = view.determine_version(api_request, *match.args, **match.kwargs)
         api_request.version, api_request.versioning_scheme = version
+        _authenticate_or_refuse(view, api_request)
         return api_request.user
     except (APIException, Http404, PermissionDenied):
         return None  # The view will raise it too.
+
+
+def _authenticate_or_refuse(view: Any, request: Any) -> None:
+    """Answers a failure at once. If it were only temporary, the view would succeed without a claim."""
+    from rest_framework.exceptions import APIException
+    from rest_framework.views import APIView
+
+    # A view with steps of its own may authenticate in another way.
+    if type(view).initial is not APIView.initial or type(view).dispatch is not APIView.dispatch:
+        return
+    try:
+        view.perform_authentication(request)
+    except (APIException, Http404, PermissionDenied) as error:
+        view.headers = view.default_response_headers
+        with ExitStack() as savepoints:
+            # The exception handler rolls back the innermost block, which must not be a test's.
+            for connection in connections.all(initialized_only=True):
+                if connection.in_atomic_block:
+                    savepoints.enter_context(transaction.atomic(connection.alias))
+            response = view.finalize_response(request, view.handle_exception(error))
+        raise Skipped(response.render() if hasattr(response, "render") else response) from None

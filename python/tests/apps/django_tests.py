@@ -72,9 +72,10 @@ from drf_spectacular.generators import SchemaGenerator
 from ninja import NinjaAPI, Schema
 from ninja.errors import HttpError
 from rest_framework import serializers
+from rest_framework.authentication import TokenAuthentication
 from rest_framework.authtoken.models import Token
 from rest_framework.decorators import api_view
-from rest_framework.exceptions import ValidationError
+from rest_framework.exceptions import AuthenticationFailed, ValidationError
 from rest_framework.generics import ListCreateAPIView
 from rest_framework.views import APIView
 
@@ -318,6 +319,13 @@ class Requests(SignedIn):
         with self.assertLogs("oncekey") as logs:
             assert not is_replay(self.post("/api/function"))
         assert "ran unprotected" in logs.output[0]
+
+    def test_temporary_failure_of_authentication_does_not_leave_the_view_unprotected(self) -> None:
+        results = [AuthenticationFailed("try again"), *[(self.user, self.token)] * 3]
+        with mock.patch.object(TokenAuthentication, "authenticate", side_effect=results):
+            refused, first, retry = (self.post("/api/entries", token=self.token) for _ in range(3))
+        assert (refused.json(), is_replay(first), is_replay(retry)) == ({"detail": "try again"}, False, True)
+        assert entries() == ["a"]
 
     def test_key_for_an_unlisted_path_is_reported(self) -> None:
         with override_settings(ONCEKEY={**ONCEKEY, "PATHS": ["/v2/"]}), self.assertLogs("oncekey") as logs:
