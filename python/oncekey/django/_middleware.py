@@ -9,6 +9,7 @@ from typing import Any
 from asgiref.sync import iscoroutinefunction, markcoroutinefunction, sync_to_async
 from django.core.signals import request_started
 from django.db import connections
+from django.db.transaction import TransactionManagementError
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 
 from oncekey import _metrics
@@ -122,7 +123,7 @@ class IdempotencyMiddleware:
         try:
             with returning_to_pool(connections[config.alias]):
                 scope = config.scope(request)
-        except AttributeError as error:
+        except (AttributeError, TransactionManagementError) as error:
             error.add_note('ONCEKEY["SCOPE"] runs before the view. If it cannot, mark the view or write your own.')
             raise
         if encode_scope(scope) is None:

@@ -62,28 +62,33 @@ def _rest_framework_user(request: Any) -> Any:
         api_request.accepted_renderer, api_request.accepted_media_type = view.perform_content_negotiation(api_request)
         version = view.determine_version(api_request, *match.args, **match.kwargs)
         api_request.version, api_request.versioning_scheme = version
-        _authenticate_or_refuse(view, api_request)
+        _authenticate_or_refuse(view, api_request, duplicate)
         return api_request.user
     except (APIException, Http404, PermissionDenied):
         return None  # The view will raise it too.
 
 
-def _authenticate_or_refuse(view: Any, request: Any) -> None:
-    """Answers a failure at once. If it were only temporary, the view would succeed without a claim."""
+def _authenticate_or_refuse(view: Any, api_request: Any, request: Any) -> None:
+    """Has the view answer a failure. If that were only temporary, a second try would succeed without a claim."""
     from rest_framework.exceptions import APIException
-    from rest_framework.views import APIView
 
-    # A view with steps of its own may authenticate in another way.
-    if type(view).initial is not APIView.initial or type(view).dispatch is not APIView.dispatch:
-        return
     try:
-        view.perform_authentication(request)
+        view.perform_authentication(api_request)
+        return
     except (APIException, Http404, PermissionDenied) as error:
-        view.headers = view.default_response_headers
-        with ExitStack() as savepoints:
-            # The exception handler rolls back the innermost block, which must not be a test's.
-            for connection in connections.all(initialized_only=True):
-                if connection.in_atomic_block:
-                    savepoints.enter_context(transaction.atomic(connection.alias))
-            response = view.finalize_response(request, view.handle_exception(error))
-        raise Skipped(response.render() if hasattr(response, "render") else response) from None
+        if view.view_is_async:
+            raise
+        failure = error
+
+    def fail(*_: object, **__: object) -> None:
+        raise failure
+
+    view.perform_authentication = fail
+    setattr(view, request.method.lower(), fail)
+    with ExitStack() as savepoints:
+        # The exception handler rolls back the innermost block, which must not be a test's.
+        for connection in connections.all(initialized_only=True):
+            if connection.in_atomic_block:
+                savepoints.enter_context(transaction.atomic(connection.alias))
+        response = view.dispatch(request, *view.args, **view.kwargs)
+    raise Skipped(response.render() if hasattr(response, "render") else response)

@@ -68,6 +68,7 @@ from django.test.utils import CaptureQueriesContext
 from django.urls import path
 from django.utils.decorators import method_decorator
 from django.views import View
+from django.views.decorators.cache import never_cache
 from drf_spectacular.generators import SchemaGenerator
 from ninja import NinjaAPI, Schema
 from ninja.errors import HttpError
@@ -105,6 +106,7 @@ class EntrySerializer(serializers.Serializer):
         return {"name": str(uuid.uuid4())}
 
 
+@method_decorator(never_cache, name="dispatch")
 class ThirdParty(ListCreateAPIView):
     serializer_class = EntrySerializer
     queryset = Group.objects.none()
