@@ -207,6 +207,8 @@ def test_handler_runs_once_after_the_acknowledgement_of_its_claim_is_lost(
     with relaying(database, key) as relay, Server.start(relay.database, server_kind) as server:
         first = server.post(path, key, "insert order")
         assert (first.status_code, relay.record_at_loss) == (first_status, "processing")
+        if first.is_success:
+            database.wait_for_record(key, "completed")  # The dependency commits after the response.
         assert database.entries(key) == (["order"] if first.is_success else [])
         retry = server.post(path, key, "insert order")
         assert (retry.status_code, is_replay(retry)) == (201, first.is_success)

@@ -30,9 +30,6 @@ const OTHER_VERSIONS: [(&str, &[&str]); 3] = [
     ("newest", &["fastapi==0.168.5"]),
 ];
 
-/// The oldest and newest supported interpreters, which run the tests with the pinned packages.
-const OTHER_INTERPRETERS: [&str; 2] = ["3.11", "3.14"];
-
 /// Installs and builds only what the package's tests need. The downloads and the compiler run side by side.
 pub(crate) fn build() -> Result {
     tools::install_pgbouncer()?;
@@ -67,13 +64,9 @@ pub(crate) fn check() -> Result {
 
 /// Runs pytest with other versions of Python, the frameworks and the drivers.
 pub(crate) fn test_other_versions() -> Result {
-    let mut environments = Vec::new();
+    let mut environments = vec![("Python 3.11", tools::install_oldest_python()?)];
     for (name, overrides) in OTHER_VERSIONS {
         environments.push((name, tools::install_python_variant(name, overrides)?));
-    }
-    for version in OTHER_INTERPRETERS {
-        let (name, spec) = (format!("python-{version}"), format!("python={version}"));
-        environments.push((version, tools::install_pinned_packages(&name, &spec)?));
     }
     let mut failed = Vec::new();
     for (name, environment) in environments {

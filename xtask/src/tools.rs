@@ -149,15 +149,24 @@ pub(crate) fn cargo_deny() -> Result<PathBuf> {
 
 /// Returns the Python environment of the tests, installing it if necessary.
 pub(crate) fn install_python_apps() -> Result<PathBuf> {
-    install_pinned_packages("python", "python=3.12")
+    let requirements = root().join(APPS).join("requirements.txt");
+    let spec = "python=3.12";
+    let python = conda_install("cpython", spec)?.join("bin/python");
+    install_once("python", (spec, fs::read(&requirements)?), |directory| {
+        run(create_venv(&python, directory)?.arg("--requirement").arg(&requirements))
+    })
 }
 
-/// Returns an environment with the tests' packages on the interpreter that the conda specification `spec` selects.
-pub(crate) fn install_pinned_packages(name: &str, spec: &str) -> Result<PathBuf> {
-    let requirements = root().join(APPS).join("requirements.txt");
-    let python = conda_install(&format!("c{name}"), spec)?.join("bin/python");
-    install_once(name, (spec, fs::read(&requirements)?), |directory| {
-        run(create_venv(&python, directory)?.arg("--requirement").arg(&requirements))
+/// Returns the tests' environment on the oldest supported Python.
+pub(crate) fn install_oldest_python() -> Result<PathBuf> {
+    // The pinned versions of these need a later Python.
+    const OVERRIDES: [&str; 3] = ["Deprecated==1.3.1", "Django==5.2.20", "rpds-py==2026.9.1"];
+    let requirements = fs::read_to_string(root().join(APPS).join("requirements.txt"))?;
+    let is_overridden = |line: &str| OVERRIDES.iter().any(|other| other.split('=').next() == line.split('=').next());
+    let pinned = requirements.lines().filter(|line| line.starts_with(char::is_alphabetic) && !is_overridden(line));
+    let python = conda_install("cpython-3.11", "python=3.11")?.join("bin/python");
+    install_once("python-3.11", (&requirements, OVERRIDES), |directory| {
+        run(create_venv(&python, directory)?.args(pinned).args(OVERRIDES))
     })
 }
 
