@@ -1,14 +1,17 @@
 """A scope function for Django's and REST Framework's users."""
 
 from contextlib import ExitStack
+from inspect import isawaitable
 from typing import Any
 
+from asgiref.sync import async_to_sync
 from django.apps import apps
 from django.contrib.auth import get_user_model
 from django.core.exceptions import PermissionDenied
 from django.db import connections, transaction
 from django.http import Http404, HttpRequest
 
+from oncekey._coroutines import resolve
 from oncekey._operation import Scope, ScopePart
 from oncekey.django._messages import keep_body
 from oncekey.django._settings import configuration
@@ -76,8 +79,6 @@ def _authenticate_or_refuse(view: Any, api_request: Any, request: Any) -> None:
         view.perform_authentication(api_request)
         return
     except (APIException, Http404, PermissionDenied) as error:
-        if view.view_is_async:
-            raise
         failure = error
 
     def fail(*_: object, **__: object) -> None:
@@ -91,4 +92,6 @@ def _authenticate_or_refuse(view: Any, api_request: Any, request: Any) -> None:
             if connection.in_atomic_block:
                 savepoints.enter_context(transaction.atomic(connection.alias))
         response = view.dispatch(request, *view.args, **view.kwargs)
+        if isawaitable(response):
+            response = async_to_sync(resolve)(response)
     raise Skipped(response.render() if hasattr(response, "render") else response)

@@ -55,7 +55,7 @@ settings.configure(
 django.setup()
 
 # ruff: noqa: E402
-from asgiref.sync import sync_to_async
+from asgiref.sync import markcoroutinefunction, sync_to_async
 from django.contrib.auth import login
 from django.contrib.auth.decorators import login_required
 from django.contrib.auth.models import Group, User
@@ -110,6 +110,15 @@ class EntrySerializer(serializers.Serializer):
 class ThirdParty(ListCreateAPIView):
     serializer_class = EntrySerializer
     queryset = Group.objects.none()
+
+
+class Asynchronous(ThirdParty):
+    """Like the views of adrf."""
+
+    view_is_async = True
+
+    async def dispatch(self, *args: Any, **kwargs: Any) -> Any:
+        return await sync_to_async(super().dispatch)(*args, **kwargs)
 
 
 class Ordinary(IdempotentMixin, ThirdParty):
@@ -186,6 +195,7 @@ ninja.post("/transactional")(idempotent(transactional=True)(create_entry))
 
 urlpatterns = [
     path("api/entries", ThirdParty.as_view()),
+    path("api/async", transaction.non_atomic_requests(markcoroutinefunction(Asynchronous.as_view()))),
     path("api/exempt", ThirdParty.as_view()),
     path("api/function", lambda request: JsonResponse({"id": insert("a")})),
     path("api/transactional", Transactional.as_view()),
@@ -323,11 +333,12 @@ class Requests(SignedIn):
         assert "ran unprotected" in logs.output[0]
 
     def test_temporary_failure_of_authentication_does_not_leave_the_view_unprotected(self) -> None:
-        results = [AuthenticationFailed("try again"), *[(self.user, self.token)] * 3]
-        with mock.patch.object(TokenAuthentication, "authenticate", side_effect=results):
-            refused, first, retry = (self.post("/api/entries", token=self.token) for _ in range(3))
-        assert (refused.json(), is_replay(first), is_replay(retry)) == ({"detail": "try again"}, False, True)
-        assert entries() == ["a"]
+        for url in ("/api/entries", "/api/async"):
+            results = [AuthenticationFailed("try again"), *[(self.user, self.token)] * 3]
+            with mock.patch.object(TokenAuthentication, "authenticate", side_effect=results):
+                refused, first, retry = (self.post(url, name=url, key=url, token=self.token) for _ in range(3))
+            assert (refused.json(), is_replay(first), is_replay(retry)) == ({"detail": "try again"}, False, True)
+        assert entries() == ["/api/entries", "/api/async"]
 
     def test_key_for_an_unlisted_path_is_reported(self) -> None:
         with override_settings(ONCEKEY={**ONCEKEY, "PATHS": ["/v2/"]}), self.assertLogs("oncekey") as logs:
