@@ -207,6 +207,8 @@ class Exchange(ABC):
                     found = await self._look_up()
                     if found.result != "in_progress":
                         return found
+                    if wait.is_long() and self.store.is_blocking_others():
+                        break
         except TooManyWaitersError:
             raise ProblemError("overloaded") from None
         raise ProblemError("in-progress")

@@ -68,6 +68,10 @@ class Store(ABC):
         """Runs a coroutine that uses the application's connection, in the way that its driver needs."""
         return step
 
+    def is_blocking_others(self) -> bool:
+        """Returns whether the current request holds a connection of a pool for which another one is waiting."""
+        return False
+
     async def call(self, op: str, work: Work[T], *, is_atomic: bool = False) -> T:
         """Runs `work`, and repeats it after a lost connection or a conflict.
 

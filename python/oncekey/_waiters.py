@@ -12,6 +12,7 @@ from oncekey._sql import Identity
 
 _FIRST_DELAY_SECONDS = 0.005
 _LONGEST_DELAY_SECONDS = 0.5
+_LONG_WAIT_SECONDS = 1
 
 _lock = threading.Lock()
 _by_operation: Counter[str] = Counter()
@@ -27,11 +28,16 @@ class Wait:
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
-        self._deadline = time.monotonic() + settings.duplicate_wait.total_seconds()
+        self._start = time.monotonic()
+        self._deadline = self._start + settings.duplicate_wait.total_seconds()
         self._delay = _FIRST_DELAY_SECONDS
 
     def is_over(self) -> bool:
         return time.monotonic() >= self._deadline
+
+    def is_long(self) -> bool:
+        """Returns whether the wait has outlasted a burst of duplicates of a fast request."""
+        return time.monotonic() >= self._start + _LONG_WAIT_SECONDS
 
     def next_delay(self) -> float:
         """Returns the seconds until the next poll. They grow, so that a long wait causes little load."""

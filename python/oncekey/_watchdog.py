@@ -11,12 +11,14 @@ from typing import Any
 from oncekey._coroutines import T
 from oncekey._drivers.base import Connection, Pool
 
+_MAX_DOUBLINGS = 5
+
 
 class Watchdog:
     """Cuts the connection of an overdue call, which would otherwise keep its thread and its place in a pool.
 
     The server may be only stalled, and then keeps a process for each such connection. So every cut doubles the
-    time that calls are given, until one succeeds.
+    time that calls are given, up to a limit, until one succeeds.
     """
 
     def __init__(self, store_timeout: timedelta) -> None:
@@ -48,7 +50,7 @@ class Watchdog:
                 with suppress(Exception):  # It has just been closed.
                     _cut(self._calls.pop(connection)[0])
         if overdue:
-            self._patience *= 2
+            self._patience = min(2 * self._patience, self._least_patience * 2**_MAX_DOUBLINGS)
 
 
 def _cut(driver_connection: Any) -> None:

@@ -5,6 +5,7 @@ import socket
 import subprocess
 import sys
 
+import django
 import httpx
 import pytest
 from harness import (
@@ -22,6 +23,8 @@ from harness import (
 )
 
 SEES_TENANT = "sql INSERT INTO entries (tag) SELECT 'a' WHERE current_setting('app.tenant') <> 'acme'"
+
+needs_pool = pytest.mark.skipif(django.VERSION < (5, 1), reason="Django has no pool yet")
 
 
 @pytest.mark.parametrize("query", ["", "?charge", "?tenant"])
@@ -92,14 +95,37 @@ def test_ordinary_view_can_close_its_connection(django_server: Server) -> None:
     assert route.database.entries(key) == ["a", "b"]
 
 
+def start_with_patient_waiters(database: Database, **environment: str) -> Server:
+    options = '{"duplicate_wait": 60, "max_connections": 1}'
+    return Server(database, gunicorn("django_app:wsgi"), {"OPTIONS": options, **environment})
+
+
+@needs_pool
 def test_neither_a_claim_nor_a_waiter_keeps_a_connection_of_the_pool(database: Database) -> None:
-    with Server(
-        database, gunicorn("django_app:wsgi"), {"POOL_SIZE": "1", "OPTIONS": '{"duplicate_wait": 60}'}
-    ) as server:
+    with start_with_patient_waiters(database, POOL_SIZE="1") as server:
         requests = [in_background(server.post, "/meet", "first", "") for _ in range(2)]
         wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
         assert server.post("/meet", "second", "").status_code == 200
         assert sorted(is_replay(request.result()) for request in requests) == [False, True]
+
+
+@needs_pool
+def test_waiter_gives_way_to_a_request_that_needs_its_connection(database: Database) -> None:
+    with start_with_patient_waiters(database, POOL_SIZE="2") as server:
+        requests = [in_background(server.post, "/meet/connected", "first", "") for _ in range(2)]
+        wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
+        assert server.post("/meet/connected", "second", "").status_code == 200
+        assert sorted(problem(request.result()) for request in requests) == [(200, None), (409, "in-progress")]
+
+
+def test_requests_that_need_no_connection_share_those_of_oncekey(database: Database) -> None:
+    sessions = "pg_stat_activity WHERE datname = current_database() AND query LIKE '%oncekey%' AND state = 'idle'"
+    with start_with_patient_waiters(database) as server:
+        requests = [in_background(server.post, "/meet", "first", "") for _ in range(4)]
+        wait_until("the waiters", lambda: server.metric("oncekey_waiters") == 3)
+        assert database.count(sessions) <= 1
+        assert server.post("/meet", "second", "").status_code == 200
+        assert [request.result().status_code for request in requests] == [200] * 4
 
 
 def test_action_with_its_own_decorator_uses_its_own_scope(django_server: Server) -> None:

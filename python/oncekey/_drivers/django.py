@@ -33,13 +33,18 @@ def _depth(wrapper: BaseDatabaseWrapper) -> int:
     return wrapper.in_atomic_block + len(wrapper.savepoint_ids)
 
 
+def pool_of(wrapper: BaseDatabaseWrapper) -> Any:
+    """Returns the database's psycopg pool, or None. Django has had pools since 5.1."""
+    return getattr(wrapper, "pool", None)
+
+
 @contextmanager
 def returning_to_pool(wrapper: BaseDatabaseWrapper) -> Iterator[None]:
     """Gives back a connection that the block takes from Django's pool. The view may not need one for a long time.
 
     A connection that the request already had may have a role or a tenant, and stays open.
     """
-    is_borrowed = wrapper.connection is None and wrapper.settings_dict["OPTIONS"].get("pool")
+    is_borrowed = wrapper.connection is None and pool_of(wrapper) is not None
     try:
         yield
     finally:

@@ -1,6 +1,7 @@
 """oncekey's own statements in Django."""
 
 import atexit
+import math
 import os
 import threading
 import time
@@ -15,7 +16,7 @@ from django.db import connections
 
 from oncekey._coroutines import T, run_sync
 from oncekey._drivers.base import Connection, OwnPool, transaction
-from oncekey._drivers.django import DjangoConnection, forget_outer_blocks, note_outer_blocks, returning_to_pool
+from oncekey._drivers.django import DjangoConnection, forget_outer_blocks, note_outer_blocks, pool_of, returning_to_pool
 from oncekey._store import IDLE_SECONDS, Store, Work, Write
 from oncekey.django._settings import Configuration, configuration
 
@@ -52,6 +53,7 @@ class DjangoStore(Store):
 
     Under `ATOMIC_REQUESTS`, the view's transaction is open by the time the caller is known. The view relies on
     what authentication has read, locked or set in it, so the claim goes through one of oncekey's own connections.
+    So does that of a request that has not connected, which would keep a new connection until its end.
     """
 
     def __init__(self, config: Configuration) -> None:
@@ -71,18 +73,22 @@ class DjangoStore(Store):
         run_sync(self.maintain())
 
     async def _connect(self) -> Connection:
+        timeout = self.settings.store_timeout
         wrapper: Any = connections[self._config.claim_alias].copy()
         # Requests may hold all connections of Django's pool while they wait for this one.
         wrapper.settings_dict["OPTIONS"].pop("pool", None)
+        # The watchdog cannot cut a connection that is still being made.
+        wrapper.settings_dict["OPTIONS"].setdefault("connect_timeout", math.ceil(2 * timeout.total_seconds()))
         wrapper.settings_dict["CONN_HEALTH_CHECKS"] = False
         wrapper.inc_thread_sharing()
         wrapper.ensure_connection()
-        return _TimedConnection(wrapper, self.settings.store_timeout)
+        return _TimedConnection(wrapper, timeout)
 
     async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
         if threading.current_thread() is not self._maintenance:
             connection = _TimedConnection(connections[self._config.alias], self.settings.store_timeout)
-            if not connection.in_transaction():
+            is_available = connection.native.connection is not None or pool_of(connection.native) is not None
+            if is_available and not connection.in_transaction():
                 with returning_to_pool(connection.native):
                     return await work(connection)
         future = self._threads.submit(lambda: run_sync(self._watchdog.run(self._pool, work)))
@@ -90,6 +96,11 @@ class DjangoStore(Store):
             return future.result(timeout)
         finally:
             future.cancel()
+
+    def is_blocking_others(self) -> bool:
+        wrapper = connections[self._config.alias]
+        pool = pool_of(wrapper)
+        return pool is not None and wrapper.connection is not None and pool.get_stats().get("requests_waiting", 0) > 0
 
     async def _close_idle_connections(self) -> None:
         await self._pool.close_idle(IDLE_SECONDS)

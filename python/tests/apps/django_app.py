@@ -49,7 +49,7 @@ def database_settings(url: str) -> dict[str, Any]:
 
 databases = {"default": {**database_settings(steps.DATABASE_URL), "ATOMIC_REQUESTS": True}}
 options = steps.options()
-if "POOL_SIZE" in os.environ and django.VERSION >= (5, 1):
+if "POOL_SIZE" in os.environ:
     databases["default"]["OPTIONS"]["pool"] = {"min_size": 1, "max_size": int(os.environ["POOL_SIZE"]), "timeout": 60}
 if "CLAIM_DATABASE_URL" in os.environ:
     databases["claims"] = database_settings(os.environ["CLAIM_DATABASE_URL"])
@@ -221,6 +221,12 @@ def meet(request: Any) -> Any:
     return HttpResponse()
 
 
+def query_account(request: Any) -> str:
+    """Opens the request's connection, as authentication with a token does."""
+    execute("SELECT 1")
+    return "alice"
+
+
 BARRIER = threading.Barrier(2)
 ACTIONS = {"get": "list", "post": "create"}
 non_atomic = transaction.non_atomic_requests
@@ -235,6 +241,7 @@ urlpatterns = [
     path("plain/upload", count_bytes),
     path("ordinary/upload", idempotent(scope=account, max_request_size=1000)(count_bytes)),
     path("meet", non_atomic(idempotent(scope=lambda request: "alice")(meet))),
+    path("meet/connected", non_atomic(idempotent(scope=query_account)(meet))),
     path("metrics", non_atomic(lambda request: HttpResponse(generate_latest()))),
 ]
 for mode in ("ordinary", "transactional"):
