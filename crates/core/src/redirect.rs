@@ -154,3 +154,95 @@ fn without_port(host: &str) -> &str {
 fn without_default_port(host: &str) -> &str {
     host.trim_end_matches(":80").trim_end_matches(":443")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Parses `host/path`, with the prefix `http://` if the client is known to have used plain HTTP.
+    fn address(url: &str) -> Address<'_> {
+        let rest = url.trim_start_matches("http://");
+        let (host, path) = rest.split_at(rest.find('/').unwrap());
+        Address { is_plain: rest != url, hosts: [host, ""], path }
+    }
+
+    fn location(reference: &str) -> Location<'_> {
+        Location::resolve(reference, "/v1/orders").unwrap()
+    }
+
+    #[test]
+    fn only_some_redirects_move_a_request() {
+        let moving = (200..400).filter(|&status| moves_request(StatusCode::from_u16(status).unwrap()));
+        assert_eq!(moving.collect::<Vec<_>>(), [301, 307, 308]);
+    }
+
+    #[test]
+    fn references_are_resolved() {
+        let cases = [
+            ("HTTPS://shop/a%20b?x=1#top", (true, Some("shop"), "/a b", "x=1")),
+            ("//shop", (false, Some("shop"), "/", "")),
+            ("/a//b", (false, None, "/a//b", "")),
+            ("?x=1", (false, None, "/v1/orders", "x=1")),
+            ("./carts/.", (false, None, "/v1/carts/", "")),
+            ("../v2/carts/..", (false, None, "/v2/", "")),
+        ];
+        for (reference, expected) in cases {
+            let Location { is_https, host, path, query } = location(reference);
+            assert_eq!((is_https, host, str::from_utf8(&path).unwrap(), query), expected, "{reference}");
+        }
+        assert!(Location::resolve("#top", "/").is_none());
+    }
+
+    #[test]
+    fn proxy_may_hide_the_port_and_a_path_prefix() {
+        let target = location("https://shop:8443/api/orders");
+        let cases = [
+            ("SHOP/api/orders", true, true),
+            ("shop/orders", true, false),
+            ("shop/api/carts", false, false),
+            ("other/api/orders", false, false),
+        ];
+        for (url, matches, is_https_of) in cases {
+            assert_eq!((target.matches(&address(url)), target.is_https_of(&address(url))), (matches, is_https_of));
+        }
+        assert!(!location("/orders").is_https_of(&address("shop/orders")));
+    }
+
+    #[test]
+    fn upstream_host_stands_for_the_clients() {
+        let hosts = ["APP", "other"].map(|upstream| location("//app/orders").relative_to(upstream).host);
+        assert_eq!(hosts, [None, Some("app")]);
+    }
+
+    #[test]
+    fn follower_is_closer_and_a_retry_is_not() {
+        // The redirected request, its location, the next request, and whether that follows the redirect.
+        let cases = [
+            ("shop/orders", "/orders/", "shop/orders/", true),
+            ("shop/orders", "/orders/", "shop/orders", false),
+            ("shop/orders", "//other/orders", "other/orders", true),
+            ("shop/orders", "//shop:81/orders", "shop:81/orders", true),
+            ("shop:81/orders", "//shop/orders", "shop:80/orders", true),
+            ("http://shop/orders", "https://shop/orders", "shop/orders", true),
+            ("http://shop/orders", "https://shop/orders", "http://shop/orders", false),
+            ("http://shop/orders", "http://shop/orders", "shop/orders", false),
+        ];
+        for (from, to, next, expected) in cases {
+            let hops = [Hop { from: address(from), to: location(to) }];
+            assert_eq!(is_closer(&address(next), &hops), expected, "{from} to {to}, then {next}");
+        }
+    }
+
+    #[test]
+    fn origin_changes_with_the_host_or_an_upgrade() {
+        let cases = [
+            ("shop/a", "//other/a", true),
+            ("http://shop/a", "https://shop/a", true),
+            ("http://shop/a", "//shop/b", false),
+            ("shop/a", "https://shop/b", false),
+        ];
+        for (from, to, expected) in cases {
+            assert_eq!(Hop { from: address(from), to: location(to) }.changes_origin(), expected, "{from} to {to}");
+        }
+    }
+}
