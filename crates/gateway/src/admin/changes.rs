@@ -107,7 +107,7 @@ pub(crate) struct Change {
     pub(crate) refused: Vec<(RecordId, ActionResult)>,
     /// The number of matched records that were queued.
     queued: usize,
-    /// The number of records that were running or changed concurrently.
+    /// The number of records that were running, led to a later record, or changed concurrently.
     skipped: usize,
     /// Whether a limit stopped the search or the change.
     has_more: bool,
@@ -252,7 +252,9 @@ pub(crate) fn explain(id: RecordId, result: ActionResult) -> String {
             format!("{id} is a redirect that protects its key's later records; purge all of them by their key.")
         }
         ActionResult::NotUnknown(state) => {
-            format!("{id} is {state}; only unknown records can be resolved, and only resolutions can be corrected.")
+            format!(
+                "{id} is already {state}; only unknown records can be resolved, or a resolution replaced by another."
+            )
         }
         ActionResult::Encrypted => format!("{id} is encrypted; set `encryption.keys` to store a response for it."),
         ActionResult::Unmatched => format!("{id} changed concurrently and no longer matches."),

@@ -108,7 +108,8 @@ fn header_map(lines: Option<HeaderLines>) -> Result<HeaderMap, String> {
     };
     let mut headers = HeaderMap::new();
     for (name, value) in lines {
-        let parsed = HeaderName::try_from(&name).ok().zip(HeaderValue::from_bytes(value.as_bytes()).ok());
+        // Some servers refuse to send a value with whitespace around it.
+        let parsed = HeaderName::try_from(&name).ok().zip(HeaderValue::from_bytes(value.as_bytes().trim_ascii()).ok());
         let (name, value) = parsed.ok_or_else(|| format!("header {name:?} has an invalid name or value"))?;
         headers.append(name, value);
     }

@@ -74,7 +74,7 @@ async function runBatches(sendBatch, progress) {
     // Records that one batch skipped can match again in the next, so `matched` cannot be summed.
     totalMatched = Math.max(totalMatched, totalChanged + matched);
     totalChanged += changed;
-    const rest = skipped ? ` Skipped ${recordCount(skipped)}: running, or changed in the meantime.` : "";
+    const rest = skipped ? ` Skipped ${recordCount(skipped)}: still in use, or changed in the meantime.` : "";
     if (!hasMore) return `Changed ${formatNumber(totalChanged)} of ${recordCount(totalMatched)}.${rest}`;
     const count = recordCount(totalChanged);
     if (progress.stopped) return `Stopped after changing ${count}. More records match.`;

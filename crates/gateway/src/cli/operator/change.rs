@@ -102,7 +102,7 @@ fn print_ids(change: &Change, is_dry_run: bool, console: &mut Console<'_>) -> Re
         console.print(&change.ids(is_dry_run).iter().map(|id| id.to_string() + "\n").collect::<String>())?;
     }
     if let Some(skipped @ 1..) = summary.skipped {
-        console.note(&format!("{} skipped: running, or changed in the meantime.", format_count(skipped)));
+        console.note(&format!("{} skipped: still in use, or changed in the meantime.", format_count(skipped)));
     }
     Ok(())
 }

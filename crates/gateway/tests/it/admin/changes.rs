@@ -111,7 +111,7 @@ async fn accepts_header_pairs_and_base64_body() {
     let id = fixture.unknown("k-1").await;
     let resolution = json!({
         "as": "completed",
-        "response": {"status": 200, "headers": [["X-A", "1"], ["x-a", "ü"]], "body_base64": "/wA="},
+        "response": {"status": 200, "headers": [["X-A", " 1\t"], ["x-a", "ü"]], "body_base64": "/wA="},
     });
     assert_eq!(fixture.resolve(id, &resolution.to_string()).await.status, 200);
     let expected = response(200, &[], RecordedBody::Stored(Bytes::from_static(b"\xff\x00")));

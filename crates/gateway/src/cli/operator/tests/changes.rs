@@ -81,7 +81,7 @@ async fn purge_skips_running_operations() {
     assert_eq!(output.stdout, format!("{old}\n"));
     assert_eq!(
         output.stderr,
-        "1 record skipped: running, or changed in the meantime.\n\
+        "1 record skipped: still in use, or changed in the meantime.\n\
          Purged. The next request with a purged key executes as a new operation.\n"
     );
     assert_eq!((state(&fixture, old).await, state(&fixture, running).await), (None, Some(State::Processing)));
@@ -199,7 +199,7 @@ async fn concurrently_changed_record_is_skipped() {
     assert_eq!(output.stdout, format!("{purged}\n"));
     let expected = format!(
         "{resolved} changed concurrently and no longer matches.\n\
-         1 record skipped: running, or changed in the meantime.\n1 of 2 records changed.\n"
+         1 record skipped: still in use, or changed in the meantime.\n1 of 2 records changed.\n"
     );
     assert!(output.stderr.starts_with(&expected), "{output:?}");
     assert_eq!((state(&fixture, resolved).await, state(&fixture, purged).await), (Some(State::Failed), None));
