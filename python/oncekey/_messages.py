@@ -45,7 +45,7 @@ class ProblemError(Exception):
     code: str
     detail: str | None = None
     original_status: int | None = None
-    is_recoverable: bool = False  # For `outcome-unknown` and a truncated body: whether the next retry may execute.
+    is_recoverable: bool = False  # Whether a retry may execute, although the code is usually final.
 
     def render(self, settings: Settings, operation_id: str | None = None) -> Response:
         # A committed claim does not prove that its owner is alive, so clients must not take it for a success.

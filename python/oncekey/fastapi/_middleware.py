@@ -83,7 +83,8 @@ class InnerMiddleware:
             route = RouteTable.of(self._owner).find_admission(scope)
             if route is not None and _may_have_key(route, self._owner, scope):
                 with suppress(ClientDisconnect):
-                    await visit.body.read_all(route.dependency.settings.max_request_size)  # An upload needs no place.
+                    # The body comes first, so that slow uploads cannot use up the admissions.
+                    await visit.body.read_all(route.dependency.settings.max_request_size)
                     visit.admission = await route.dependency.database.store().admit()
             while not await _Pass(self.app, visit, scope, send).run():
                 visit.is_skipped = False

@@ -22,7 +22,7 @@ class Skipped(HTTPException):
     """Keeps a handler from running. Its response is replaced, and dependencies do not take its type for a failure."""
 
     def __init__(self) -> None:
-        super().__init__(409, "The handler was skipped because of its idempotency key.")
+        super().__init__(409, "Not a failure: oncekey answers in place of the handler, as with a replay.")
 
 
 def to_request(scope: Scope) -> Request:
