@@ -234,6 +234,14 @@ mod tests {
     }
 
     #[test]
+    fn relative_redirect_keeps_the_origin_of_an_earlier_one() {
+        for (from, to, next) in [("shop/a", "//other/a", "other/a"), ("http://shop/a", "https://shop/a", "shop/a")] {
+            let hops = [(from, to), (next, "/a?x=1")].map(|(from, to)| Hop { from: address(from), to: location(to) });
+            assert!(is_closer(&address(next), &hops) && !is_closer(&address(from), &hops), "{from} to {to}");
+        }
+    }
+
+    #[test]
     fn origin_changes_with_the_host_or_an_upgrade() {
         let cases = [
             ("shop/a", "//other/a", true),

@@ -167,6 +167,7 @@ fn ignores_form_fields_and_query_parameters() {
     assert_eq!(query("at=1&a=1"), query("a=1"));
     assert_ne!(query("csrf=1"), query("csrf=2"));
     assert_eq!(recipe.retained_query("b=%32&%61t=1&a=1"), "b=%32&a=1");
+    assert!(recipe.is_same_query("at=1&a=1", "a=%31") && !recipe.is_same_query("a=1", "a=2"));
 
     let multipart = |name: &str, value: &str| {
         let body = format!("--b\r\nContent-Disposition: form-data; name={name}\r\n\r\n{value}\r\n--b--");

@@ -37,6 +37,7 @@ fn invalid_keys_report_specific_errors() {
     }
     assert_eq!(Key::parse(b"a\xff", KeyFormat::Any), Err(KeyError::InvalidCharacter));
     assert_eq!(parse(&"k".repeat(256), KeyFormat::Any), Err(KeyError::TooLong));
+    assert_eq!(Key::from_decoded(&"é".repeat(255)), Err(KeyError::InvalidCharacter));
 }
 
 #[test]

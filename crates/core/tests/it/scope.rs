@@ -7,6 +7,14 @@ fn source(text: &str) -> Result<String, ScopeSourceError> {
 }
 
 #[test]
+fn each_redirect_continues_in_another_scope() {
+    let scope = Scope::new("header:x-account-id", "acc-1").unwrap();
+    let [first, second, third] = [0, 1, 2].map(|count| scope.after_redirects(count));
+    assert_eq!(first, scope);
+    assert!(first != second && second != third);
+}
+
+#[test]
 fn header_source_name_is_normalized() {
     for (configured, name) in [
         ("header:X-Account-Id", "header:X-Account-Id"),
