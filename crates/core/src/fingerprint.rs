@@ -21,13 +21,15 @@ mod multipart;
 mod pairs;
 mod pointer;
 mod recipe;
+mod request;
 
-pub use canonical::{CanonicalRequest, METHOD_OVERRIDES, RequestParts};
+pub use canonical::{CanonicalRequest, METHOD_OVERRIDES};
 pub use coding::{Body, BodyTooLargeError, decode_buffer_size};
 pub use difference::Difference;
 pub use field::{Field, FieldError};
 pub use pointer::{Pointer, PointerError};
 pub use recipe::{Recipe, RecipeError};
+pub use request::RequestParts;
 
 use recipe::Encoding;
 

@@ -7,16 +7,16 @@
 use std::borrow::Cow;
 
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
-use http::{HeaderMap, HeaderName, HeaderValue, Method};
+use http::{HeaderName, HeaderValue, Method};
 
 use super::Fingerprint;
-use super::coding::Body;
 use super::encoder::Encoder;
 use super::json::Document;
 use super::media_type::MediaType;
 use super::multipart::{self, Part};
 use super::pairs::{Pairs, sort_key};
 use super::recipe::{Encoding, Recipe};
+use super::request::RequestParts;
 use crate::{normalize_path, without_trailing_slash};
 
 /// The byte that is hashed before a media type or a body to identify its kind. Stored fingerprints
@@ -39,21 +39,6 @@ pub static METHOD_OVERRIDES: [HeaderName; 3] = [
     HeaderName::from_static("x-http-method"),
     HeaderName::from_static("x-method-override"),
 ];
-
-/// The parts of a request that are used to compute its fingerprint.
-#[derive(Clone, Copy, Debug)]
-pub struct RequestParts<'a> {
-    /// The method.
-    pub method: &'a Method,
-    /// The path as sent, still percent-encoded.
-    pub path: &'a str,
-    /// The query as sent, without its `?`.
-    pub query: Option<&'a str>,
-    /// The request headers, which supply the media type and the headers listed in the recipe.
-    pub headers: &'a HeaderMap,
-    /// The whole body.
-    pub body: &'a Body<'a>,
-}
 
 /// A normalized request. Two requests are the same operation if and only if their canonical forms
 /// under the same recipe are equal.

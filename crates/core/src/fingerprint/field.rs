@@ -5,10 +5,10 @@ use std::str::FromStr;
 
 use http::header::CONTENT_TYPE;
 
-use super::canonical::RequestParts;
 use super::media_type::MediaType;
 use super::pairs::Pairs;
 use super::pointer::{Pointer, PointerError};
+use super::request::RequestParts;
 use super::{json, multipart};
 use crate::KeyError;
 

@@ -6,11 +6,11 @@ use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use memchr::memmem;
 use percent_encoding::percent_decode;
 
-use super::canonical::RequestParts;
 use super::field::read_json;
 use super::media_type::MediaType;
 use super::multipart;
 use super::pairs::Pairs;
+use super::request::RequestParts;
 use crate::KeyError;
 
 impl RequestParts<'_> {
