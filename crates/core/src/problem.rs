@@ -5,6 +5,7 @@
 
 mod code;
 mod format;
+mod profile;
 mod providers;
 
 use std::time::Duration;
@@ -16,7 +17,8 @@ use crate::json_text::write_string;
 use crate::{KeyError, RecordId, ScopeError};
 
 pub use code::{Code, Retry};
-pub use format::{DEFAULT_TYPE_BASE, ProblemFormat, Profile};
+pub use format::{DEFAULT_TYPE_BASE, ProblemFormat};
+pub use profile::Profile;
 
 /// An error reported to a client. It never contains a body, credential or key.
 #[derive(Clone, Debug, PartialEq, Eq)]

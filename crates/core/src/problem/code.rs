@@ -6,7 +6,7 @@
 
 use http::StatusCode;
 
-use super::format::Profile;
+use super::profile::Profile;
 
 /// Identifies a problem in responses, metrics and logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
