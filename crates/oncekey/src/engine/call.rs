@@ -6,11 +6,13 @@ use futures_util::future::BoxFuture;
 use http::Response;
 use oncekey_core::policy::{Policy, ResponseClass, Timing};
 use oncekey_core::record::Origin;
-use oncekey_core::{Cause, Fingerprint, Identity, Recipe, RecordedResponse, Token};
+use oncekey_core::{Cause, Fingerprint, Identity, Recipe, RecordedResponse};
+use oncekey_store::RecordSnapshot;
 use oncekey_store::queue::FOREVER;
-use oncekey_store::{QueuedRequest, RecordSnapshot};
 
 use super::attempt::{Attempt, NotExecuted};
+use super::mode::ExecutionMode;
+use super::reply::Reply;
 use super::settings::MAX_TIMEOUT;
 use super::timers::Timers;
 use crate::body::ResponseBody;
@@ -60,18 +62,6 @@ impl Call {
             self.handler.fingerprint(stored.recipe()) == *stored
         }
     }
-}
-
-/// When an operation is executed.
-#[derive(Clone, Debug)]
-pub enum ExecutionMode {
-    /// Execute now while the caller waits.
-    Immediate,
-    /// Enqueue this request without calling the handler. The caller immediately gets `Accepted` or
-    /// the existing outcome.
-    Enqueue(QueuedRequest),
-    /// Execute the queued operation that a worker reserved when its record had this token.
-    Dequeued(Token),
 }
 
 /// Owns a request and sends it at most once. Its futures run until `upstream_timeout`, even if the
@@ -145,63 +135,3 @@ impl From<Reply> for CallResult {
 
 /// A call's result, and the call itself if the record gave it a reply without using its handler.
 pub(super) type Answer = (CallResult, Option<Box<Call>>);
-
-/// A result that can be given to any number of concurrent calls.
-#[derive(Clone, Debug)]
-pub enum Reply {
-    /// Another call executed the operation.
-    Replayed {
-        /// The recorded response.
-        response: Arc<RecordedResponse>,
-        /// Whether this call waited for that execution.
-        waited: bool,
-        /// Whether that execution left the record `failed`, so that a retry executes again.
-        retryable: bool,
-    },
-    /// The operation is still running.
-    InProgress,
-    /// The operation was accepted for background execution.
-    Accepted {
-        /// Whether this call enqueued it.
-        newly_queued: bool,
-    },
-    /// The key was already used for a different request.
-    KeyReused,
-    /// The operation may have been executed.
-    Unknown {
-        /// Whether a retry can determine the outcome.
-        recoverable: bool,
-    },
-    /// Nothing was or will be executed for this call.
-    NotExecuted,
-    /// A transactional attempt ended without a response and can no longer commit. A retry executes.
-    NotCommitted,
-    /// A limit on executions or waiters was reached, or the queue is full. Nothing was claimed.
-    Overloaded,
-    /// The store failed before anything was executed, or before a commit was confirmed.
-    StoreUnavailable,
-    /// The record exists but cannot be read.
-    Unreadable,
-}
-
-/// How a leader answers its own call and its followers.
-#[derive(Clone, Debug)]
-pub(super) struct Replies {
-    pub(super) reply: Reply,
-    /// If set, the leader's call gets the original response instead of `reply`.
-    pub(super) original: Option<ResponseClass>,
-    /// Whether the followers get `reply`. Otherwise they start again, and one of them leads.
-    pub(super) is_shared: bool,
-}
-
-impl Replies {
-    /// Gives `reply` to every call of the flight.
-    pub(super) const fn shared(reply: Reply) -> Self {
-        Self { reply, original: None, is_shared: true }
-    }
-
-    /// Gives `reply` only to the leader's call.
-    pub(super) const fn private(reply: Reply) -> Self {
-        Self { reply, original: None, is_shared: false }
-    }
-}

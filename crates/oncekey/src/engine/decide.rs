@@ -11,7 +11,8 @@ use oncekey_core::policy::{Policy, RecoveryAction, ResponseClass};
 use oncekey_core::{Cause, EffectiveState, effective_state};
 use oncekey_store::{ExpectedRecord, RecordSnapshot};
 
-use super::call::{ExecutionMode, Reply};
+use super::mode::ExecutionMode;
+use super::reply::Reply;
 
 /// The facts about a call that affect its [`Decision`].
 #[derive(Clone, Copy)]

@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 use tokio::sync::futures::Notified;
 use tokio::time::Instant;
 
-use super::call::Reply;
+use super::reply::Reply;
 
 /// What the leader is doing.
 #[derive(Clone)]

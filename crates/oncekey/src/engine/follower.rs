@@ -5,9 +5,11 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use tracing::{Instrument as _, Span};
 
-use super::call::{Call, ExecutionMode, Reply};
+use super::call::Call;
 use super::flight::{Flight, Phase};
+use super::mode::ExecutionMode;
 use super::node::Node;
+use super::reply::Reply;
 use super::timers::TimerGuard;
 use super::waiters::WaiterSlot;
 use super::{spans, transactional};

@@ -25,13 +25,15 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{Instrument as _, Span};
 
 use super::attempt::{Attempt, NotExecuted};
-use super::call::{Answer, Call, CallResult, Classified, Execution, ExecutionMode, Failure, Replies, Reply};
+use super::call::{Answer, Call, CallResult, Classified, Execution, Failure};
 use super::decide::{Decision, DecisionContext, Reclaim, decide, is_running};
 use super::flight::{LeaderGuard, Phase};
 use super::late_claims::Cleanup;
 use super::lock::LockWait;
+use super::mode::ExecutionMode;
 use super::node::Node;
 use super::poller::PollResult;
+use super::reply::{Replies, Reply};
 use super::settle::{Granted, Settlement, committed_response, settle, settle_fenced};
 use super::transactional::{self, MISSING_COMMIT, Report};
 use super::writer::{ClaimError, Claimed, OpenClaim};

@@ -3,59 +3,70 @@
 //! A failover can keep a claim but lose its outcome. The record is then `processing` again, and this
 //! node's heartbeat would keep it valid until its deadline. Only the owner can tell that nothing is running.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{Cause, Event, Record, State};
-use oncekey_store::{Filter, Outcome, RetrySchedule, StoreError};
+use oncekey_core::{Cause, Event, OwnerId, Record, State};
+use oncekey_store::{Filter, Outcome, RetrySchedule, StoreError, StoreHandle};
 use tokio::time::sleep;
 
-use super::node::Node;
+use super::flight::Flights;
+use super::late_claims::LateClaims;
 
 const PAGE_SIZE: u32 = 1000;
 
-/// Checks the node's claims twice per lease, until the future is dropped.
-pub(super) async fn run(node: Arc<Node>) {
-    loop {
-        sleep(node.settings.lease / 2).await;
-        if let Err(error) = check(&node).await {
-            tracing::debug!(%error, "cannot check for lost outcomes; retrying at the next interval");
-        }
-    }
+/// The parts of a node that tell whether one of its claims is still in use.
+pub(super) struct LostOutcomes<'a> {
+    pub(super) store: &'a StoreHandle,
+    pub(super) owner: OwnerId,
+    pub(super) lease: Duration,
+    pub(super) flights: &'a Flights,
+    pub(super) late_claims: &'a LateClaims,
 }
 
-async fn check(node: &Node) -> Result<(), StoreError> {
-    let (owner, older_than) = (Some(node.lease.owner), Some(node.settings.lease / 3));
-    let filter = Filter { state: Some(State::Processing), owner, older_than, ..Filter::default() };
-    let mut cursor = None;
-    loop {
-        let mut page = node.store.list(&filter, cursor, PAGE_SIZE).await?;
-        page.records.retain(|listed| !node.flights.may_hold_claim(listed.record.identity.id()));
-        for listed in page.records {
-            // The attempt may have ended after the listing. Now that it is over, read what it left.
-            let found = node.store.get(listed.record.identity.id()).await?;
-            if let Some(found) =
-                found.filter(|found| found.record.token == listed.record.token && filter.matches(found))
-                && !node.writer.late_claims.will_end(&found.record)
-            {
-                end(node, &found.record).await?;
+impl LostOutcomes<'_> {
+    /// Checks the node's claims twice per lease, until the future is dropped.
+    pub(super) async fn run(&self) {
+        loop {
+            sleep(self.lease / 2).await;
+            if let Err(error) = self.check().await {
+                tracing::debug!(%error, "cannot check for lost outcomes; retrying at the next interval");
             }
         }
-        cursor = page.next;
-        if cursor.is_none() {
-            return Ok(());
+    }
+
+    async fn check(&self) -> Result<(), StoreError> {
+        let (owner, older_than) = (Some(self.owner), Some(self.lease / 3));
+        let filter = Filter { state: Some(State::Processing), owner, older_than, ..Filter::default() };
+        let mut cursor = None;
+        loop {
+            let mut page = self.store.list(&filter, cursor, PAGE_SIZE).await?;
+            page.records.retain(|listed| !self.flights.may_hold_claim(listed.record.identity.id()));
+            for listed in page.records {
+                // The attempt may have ended after the listing. Now that it is over, read what it left.
+                let found = self.store.get(listed.record.identity.id()).await?;
+                if let Some(found) =
+                    found.filter(|found| found.record.token == listed.record.token && filter.matches(found))
+                    && !self.late_claims.will_end(&found.record)
+                {
+                    self.end(&found.record).await?;
+                }
+            }
+            cursor = page.next;
+            if cursor.is_none() {
+                return Ok(());
+            }
         }
     }
-}
 
-/// Ends a claim as if it had expired.
-async fn end(node: &Node, record: &Record) -> Result<(), StoreError> {
-    let id = record.identity.id();
-    tracing::warn!(operation = %id, "ending a claim whose outcome the store has lost");
-    let schedule = RetrySchedule { delay: Duration::ZERO, attempts: record.attempts };
-    if record.is_safe_to_retry() && node.store.reschedule(id, record.token, schedule).await? {
-        return Ok(());
+    /// Ends a claim as if it had expired.
+    async fn end(&self, record: &Record) -> Result<(), StoreError> {
+        let id = record.identity.id();
+        tracing::warn!(operation = %id, "ending a claim whose outcome the store has lost");
+        let schedule = RetrySchedule { delay: Duration::ZERO, attempts: record.attempts };
+        if record.is_safe_to_retry() && self.store.reschedule(id, record.token, schedule).await? {
+            return Ok(());
+        }
+        let event = if record.is_safe_to_retry() { Event::Fail } else { Event::MarkUnknown(Cause::OwnerLost) };
+        self.store.finish(id, record.token, Outcome { event, response: None }).await.map(drop)
     }
-    let event = if record.is_safe_to_retry() { Event::Fail } else { Event::MarkUnknown(Cause::OwnerLost) };
-    node.store.finish(id, record.token, Outcome { event, response: None }).await.map(drop)
 }

@@ -14,15 +14,17 @@ use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 use tokio_util::task::TaskTracker;
 
 use super::backlog::Backlog;
-use super::call::{Call, Reply};
+use super::call::Call;
 use super::flight::Flights;
 use super::lease::Lease;
+use super::lost_outcomes::LostOutcomes;
 use super::poller::Poller;
 use super::replay_cache::ReplayCache;
+use super::reply::Reply;
 use super::settings::Settings;
 use super::waiters::WaiterLimit;
 use super::writer::Writer;
-use super::{gauges, lost_outcomes, random};
+use super::{gauges, random};
 use crate::limiter::FairLimiter;
 use crate::shutdown::ShutdownSignal;
 
@@ -117,7 +119,7 @@ impl Node {
             node.spawn_background(Arc::clone(&node).run_sweeper());
         }
         node.spawn_background(Arc::clone(&node).run_late_claim_checks());
-        node.spawn_background(lost_outcomes::run(Arc::clone(&node)));
+        node.spawn_background(Arc::clone(&node).run_lost_outcome_checks());
         node.spawn_background(Arc::clone(&node).run_flusher());
         node.spawn_background(gauges::updater(node.store.clone(), node.flights.clone()));
         Ok(node)
@@ -188,6 +190,17 @@ impl Node {
 
     async fn run_late_claim_checks(self: Arc<Self>) {
         self.writer.late_claims.run(self.settings.lease).await;
+    }
+
+    async fn run_lost_outcome_checks(self: Arc<Self>) {
+        let lost_outcomes = LostOutcomes {
+            store: &self.store,
+            owner: self.lease.owner,
+            lease: self.settings.lease,
+            flights: &self.flights,
+            late_claims: &self.writer.late_claims,
+        };
+        lost_outcomes.run().await;
     }
 
     async fn run_sweeper(self: Arc<Self>) {

@@ -15,8 +15,9 @@ use oncekey_store::{RecordSnapshot, StoreError};
 use tokio::time::timeout;
 
 use super::Engine;
-use super::call::{Call, CallResult, Reply};
+use super::call::{Call, CallResult};
 use super::node::Node;
+use super::reply::Reply;
 
 /// Returns whether a call that got `reply` may belong to a later record. Even a running record does not rule
 /// that out, because the client can learn of the redirect before this node does.

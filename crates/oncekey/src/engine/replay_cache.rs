@@ -15,7 +15,8 @@ use parking_lot::Mutex;
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 
-use super::call::{Call, Reply};
+use super::call::Call;
+use super::reply::Reply;
 
 /// Absorbs retry storms without store calls.
 pub(super) struct ReplayCache {

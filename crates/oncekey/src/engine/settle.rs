@@ -9,7 +9,8 @@ use oncekey_core::policy::{Policy, ResponseClass};
 use oncekey_core::{Cause, Event, Fingerprint, RecordedResponse, State, Token};
 use oncekey_store::{Outcome, RecordSnapshot};
 
-use super::call::{Classified, Failure, Replies, Reply};
+use super::call::{Classified, Failure};
+use super::reply::{Replies, Reply};
 
 /// The facts about a granted claim that affect how its attempt ends.
 #[derive(Clone, Copy)]

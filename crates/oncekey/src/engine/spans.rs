@@ -10,7 +10,8 @@ use oncekey_core::{Cause, Event, RecordId};
 use tracing::Span;
 use tracing::field::Empty;
 
-use super::call::{Classified, Failure, Reply};
+use super::call::{Classified, Failure};
+use super::reply::Reply;
 use super::writer::{ClaimError, Claimed};
 
 /// The target of all spans in oncekey's libraries, for use in subscriber filters. The spans are at

@@ -8,8 +8,8 @@ use oncekey_store::RecordSnapshot;
 use tokio::time::{sleep, timeout};
 
 use super::backoff;
-use super::call::Reply;
 use super::node::Node;
+use super::reply::Reply;
 use super::settle::{Granted, Settlement};
 
 /// How long looking for a commit may delay an "in progress" reply.

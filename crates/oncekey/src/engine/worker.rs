@@ -20,11 +20,13 @@ use tokio::time::{Instant, sleep, timeout};
 use tracing::Span;
 
 use super::backoff;
-use super::call::{Call, ExecutionMode, Reply};
+use super::call::Call;
 use super::decide::is_running;
 use super::flight::{LeaderGuard, Phase, Role};
 use super::leader::{Caller, Found, Leader};
+use super::mode::ExecutionMode;
 use super::node::Node;
+use super::reply::Reply;
 
 /// Rebuilds the call for a queued request. The error is logged, so it must not contain request data.
 pub type ResumeFn = Arc<dyn Fn(&ReservedOperation) -> Result<Call, String> + Send + Sync>;

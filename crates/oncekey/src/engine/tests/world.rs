@@ -11,8 +11,10 @@ use oncekey_store::{Claim, ExpectedRecord, QueuedRequest, RecordSnapshot};
 use super::store::{Hashed, REQUEST, Response, Row, Store, token};
 use super::{Flaw, Route};
 use crate::engine::NotExecuted;
-use crate::engine::call::{Classified, ExecutionMode, Failure, Replies, Reply};
+use crate::engine::call::{Classified, Failure};
 use crate::engine::decide::{Decision, DecisionContext, decide, is_running};
+use crate::engine::mode::ExecutionMode;
+use crate::engine::reply::{Replies, Reply};
 use crate::engine::settle::{Granted, Settlement, settle, settle_fenced};
 
 /// A claim to be written. A token is the number of its claim.
