@@ -11,9 +11,9 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::connection::replication::ReplicatedWriter;
+use crate::connection::replication::{Master, ReplicatedWriter};
 use crate::connection::stream::{Connector, Stream};
-use crate::connection::value::Value;
+use crate::connection::value::{Value, decode_reply};
 use crate::error::Error;
 use crate::options::{Address, Credentials, RedisOptions};
 use crate::scripts::Script;
@@ -203,7 +203,7 @@ impl Node {
     }
 
     /// Opens a connection. With `masters_only` it rejects a replica, whose records may be out of date.
-    pub(crate) async fn connect(&self) -> Result<MultiplexedConnection, Error> {
+    async fn connect(&self) -> Result<MultiplexedConnection, Error> {
         let connect_timeout = CONNECT_TIMEOUT.min(self.options.timeout);
         let timed_out = || self.unreachable("connection timed out");
         let stream =
@@ -255,6 +255,24 @@ impl Node {
     }
 }
 
+impl Master for Node {
+    fn address(&self) -> &Address {
+        &self.address
+    }
+
+    fn wait_replicas(&self) -> u32 {
+        self.options.wait_replicas
+    }
+
+    fn response_timeout(&self) -> Duration {
+        self.options.timeout
+    }
+
+    async fn dedicated_connection(&self) -> Result<MultiplexedConnection, Error> {
+        self.connect().await
+    }
+}
+
 /// Performs the handshake and drives the connection until it closes. Stops early if the node is
 /// dropped or the caller stops waiting.
 async fn drive(
@@ -272,13 +290,5 @@ async fn drive(
         }
         Ok(Err(error)) => drop(connected.send(Err(error))),
         Err(_) => {}
-    }
-}
-
-/// Converts a raw reply, mapping a server error to [`Error::Rejected`].
-pub(crate) fn decode_reply(raw: Raw) -> Result<Value, Error> {
-    match raw {
-        Raw::ServerError(error) => Err(Error::rejected(&error)),
-        raw => Value::from_raw(raw),
     }
 }

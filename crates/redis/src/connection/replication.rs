@@ -13,14 +13,28 @@ use redis::{Cmd, Pipeline};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
-use crate::connection::node::{Node, decode_reply};
-use crate::connection::value::Value;
+use crate::connection::value::{Value, decode_reply};
 use crate::error::Error;
+use crate::options::Address;
 
 const MAX_BATCH: usize = 256;
 
 /// Callers wait when this many claims are already queued.
 const QUEUE_CAPACITY: usize = 4096;
+
+/// The server to which a [`ReplicatedWriter`] sends its claims.
+pub(crate) trait Master: Send + Sync + 'static {
+    fn address(&self) -> &Address;
+
+    /// Returns how many replicas must acknowledge a claim.
+    fn wait_replicas(&self) -> u32;
+
+    /// Returns how long a connection waits for a reply.
+    fn response_timeout(&self) -> Duration;
+
+    /// Opens a connection that no other command uses.
+    fn dedicated_connection(&self) -> impl Future<Output = Result<MultiplexedConnection, Error>> + Send;
+}
 
 struct PendingClaim {
     command: Cmd,
@@ -37,27 +51,28 @@ pub(crate) struct ReplicatedWriter {
 }
 
 impl ReplicatedWriter {
-    pub(crate) async fn run(&self, node: &Arc<Node>, command: Cmd, asking: bool) -> Result<Value, Error> {
+    pub(crate) async fn run(&self, node: &Arc<impl Master>, command: Cmd, asking: bool) -> Result<Value, Error> {
         let (reply, receiver) = oneshot::channel();
         let claims = self.claims.lock().get_or_insert_with(|| self.spawn(Arc::downgrade(node))).clone();
-        let closed = || Error::Unreachable { address: node.address.to_string(), cause: "the store is closing".into() };
+        let closed =
+            || Error::Unreachable { address: node.address().to_string(), cause: "the store is closing".into() };
         claims.send(PendingClaim { command, asking, reply }).await.map_err(|_| closed())?;
         receiver.await.map_err(|_| closed())?
     }
 
-    fn spawn(&self, node: Weak<Node>) -> mpsc::Sender<PendingClaim> {
+    fn spawn(&self, node: Weak<impl Master>) -> mpsc::Sender<PendingClaim> {
         let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
         self.task.lock().spawn(send_all(node, receiver));
         sender
     }
 }
 
-async fn send_all(node: Weak<Node>, mut claims: mpsc::Receiver<PendingClaim>) {
+async fn send_all(node: Weak<impl Master>, mut claims: mpsc::Receiver<PendingClaim>) {
     let mut batch = Vec::new();
     let mut connection = None;
     while claims.recv_many(&mut batch, MAX_BATCH).await > 0 {
         let Some(node) = node.upgrade() else { return };
-        let replies = send(&node, &mut connection, &mut batch).await;
+        let replies = send(node.as_ref(), &mut connection, &mut batch).await;
         for (index, claim) in batch.drain(..).enumerate() {
             let reply = match &replies {
                 Ok(replies) => replies.get(index).cloned().unwrap_or(Err(Error::UnexpectedReply)),
@@ -70,18 +85,18 @@ async fn send_all(node: Weak<Node>, mut claims: mpsc::Receiver<PendingClaim>) {
 
 /// Sends a batch. Successful replies become errors if too few replicas acknowledge it.
 async fn send(
-    node: &Node,
+    node: &impl Master,
     cached_connection: &mut Option<MultiplexedConnection>,
     batch: &mut [PendingClaim],
 ) -> Result<Vec<Result<Value, Error>>, Error> {
     let connection = match cached_connection {
         Some(connection) => connection,
-        None => cached_connection.insert(node.connect().await?),
+        None => cached_connection.insert(node.dedicated_connection().await?),
     };
-    let required = node.options().wait_replicas;
+    let required = node.wait_replicas();
     // WAIT must return before the connection's response timeout. Otherwise slow replicas would look
     // like a lost reply and close the connection. It gets at least 1 ms below, since 0 waits forever.
-    let wait_timeout = node.options().timeout / 2;
+    let wait_timeout = node.response_timeout() / 2;
     let mut pipeline = Pipeline::new();
     for claim in &mut *batch {
         if claim.asking {
@@ -97,7 +112,7 @@ async fn send(
         Ok(replies) => replies.into_iter(),
         Err(error) => {
             *cached_connection = None;
-            return Err(Error::from_connection(&error, &node.address.to_string()));
+            return Err(Error::from_connection(&error, &node.address().to_string()));
         }
     };
     let mut values = Vec::with_capacity(batch.len());

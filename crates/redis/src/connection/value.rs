@@ -120,3 +120,11 @@ impl Value {
         Ok(pairs)
     }
 }
+
+/// Converts a raw reply, mapping a server error to [`Error::Rejected`].
+pub(crate) fn decode_reply(raw: Raw) -> Result<Value, Error> {
+    match raw {
+        Raw::ServerError(error) => Err(Error::rejected(&error)),
+        raw => Value::from_raw(raw),
+    }
+}
