@@ -12,7 +12,7 @@ use oncekey_redis::RedisOptions;
 use rustls::pki_types::ServerName;
 use url::{ParseError, Url};
 
-use crate::config::{Environment, Settings};
+use crate::config::Environment;
 
 /// Parses an `http://` or `https://` URL without credentials.
 pub(super) fn parse_http_url(text: &str) -> Result<Url, &'static str> {
@@ -79,17 +79,6 @@ impl fmt::Display for UpstreamUrl {
             Self::Http(url, authority) => write!(f, "{}://{authority}", url.scheme()),
             Self::Unix(path) => write!(f, "unix:{}", path.display()),
         }
-    }
-}
-
-impl Settings {
-    /// Lists the upstream URLs for a message.
-    pub(crate) fn describe_upstream(&self) -> String {
-        self.upstream.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
-    }
-
-    pub(crate) fn upstream_uses_tls(&self) -> bool {
-        self.upstream.iter().any(|url| matches!(url, UpstreamUrl::Http(url, _) if url.scheme() == "https"))
     }
 }
 

@@ -119,6 +119,17 @@ pub struct Settings {
     pub(crate) cors_credentials: bool,
 }
 
+impl Settings {
+    /// Lists the upstream URLs for a message.
+    pub(crate) fn describe_upstream(&self) -> String {
+        self.upstream.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+    }
+
+    pub(crate) fn upstream_uses_tls(&self) -> bool {
+        self.upstream.iter().any(|url| matches!(url, UpstreamUrl::Http(url, _) if url.scheme() == "https"))
+    }
+}
+
 /// A `[[route]]` table merged with `[defaults]`.
 #[derive(Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
