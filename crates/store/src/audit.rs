@@ -19,7 +19,7 @@ pub const AUDIT_RETENTION: Duration = Duration::from_hours(400 * 24);
 pub struct Operator {
     /// The authenticated role or the operating system user.
     pub name: String,
-    /// The interface used: `api` or `cli`.
+    /// The interface used: `api`, `cli`, or `sql` for the SQL interface.
     pub via: String,
     /// The origin of the request, if known.
     pub address: Option<String>,

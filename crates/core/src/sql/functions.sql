@@ -114,6 +114,26 @@ CREATE FUNCTION oncekey._state(k oncekey.idempotency_keys, at timestamptz) RETUR
         ELSE 'absent' END
 $$;
 
+-- Returns why the outcome of a record, or of its previous attempt, is unknown at the time `at`.
+CREATE FUNCTION oncekey._cause(k oncekey.idempotency_keys, at timestamptz) RETURNS text LANGUAGE sql STABLE AS $$
+    SELECT CASE WHEN k.state = 'processing' AND k.deadline <= at THEN 'owner lost' ELSE coalesce(k.cause, 'unspecified') END
+$$;
+
+-- Returns whether an operator should hear of a record at the time `at`. A retry is expected to finish a resumable
+-- operation, so that gets 15 minutes. It then counts during later attempts too, or constant retries would hide it.
+CREATE FUNCTION oncekey._needs_attention(k oncekey.idempotency_keys, at timestamptz) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+    SELECT (k.series IS NULL OR k.created_at + interval '15 minutes' <= at) AND CASE oncekey._state(k, at)
+        WHEN 'unknown' THEN true
+        WHEN 'processing' THEN k.series IS NOT NULL AND k.cause IS NOT NULL
+        ELSE false END
+$$;
+
+-- Returns whether a record has a claim with a lease that still lasts at the time `at`.
+CREATE FUNCTION oncekey._is_leased(k oncekey.idempotency_keys, at timestamptz) RETURNS boolean LANGUAGE sql STABLE AS $$
+    SELECT k.state = 'processing' AND NOT k.transactional AND k.deadline > at
+$$;
+
 -- Returns what a record means for a request: `free`, or the result of a claim that is not granted.
 CREATE FUNCTION oncekey._result(k oncekey.idempotency_keys, fingerprint bytea, at timestamptz) RETURNS text
 LANGUAGE plpgsql AS $$
@@ -218,12 +238,14 @@ CREATE FUNCTION oncekey.claim(
     scope text, key text, fingerprint bytea, ttl interval DEFAULT '48 hours', namespace text DEFAULT 'default',
     route text DEFAULT '', method text DEFAULT '', path text DEFAULT '', recipe text DEFAULT 'v3',
     idle_timeout interval DEFAULT '10 minutes', lease interval DEFAULT NULL, token uuid DEFAULT gen_random_uuid(),
-    unknown_ttl interval DEFAULT '30 days',
-    OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea
+    unknown_ttl interval DEFAULT '30 days', resumable boolean DEFAULT false,
+    OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea,
+    OUT claim_age_seconds float8, OUT lease_left_seconds float8, OUT series uuid
 ) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
 DECLARE
     existing oncekey.idempotency_keys;
+    checked timestamptz;
     is_claimed boolean;
 BEGIN
     -- `IS NOT TRUE` also rejects null.
@@ -253,6 +275,8 @@ BEGIN
         PERFORM oncekey._reject('token', 'a random UUID');
     ELSIF (unknown_ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
         PERFORM oncekey._reject('unknown_ttl', 'between 1 millisecond and 100 years');
+    ELSIF resumable IS NULL OR resumable AND lease IS NULL THEN
+        PERFORM oncekey._reject('resumable', 'false, or true for a claim with a lease');
     END IF;
     operation_id := oncekey._operation_id(namespace, scope, key);
 
@@ -260,7 +284,8 @@ BEGIN
     FOR pass IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
         IF FOUND THEN
-            result := oncekey._result(existing, fingerprint, clock_timestamp());
+            checked := clock_timestamp();
+            result := oncekey._result(existing, fingerprint, checked);
             EXIT WHEN result <> 'free';
         END IF;
         result := 'in_progress';
@@ -281,11 +306,21 @@ BEGIN
         EXIT WHEN is_claimed;
     END LOOP;
 
-    IF result = 'in_progress' AND lease IS NOT NULL AND existing.token = uuid_send(token)
-        AND oncekey._state(existing, clock_timestamp()) = 'processing' AND NOT existing.transactional
-    THEN
-        -- The caller never learned that its claim was committed. The standbys may not have it yet.
-        is_claimed := oncekey.confirm() IS NOT NULL;
+    IF is_claimed AND resumable THEN
+        -- `_insert_claim` leaves this out, so that other claims do not pay for it. A new series inherits nothing
+        -- from a failed record, whose age would shorten its retry window.
+        series := token;
+        UPDATE oncekey.idempotency_keys AS k SET series = token, created_at = k.started_at, attempts = 1
+        WHERE k.id = operation_id;
+    ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
+        IF lease IS NOT NULL AND existing.token = uuid_send(token) THEN
+            -- The caller never learned that its claim was committed. The standbys may not have it yet.
+            is_claimed := oncekey.confirm() IS NOT NULL;
+            series := existing.series;
+        ELSE
+            claim_age_seconds := date_part('epoch', checked - existing.started_at);
+            lease_left_seconds := date_part('epoch', existing.deadline - checked);
+        END IF;
     END IF;
     IF is_claimed THEN
         result := 'claimed';
@@ -328,10 +363,12 @@ $$;
 -- Returns what `claim` would return, but `free` instead of claiming. Its lock keeps others from claiming
 -- a free key, so call it in a short transaction of its own.
 CREATE FUNCTION oncekey.lookup(
-    operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea
+    operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea,
+    OUT claim_age_seconds float8, OUT lease_left_seconds float8
 ) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 DECLARE
     existing oncekey.idempotency_keys;
+    checked timestamptz;
 BEGIN
     IF operation_id IS NULL THEN
         PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
@@ -341,7 +378,8 @@ BEGIN
     -- The transaction that held the lock may have committed after the first read, so read again.
     FOR pass IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
-        result := CASE WHEN FOUND THEN oncekey._result(existing, fingerprint, clock_timestamp()) ELSE 'free' END;
+        checked := clock_timestamp();
+        result := CASE WHEN FOUND THEN oncekey._result(existing, fingerprint, checked) ELSE 'free' END;
         EXIT WHEN result <> 'free';
         IF NOT pg_try_advisory_xact_lock_shared(uuid_hash_extended(operation_id, 0)) THEN
             result := 'in_progress';
@@ -352,15 +390,18 @@ BEGIN
         status := existing.response_status;
         headers := oncekey._decode_headers(existing.response_head);
         body := existing.response_body;
+    ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
+        claim_age_seconds := date_part('epoch', checked - existing.started_at);
+        lease_left_seconds := date_part('epoch', existing.deadline - checked);
     END IF;
 END
 $$;
 
--- Claims an operation whose outcome is unknown, for work that is safe to repeat. The result is `claimed`,
--- `unknown` if the limits allow no further attempt, or `in_progress` if the record is no longer unknown.
-CREATE FUNCTION oncekey.take_over(
+-- Claims a resumable operation whose outcome is unknown. The result is `claimed`, `unknown` if the operation
+-- may not run again, or `in_progress` if the record is no longer unknown.
+CREATE FUNCTION oncekey.resume(
     operation_id uuid, fingerprint bytea, lease interval, token uuid DEFAULT gen_random_uuid(),
-    max_attempts integer DEFAULT 5, retry_window interval DEFAULT '23 hours', OUT result text, OUT claim text
+    retry_window interval DEFAULT '23 hours', OUT result text, OUT claim text, OUT series uuid
 ) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
 DECLARE
@@ -377,8 +418,6 @@ BEGIN
         PERFORM oncekey._reject('lease', 'between 1 millisecond and 24 days');
     ELSIF token IS NULL THEN
         PERFORM oncekey._reject('token', 'a random UUID');
-    ELSIF (max_attempts >= 1) IS NOT TRUE THEN
-        PERFORM oncekey._reject('max_attempts', 'at least 1');
     ELSIF (retry_window BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
         PERFORM oncekey._reject('retry_window', 'between 1 millisecond and 100 years');
     END IF;
@@ -395,12 +434,13 @@ BEGIN
     END IF;
 
     found_result := oncekey._result(existing, fingerprint, started);
-    IF found_result = 'in_progress' AND existing.token = uuid_send(token) THEN
-        -- The caller never learned that its takeover was committed. The standbys may not have it yet.
+    IF found_result = 'in_progress' AND existing.token = uuid_send(token) AND existing.series IS NOT NULL THEN
+        -- The caller never learned that its claim was committed. The standbys may not have it yet.
         PERFORM oncekey.confirm();
     ELSIF found_result <> 'unknown' THEN
         RETURN;
-    ELSIF existing.attempts >= max_attempts OR existing.created_at + retry_window <= started
+    ELSIF existing.series IS NULL -- The first attempt never promised that its work is safe to repeat.
+        OR existing.created_at + retry_window <= started
         OR existing.token = uuid_send(token) -- This call was delayed, and its attempt is over.
     THEN
         result := 'unknown';
@@ -409,7 +449,7 @@ BEGIN
         run_micros := date_part('epoch', lease) * 1e6;
         UPDATE oncekey.idempotency_keys AS k
         SET state = 'processing', token = uuid_send(token), transactional = false, attempts = k.attempts + 1,
-            cause = CASE WHEN k.state = 'unknown' THEN coalesce(k.cause, 'unspecified') ELSE 'owner lost' END,
+            cause = oncekey._cause(k, started),
             claim_no = nextval('oncekey.idempotency_claims'), started_at = started, claim_ttl_micros = run_micros,
             deadline = started + run_micros * interval '1 microsecond', completed_at = NULL, expires_at = NULL,
             response_status = NULL, response_head = NULL, response_body = NULL
@@ -418,6 +458,7 @@ BEGIN
     PERFORM oncekey._commit_durably(), oncekey._limit_idle_time(lease);
     result := 'claimed';
     claim := 'lease:' || operation_id || ':' || token;
+    series := existing.series;
 END
 $$;
 
@@ -445,7 +486,7 @@ BEGIN
     DELETE FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token)
         AND (k.state = 'processing' AND k.cause IS NULL OR k.state = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
-    -- A takeover makes the record unknown again, and does not count as an attempt. The new token ends the claim.
+    -- A resumed operation becomes unknown again, and the claim does not count as an attempt. The new token ends it.
     UPDATE oncekey.idempotency_keys AS k
     SET state = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
         expires_at = finished + k.unknown_ttl_micros * interval '1 microsecond'
@@ -476,7 +517,7 @@ CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_ke
 -- Returns the operation ID of a claim, which has one of three forms:
 --
 -- - `sql:ID`, from `claim`. It needs no secret, because only its own transaction can see the record.
--- - `lease:ID:TOKEN`, from `claim` with a lease or from `take_over`.
+-- - `lease:ID:TOKEN`, from `claim` with a lease or from `resume`.
 -- - `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`, from a gateway. The proof is the SHA-256 hash of the
 --   fencing token followed by everything before the proof. For a webhook, the hash of the request's
 --   body precedes the proof.
@@ -517,14 +558,33 @@ BEGIN
         body := '';
     END IF;
     -- A claim with a lease can be completed late, as long as it has not been replaced, because that tells
-    -- what really happened.
+    -- what really happened. A resumable operation can safely run again, so an operator's `failed` stands.
     UPDATE oncekey.idempotency_keys AS k
     SET state = 'completed', completed_at = finished, cause = NULL,
         expires_at = greatest(CASE WHEN token IS NULL THEN k.expires_at END, finished + k.ttl_micros * interval '1 microsecond'),
         response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
     WHERE k.id = operation_id AND CASE WHEN token IS NULL THEN k.expires_at IS NOT NULL AND k.completed_at IS NULL
-        ELSE k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state <> 'completed' END;
+        ELSE k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state <> 'completed'
+            AND (k.series IS NULL OR k.state <> 'failed') END;
     RETURN FOUND AND oncekey._commit_durably();
+END
+$$;
+
+-- Like `complete_raw`, for the success of any attempt of a resumable operation, even if a later one has begun.
+-- Returns false if the series has ended.
+CREATE FUNCTION oncekey.complete_series(operation_id uuid, series uuid, status integer, header_lines text, body bytea)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    current_token uuid;
+BEGIN
+    IF series IS NULL THEN
+        PERFORM oncekey._reject('series', 'the series from oncekey.claim or oncekey.resume');
+    END IF;
+    SELECT encode(k.token, 'hex')::uuid INTO current_token FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id AND k.series = series AND k.state IN ('processing', 'unknown') FOR UPDATE;
+    -- A random token matches no record, but the other arguments are still checked.
+    RETURN oncekey.complete_raw(operation_id, coalesce(current_token, gen_random_uuid()), status, header_lines, body);
 END
 $$;
 
@@ -715,6 +775,132 @@ BEGIN
 END
 $$;
 
+-- Returns a page of a namespace's unknown operations, in the order of their latest attempts. `after` is the last
+-- `claim_no` of the previous page.
+CREATE FUNCTION oncekey.list_unknown(namespace text DEFAULT 'default', max_rows integer DEFAULT 1000, after bigint DEFAULT NULL)
+RETURNS TABLE (
+    operation_id uuid, scope text, route text, method text, path text, started_at timestamptz, attempts integer,
+    cause text, claim_no bigint
+) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+#variable_conflict use_variable
+DECLARE
+    checked timestamptz := clock_timestamp();
+    -- Copied records have negative numbers.
+    first_no bigint := coalesce(after + 1, -9223372036854775807);
+BEGIN
+    IF namespace IS NULL THEN
+        PERFORM oncekey._reject('namespace', 'the name of a namespace');
+    ELSIF (max_rows >= 1) IS NOT TRUE THEN
+        PERFORM oncekey._reject('max_rows', 'at least 1');
+    END IF;
+    -- Each branch has its own index. The second finds the passed leases that no sweep has marked.
+    RETURN QUERY (
+        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'unknown' AND k.claim_no >= first_no
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
+        ORDER BY k.claim_no LIMIT max_rows
+    ) UNION ALL (
+        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.deadline <= checked AND k.claim_no >= first_no
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
+    ) ORDER BY 9 LIMIT max_rows;
+END
+$$;
+
+-- Gives an unknown operation the outcome `completed` or `failed`, like `AdminAction::Resolve`. Returns false if
+-- it is no longer unknown, or if an attempt has begun since `list_unknown` returned `claim_no`.
+CREATE FUNCTION oncekey.resolve(
+    operation_id uuid, claim_no bigint, outcome text, reason text, operator_name text, status integer DEFAULT NULL,
+    headers jsonb DEFAULT '{}', body bytea DEFAULT '', namespace text DEFAULT 'default'
+) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    finished timestamptz := clock_timestamp();
+    head bytea;
+    subject jsonb;
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.list_unknown');
+    ELSIF claim_no IS NULL THEN
+        PERFORM oncekey._reject('claim_no', 'the claim_no from oncekey.list_unknown');
+    ELSIF (outcome IN ('completed', 'failed')) IS NOT TRUE THEN
+        PERFORM oncekey._reject('outcome', 'completed or failed');
+    ELSIF (length(reason) BETWEEN 1 AND 1000) IS NOT TRUE THEN
+        PERFORM oncekey._reject('reason', '1 to 1,000 characters');
+    ELSIF (length(operator_name) BETWEEN 1 AND 255) IS NOT TRUE THEN
+        PERFORM oncekey._reject('operator_name', '1 to 255 characters');
+    ELSIF namespace IS NULL THEN
+        PERFORM oncekey._reject('namespace', 'the name of a namespace');
+    ELSIF outcome = 'failed' THEN
+        IF status IS NOT NULL THEN
+            PERFORM oncekey._reject('status', 'omitted for the outcome failed, which has no response');
+        END IF;
+        body := NULL;
+    ELSIF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
+        PERFORM oncekey._reject('status', 'between 200 and 599');
+    ELSIF body IS NULL THEN
+        PERFORM oncekey._reject('body', 'empty instead of null');
+    ELSE
+        body := CASE WHEN status IN (204, 304) THEN '' ELSE body END;
+        head := oncekey._encode_head(status, oncekey._encode_headers(headers, ARRAY[]::text[]), body);
+    END IF;
+
+    -- If another transaction changes the record first, the conditions are checked again, or the statement fails.
+    -- `failed` keeps the token, so that a late success can still prevent a second execution.
+    UPDATE oncekey.idempotency_keys AS k
+    SET state = outcome, cause = NULL, completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
+        token = CASE WHEN outcome = 'failed' THEN k.token ELSE uuid_send(gen_random_uuid()) END,
+        response_status = status, response_head = head, response_body = body
+    WHERE k.id = operation_id AND k.namespace = namespace AND k.scope_source = 'sql' AND k.claim_no = claim_no
+        AND oncekey._state(k, finished) = 'unknown'
+    RETURNING jsonb_build_object('id', k.id, 'namespace', k.namespace, 'scope_source', k.scope_source, 'scope', k.scope,
+        'key', k.idempotency_key, 'route', k.route)
+    INTO subject;
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+    -- This is the form of `AuditEntry::encode`. Its time equals the record's, which lets an operator correct it.
+    INSERT INTO oncekey.idempotency_audit (created_at, id, namespace, entry)
+    VALUES (finished, operation_id, namespace, jsonb_build_object(
+        'operator', jsonb_build_object('name', operator_name, 'via', 'sql', 'address', NULL, 'reason', reason,
+            'call_id', left(encode(sha256(uuid_send(gen_random_uuid())), 'hex'), 16)),
+        'change', jsonb_build_object('kind', 'record', 'subject', subject, 'before', 'unknown', 'after', outcome,
+            'response_status', status)));
+    RETURN oncekey._commit_durably();
+END
+$$;
+
+-- Returns up to `batch_size` operations of a namespace that need an operator, and marks them, so that no other
+-- call returns them. It neither depends on sweeps nor waits for other transactions.
+CREATE FUNCTION oncekey.report_unknown(namespace text, batch_size integer DEFAULT 100)
+RETURNS TABLE (operation_id uuid, route text, cause text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+#variable_conflict use_variable
+DECLARE
+    checked timestamptz := clock_timestamp();
+    due uuid[];
+BEGIN
+    IF namespace IS NULL THEN
+        PERFORM oncekey._reject('namespace', 'the name of a namespace');
+    ELSIF (batch_size >= 1) IS NOT TRUE THEN
+        PERFORM oncekey._reject('batch_size', 'at least 1');
+    END IF;
+    -- Claims come first. A sweep between the two statements then cannot move a record out of sight.
+    due := ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.reported IS NULL
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
+        ORDER BY k.deadline LIMIT batch_size FOR UPDATE SKIP LOCKED);
+    due := due || ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'unknown' AND k.reported IS NULL
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
+        ORDER BY k.claim_no LIMIT batch_size - cardinality(due) FOR UPDATE SKIP LOCKED);
+    RETURN QUERY UPDATE oncekey.idempotency_keys AS k SET reported = true WHERE k.id = ANY (due)
+        RETURNING k.id, k.route, oncekey._cause(k, checked);
+END
+$$;
+
 -- Returns the recipe of a record's fingerprint, or null if there is no record. A client whose settings
 -- have changed uses it to compute a retry's fingerprint in the same way as the first request's.
 CREATE FUNCTION oncekey.recipe(operation_id uuid) RETURNS text
@@ -749,14 +935,15 @@ BEGIN
     WHERE locktype = 'advisory' AND classid = hashtext('oncekey.' || namespace)::oid AND objsubid = 2
         AND database = (SELECT oid FROM pg_database WHERE datname = current_database());
     -- Claims with a lease are in the table. One whose lease has passed is unknown, even before a sweep.
-    SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked), count(*) FILTER (WHERE k.deadline <= checked),
+    SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked), count(*) FILTER (WHERE oncekey._needs_attention(k, checked)),
         greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
     INTO open_claims, unknown_records, oldest_claim_age_seconds
     FROM oncekey.idempotency_keys AS k
     WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.namespace = namespace AND k.scope_source = 'sql';
     -- `IS TRUE` keeps the planner on the index of unknown records.
     SELECT unknown_records + count(*) INTO unknown_records
-    FROM oncekey.idempotency_keys AS k WHERE k.state = 'unknown' AND (k.namespace = namespace) IS TRUE;
+    FROM oncekey.idempotency_keys AS k
+    WHERE k.state = 'unknown' AND (k.namespace = namespace AND oncekey._needs_attention(k, checked)) IS TRUE;
     SELECT count(*) FILTER (WHERE k.state = 'completed') / sampled_share,
         count(*) FILTER (WHERE k.state = 'failed') / sampled_share
     INTO completed_records, failed_records
@@ -782,8 +969,9 @@ REVOKE ALL ON FUNCTION
     oncekey._reject, oncekey._operation_id, oncekey._encode_headers, oncekey._encode_head, oncekey._decode_headers,
     oncekey._limit_idle_time, oncekey._commit_durably, oncekey._state, oncekey._result, oncekey._insert_claim,
     oncekey._is_abandoned, oncekey._require_outcome, oncekey._claimed_id, oncekey._claimed_token,
-    oncekey._complete_for_gateway, oncekey._complete,
-    oncekey.claim, oncekey.claim_new, oncekey.lookup, oncekey.take_over, oncekey.abandon, oncekey.complete,
+    oncekey._complete_for_gateway, oncekey._complete, oncekey._cause, oncekey._needs_attention, oncekey._is_leased,
+    oncekey.claim, oncekey.claim_new, oncekey.lookup, oncekey.resume, oncekey.abandon, oncekey.complete,
     oncekey.complete_text, oncekey.complete_raw, oncekey.finish, oncekey.release, oncekey.confirm, oncekey.sweep,
+    oncekey.complete_series, oncekey.list_unknown, oncekey.resolve, oncekey.report_unknown,
     oncekey.recipe, oncekey.stats, oncekey.schema_version, oncekey.oldest_supported_version
 FROM PUBLIC;

@@ -64,7 +64,12 @@ CREATE TABLE oncekey.idempotency_keys (
     -- The recorded response, with its head in oncekey's encoding. A NULL body with a status means
     -- that the body was streamed and not stored, which differs from an empty body.
     response_head BYTEA,
-    response_body BYTEA
+    response_body BYTEA,
+
+    -- NULL unless the operation is resumable. It is the token of the first attempt, and later attempts keep it.
+    series UUID,
+    -- TRUE once `oncekey.report_unknown` has returned the operation, and NULL until then.
+    reported BOOLEAN
 ) WITH (
     -- Without free space in reserve, a page could have room for a claim but not for its outcome. The
     -- outcome would move to another page, vacuum would offer the gap to the next claim, and each reuse
@@ -93,8 +98,9 @@ CREATE INDEX idempotency_keys_not_running ON oncekey.idempotency_keys (claim_no)
     WHERE state <> 'processing' OR owner IS NULL;
 -- Finished records, in the order in which sweeps delete them.
 CREATE INDEX idempotency_keys_expiry ON oncekey.idempotency_keys (expires_at) WHERE expires_at IS NOT NULL;
--- The few records that need an operator's attention.
-CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys (claim_no) WHERE state = 'unknown';
+-- The few records that need an operator's attention. The second column lets `oncekey.report_unknown` skip
+-- reported ones without reading their rows. An index of its own would slow down every claim.
+CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys (claim_no, reported) WHERE state = 'unknown';
 
 -- Node leases. A missing row is equivalent to an expired lease.
 CREATE TABLE oncekey.idempotency_nodes (

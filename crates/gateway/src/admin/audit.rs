@@ -51,7 +51,7 @@ pub(crate) struct AuditView {
     pub(crate) marked_unknown: Option<u64>,
     /// The API role, or the user who ran the command.
     pub(crate) operator: String,
-    /// `api` or `cli`.
+    /// `api`, `cli`, or `sql` for the SQL interface.
     #[schema(value_type = AuditSource)]
     pub(crate) via: String,
     /// The peer address of an API call.

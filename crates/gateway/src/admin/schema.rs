@@ -20,7 +20,7 @@ macro_rules! string_enum {
 
 string_enum!(RecordState, oncekey_core::State::ALL.map(oncekey_core::State::name));
 string_enum!(AuditAction, ["resolve", "purge", "sweep"]);
-string_enum!(AuditSource, ["api", "cli"]);
+string_enum!(AuditSource, ["api", "cli", "sql"]);
 string_enum!(CallerRole, ["read_token", "token", "local"]);
 string_enum!(
     EventKind,

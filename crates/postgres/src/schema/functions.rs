@@ -11,19 +11,23 @@ use crate::connection::{Server, Session};
 use crate::error::PgError;
 
 /// The public functions.
-const FUNCTIONS: [&str; 16] = [
+const FUNCTIONS: [&str; 20] = [
     "claim",
     "claim_new",
     "lookup",
-    "take_over",
+    "resume",
     "abandon",
     "complete",
     "complete_text",
     "complete_raw",
+    "complete_series",
     "finish",
     "release",
     "confirm",
     "sweep",
+    "list_unknown",
+    "resolve",
+    "report_unknown",
     "recipe",
     "stats",
     "schema_version",

@@ -7,6 +7,8 @@ mod claims;
 mod commits;
 mod leases;
 mod operations;
+mod resumable;
+mod unknown;
 
 use tokio_postgres::Row;
 use tokio_postgres::error::{DbError, SqlState};

@@ -121,6 +121,9 @@ async fn invalid_argument_of_a_lease_is_named() {
     for (name, call) in [
         ("lease", "oncekey.claim('acc-1', 'k', sha256(''), lease => '0')".to_owned()),
         ("lease", "oncekey.claim('acc-1', 'k', sha256(''), lease => '25 days')".to_owned()),
+        ("resumable", "oncekey.claim('acc-1', 'k', sha256(''), resumable => true)".to_owned()),
+        ("resumable", "oncekey.claim('acc-1', 'k', sha256(''), lease => '1 hour', resumable => NULL)".to_owned()),
+        ("status", "oncekey.resolve(gen_random_uuid(), 1, 'failed', 'no order', 'ada', 201)".to_owned()),
         ("outcome", format!("oncekey.finish(claim, 'failed') FROM {}", claim_call("k", "order"))),
     ] {
         let error = db.assert_error(&format!("SELECT {call}"), &SqlState::INVALID_PARAMETER_VALUE).await;
@@ -138,13 +141,38 @@ async fn invalid_argument_of_a_lease_is_named() {
         fingerprint,
         token,
         ("lease", "'24 days'", &["'0'", "'25 days'"]),
-        ("max_attempts", "1", &["0"]),
         ("retry_window", "'100 years'", &["'0'", "'101 years'"]),
     ];
-    assert_rejections(&db, "take_over", arguments).await;
+    assert_rejections(&db, "resume", arguments).await;
+    let series = ("series", "gen_random_uuid()", &[][..]);
+    let arguments: &Arguments<'_> =
+        &[operation_id, series, ("status", "200", &["199"]), ("header_lines", "''", &["'a:b'"])];
+    assert_rejections_with(&db, "complete_series", "body => NULL, ", arguments).await;
     let claim = ("claim", "'lease:' || gen_random_uuid() || ':' || gen_random_uuid()", &["'lease:a:b'"][..]);
     let outcome = ("outcome", "'unknown'", &["'processing'"][..]);
     assert_rejections(&db, "finish", &[claim, outcome, ("cause", "'timeout'", &["repeat('a', 256)"])]).await;
+}
+
+#[tokio::test]
+async fn invalid_argument_of_an_operator_is_named() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.execute("BEGIN").await;
+    let namespace = ("namespace", "'default'", &[][..]);
+    assert_rejections(&db, "list_unknown", &[namespace, ("max_rows", "1", &["0"])]).await;
+    assert_rejections(&db, "report_unknown", &[namespace, ("batch_size", "1", &["0"])]).await;
+    let arguments: &Arguments<'_> = &[
+        ("operation_id", "gen_random_uuid()", &[]),
+        ("claim_no", "1", &[]),
+        ("outcome", "'completed'", &["'unknown'", "'released'"]),
+        ("reason", "repeat('é', 1000)", &["''", "repeat('a', 1001)"]),
+        ("operator_name", "repeat('é', 255)", &["''", "repeat('a', 256)"]),
+        ("status", "599", &["199", "600"]),
+        ("headers", "'{}'", &["'[]'", r#"'{"a": "b\nc: d"}'"#]),
+        ("body", "''", &[]),
+        namespace,
+    ];
+    assert_rejections(&db, "resolve", arguments).await;
 }
 
 #[tokio::test]

@@ -12,24 +12,28 @@ use tokio_postgres::error::SqlState;
 use super::{ISOLATION_LEVELS, Shop, TARGETS, claim_call, complete};
 use crate::fixture::{OLD_KEY, SqlClient, Target, keys, open_with_server_clock};
 
-const FIRST: &str = "'11111111-1111-4111-8111-111111111111'";
-const SECOND: &str = "'22222222-2222-4222-8222-222222222222'";
+pub(super) const FIRST: &str = "'11111111-1111-4111-8111-111111111111'";
+pub(super) const SECOND: &str = "'22222222-2222-4222-8222-222222222222'";
 const NOT_CURRENT: &SqlState = &SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE;
 
 /// Lets a test use a token again.
 const FORGET_ABANDONED: &str = "DELETE FROM oncekey.idempotency_abandoned";
 
-fn operation_id(key: &str) -> String {
+pub(super) fn operation_id(key: &str) -> String {
     format!("oncekey._operation_id('default', 'acc-1', '{key}')")
 }
 
-fn lease_call(key: &str, request: &str, token: &str) -> String {
+pub(super) fn lease_call(key: &str, request: &str, token: &str) -> String {
     format!("oncekey.claim('acc-1', '{key}', sha256('{request}'), lease => '1 hour', token => {token})")
 }
 
+pub(super) fn resumable_call(key: &str, token: &str) -> String {
+    format!("oncekey.claim('acc-1', '{key}', sha256('order'), lease => '1 hour', token => {token}, resumable => true)")
+}
+
 /// `arguments` follow the lease, starting with the token.
-fn take_over_call(key: &str, arguments: &str) -> String {
-    format!("oncekey.take_over({}, sha256('order'), '1 hour', {arguments})", operation_id(key))
+pub(super) fn resume_call(key: &str, arguments: &str) -> String {
+    format!("oncekey.resume({}, sha256('order'), '1 hour', {arguments})", operation_id(key))
 }
 
 fn lookup_call(key: &str, request: &str) -> String {
@@ -42,34 +46,41 @@ fn abandon_call(key: &str, token: &str) -> String {
 
 impl SqlClient {
     /// Asserts that a call grants a claim, and returns the claim as an SQL literal.
-    async fn granted(&self, call: &str) -> String {
+    pub(super) async fn granted(&self, call: &str) -> String {
         let row = self.row(&format!("SELECT result, quote_literal(claim) FROM {call}")).await;
         assert_eq!(row.get::<_, &str>(0), "claimed", "{call}");
         row.get(1)
     }
 
-    async fn lease(&self, key: &str) -> String {
+    pub(super) async fn lease(&self, key: &str) -> String {
         self.granted(&lease_call(key, "order", FIRST)).await
     }
 
-    async fn assert_result(&self, call: &str, expected: &str) {
+    pub(super) async fn assert_result(&self, call: &str, expected: &str) {
         assert_eq!(self.row(&format!("SELECT result FROM {call}")).await.get::<_, &str>(0), expected, "{call}");
     }
 
-    async fn assert_record(&self, key: &str, condition: &str) {
+    pub(super) async fn assert_record(&self, key: &str, condition: &str) {
         self.assert(&format!("{condition} FROM oncekey.idempotency_keys WHERE idempotency_key = '{key}'")).await;
     }
 
     /// Moves a record into the past, as if `time` had passed.
-    async fn pass(&self, key: &str, time: &str) {
+    pub(super) async fn pass(&self, key: &str, time: &str) {
         let columns = ["created_at", "started_at", "deadline", "completed_at", "expires_at"];
         let changes = columns.map(|column| format!("{column} = {column} - interval '{time}'")).join(", ");
         self.execute(&format!("UPDATE oncekey.idempotency_keys SET {changes} WHERE idempotency_key = '{key}'")).await;
     }
 
     /// Makes a claim whose lease has passed.
-    async fn lose(&self, key: &str) -> String {
+    pub(super) async fn lose(&self, key: &str) -> String {
         let claim = self.lease(key).await;
+        self.pass(key, "1 hour").await;
+        claim
+    }
+
+    /// Like `lose`, for a resumable operation. Its series is `FIRST`.
+    pub(super) async fn lose_resumable(&self, key: &str) -> String {
+        let claim = self.granted(&resumable_call(key, FIRST)).await;
         self.pass(key, "1 hour").await;
         claim
     }
@@ -108,21 +119,21 @@ async fn only_the_holder_finishes_a_committed_claim() {
 async fn unacknowledged_calls_can_be_repeated() {
     let shop = Shop::open(Target::Postgres15).await;
     let db = shop.connect().await;
-    let claim = db.lease("k").await;
+    let claim = db.granted(&resumable_call("k", FIRST)).await;
     assert_eq!(db.lease("k").await, claim);
     db.assert_result(&lease_call("k", "order", SECOND), "in_progress").await;
     db.assert_result(&lease_call("k", "another order", FIRST), "key_reused").await;
     db.pass("k", "1 hour").await;
     db.assert_result(&lease_call("k", "order", FIRST), "unknown").await;
 
-    let takeover = db.granted(&take_over_call("k", SECOND)).await;
-    assert_eq!(db.granted(&take_over_call("k", SECOND)).await, takeover);
+    let resumed = db.granted(&resume_call("k", SECOND)).await;
+    assert_eq!(db.granted(&resume_call("k", SECOND)).await, resumed);
     db.assert_record("k", "attempts = 2").await;
-    db.assert(&format!("oncekey.finish({takeover}, 'unknown')")).await;
-    db.assert_result(&take_over_call("k", SECOND), "unknown").await;
+    db.assert(&format!("oncekey.finish({resumed}, 'unknown')")).await;
+    db.assert_result(&resume_call("k", SECOND), "unknown").await;
 
     for body in ["first", "second"] {
-        db.assert(&format!("oncekey.finish({takeover}, 'completed', 201, '{{}}', '{body}')")).await;
+        db.assert(&format!("oncekey.finish({resumed}, 'completed', 201, '{{}}', '{body}')")).await;
     }
     db.assert(&format!("body = 'first' FROM {}", claim_call("k", "order"))).await;
 }
@@ -176,6 +187,35 @@ async fn open_transaction_blocks_both_kinds_of_claim() {
 }
 
 #[tokio::test]
+async fn duplicate_learns_the_age_and_the_rest_of_a_committed_lease() {
+    const NO_TIMES: &str = "claim_age_seconds IS NULL AND lease_left_seconds IS NULL";
+    let shop = Shop::open(Target::Postgres15).await;
+    let (db, open) = (shop.connect().await, shop.connect().await);
+    db.lose_resumable("resumed").await;
+    db.granted(&resume_call("resumed", SECOND)).await;
+    db.assert(&format!("{NO_TIMES} FROM {}", lease_call("first", "order", FIRST))).await;
+    for key in ["first", "resumed"] {
+        db.pass(key, "10 minutes").await;
+        let times = "claim_age_seconds BETWEEN 600 AND 900 AND round(claim_age_seconds + lease_left_seconds) = 3600";
+        for call in [claim_call, lookup_call] {
+            db.assert(&format!("{times} FROM {}", call(key, "order"))).await;
+            db.assert(&format!("{NO_TIMES} FROM {}", call(key, "another order"))).await;
+        }
+    }
+
+    db.lose("lost").await;
+    db.assert(&format!("oncekey.finish({}, 'failed')", db.lease("replaced").await)).await;
+    open.begin("READ COMMITTED").await;
+    open.place_order("open").await;
+    open.place_order("replaced").await;
+    for (key, result) in [("lost", "unknown"), ("open", "in_progress"), ("replaced", "in_progress")] {
+        for call in [claim_call, lookup_call] {
+            db.assert(&format!("result = '{result}' AND {NO_TIMES} FROM {}", call(key, "order"))).await;
+        }
+    }
+}
+
+#[tokio::test]
 async fn finish_records_cookies_and_responses_without_a_body() {
     let shop = Shop::open(Target::Postgres15).await;
     let db = shop.connect().await;
@@ -194,9 +234,9 @@ async fn late_completion_is_accepted_until_the_claim_is_replaced() {
     for (key, meanwhile, is_accepted) in [
         ("lapsed", "SELECT".to_owned(), true),
         ("swept", "SELECT oncekey.sweep()".to_owned(), true),
-        ("taken-over", format!("SELECT {}", take_over_call("taken-over", SECOND)), false),
+        ("resumed", format!("SELECT {}", resume_call("resumed", SECOND)), false),
     ] {
-        let claim = db.lose(key).await;
+        let claim = if is_accepted { db.lose(key).await } else { db.lose_resumable(key).await };
         db.execute(&meanwhile).await;
         db.assert(&format!("oncekey.finish({claim}, 'completed', 201, '{{}}', 'late') = {is_accepted}")).await;
         assert_eq!(db.claim(key).await, if is_accepted { "completed" } else { "in_progress" }, "{key}");
@@ -204,45 +244,44 @@ async fn late_completion_is_accepted_until_the_claim_is_replaced() {
 }
 
 #[tokio::test]
-async fn takeover_needs_an_unknown_record_within_the_limits() {
+async fn resume_needs_an_unknown_record_within_the_window() {
     for target in TARGETS {
         let shop = Shop::open(target).await;
         let (db, rival) = (shop.connect().await, shop.connect().await);
         for (key, isolation) in ["a", "b", "c"].into_iter().zip(ISOLATION_LEVELS) {
-            let call = take_over_call(key, SECOND);
+            let call = resume_call(key, SECOND);
             db.assert_result(&call, "in_progress").await;
-            db.lease(key).await;
+            db.granted(&resumable_call(key, FIRST)).await;
             db.assert_result(&call, "in_progress").await;
             db.pass(key, "22 hours").await;
             db.assert_result(&call.replace("'order'", "'another order'"), "in_progress").await;
-            db.assert_result(&take_over_call(key, "max_attempts => 1"), "unknown").await;
-            db.assert_result(&take_over_call(key, "retry_window => '21 hours'"), "unknown").await;
+            db.assert_result(&resume_call(key, "retry_window => '21 hours'"), "unknown").await;
 
             db.begin(isolation).await;
             db.granted(&call).await;
-            rival.assert_result(&take_over_call(key, "gen_random_uuid()"), "in_progress").await;
+            rival.assert_result(&resume_call(key, "gen_random_uuid()"), "in_progress").await;
             db.execute("COMMIT").await;
-            rival.assert_result(&take_over_call(key, "gen_random_uuid()"), "in_progress").await;
+            rival.assert_result(&resume_call(key, "gen_random_uuid()"), "in_progress").await;
             db.assert_record(key, "(attempts, cause) = (2, 'owner lost')").await;
 
             // The window starts with the first attempt, not with the latest.
             db.pass(key, "1 hour").await;
-            db.assert_result(&take_over_call(key, "gen_random_uuid()"), "unknown").await;
-            db.granted(&take_over_call(key, "retry_window => '24 hours'")).await;
+            db.assert_result(&resume_call(key, "gen_random_uuid()"), "unknown").await;
+            db.granted(&resume_call(key, "retry_window => '24 hours'")).await;
         }
     }
 }
 
 #[tokio::test]
-async fn stale_snapshot_never_takes_over_a_completed_operation() {
+async fn stale_snapshot_never_resumes_a_completed_operation() {
     let shop = Shop::open(Target::Postgres15).await;
     let (holder, late) = (shop.connect().await, shop.connect().await);
     for (key, isolation) in ["a", "b", "c"].into_iter().zip(ISOLATION_LEVELS) {
-        let claim = holder.lose(key).await;
+        let claim = holder.lose_resumable(key).await;
         late.begin(isolation).await;
         assert_eq!(late.claim(key).await, "unknown");
         holder.execute(&complete(&claim)).await;
-        let call = take_over_call(key, SECOND);
+        let call = resume_call(key, SECOND);
         if isolation == "READ COMMITTED" {
             late.assert_result(&call, "in_progress").await;
         } else {
@@ -278,16 +317,16 @@ async fn abandon_never_forgets_an_earlier_attempt() {
     db.assert_rows(0, 0).await;
 
     db.execute(FORGET_ABANDONED).await;
-    db.lose("k").await;
-    let takeover = db.granted(&take_over_call("k", SECOND)).await;
+    db.lose_resumable("k").await;
+    let resumed = db.granted(&resume_call("k", SECOND)).await;
     for _ in 0..2 {
         db.assert(&abandon_call("k", SECOND)).await;
         db.assert_record("k", "(state, attempts) = ('unknown', 1)").await;
     }
-    db.assert_error(&complete(&takeover), NOT_CURRENT).await;
+    db.assert_error(&complete(&resumed), NOT_CURRENT).await;
 
     db.execute(FORGET_ABANDONED).await;
-    db.granted(&take_over_call("k", SECOND)).await;
+    db.granted(&resume_call("k", SECOND)).await;
     db.pass("k", "1 hour").await;
     db.execute(&format!("SELECT oncekey.sweep(); SELECT {}", abandon_call("k", SECOND))).await;
     assert_eq!(db.claim("k").await, "unknown");
@@ -308,8 +347,8 @@ async fn claim_that_arrives_after_its_abandonment_is_not_granted() {
         late.execute("COMMIT").await;
     }
     db.assert_rows(0, 0).await;
-    db.lose("k").await;
-    db.assert(&format!("result = 'in_progress' FROM {}", take_over_call("k", SECOND))).await;
+    db.lose_resumable("k").await;
+    db.assert(&format!("result = 'in_progress' FROM {}", resume_call("k", SECOND))).await;
 
     db.execute("UPDATE oncekey.idempotency_abandoned SET expires_at = now()").await;
     db.assert(&abandon_call("other", FIRST)).await;
@@ -345,7 +384,7 @@ async fn sweep_and_stats_follow_the_lease() {
 }
 
 /// Returns the ID of the only record in the store.
-async fn only_id(store: &StoreHandle) -> RecordId {
+pub(super) async fn only_id(store: &StoreHandle) -> RecordId {
     store.list(&Filter::default(), None, 1).await.expect("list").records[0].record.identity.id()
 }
 

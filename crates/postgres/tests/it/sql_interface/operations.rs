@@ -34,11 +34,14 @@ async fn role_needs_only_the_documented_grant() {
         db.execute("SET LOCAL search_path = pg_temp").await;
         db.execute(&format!("{}; SELECT oncekey.release({released})", complete(&completed))).await;
         db.assert(&format!("oncekey.recipe(operation_id) = 'v3' FROM {}", claim_call("k", "order"))).await;
-        let leased = "oncekey.claim('acc-1', 'leased', sha256(''), lease => '1 hour')";
+        let leased = "oncekey.claim('acc-1', 'leased', sha256(''), lease => '1 hour', resumable => true)";
         db.assert(&format!("oncekey.finish(claim, 'unknown') FROM {leased}")).await;
-        let call = format!("{leased} AS found, oncekey.take_over(operation_id, sha256(''), '1 hour') AS next");
+        let call = format!("{leased} AS found, oncekey.resume(operation_id, sha256(''), '1 hour') AS next");
         db.assert(&format!("oncekey.finish(next.claim, 'released') FROM {call}")).await;
         db.assert("result = 'free' FROM oncekey.lookup(gen_random_uuid(), sha256(''))").await;
+        db.assert("NOT oncekey.complete_series(gen_random_uuid(), gen_random_uuid(), 200, '', '')").await;
+        db.assert("NOT oncekey.resolve(gen_random_uuid(), 1, 'failed', 'no order', 'ada')").await;
+        db.assert("count(*) = 0 FROM oncekey.list_unknown(), oncekey.report_unknown('default')").await;
         db.assert("oncekey.abandon(gen_random_uuid(), gen_random_uuid())").await;
         db.assert(&format!("oncekey.schema_version() = {}", sql::VERSION)).await;
         db.execute("SELECT oncekey.sweep(), oncekey.stats(); COMMIT").await;

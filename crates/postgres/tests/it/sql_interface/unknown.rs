@@ -1,0 +1,252 @@
+//! Listing, resolving and reporting unknown operations.
+
+use oncekey_store::{ActionResult, AdminAction, AdminCommand, AuditFilter, Operator, Resolution};
+use oncekey_testkit::store::samples;
+use tokio_postgres::error::SqlState;
+
+use super::leases::{FIRST, SECOND, lease_call, only_id, operation_id, resumable_call, resume_call};
+use super::resumable::complete_series_call;
+use super::{ISOLATION_LEVELS, Shop, TARGETS, claim_call, complete};
+use crate::fixture::{SqlClient, Target, open_with_server_clock};
+
+const AS_FAILED: &str = "'failed', 'no such order', 'ada'";
+const AS_COMPLETED: &str = r#"'completed', 'order exists', 'ada', 201, '{"Content-Type": "text/plain"}', 'resolved'"#;
+const REPORT: &str = "oncekey.report_unknown('default')";
+
+impl SqlClient {
+    /// Returns `KEY: CAUSE` for each row that a call returns, in its order.
+    async fn causes(&self, call: &str) -> Vec<String> {
+        let key = "(SELECT idempotency_key FROM oncekey.idempotency_keys WHERE id = operation_id)";
+        self.row(&format!("SELECT ARRAY(SELECT {key} || ': ' || cause FROM {call})")).await.get(0)
+    }
+
+    /// Lists an operation, and returns a call that resolves it as it is now.
+    async fn resolve_call(&self, key: &str, arguments: &str) -> String {
+        let id = operation_id(key);
+        let listed = self.row(&format!("SELECT claim_no FROM oncekey.list_unknown() WHERE operation_id = {id}")).await;
+        format!("oncekey.resolve({id}, {}, {arguments})", listed.get::<_, i64>(0))
+    }
+
+    /// Makes three unknown operations, and others that are not the namespace's or not unknown.
+    async fn make_records(&self) {
+        for key in ["swept", "expired", "gateway", "foreign"] {
+            self.lose(key).await;
+        }
+        self.execute("SELECT oncekey.sweep()").await;
+        for key in ["lapsed", "lapsed-long-ago", "lapsed-gateway", "lapsed-foreign"] {
+            self.lose(key).await;
+        }
+        self.assert(&format!("oncekey.finish({}, 'unknown', cause => 'timeout')", self.lease("ended").await)).await;
+        self.pass("expired", "31 days").await;
+        self.pass("lapsed-long-ago", "31 days").await;
+        self.lease("running").await;
+        self.commit_order("completed").await;
+        let update = "UPDATE oncekey.idempotency_keys SET";
+        self.execute(&format!("{update} scope_source = 'header' WHERE idempotency_key LIKE '%gateway'")).await;
+        self.execute(&format!("{update} namespace = 'other' WHERE idempotency_key LIKE '%foreign'")).await;
+    }
+}
+
+#[tokio::test]
+async fn list_has_the_unknown_operations_of_one_namespace_in_pages() {
+    for target in TARGETS {
+        let shop = Shop::open(target).await;
+        let db = shop.connect().await;
+        db.make_records().await;
+        let all = ["swept: owner lost", "lapsed: owner lost", "ended: timeout"];
+        assert_eq!(db.causes("oncekey.list_unknown()").await, all);
+        assert_eq!(db.causes("oncekey.list_unknown(max_rows => 2)").await, all[..2]);
+        let next_page =
+            "oncekey.list_unknown(after => (SELECT max(claim_no) FROM oncekey.list_unknown(max_rows => 2)))";
+        assert_eq!(db.causes(next_page).await, all[2..]);
+
+        // `oncekey copy` gives records negative numbers.
+        db.execute("UPDATE oncekey.idempotency_keys SET claim_no = -claim_no").await;
+        assert_eq!(db.causes("oncekey.list_unknown('other')").await.len(), 2);
+    }
+}
+
+#[tokio::test]
+async fn only_listed_operations_can_be_resolved() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.make_records().await;
+    let records = "ARRAY(SELECT k FROM oncekey.idempotency_keys AS k ORDER BY claim_no)";
+    let resolved =
+        format!("SELECT idempotency_key FROM unnest({records}) WHERE oncekey.resolve(id, claim_no, {AS_FAILED})");
+    db.assert(&format!("ARRAY({resolved}) = '{{swept, lapsed, ended}}'")).await;
+    db.assert("count(*) = 3 FROM oncekey.idempotency_audit").await;
+}
+
+#[tokio::test]
+async fn retry_follows_the_resolution() {
+    for target in TARGETS {
+        let shop = Shop::open(target).await;
+        let db = shop.connect().await;
+        let late = db.lose("completed").await;
+        db.execute("BEGIN; SET LOCAL synchronous_commit = off").await;
+        db.assert(&db.resolve_call("completed", AS_COMPLETED).await).await;
+        db.assert("current_setting('synchronous_commit') = 'on'").await;
+        db.execute("COMMIT").await;
+        db.assert(&format!("NOT oncekey.finish({late}, 'completed', 200, '{{}}', 'late')")).await;
+        let replay = r#"(status, headers, body) = (201, '{"content-type": "text/plain"}', 'resolved')"#;
+        db.assert(&format!("{replay} FROM {}", claim_call("completed", "order"))).await;
+
+        db.lose("failed").await;
+        db.assert(&db.resolve_call("failed", AS_FAILED).await).await;
+        db.assert_result(&lease_call("failed", "another order", SECOND), "key_reused").await;
+        db.granted(&lease_call("failed", "order", SECOND)).await;
+
+        // The operator was wrong, and the handler says so before a retry arrives.
+        let late = db.lose("slow").await;
+        db.assert(&db.resolve_call("slow", AS_FAILED).await).await;
+        db.execute(&complete(&late)).await;
+        assert_eq!(db.claim("slow").await, "completed");
+    }
+}
+
+#[tokio::test]
+async fn stale_resolution_never_frees_a_later_attempt() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    db.lose("retried").await;
+    let retried = db.resolve_call("retried", AS_FAILED).await;
+    db.assert(&retried).await;
+    db.granted(&lease_call("retried", "order", SECOND)).await;
+    db.lose_resumable("resumed").await;
+    let resumed = db.resolve_call("resumed", AS_FAILED).await;
+    db.granted(&resume_call("resumed", SECOND)).await;
+
+    for (key, stale) in [("retried", retried), ("resumed", resumed)] {
+        db.assert(&format!("NOT {stale}")).await;
+        db.pass(key, "1 hour").await;
+        db.assert(&format!("NOT {stale}")).await;
+        db.assert(&db.resolve_call(key, AS_FAILED).await).await;
+    }
+}
+
+#[tokio::test]
+async fn resolution_loses_to_a_concurrent_change() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let (operator, rival) = (shop.connect().await, shop.connect().await);
+    for (index, isolation) in ISOLATION_LEVELS.into_iter().enumerate() {
+        for change in ["late-outcome", "later-attempt", "other-operator"] {
+            let key = format!("{change}-{index}");
+            rival.lose_resumable(&key).await;
+            operator.begin(isolation).await;
+            let resolve = operator.resolve_call(&key, AS_FAILED).await;
+            let (call, result) = match change {
+                "late-outcome" => (complete_series_call(&key, FIRST, "late"), "completed"),
+                "later-attempt" => (resume_call(&key, SECOND), "in_progress"),
+                _ => (rival.resolve_call(&key, AS_COMPLETED).await, "completed"),
+            };
+            rival.execute(&format!("BEGIN; SELECT {call}")).await;
+
+            let lose = async {
+                if isolation == "READ COMMITTED" {
+                    operator.assert(&format!("NOT {resolve}")).await;
+                } else {
+                    operator.assert_error(&format!("SELECT {resolve}"), &SqlState::T_R_SERIALIZATION_FAILURE).await;
+                }
+                operator.execute("COMMIT").await;
+            };
+            let win = async {
+                let is_waiting = "SELECT EXISTS (SELECT FROM pg_locks \
+                    WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid)))";
+                while !rival.row(is_waiting).await.get::<_, bool>(0) {}
+                rival.execute("COMMIT").await;
+            };
+            tokio::join!(lose, win);
+            assert_eq!(rival.claim(&key).await, result, "{key}");
+        }
+    }
+    rival.assert("count(*) = 3 FROM oncekey.idempotency_audit").await;
+}
+
+#[tokio::test]
+async fn store_reads_the_resolution_as_one_of_its_own() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let (db, store) = (shop.connect().await, open_with_server_clock(&shop.url).await);
+    let completed = Resolution::Completed { response: samples::response("resolved"), token: samples::token() };
+    let command = |resolution: &Resolution| AdminCommand {
+        action: AdminAction::Resolve(resolution.clone()),
+        filter: None,
+        may_correct: true,
+        operator: samples::operator("call"),
+    };
+    for (arguments, reason, same, opposite) in [
+        (AS_COMPLETED, "order exists", &completed, &Resolution::Failed),
+        (AS_FAILED, "no such order", &Resolution::Failed, &completed),
+    ] {
+        db.lose("k").await;
+        let id = only_id(&store).await;
+        let read = async || {
+            let entry = store.audit_log(&AuditFilter::default(), None, 1).await.unwrap().entries.remove(0);
+            let found = store.get(id).await.unwrap().expect("record");
+            assert!(entry.set_outcome_of(&found.record));
+            (entry.operator, (entry.change, found.record.state, found.record.cause, found.response))
+        };
+        assert_eq!(store.apply(&[id], &command(same)).await.unwrap(), [ActionResult::Done]);
+        let (_, expected) = read().await;
+
+        db.execute("TRUNCATE oncekey.idempotency_keys, oncekey.idempotency_audit").await;
+        db.lose("k").await;
+        db.assert(&db.resolve_call("k", arguments).await).await;
+        let (Operator { name, via, reason: given, call_id, .. }, actual) = read().await;
+        assert_eq!(actual, expected);
+        assert_eq!((&*name, &*via, given.as_deref(), call_id.len()), ("ada", "sql", Some(reason), 16));
+        assert_eq!(store.apply(&[id], &command(opposite)).await.unwrap(), [ActionResult::Done], "a correction");
+        db.execute("TRUNCATE oncekey.idempotency_keys").await;
+    }
+}
+
+#[tokio::test]
+async fn each_operation_is_reported_once_and_to_its_own_namespace() {
+    for target in TARGETS {
+        let shop = Shop::open(target).await;
+        let (db, rival) = (shop.connect().await, shop.connect().await);
+        db.make_records().await;
+        db.begin("READ COMMITTED").await;
+        assert_eq!(db.causes("oncekey.report_unknown('default', 1)").await, ["lapsed: owner lost"]);
+        rival.begin("READ COMMITTED").await;
+        assert_eq!(rival.causes("oncekey.report_unknown('default', 1)").await, ["swept: owner lost"]);
+        assert_eq!(rival.causes(REPORT).await, ["ended: timeout"]);
+        rival.execute("COMMIT").await;
+        db.execute("COMMIT; SELECT oncekey.sweep()").await;
+        assert!(db.causes(REPORT).await.is_empty());
+        db.assert("pg_current_xact_id_if_assigned() IS NULL FROM (SELECT count(*) FROM oncekey.report_unknown('default')) AS none").await;
+        assert_eq!(db.causes("oncekey.report_unknown('other')").await.len(), 2);
+
+        // A retry that is lost too is news.
+        db.assert(&db.resolve_call("lapsed", AS_FAILED).await).await;
+        db.lose("lapsed").await;
+        assert_eq!(db.causes(REPORT).await, ["lapsed: owner lost"]);
+    }
+}
+
+#[tokio::test]
+async fn resumable_operation_is_reported_and_counted_after_15_minutes() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for key in ["idle", "retrying"] {
+        let claim = db.granted(&resumable_call(key, FIRST)).await;
+        db.assert(&format!("oncekey.finish({claim}, 'unknown', cause => 'timeout')")).await;
+        db.pass(key, "14 minutes").await;
+    }
+    db.granted(&resume_call("retrying", SECOND)).await;
+    db.granted(&resumable_call("slow-first-attempt", FIRST)).await;
+    db.pass("slow-first-attempt", "20 minutes").await;
+    assert_eq!(db.causes("oncekey.list_unknown()").await, ["idle: timeout"]);
+    assert!(db.causes(REPORT).await.is_empty());
+    db.assert("unknown_records = 0 FROM oncekey.stats()").await;
+
+    for key in ["idle", "retrying"] {
+        db.pass(key, "1 minute").await;
+        assert_eq!(db.causes(REPORT).await, [format!("{key}: timeout")]);
+    }
+    db.assert("unknown_records = 2 FROM oncekey.stats()").await;
+
+    db.granted(&resume_call("idle", SECOND)).await;
+    db.pass("idle", "1 hour").await;
+    assert!(db.causes(REPORT).await.is_empty(), "later attempts belong to the same operation");
+}
