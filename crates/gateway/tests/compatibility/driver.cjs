@@ -20,15 +20,17 @@ async function inBrowser() {
   const page = await browser.newPage();
   return async (origin, parameters) => {
     if (page.url() !== `${origin}/`) await page.goto(origin);
-    return page.evaluate(`(${source})(...${JSON.stringify(parameters)})`);
+    return page.evaluate(`(() => { ${source}; return createOrder(...${JSON.stringify(parameters)}); })()`);
   };
 }
 
 async function main() {
   const call = mode === "browser" ? await inBrowser() : inNode();
   const server = createServer(async (request, response) => {
-    const { origin, base_url, token, key, amount, timeout, retries } = await json(request);
-    const result = await call(origin, [base_url, token, key, amount, timeout, retries]).then(
+    const { origin, base_url, token, key, amount, timeout, retries, patience } = await json(request);
+    // An SDK counts its retries, and the other clients have a deadline. Without a timeout, the defaults apply.
+    const limits = timeout ? [timeout, source.includes("patience") ? patience : retries] : [];
+    const result = await call(origin, [base_url, token, key, amount, ...limits]).then(
       (id) => ({ Ok: id ?? null }),
       (error) => ({ Err: `${error.constructor.name}: ${error.message}` }),
     );

@@ -15,8 +15,8 @@ class Handler(BaseHTTPRequestHandler):
         order = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         # The test deserializes the response as a Rust `Result`.
         try:
-            arguments = [order[name] for name in inspect.signature(create_order).parameters]
-            result = {"Ok": create_order(*arguments)}
+            arguments = {name: order[name] for name in inspect.signature(create_order).parameters if name in order}
+            result = {"Ok": create_order(**arguments)}
         except Exception as error:
             result = {"Err": f"{type(error).__name__}: {error}"}
         self.send_response(200)

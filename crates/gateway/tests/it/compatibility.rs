@@ -12,6 +12,7 @@ mod mcp;
 pub(crate) mod proxies;
 mod redirects;
 mod restarts;
+mod retries;
 mod sdk_errors;
 mod vendors;
 mod walkthroughs;

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use oncekey_testkit::{Client, Process, TestRequest, node, python, tool_directory};
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{PROGRAMS, applications, docs};
 
@@ -25,38 +25,38 @@ pub(super) struct Library {
     pub(super) name: &'static str,
     /// Its packages, as `REGISTRY:NAME`.
     pub(super) packages: &'static [&'static str],
-    /// The heading of its gateway settings in the guide.
-    section: &'static str,
+    /// The heading of its gateway settings in the guide, unless it works with the defaults.
+    section: Option<&'static str>,
     runtime: Runtime,
 }
 
-pub(super) const STRIPE_PYTHON: Library =
-    Library { name: "stripe-python", packages: &["pypi:stripe"], section: "Stripe SDKs", runtime: Runtime::Python };
-pub(super) const STRIPE_NODE: Library =
-    Library { name: "stripe-node", packages: &["npm:stripe"], section: "Stripe SDKs", runtime: Runtime::Node };
-pub(super) const YOOKASSA: Library =
-    Library { name: "yookassa", packages: &["pypi:yookassa"], section: "YooKassa SDK", runtime: Runtime::Python };
-pub(super) const REQUESTS: Library = Library {
-    name: "requests",
-    packages: &["pypi:requests", "pypi:urllib3"],
-    section: "Write a client",
+pub(super) const STRIPE_PYTHON: Library = Library {
+    name: "stripe-python",
+    packages: &["pypi:stripe"],
+    section: Some("Stripe SDKs"),
     runtime: Runtime::Python,
 };
-pub(super) const AXIOS: Library = Library {
-    name: "axios-retry",
-    packages: &["npm:axios", "npm:axios-retry"],
-    section: "Write a client",
-    runtime: Runtime::Node,
-};
+pub(super) const STRIPE_NODE: Library =
+    Library { name: "stripe-node", packages: &["npm:stripe"], section: Some("Stripe SDKs"), runtime: Runtime::Node };
+pub(super) const YOOKASSA: Library =
+    Library { name: "yookassa", packages: &["pypi:yookassa"], section: Some("YooKassa SDK"), runtime: Runtime::Python };
+pub(super) const REQUESTS: Library =
+    Library { name: "requests", packages: &["pypi:requests", "pypi:urllib3"], section: None, runtime: Runtime::Python };
+pub(super) const AXIOS: Library =
+    Library { name: "axios", packages: &["npm:axios"], section: None, runtime: Runtime::Node };
 pub(super) const CURL: Library =
-    Library { name: "curl", packages: &["conda:curl"], section: "Write a client", runtime: Runtime::Shell };
-pub(super) const FETCH: Library =
-    Library { name: "fetch", packages: &["system:Chromium"], section: "Browsers and CORS", runtime: Runtime::Browser };
+    Library { name: "curl", packages: &["conda:curl"], section: None, runtime: Runtime::Shell };
+pub(super) const FETCH: Library = Library {
+    name: "fetch",
+    packages: &["system:Chromium"],
+    section: Some("Browsers and CORS"),
+    runtime: Runtime::Browser,
+};
 
 impl Library {
     /// Returns the gateway settings that the guide recommends for this client.
     pub(super) fn settings(self) -> String {
-        docs::example("clients", self.section, "toml")
+        self.section.map(|section| docs::example("clients", section, "toml")).unwrap_or_default()
     }
 
     /// Loads the client. A Python client trusts the certificates in `ca_file`.
@@ -94,7 +94,10 @@ pub(super) struct Order<'a> {
     pub(super) amount: u32,
     /// The timeout of each attempt, in seconds.
     pub(super) timeout: u32,
+    /// The number of retries, for an SDK.
     pub(super) retries: u32,
+    /// The seconds after which the other clients start no retry.
+    pub(super) patience: u32,
     /// The origin of the page, in a browser.
     pub(super) origin: &'a str,
 }
@@ -102,7 +105,7 @@ pub(super) struct Order<'a> {
 impl<'a> Order<'a> {
     /// Creates an order that is not retried, so that a retry cannot hide an error.
     pub(super) fn new(base_url: &'a str, key: &'a str) -> Self {
-        Self { base_url, token: "first", key, amount: 1200, timeout: 50, retries: 0, origin: "" }
+        Self { base_url, token: "first", key, amount: 1200, timeout: 50, retries: 0, patience: 0, origin: "" }
     }
 }
 
@@ -123,7 +126,16 @@ impl Driver {
 
     /// Returns the order's ID or the client's error. Panics if the client reports success without an ID.
     pub(super) async fn create(&self, order: Order<'_>) -> Result<String, String> {
-        let arguments = serde_json::to_value(order).expect("serialize");
+        self.call(serde_json::to_value(order).expect("serialize")).await
+    }
+
+    /// Like [`Self::create`], but with the timeout and the limit on retries that the guide prints.
+    pub(super) async fn create_as_printed(&self, order: Order<'_>) -> Result<String, String> {
+        let Order { base_url, token, key, amount, origin, .. } = order;
+        self.call(json!({"base_url": base_url, "token": token, "key": key, "amount": amount, "origin": origin})).await
+    }
+
+    async fn call(&self, arguments: Value) -> Result<String, String> {
         let id = match self {
             Self::Script(script) => run_script(script, &arguments).await?,
             Self::Server(_, address) => {
@@ -131,7 +143,7 @@ impl Driver {
                 serde_json::from_value::<Result<Value, String>>(response.expect("response").json()).expect("result")?
             }
         };
-        Ok(id.as_str().unwrap_or_else(|| panic!("{}: the client mistook a failure for success", order.key)).to_owned())
+        Ok(id.as_str().unwrap_or_else(|| panic!("the client mistook a failure for success: {arguments}")).to_owned())
     }
 
     pub(super) async fn stop(self) {
@@ -145,10 +157,8 @@ impl Driver {
 /// script's stderr if it fails.
 async fn run_script(script: &str, arguments: &Value) -> Result<Value, String> {
     let mut command = tokio::process::Command::new("/bin/sh");
-    command
-        .args(["-c", script])
-        .env_clear()
-        .env("PATH", tool_directory("curl").expect("curl is installed").join("bin"));
+    let curl = tool_directory("curl").expect("curl is installed");
+    command.args(["-c", script]).env_clear().env("PATH", format!("{}/bin:/usr/bin:/bin", curl.display()));
     for (name, value) in arguments.as_object().expect("object") {
         command.env(name.to_uppercase(), value.to_string().trim_matches('"'));
     }

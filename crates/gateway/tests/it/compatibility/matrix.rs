@@ -139,6 +139,9 @@ async fn run_scenarios(library: Library, default: (Framework, Ingress)) {
                 (Scenario::RollingRestart, _) => deployment.rolling_restart().await,
             }
         }
+        if [REQUESTS, AXIOS, CURL, FETCH].contains(&library) {
+            deployment.in_progress().await;
+        }
         if library == FETCH {
             deployment.cross_origin().await;
         }
@@ -223,14 +226,13 @@ impl<'a> Deployment<'a> {
     /// The original and the first retry time out in the client. A later retry gets the response.
     async fn timeout(&self) {
         let attempts = self.auth.next_requests(3);
-        let order = Order { timeout: 2, retries: 10, ..self.order("slow") };
+        let order = Order { timeout: 2, retries: 10, patience: 50, ..self.order("slow") };
         let (result, ()) = tokio::join!(self.client.create(order), async {
             attempts.await;
             self.application.finish("slow");
         });
         self.assert_created_once("slow", result).await;
-        // No retry may get an in-progress response, because a client would mistake its default status,
-        // 202, for success.
+        // Each retry waited for the original, so it was the client's own timeout that ended it.
         self.gateway.wait_for_metric(r#"oncekey_problems_total{route="*",code="in-progress"} 0"#).await;
     }
 
@@ -265,7 +267,7 @@ impl<'a> Deployment<'a> {
 
     /// The error is replayed, and a corrected request needs a new key.
     async fn validation(&self) {
-        let order = Order { retries: 2, ..self.order("invalid") };
+        let order = Order { retries: 2, patience: 10, ..self.order("invalid") };
         self.assert_fails(order, &["422"]).await;
         self.assert_fails(order, &["422"]).await;
         self.assert_fails(Order { amount: 1, ..order }, KEY_REUSED).await;
@@ -289,6 +291,24 @@ impl<'a> Deployment<'a> {
         old.wait_for_exit(TEST_TIMEOUT).await.expect("process should exit");
         self.assert_created_once(key, running).await;
         self.assert_created_once("during", during_restart).await;
+    }
+
+    /// A duplicate gets the order after `in-progress`, with the gateway's status and with the Python package's.
+    async fn in_progress(&mut self) {
+        for (key, status) in [("slow-202", ""), ("slow-409", "defaults.in_progress_status = 409")] {
+            let upstream = format!("upstream = 'http://{}'", self.addresses[1]);
+            let settings = format!("{upstream}\ndefaults.duplicate_wait = '0s'\n{status}\n{}", self.settings);
+            self.gateway.reload(&settings).await;
+            // The original, the duplicate and the duplicate's retry.
+            let attempts = self.auth.next_requests(3);
+            let create = || self.client.create_as_printed(self.order(key));
+            let (first, second, ()) = tokio::join!(create(), create(), async {
+                attempts.await;
+                self.application.finish(key);
+            });
+            assert_eq!(first, second);
+            self.assert_created_once(key, first).await;
+        }
     }
 
     /// Each allowed origin can read a replay and a generated error, and no other origin can.
