@@ -9,6 +9,7 @@ from oncekey._install import ainstall_schema, install_schema
 from oncekey._once import Job, once
 from oncekey._operation import Operation, Scope, current_operation
 from oncekey._options import Options, RouteOptions
+from oncekey._unknown import UnknownOperation, alist_unknown, aresolve, list_unknown, resolve
 
 __all__ = [
     "ConfigurationError",
@@ -21,8 +22,13 @@ __all__ = [
     "RouteOptions",
     "Scope",
     "TransactionError",
+    "UnknownOperation",
     "ainstall_schema",
+    "alist_unknown",
+    "aresolve",
     "current_operation",
     "install_schema",
+    "list_unknown",
     "once",
+    "resolve",
 ]

@@ -1,0 +1,225 @@
+"""Lists and resolves operations whose outcome is unknown. `docs/operations/unknown-outcomes.md` says when to do so."""
+
+import getpass
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from typing import Any, Literal
+from uuid import UUID
+
+from oncekey._databases import call_sync, transaction_on
+from oncekey._drivers.base import Connection
+from oncekey._errors import describe, sqlstate
+from oncekey._sql import Functions
+
+_PAGE_SIZE = 1000
+
+_LIST = (
+    "SELECT json_agg(listed ORDER BY claim_no)::text "
+    "FROM oncekey.list_unknown(%s::text, %s::integer, %s::bigint) AS listed"
+)
+_RESOLVE = (
+    "SELECT oncekey.resolve(%s::text::uuid, %s::bigint, %s::text, %s::text, %s::text, "
+    "%s::integer, %s::text::jsonb, %s::bytea, %s::text)"
+)
+_INVALID_PARAMETER_VALUE = "22023"
+
+
+@dataclass(frozen=True)
+class UnknownOperation:
+    """An operation that may or may not have taken effect, as `list_unknown` found it."""
+
+    id: UUID
+    """What `current_operation().id` was in the handler."""
+
+    scope: str
+    """The caller. A scope of several parts is a JSON array, such as `["acme","7"]`."""
+
+    route: str
+    """The route's pattern, such as `/orders/{id}/pay`."""
+
+    method: str
+    path: str
+
+    started_at: datetime
+    """When the latest attempt began, in UTC."""
+
+    attempts: int
+
+    cause: str
+    """Why the outcome is unknown, such as `owner lost` after a crash."""
+
+    claim_no: int = field(repr=False)
+    """Identifies the latest attempt, so that `resolve` notices a later one."""
+
+    namespace: str = field(repr=False)
+    schema: str = field(repr=False)
+
+
+def list_unknown(
+    database: object, *, namespace: str | None = None, schema: str | None = None
+) -> list[UnknownOperation]:
+    """Returns all operations whose outcome is unknown, oldest first. A gateway's records are not included.
+
+    `database` is a PostgreSQL URL, or a synchronous engine, pool, session or connection. `namespace` and `schema` are
+    the application's options. With Django's connection, the `ONCEKEY` setting supplies their defaults.
+
+    Raises `ConfigurationError` if the schema is not installed, or if the role cannot call its functions. Other
+    database errors are the driver's own.
+    """
+    return call_sync(alist_unknown, database, namespace=namespace, schema=schema)
+
+
+async def alist_unknown(
+    database: object, *, namespace: str | None = None, schema: str | None = None
+) -> list[UnknownOperation]:
+    """Like `list_unknown`, for a URL or an asynchronous engine, pool, session or connection."""
+    async with transaction_on(database) as connection:
+        settings = connection.default_settings().update(_given(namespace=namespace, schema=schema))
+        return await _UnknownFunctions(settings.schema).list_unknown(connection, settings.namespace)
+
+
+def resolve(
+    database: object,
+    operation: UnknownOperation,
+    outcome: Literal["completed", "failed"],
+    *,
+    reason: str,
+    status: int | None = None,
+    body: object = None,
+    headers: Mapping[str, str | list[str]] | None = None,
+    operator: str | None = None,
+    namespace: str | None = None,
+    schema: str | None = None,
+) -> bool:
+    """Records what really happened to an operation from `list_unknown`. Returns whether it has changed the record.
+
+    ```python
+    oncekey.resolve(engine, operation, "completed", status=201, body={"id": 7}, reason="order 7 exists")
+    oncekey.resolve(engine, operation, "failed", reason="no such order")
+    ```
+
+    After `completed`, retries get the response that `status`, `headers` and `body` describe. `body` is bytes, text, a
+    JSON value, or None for an empty one. Unless `headers` has a `Content-Type`, it follows from that type.
+    After `failed`, the next retry executes, so a mistake causes a duplicate.
+
+    It returns False if the operation has got an outcome, or another attempt has begun, since it was listed.
+
+    `reason` and `operator` go into the audit log. The default operator is the user of this process. `namespace` and
+    `schema` default to those of the listing. If `database` has a transaction open, the resolution commits with that.
+
+    Raises `ValueError` for an invalid argument, `TypeError` for a body that is not JSON, and otherwise the errors of
+    `list_unknown`. After a database error, repeating the call is safe.
+    """
+    return call_sync(
+        aresolve,
+        database,
+        operation,
+        outcome,
+        reason=reason,
+        status=status,
+        body=body,
+        headers=headers,
+        operator=operator,
+        namespace=namespace,
+        schema=schema,
+    )
+
+
+async def aresolve(
+    database: object,
+    operation: UnknownOperation,
+    outcome: Literal["completed", "failed"],
+    *,
+    reason: str,
+    status: int | None = None,
+    body: object = None,
+    headers: Mapping[str, str | list[str]] | None = None,
+    operator: str | None = None,
+    namespace: str | None = None,
+    schema: str | None = None,
+) -> bool:
+    """Like `resolve`, for a URL or an asynchronous engine, pool, session or connection.
+
+    If it is cancelled, the resolution may or may not have been committed.
+    """
+    if not isinstance(operation, UnknownOperation):
+        raise TypeError(f"the operation must be one that list_unknown returned, not a {type(operation).__name__}")
+    if outcome == "completed" and status is None:
+        raise ValueError("a completed operation needs the response that retries get; pass status, such as status=201")
+    if outcome == "failed" and (status, body, headers) != (None, None, None):
+        raise ValueError("a failed operation has no response, because a retry executes; omit status, body and headers")
+    response = (status, *_encode_response(headers or {}, body))
+    author = (reason, _process_user() if operator is None else operator)
+    location = {"namespace": operation.namespace, "schema": operation.schema}
+    async with transaction_on(database) as connection:
+        settings = connection.default_settings().update(location | _given(namespace=namespace, schema=schema))
+        arguments = (str(operation.id), operation.claim_no, outcome, *author, *response, settings.namespace)
+        return await _UnknownFunctions(settings.schema).resolve(connection, *arguments)
+
+
+class _UnknownFunctions(Functions):
+    """The SQL functions that no request needs."""
+
+    async def list_unknown(self, connection: Connection, namespace: str) -> list[UnknownOperation]:
+        operations: list[UnknownOperation] = []
+        while True:
+            after = operations[-1].claim_no if operations else None
+            (page,) = await self._call(connection, _LIST, namespace, _PAGE_SIZE, after)
+            rows = json.loads(page or "[]")
+            operations += [_decode_operation(row, namespace, self._schema) for row in rows]
+            if len(rows) < _PAGE_SIZE:
+                return operations
+
+    async def resolve(self, connection: Connection, *arguments: object) -> bool:
+        try:
+            (is_resolved,) = await self._call(connection, _RESOLVE, *arguments)
+        except Exception as error:
+            if sqlstate(error) == _INVALID_PARAMETER_VALUE:
+                # The function's own message follows the names of the driver's classes.
+                raise ValueError(describe(error).split("oncekey: ", 1)[-1]) from None
+            raise
+        return bool(is_resolved)
+
+
+def _given(**options: str | None) -> dict[str, str]:
+    return {name: value for name, value in options.items() if value is not None}
+
+
+def _decode_operation(row: dict[str, Any], namespace: str, schema: str) -> UnknownOperation:
+    return UnknownOperation(
+        id=UUID(row["operation_id"]),
+        scope=row["scope"],
+        route=row["route"],
+        method=row["method"],
+        path=row["path"],
+        started_at=datetime.fromisoformat(row["started_at"]).astimezone(UTC),
+        attempts=row["attempts"],
+        cause=row["cause"],
+        claim_no=row["claim_no"],
+        namespace=namespace,
+        schema=schema,
+    )
+
+
+def _encode_response(headers: Mapping[str, str | list[str]], body: object) -> tuple[str, bytes]:
+    """Returns the headers as a JSON object, and the bytes of the body."""
+    if body is None:
+        return json.dumps(dict(headers)), b""
+    if isinstance(body, bytes | bytearray | memoryview):
+        media_type, content = "application/octet-stream", bytes(body)
+    elif isinstance(body, str):
+        media_type, content = "text/plain; charset=utf-8", body.encode()
+    else:
+        media_type, content = "application/json", json.dumps(body, allow_nan=False).encode()
+    if any(name.lower() == "content-type" for name in headers):
+        return json.dumps(dict(headers)), content
+    return json.dumps({"content-type": media_type, **headers}), content
+
+
+def _process_user() -> str:
+    try:
+        return getpass.getuser()
+    except (KeyError, OSError):  # A container's user may have no name.
+        return "unknown"
