@@ -25,7 +25,7 @@ LEASE = timedelta(seconds=float(os.environ.get("PAYMENT_LEASE_SECONDS", "30")))
 provider = stripe.StripeClient(
     API_KEY, base_addresses={"api": PROVIDER_URL}, http_client=stripe.HTTPXClient(timeout=20)
 )
-resumable = idempotency.with_options(on_unknown="retry", unknown_status=["5xx"], lease=LEASE, max_attempts=20)
+resumable = idempotency.resumable(lease=LEASE)
 router = APIRouter()
 
 

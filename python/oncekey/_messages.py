@@ -1,6 +1,7 @@
 """Requests, responses and problems, independent of the framework."""
 
 from dataclasses import dataclass
+from typing import Literal
 
 from oncekey import _core
 from oncekey._options import Settings
@@ -8,7 +9,10 @@ from oncekey._options import Settings
 Headers = list[tuple[bytes, bytes]]
 """Header lines. Their names are in lower case."""
 
-_RETRY_AFTER_SECONDS = b"2"
+Outcome = Literal["completed", "failed", "released", "unknown"]
+
+STREAM_GRACE_SECONDS = 60
+"""How long a streamed response that is being recorded may go on after its client has left."""
 
 
 @dataclass
@@ -35,7 +39,31 @@ class Request:
 class Response:
     status: int
     headers: Headers
-    body: bytes | None  # None if it is streamed, too large or not recorded.
+    body: bytes | None  # None if it is incomplete, too large or not recorded.
+
+
+def server_error() -> Response:
+    """Stands for the response to an unhandled exception, if oncekey does not get to see it."""
+    return Response(500, [(b"content-type", b"text/plain; charset=utf-8")], b"Internal Server Error")
+
+
+class BodyCopy:
+    """Collects the pieces of a response's body, unless they exceed `limit` bytes."""
+
+    def __init__(self, limit: int) -> None:
+        self._data = bytearray()
+        self._limit = limit
+        self.is_too_large = False
+
+    def add(self, piece: bytes) -> None:
+        self.is_too_large = self.is_too_large or len(self._data) + len(piece) > self._limit
+        if self.is_too_large:
+            self._data.clear()
+        else:
+            self._data += piece
+
+    def join(self) -> bytes | None:
+        return None if self.is_too_large else bytes(self._data)
 
 
 @dataclass(eq=False)
@@ -46,10 +74,9 @@ class ProblemError(Exception):
     detail: str | None = None
     original_status: int | None = None
     is_recoverable: bool = False  # Whether a retry may execute, although the code is usually final.
+    retry_after: int = 2  # In seconds. It is sent only if a retry may help.
 
     def render(self, settings: Settings, operation_id: str | None = None) -> Response:
-        # A committed claim does not prove that its owner is alive, so clients must not take it for a success.
-        may_accept = settings.transactional and settings.profile == "default"
         status, media_type, body, is_transient = _core.problem(
             self.code,
             self.detail,
@@ -57,7 +84,7 @@ class ProblemError(Exception):
             self.original_status,
             self.is_recoverable,
             settings.profile,
-            settings.in_progress_status or (202 if may_accept else 409),
+            settings.in_progress_status,
         )
         headers = [
             (b"content-type", media_type.encode()),
@@ -65,7 +92,7 @@ class ProblemError(Exception):
             (b"oncekey-problem", self.code.encode()),
         ]
         if is_transient:
-            headers.append((b"retry-after", _RETRY_AFTER_SECONDS))
+            headers.append((b"retry-after", b"%d" % self.retry_after))
         return Response(status, headers, body)
 
 

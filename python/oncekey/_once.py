@@ -1,12 +1,16 @@
 """Protects one transaction, outside the HTTP protocol."""
 
 import asyncio
+import hashlib
+import re
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from dataclasses import replace
+from datetime import timedelta
 from functools import cache, partial
 from types import TracebackType
-from typing import Any, Unpack
+from typing import Any, TypedDict, Unpack
 from uuid import uuid4
 
 from oncekey import _core, _metrics, _values
@@ -15,8 +19,8 @@ from oncekey._drivers import adapt
 from oncekey._drivers.base import Connection, Pool, TransactionState, borrow, ended_by_application, transaction
 from oncekey._errors import ConfigurationError, InProgressError, KeyReusedError, OncekeyError, TransactionError
 from oncekey._messages import Response
-from oncekey._operation import Operation, Scope, ScopePart, Slot, encode_scope, running_operation, to_text
-from oncekey._options import Options, Settings
+from oncekey._operation import Operation, Scope, ScopePart, current_slot, encode_scope, to_text
+from oncekey._options import Settings
 from oncekey._sql import Found, Functions, Identity
 from oncekey._sweep import sweep
 from oncekey._waiters import TooManyWaitersError, Wait
@@ -26,10 +30,29 @@ _ROUTE = "once"
 # No request has a scope that starts like this, because one that starts with a bracket is a JSON array.
 _SCOPE_PREFIX = "[once] "
 
+# A key that the table cannot store is replaced by its hash. So is one that looks like such a hash.
+_PLAIN_KEY = re.compile(r"(?!sha256:)[!-~]{1,255}")
+
 _functions = cache(Functions)
 
 # When this process may next sweep each schema, by `time.monotonic()`.
 _next_sweep: dict[str, float] = {}
+
+
+class OnceOptions(TypedDict, total=False):
+    """The `oncekey.Options` that apply to a `once` block."""
+
+    enabled: bool
+    ttl: timedelta
+    duplicate_wait: timedelta
+    idle_timeout: timedelta
+    fingerprint_ignore: Sequence[str]
+    max_response_size: int
+    namespace: str
+    schema: str
+    max_waiters_per_key: int
+    max_waiters_total: int
+    sweep_interval: timedelta | None
 
 
 class Job(Operation):
@@ -82,9 +105,12 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
 
     `payload` is bytes, text, or a value made of JSON types, UUIDs, decimals, dates, dataclasses and Pydantic
     models. Entering the block raises `KeyReusedError` if the key was used with another payload, and
-    `InProgressError` if it is still held after `duplicate_wait`. An invalid scope or key raises `ValueError`.
+    `InProgressError` if it is still held after `duplicate_wait`. An invalid scope raises `ValueError`.
 
-    Options that concern only HTTP have no effect. In Django, the `ONCEKEY` setting supplies the defaults.
+    `key` is an ID, or any text or bytes that are not empty. It is kept for `ttl`, which must outlast the last
+    redelivery. Inside a resumable route, it is kept for at least that route's `retry_window`.
+
+    In Django, the `ONCEKEY` setting supplies the defaults of the options.
     """
 
     def __init__(
@@ -92,11 +118,13 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
         database: object,
         *,
         scope: Scope,
-        key: ScopePart,
+        key: ScopePart | bytes,
         payload: object = b"",
         join: bool = False,
-        **options: Unpack[Options],
+        **options: Unpack[OnceOptions],
     ) -> None:
+        for name in options.keys() - OnceOptions.__annotations__.keys():
+            raise ConfigurationError(f"`once` has no option {name!r}; use {', '.join(OnceOptions.__annotations__)}")
         self._source = adapt(database)
         self._settings = _default_settings(self._source).update({**options, "store_body": True})
         self._functions = _functions(self._settings.schema)
@@ -127,12 +155,14 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
 
     @asynccontextmanager
     async def _run(self) -> AsyncIterator[Job]:
-        is_outermost = running_operation() is None
+        outer = current_slot()
+        if outer.least_ttl > self._settings.ttl:
+            self._settings = replace(self._settings, ttl=outer.least_ttl)
         async with AsyncExitStack() as stack:
             connection, found = await self._claim_or_wait(stack)
             job = Job(self._identity, connection.native, found.response)
             try:
-                with Slot() as slot:
+                with outer.copy() as slot:
                     slot.operation = job
                     yield job
                 if not job.is_replay:
@@ -142,7 +172,7 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
                 self._count("failed")
                 raise
         self._count("replayed" if job.is_replay else "executed")
-        if self._settings.enabled and is_outermost and not job.is_replay and not self._is_joined:
+        if self._settings.enabled and outer.operation is None and not job.is_replay and not self._is_joined:
             await self._sweep_if_due()
 
     async def _claim_or_wait(self, stack: AsyncExitStack) -> tuple[Connection, Found]:
@@ -151,9 +181,9 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
         if found.result == "in_progress":
             wait = Wait(self._settings)
             with suppress(TooManyWaitersError), wait.take_place(self._identity):
-                while found.result == "in_progress" and not wait.is_over():
+                while found.result == "in_progress" and wait.seconds_left(found) > 0:
                     await stack.aclose()
-                    await self._sleep(wait.next_delay())
+                    await self._sleep(wait.next_delay(found))
                     connection, found = await self._claim(stack)
         if found.result in ("claimed", "completed"):
             return connection, found
@@ -231,12 +261,12 @@ def _default_settings(source: Connection | Pool) -> Settings:
     return source.default_settings() if isinstance(source, Connection) else Settings()
 
 
-def _identify(scope: Scope, key: ScopePart, payload: object, settings: Settings) -> Identity:
+def _identify(scope: Scope, key: ScopePart | bytes, payload: object, settings: Settings) -> Identity:
     scope_text = encode_scope(scope)
     if scope_text is None:
         raise ValueError(f"the scope must not be empty or contain None, but it is {scope!r}")
     scope_text = _SCOPE_PREFIX + scope_text
-    key_text = to_text("key", key)
+    key_text = _encode_key(key)
     operation_id = _core.operation_id(settings.namespace, scope_text, key_text)
     fingerprint_with = partial(_fingerprint, _as_request(payload))
     return Identity(
@@ -248,6 +278,17 @@ def _identify(scope: Scope, key: ScopePart, payload: object, settings: Settings)
         fingerprint_with=fingerprint_with,
         route=_ROUTE,
     )
+
+
+def _encode_key(key: ScopePart | bytes) -> str:
+    if key in ("", b""):
+        raise ValueError("the key must not be empty")
+    if isinstance(key, bytes | bytearray | memoryview):
+        return f"sha256:bytes:{hashlib.sha256(key).hexdigest()}"
+    text = to_text("key", key)
+    if _PLAIN_KEY.fullmatch(text):
+        return text
+    return f"sha256:text:{hashlib.sha256(text.encode(errors='surrogatepass')).hexdigest()}"
 
 
 def _as_request(payload: object) -> _core.Request:

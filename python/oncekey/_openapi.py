@@ -39,7 +39,7 @@ def document_key(operation: dict[str, Any], method: str, settings: Settings) -> 
                 {
                     "name": name,
                     "in": location,
-                    "required": settings.require_key and method in ("POST", "PATCH"),
+                    "required": replace(settings, enabled=True).requires_key(method),
                     "description": "A unique value, such as a UUID. Send the same value with every retry.",
                     "schema": {"type": "string", "minLength": 1, "maxLength": 255},
                 }
@@ -48,7 +48,7 @@ def document_key(operation: dict[str, Any], method: str, settings: Settings) -> 
 
 def document_problems(operation: dict[str, Any], settings: Settings) -> None:
     """Adds oncekey's responses, unless the operation has them. They refer to `PROBLEM_SCHEMA`."""
-    codes = _CODES if settings.transactional else [*_CODES, "outcome-unknown"]
+    codes = _CODES if settings.has_transaction else [*_CODES, "outcome-unknown"]
     for code in codes:
         example = ProblemError(code).render(settings)
         response = operation.setdefault("responses", {}).setdefault(str(example.status), {"description": ""})

@@ -3,6 +3,8 @@
 import json
 from contextlib import suppress
 from contextvars import ContextVar
+from datetime import timedelta
+from typing import Self
 from uuid import UUID, uuid4
 
 from oncekey import _core
@@ -35,7 +37,7 @@ class Operation:
 
 
 def unrecorded_operation() -> Operation:
-    """Returns the operation of a request while oncekey is disabled. No retry shares it."""
+    """Returns the operation of a request that has no key. No retry shares it."""
     return Operation(str(uuid4()), "")
 
 
@@ -47,7 +49,16 @@ class Slot:
 
     operation: Operation | None = None
 
-    def __enter__(self) -> "Slot":
+    least_ttl = timedelta(0)
+    """How long the `once` blocks inside the operation must be kept, so that its retries find them."""
+
+    def copy(self) -> "Slot":
+        """Returns another slot with this operation, for code that runs after this one has been left."""
+        slot = Slot()
+        slot.operation, slot.least_ttl = self.operation, self.least_ttl
+        return slot
+
+    def __enter__(self) -> Self:
         self._token = _slot.set(self)
         return self
 
@@ -61,20 +72,25 @@ class Slot:
 _slot: ContextVar[Slot | None] = ContextVar("oncekey_slot", default=None)
 
 
-def running_operation() -> Operation | None:
-    slot = _slot.get()
-    return None if slot is None else slot.operation
+def current_slot() -> Slot:
+    return _slot.get() or Slot()
+
+
+def ensure_operation() -> None:
+    """Gives a random operation to a request that passes through a protected route without a claim."""
+    slot = current_slot()
+    slot.operation = slot.operation or unrecorded_operation()
 
 
 def current_operation() -> Operation:
     """Returns the operation of the innermost protected handler or `once` block.
 
-    With `enabled=False`, each request has an operation with a random ID. Raises `OncekeyError` if there is no
-    operation, as in a request without a key.
+    Without a key, or with `enabled=False`, each request has an operation with a random ID. Raises `OncekeyError`
+    outside a protected route or a block.
     """
-    operation = running_operation()
+    operation = current_slot().operation
     if operation is None:
-        raise OncekeyError("no operation is running; the request has no key, or its route is not protected")
+        raise OncekeyError("no operation is running; call it in a protected route or a `once` block")
     return operation
 
 

@@ -4,6 +4,7 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from enum import Enum
 from functools import cached_property
 from typing import Any, Literal, NoReturn, Self, TypedDict, TypeGuard, cast
 
@@ -13,6 +14,17 @@ from oncekey._errors import ConfigurationError
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS", "TRACE"})
 
 StatusList = Collection[int | str]
+
+_RESUMABLE_LEASE = timedelta(seconds=30)
+
+
+class Mode(Enum):
+    """What happens after a failure. Only a handler's author knows what is safe, so it is not a shared option."""
+
+    ORDINARY = "ordinary"
+    RESUMABLE = "resumable"
+    TRANSACTIONAL = "transactional"
+    ATOMIC_REQUESTS = "transactional under ATOMIC_REQUESTS"
 
 
 class RouteOptions(TypedDict, total=False):
@@ -33,7 +45,7 @@ class RouteOptions(TypedDict, total=False):
     duplicate_wait: timedelta
     """How long a duplicate waits for the first request before it gets `in-progress`. The default is 10 seconds."""
     in_progress_status: Literal[202, 409, 423, 425, 503]
-    """The status of `in-progress`. The default is 409, or 202 on a transactional route."""
+    """The status of `in-progress`. The default is 409."""
 
     release_status: StatusList
     """Statuses that leave no record, as numbers or classes such as "4xx". The default is 401 and 403."""
@@ -54,15 +66,13 @@ class RouteOptions(TypedDict, total=False):
     """Response headers that are not recorded."""
 
     lease: timedelta
-    """Ordinary routes: how long after the claim a missing outcome becomes unknown. The default is 5 minutes."""
+    """How long an attempt may run before it counts as lost. The default is 5 minutes, or 30 seconds if resumable."""
     unknown_ttl: timedelta
-    """Ordinary routes: how long an unknown outcome blocks its key. The default is 30 days."""
-    on_unknown: Literal["hold", "retry"]
-    """Ordinary routes: whether an unknown outcome waits for an operator, which is the default, or is retried."""
-    max_attempts: int
-    """Ordinary routes: the most executions under `on_unknown="retry"`. The default is 5."""
+    """How long an unknown outcome blocks its key. The default is 30 days."""
     retry_window: timedelta
-    """Ordinary routes: how long after the first attempt `on_unknown="retry"` applies. The default is 23 hours."""
+    """Resumable routes: how long after the first attempt a retry may run again. The default is 23 hours."""
+    commits_before_response: bool
+    """FastAPI: promises that nothing commits after the response, which is then recorded before background tasks."""
 
     idle_timeout: timedelta
     """Transactional routes: how long the transaction may idle before PostgreSQL ends it. The default is 10 minutes."""
@@ -107,7 +117,7 @@ class Settings:
     ttl: timedelta = timedelta(hours=48)
     # Shorter than the gateway's, because gunicorn kills a synchronous worker that waits for 30 seconds.
     duplicate_wait: timedelta = timedelta(seconds=10)
-    in_progress_status: int | None = None
+    in_progress_status: int = 409
     release_status: StatusList | None = None
     retry_status: StatusList | None = None
     unknown_status: StatusList | None = None
@@ -117,9 +127,8 @@ class Settings:
     drop_headers: Sequence[str] = ()
     lease: timedelta = timedelta(minutes=5)
     unknown_ttl: timedelta = timedelta(days=30)
-    on_unknown: str = "hold"
-    max_attempts: int = 5
     retry_window: timedelta = timedelta(hours=23)
+    commits_before_response: bool = False
     idle_timeout: timedelta = timedelta(minutes=10)
     gateway: bool = False
     namespace: str = "default"
@@ -134,16 +143,15 @@ class Settings:
     record_retry_timeout: timedelta = timedelta(minutes=10)
     sweep_interval: timedelta | None = timedelta(seconds=30)
 
-    # The route's mode. It is not an option, because only a route itself may ask for a transaction.
-    transactional: bool = False
+    mode: Mode = Mode.ORDINARY
 
     def update(self, options: Mapping[str, Any], allowed: type = Options) -> Self:
         """Returns a copy with `options`, which must be among those of the class `allowed`."""
         if not options:
             return self
         for name, value in options.items():
-            if name == "transactional":
-                raise ConfigurationError("transactional is not a shared option; each route must ask for that mode")
+            if name in ("resumable", "transactional"):
+                raise ConfigurationError(f"{name} is not an option here; each route must ask for one mode by itself")
             if name not in Options.__annotations__:
                 raise ConfigurationError(f"unknown option {name!r}; use one of {', '.join(allowed.__annotations__)}")
             if name not in allowed.__annotations__:
@@ -159,12 +167,21 @@ class Settings:
             raise ConfigurationError(f"invalid option: {error}") from None
         return settings
 
-    def for_route(self, options: Mapping[str, Any], *, transactional: bool) -> Self:
-        return replace(self.update(options, RouteOptions), transactional=transactional)
+    def for_route(self, options: Mapping[str, Any], mode: Mode) -> Self:
+        if mode is Mode.RESUMABLE:
+            if options.get("require_key") is False:
+                raise ConfigurationError("a resumable route needs a key to find its steps; remove require_key=False")
+            options = {"lease": _RESUMABLE_LEASE, **options}
+        return replace(self.update(options, RouteOptions), mode=mode)
 
     def check_mode(self, route: str) -> None:
-        if self.gateway and not self.transactional:
+        if self.gateway and self.mode is not Mode.TRANSACTIONAL:
             raise ConfigurationError(f"{route} has gateway=True, which needs a transactional route")
+
+    @cached_property
+    def has_transaction(self) -> bool:
+        """Whether the claim is part of the handler's transaction. Otherwise it is committed first, with a lease."""
+        return self.mode in (Mode.TRANSACTIONAL, Mode.ATOMIC_REQUESTS)
 
     @cached_property
     def recipe(self) -> str:
@@ -196,13 +213,14 @@ class Settings:
         return frozenset(name.lower().encode() for name in names)
 
     def requires_key(self, method: str) -> bool:
+        if self.mode is Mode.RESUMABLE:
+            return self.enabled  # Without a key, a retry could not find the finished steps.
         # PUT and DELETE are idempotent by definition, so clients need not send a key with them.
         return self.enabled and self.require_key and method in ("POST", "PATCH")
 
 
 _CHOICES = {
     "in_progress_status": (202, 409, 423, 425, 503),
-    "on_unknown": ("hold", "retry"),
     "profile": ("default", "ietf"),
 }
 
@@ -226,7 +244,7 @@ def _check(name: str, value: object) -> None:
         if not isinstance(value, bool):
             _refuse(name, value, "True or False")
     elif isinstance(default, int):
-        least = 1 if name in ("max_attempts", "max_connections") else 0
+        least = 1 if name == "max_connections" else 0
         if not isinstance(value, int) or not least <= value < 2**31:
             _refuse(name, value, f"an integer from {least} to {2**31 - 1}")
     elif isinstance(default, str):

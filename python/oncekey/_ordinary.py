@@ -1,21 +1,23 @@
-"""Ordinary routes: at most once, for any handler.
+"""Ordinary and resumable routes, whose claim is committed before the handler runs.
 
     claim, COMMIT │ the handler, untouched │ complete, COMMIT
 
-The claim and the outcome are one statement each, which commits by itself. If the process dies between them,
-the lease passes and the outcome is unknown.
+The claim and the outcome are one statement each, which commits by itself. If the process dies between them, the
+lease passes and the outcome is unknown. An ordinary route then holds the key, and a resumable one runs again.
 """
 
-import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from uuid import uuid4
 
 from oncekey import _metrics
 from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError, logger
-from oncekey._exchange import Exchange
+from oncekey._execution import Execution
 from oncekey._messages import Response
-from oncekey._sql import Found, Identity, Outcome
+from oncekey._operation import Slot
+from oncekey._outcome import Decision, Ending, decide
+from oncekey._sql import Found, Identity
 from oncekey._store import Write
 
 # The outcomes under their names in `oncekey_requests_total`.
@@ -23,138 +25,136 @@ _METRIC_OUTCOMES = {"completed": "executed", "failed": "failed", "released": "fa
 
 
 @dataclass
-class Verdict:
-    """What a response says about its operation."""
-
-    outcome: Outcome
-    is_success: bool  # Whether the response tells the client that the handler's writes are saved.
-
-
-@dataclass
-class _Attempt:
-    """One try to get a claim."""
+class _Claim:
+    """One try to get a claim. A thread may go on with it after the request has given up."""
 
     identity: Identity
     token: str
     is_granted: bool = False
     unanswered: int = 0  # The calls that may have made the claim, or may still make it.
     is_given_up: bool = False
-    is_takeover: bool = False  # Whether an earlier attempt may have taken effect.
+    series: str | None = None  # The token of a resumable operation's first attempt.
+
+    @property
+    def is_takeover(self) -> bool:
+        """Whether an earlier attempt may have taken effect."""
+        return self.series not in (None, self.token)
 
 
-class OrdinaryExchange(Exchange):
-    _attempt: _Attempt | None = None  # The attempt that holds the claim.
+class OrdinaryExecution(Execution):
+    _held: _Claim | None = None
 
-    async def _begin(self, scope: object) -> Found | None:
+    async def _claim(self, scope: object, connection: Connection | None) -> Found | None:
         identity = self._identify(scope)
         if identity is None:
             return None
-        attempt = _Attempt(identity, token=str(uuid4()))
+        claim = _Claim(identity, token=str(uuid4()))
         try:
-            found = await self._call_store("claim", lambda connection: self._claim(connection, attempt))
+            found = await self._call_store("claim", lambda own: self._try_claim(own, claim))
             if found.result != "claimed":
                 return found
-            if attempt.is_takeover:
+            if claim.is_takeover:
                 _metrics.takeovers.inc()
-            self._attempt = attempt
+            self._held = claim
             return None
         finally:
-            if self._attempt is not attempt:
-                attempt.is_given_up = True
-                if attempt.unanswered or attempt.is_granted:
-                    self.store.write_later(self._abandonment(attempt))
+            if self._held is not claim:
+                claim.is_given_up = True
+                if claim.unanswered or claim.is_granted:
+                    self.store.write_later(self._abandonment(claim))
 
-    async def _claim(self, connection: Connection, attempt: _Attempt) -> Found:
+    async def _try_claim(self, connection: Connection, claim: _Claim) -> Found:
         """If it is repeated after a lost acknowledgement, the token identifies the claim as ours."""
         # This may run in a thread. It counts first, so that the request either sees the call or prevents it.
-        attempt.unanswered += 1
-        if attempt.is_given_up:
+        claim.unanswered += 1
+        if claim.is_given_up:
             raise TimeoutError
-        functions = self.store.functions
         try:
-            found = await functions.claim(connection, attempt.identity, self.settings, attempt.token)
+            found = await self._send_claim(connection, claim)
         except ConfigurationError:
-            attempt.unanswered -= 1
+            claim.unanswered -= 1
             raise
-        if found.result == "unknown" and self.settings.on_unknown == "retry":
-            attempt.is_takeover = True
-            found = await functions.take_over(connection, attempt.identity, self.settings, attempt.token)
-        attempt.is_granted |= found.result == "claimed"
-        attempt.unanswered -= 1
+        claim.is_granted |= found.result == "claimed"
+        claim.unanswered -= 1
         return found
 
-    def _abandonment(self, attempt: _Attempt) -> Write:
-        operation_id = attempt.identity.operation_id
+    async def _send_claim(self, connection: Connection, claim: _Claim) -> Found:
+        return await self.store.functions.claim(connection, claim.identity, self.settings, claim.token)
+
+    def _abandonment(self, claim: _Claim) -> Write:
+        operation_id = claim.identity.operation_id
         functions = self.store.functions
-        return Write(operation_id, lambda connection: functions.abandon(connection, operation_id, attempt.token))
+        return Write(operation_id, lambda connection: functions.abandon(connection, operation_id, claim.token))
 
     async def abandon(self) -> None:
-        """Gives the claim up, for a handler that has not begun and never will."""
-        self._end_execution()
-        if self._attempt is not None:
-            await self.store.write(self._abandonment(self._attempt))
+        self._stop_running()
+        if self._held is not None:
+            await self.store.write(self._abandonment(self._held))
 
-    async def restore_claim(self) -> None:
-        """Makes the claim again. In Django's `TestCase`, it can be rolled back together with the view's writes."""
-        attempt = self._attempt
-        if attempt is not None:
-            await self.store.call("claim", lambda connection: self._claim(connection, attempt))
+    def records_body(self, response: Response, ending: Ending) -> bool:
+        """Any other outcome is written before the client gets the response, because it may retry at once."""
+        return self.has_claim and self._decide(response, ending).outcome == "completed"
 
-    def judge(self, response: Response) -> Verdict:
-        """Needs only the status and the headers (protocol rules E7, E8, E13 and E14)."""
-        recording = self.settings.recording
-        try:
-            declared = recording.declared_outcome(response.headers)
-        except ValueError as error:
-            logger.warning("ignoring a response header of %s: %s", self.route, error)
-            declared = None
-        if declared is not None:
-            return Verdict(declared, is_success=declared == "completed")
-        outcome = recording.classify(response.status, response.headers)
-        if self._attempt is not None and self._attempt.is_takeover and not 200 <= response.status < 300:
-            # The failure of this attempt does not disprove the effect of an earlier one.
-            outcome = "unknown"
-        return Verdict(outcome, is_success=response.status < 400)
+    def _decide(self, response: Response | None, ending: Ending) -> Decision:
+        is_takeover = self._held is not None and self._held.is_takeover
+        return decide(self.settings, response, self.declared_outcome(response), ending, is_takeover=is_takeover)
 
-    async def finish(self, response: Response) -> Response:
+    async def _settle(self, response: Response | None, ending: Ending) -> None:
         """Never raises a database error, because the client should get the response in any case."""
-        if self.is_running:
-            outcome = self.judge(response).outcome
-            cause = f"upstream status {response.status}" if response.status >= 400 else "reported by upstream"
-            await self._record(outcome, Response(response.status, response.headers, response.body), cause)
-        response.headers = self.client_headers(response.headers)
-        return response
-
-    async def abort(self) -> None:
-        if self.is_running:
-            await self._record("unknown", None, "handler failed")
-
-    async def _record(self, outcome: Outcome, response: Response | None, cause: str) -> None:
-        self._end_execution()
-        if self._attempt is None:
+        claim = self._held
+        if claim is None:
             return
-        token = self._attempt.token
-        operation_id = self._attempt.identity.operation_id
+        if self.store.may_lose_claims:
+            await self._call_store("claim", lambda own: self._try_claim(own, claim))
+        decision = self._decide(response, ending)
+        if decision.outcome == "unknown":
+            self._log_unknown(claim.identity.operation_id, f"{decision.cause}; {ending.value}")
+        self._count(_METRIC_OUTCOMES[decision.outcome])
+        await self.store.write(self._record(claim, decision, response))
+        if claim.unanswered and decision.outcome in ("failed", "released"):
+            # The key is free again, so a call on a lost connection could still claim it.
+            self.store.write_later(self._abandonment(claim))
+
+    def _log_unknown(self, operation_id: str, reason: str) -> None:
+        logger.warning("the outcome of operation %s on %s is unknown: %s", operation_id, self.route, reason)
+
+    def _record(self, claim: _Claim, decision: Decision, response: Response | None) -> Write:
         # The write may wait in memory for a long time, so it keeps only what it needs.
-        functions = self.store.functions
-        settings = self.settings
+        operation_id, token, series = claim.identity.operation_id, claim.token, claim.series
+        functions, settings = self.store.functions, self.settings
 
         async def write(connection: Connection) -> bool:
-            if outcome == "completed" and response is not None:
-                is_current = await functions.complete(connection, operation_id, response, settings, token)
+            if response is None or decision.outcome != "completed":
+                is_current = await functions.finish(connection, operation_id, decision.outcome, token, decision.cause)
+            elif series is not None and decision.is_conclusive:
+                # Otherwise a slow handler with an impatient client would never finish.
+                is_current = await functions.complete_series(connection, operation_id, response, settings, series)
             else:
-                is_current = await functions.finish(connection, operation_id, outcome, token, cause)
-            if not is_current and outcome != "released":
+                is_current = await functions.complete(connection, operation_id, response, settings, token)
+            if not is_current and decision.outcome != "released":
                 _metrics.fenced_writes.inc()
                 logger.warning("outcome rejected: the claim of operation %s was replaced or purged", operation_id)
             return True
 
-        if outcome == "unknown":
-            logger.warning("the outcome of operation %s on %s is unknown: %s", operation_id, self.route, cause)
-        self._count(_METRIC_OUTCOMES[outcome])
-        started = time.perf_counter()
-        await self.store.write(Write(operation_id, write, size=len(response.body or b"") if response else 0))
-        if self._attempt.unanswered and outcome in ("failed", "released"):
-            # The key is free again, so a call on a lost connection could still claim it.
-            self.store.write_later(self._abandonment(self._attempt))
-        self._observe_overhead(started)
+        return Write(operation_id, write, size=len(response.body or b"") if response else 0)
+
+
+class ResumableExecution(OrdinaryExecution):
+    async def _send_claim(self, connection: Connection, claim: _Claim) -> Found:
+        found = await super()._send_claim(connection, claim)
+        if found.result == "unknown":
+            found = await self.store.functions.resume(connection, claim.identity, self.settings, claim.token)
+        claim.series = found.series
+        return found
+
+    def fill(self, slot: Slot) -> None:
+        super().fill(slot)
+        slot.least_ttl = self.settings.retry_window
+
+    async def _wait_for_outcome(self, found: Found, has_client_left: Callable[[], bool]) -> Found:
+        """A waiter is a retry, so it goes on where the other attempt stopped."""
+        found = await super()._wait_for_outcome(found, has_client_left)
+        return Found("free") if found.result == "unknown" else found
+
+    def _log_unknown(self, operation_id: str, reason: str) -> None:
+        logger.info("operation %s on %s is left open for a retry: %s", operation_id, self.route, reason)

@@ -13,28 +13,29 @@ from typing import Any, Literal
 from oncekey import _core
 from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError, sqlstate
-from oncekey._messages import Response
-from oncekey._options import Settings
-
-Outcome = Literal["completed", "failed", "released", "unknown"]
+from oncekey._messages import Outcome, Response
+from oncekey._options import Mode, Settings
 
 # The settings are part of the text, so that no request spends time on encoding them.
 _CLAIM_ARGUMENTS = "%s, %s, %s, {ttl}, '{namespace}', %s, %s, %s, %s, {idle_timeout}, {lease}, {token}, {unknown_ttl}"
 _CLAIM_NEW = f"SELECT oncekey.claim_new({_CLAIM_ARGUMENTS})"
 _CLAIM = (
-    "SELECT result, status, headers::text, body, "
+    "SELECT result, status, headers::text, body, claim_age_seconds, lease_left_seconds, series::text, "
     "result = 'completed' AND current_setting('synchronous_standby_names') <> '' "
-    f"FROM oncekey.claim({_CLAIM_ARGUMENTS})"
+    f"FROM oncekey.claim({_CLAIM_ARGUMENTS}, {{resumable}})"
 )
 _COMPLETE = "SELECT oncekey.complete_raw(%s::text::uuid, %s::text::uuid, %s, %s, %s)"
+_COMPLETE_SERIES = "SELECT oncekey.complete_series(%s::text::uuid, %s::text::uuid, %s, %s, %s)"
 _LOOKUP = (
-    "SELECT result, status, headers::text, body, CASE WHEN result = 'completed' THEN oncekey.confirm() END "
+    "SELECT result, status, headers::text, body, claim_age_seconds, lease_left_seconds, "
+    "CASE WHEN result = 'completed' THEN oncekey.confirm() END "
     "FROM oncekey.lookup(%s::text::uuid, %s::bytea)"
 )
-_TAKE_OVER = (
-    "SELECT result FROM oncekey.take_over("
-    "%s::text::uuid, %s::bytea, %s::interval, %s::text::uuid, %s::integer, %s::interval)"
+_RESUME = (
+    "SELECT result, series::text "
+    "FROM oncekey.resume(%s::text::uuid, %s::bytea, %s::interval, %s::text::uuid, %s::interval)"
 )
+_REPORT_UNKNOWN = "SELECT json_agg(reported)::text FROM oncekey.report_unknown(%s::text, %s::integer) AS reported"
 _FINISH = "SELECT oncekey.finish(%s::text, %s::text, %s::integer, %s::text::jsonb, %s::bytea, %s::text)"
 _STATS = (
     "SELECT open_claims, completed_records, failed_records, unknown_records, oldest_claim_age_seconds, size_bytes, "
@@ -83,6 +84,11 @@ class Found:
 
     result: Literal["claimed", "free", "in_progress", "completed", "unknown", "key_reused"]
     response: Response | None = None
+    # In seconds, for a running claim that has a lease. They are None for the claim of an open transaction.
+    claim_age: float | None = None
+    lease_left: float | None = None
+    # What the attempts of a resumable operation share, if the result is `claimed`.
+    series: str | None = None
     # Whether a failover could still undo the completed operation, until a transaction has confirmed it.
     is_unconfirmed: bool = False
 
@@ -113,27 +119,35 @@ class Functions:
     ) -> Found:
         """Claims the key for this transaction, or with a `token` for the route's lease."""
         if not self._is_checked:
-            await self._check_version(connection)
+            await self.check_version(connection)
         lease = None if token is None else settings.lease
+        is_resumable = settings.mode is Mode.RESUMABLE
         claim_new, claim = _claim_statements(
-            self._schema, settings.namespace, settings.ttl, settings.idle_timeout, lease, settings.unknown_ttl
+            self._schema,
+            settings.namespace,
+            settings.ttl,
+            settings.idle_timeout,
+            lease,
+            settings.unknown_ttl,
+            is_resumable,
         )
-        (is_claimed,) = await self._fetch(connection, claim_new, _claim_parameters(identity, token))
-        if is_claimed:
-            return Found("claimed")
+        if not is_resumable:
+            (is_claimed,) = await self._fetch(connection, claim_new, _claim_parameters(identity, token))
+            if is_claimed:
+                return Found("claimed")
         while True:
             row = await self._fetch(connection, claim, _claim_parameters(identity, token))
-            result, status, headers, body, is_unconfirmed = row
+            result, status, headers, body, claim_age, lease_left, series, is_unconfirmed = row
             if result != "key_reused" or not await self._adopt_recipe(connection, identity):
-                return Found(result, _decode(status, headers, body), is_unconfirmed)
+                return Found(result, _decode(status, headers, body), claim_age, lease_left, series, is_unconfirmed)
 
     async def lookup(self, connection: Connection, identity: Identity) -> Found:
         """Reads the state of a key. If it is completed, the commit waits for the synchronous standbys."""
         while True:
             row = await self._call(connection, _LOOKUP, identity.operation_id, identity.fingerprint)
-            result, status, headers, body, _ = row
+            result, status, headers, body, claim_age, lease_left, _ = row
             if result != "key_reused" or not await self._adopt_recipe(connection, identity):
-                return Found(result, _decode(status, headers, body))
+                return Found(result, _decode(status, headers, body), claim_age, lease_left)
 
     async def _adopt_recipe(self, connection: Connection, identity: Identity) -> bool:
         """Fingerprints the request like the first one, if the settings have changed since (protocol rule F9)."""
@@ -144,18 +158,11 @@ class Functions:
         identity.recipe = recipe
         return True
 
-    async def take_over(self, connection: Connection, identity: Identity, settings: Settings, token: str) -> Found:
-        (result,) = await self._call(
-            connection,
-            _TAKE_OVER,
-            identity.operation_id,
-            identity.fingerprint,
-            settings.lease,
-            token,
-            settings.max_attempts,
-            settings.retry_window,
-        )
-        return Found(result)
+    async def resume(self, connection: Connection, identity: Identity, settings: Settings, token: str) -> Found:
+        """Claims a resumable operation that an earlier attempt has left open."""
+        parameters = (identity.operation_id, identity.fingerprint, settings.lease, token, settings.retry_window)
+        result, series = await self._call(connection, _RESUME, *parameters)
+        return Found(result, series=series)
 
     async def abandon(self, connection: Connection, operation_id: str, token: str) -> bool:
         """Undoes a claim under which nothing has run. Returns False if the call must be repeated."""
@@ -180,12 +187,20 @@ class Functions:
             (is_current,) = await self._call(connection, _FINISH, claim, "completed", response.status, "{}", None, "")
         return bool(is_current)
 
+    async def complete_series(
+        self, connection: Connection, operation_id: str, response: Response, settings: Settings, series: str
+    ) -> bool:
+        """Like `complete`, for the success of any attempt of a resumable operation."""
+        lines, body = _recorded_parts(response, settings)
+        row = await self._call(connection, _COMPLETE_SERIES, operation_id, series, response.status, lines, body)
+        return bool(row[0])
+
     async def complete_for_gateway(
         self, connection: Connection, claim: str, response: Response, settings: Settings
     ) -> bool:
         """Like `complete`, for the claim in a gateway's `Oncekey-Claim` header."""
         if not self._is_checked:
-            await self._check_version(connection)
+            await self.check_version(connection)
         lines, body = _recorded_parts(response, settings)
         headers: dict[str, list[str]] = {}
         for line in lines.split("\n")[:-1]:
@@ -209,10 +224,16 @@ class Functions:
         (deleted,) = await self._call(connection, "SELECT oncekey.sweep(%s::integer)", batch_size)
         return int(deleted)
 
+    async def report_unknown(self, connection: Connection, namespace: str, batch_size: int) -> list[dict[str, str]]:
+        """Returns the `operation_id`, `route` and `cause` of unknown outcomes that no process has been given yet."""
+        (operations,) = await self._call(connection, _REPORT_UNKNOWN, namespace, batch_size)
+        return list(json.loads(operations or "[]"))
+
     async def stats(self, connection: Connection, namespace: str) -> Stats:
         return Stats(*await self._call(connection, _STATS, namespace))
 
-    async def _check_version(self, connection: Connection) -> None:
+    async def check_version(self, connection: Connection) -> None:
+        """Raises `ConfigurationError` unless this release can use the schema."""
         (version,) = await self._call(connection, "SELECT oncekey.schema_version()")
         if version < _core.SCHEMA_VERSION:
             raise ConfigurationError(_NOT_INSTALLED.format(schema=self._schema))
@@ -246,6 +267,7 @@ def _claim_statements(
     idle_timeout: timedelta,
     lease: timedelta | None,
     unknown_ttl: timedelta,
+    is_resumable: bool,
 ) -> tuple[str, str]:
     """Returns the calls of `claim_new` and `claim`. A valid namespace needs no quoting."""
     values = {
@@ -255,6 +277,7 @@ def _claim_statements(
         "lease": "NULL" if lease is None else _interval(lease),
         "token": "gen_random_uuid()" if lease is None else "%s::text::uuid",
         "unknown_ttl": _interval(unknown_ttl),
+        "resumable": str(is_resumable),
     }
     return _qualify(schema, _CLAIM_NEW).format_map(values), _qualify(schema, _CLAIM).format_map(values)
 

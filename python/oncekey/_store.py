@@ -1,5 +1,6 @@
 """oncekey's own statements, and the background work that repeats those that failed."""
 
+import math
 import threading
 import time
 from abc import ABC, abstractmethod
@@ -16,7 +17,7 @@ from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError, describe, is_transient, logger, sqlstate
 from oncekey._options import Settings
 from oncekey._sql import Functions
-from oncekey._sweep import sweep
+from oncekey._sweep import report_unknown, sweep
 from oncekey._watchdog import Watchdog
 
 Work = Callable[[Connection], Coroutine[Any, Any, T]]
@@ -25,6 +26,7 @@ Work = Callable[[Connection], Coroutine[Any, Any, T]]
 IDLE_SECONDS = 3
 
 _TICK_SECONDS = 0.25
+_REPORT_SECONDS = 30
 _MAX_BACKLOG_WRITES = 10_000
 _MAX_BACKLOG_BYTES = 64 * 1024 * 1024
 
@@ -45,6 +47,9 @@ class Write:
 
 class Store(ABC):
     """oncekey's schema in one database, as one process or event loop uses it."""
+
+    may_lose_claims = False
+    """Whether a claim can be rolled back together with the handler's writes, as in Django's `TestCase`."""
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
@@ -144,18 +149,38 @@ class Store(ABC):
             self._backlog.append(write)
             self._backlog_bytes += write.size
 
-    async def maintain(self) -> None:
-        """Repeats failed writes, sweeps, and closes idle and silent connections. It never returns."""
-        interval = self.settings.sweep_interval
-        tick = min(_TICK_SECONDS, interval.total_seconds()) if interval else _TICK_SECONDS
-        swept = time.monotonic()
+    async def check(self) -> None:
+        """Logs an error if requests would fail. The application still starts, because the database may yet come up."""
+        try:
+            await self.call("check", self.functions.check_version)
+        except ConfigurationError as error:
+            logger.error("requests with a key will fail: %s", error)
+        except StoreError as error:
+            logger.error(
+                "requests with a key will fail until oncekey can reach its database; check the URL or the "
+                "connection settings, and that PostgreSQL is running: %s",
+                error,
+            )
+
+    async def maintain(self, first_sweep_seconds: float = 0) -> None:
+        """Repeats failed writes, sweeps, reports unknown outcomes, and closes idle and silent connections.
+
+        The first sweep does not wait for `sweep_interval`, because a server may replace its workers more often.
+        """
+        interval = self.settings.sweep_interval.total_seconds() if self.settings.sweep_interval else math.inf
+        transact = partial(self.call, "sweep")
+        next_sweep = next_report = time.monotonic() + min(first_sweep_seconds, interval)
         while True:
-            await self.sleep(tick)
+            await self.sleep(min(_TICK_SECONDS, interval))
             self._watchdog.cut_overdue_calls()
             await self.flush_backlog()
-            if interval and time.monotonic() >= swept + interval.total_seconds():
-                swept = time.monotonic()
-                await sweep(partial(self.call, "sweep"), self.functions, self.settings.namespace)
+            now = time.monotonic()
+            if self.settings.sweep_interval and now >= next_sweep:
+                next_sweep = now + interval
+                await sweep(transact, self.functions, self.settings.namespace)
+            if now >= next_report:
+                next_report = now + min(interval, _REPORT_SECONDS)
+                await report_unknown(transact, self.functions, self.settings.namespace)
             await self._close_idle_connections()
 
     async def flush_backlog(self) -> None:

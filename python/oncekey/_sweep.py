@@ -1,4 +1,4 @@
-"""Deletes expired records and refreshes the gauges of the whole database."""
+"""Deletes expired records, refreshes the gauges of the whole database, and reports unknown outcomes."""
 
 from collections.abc import Awaitable, Callable
 from typing import Any
@@ -31,6 +31,25 @@ async def sweep(transact: Transact, functions: Functions, namespace: str) -> Non
     else:
         _set_store_up(True)
         _publish(stats)
+
+
+async def report_unknown(transact: Transact, functions: Functions, namespace: str) -> None:
+    """Logs each unknown outcome as an error, which error trackers pick up. Only one process gets each."""
+    try:
+        for _ in range(_MAX_BATCHES):
+            operations = await transact(lambda connection: functions.report_unknown(connection, namespace, _BATCH_SIZE))
+            for operation in operations:
+                logger.error(
+                    "operation %s on %s has an unknown outcome (%s), so its retries may be refused until someone "
+                    "resolves it; see oncekey.list_unknown and docs/operations/unknown-outcomes.md#in-python",
+                    operation["operation_id"],
+                    operation["route"],
+                    operation["cause"],
+                )
+            if len(operations) < _BATCH_SIZE:
+                break
+    except Exception as error:
+        logger.warning("cannot look for unknown outcomes: %s", describe(error))
 
 
 def _set_store_up(is_up: bool) -> None:

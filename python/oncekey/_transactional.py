@@ -7,51 +7,35 @@ After a crash, either the writes and the record both exist, or neither does and 
 
 import time
 from collections.abc import Coroutine
-from enum import Enum, auto
 from typing import Any
 from uuid import UUID
 
 from oncekey import _metrics
 from oncekey._coroutines import T
 from oncekey._drivers.base import Connection, TransactionState, ended_by_application
-from oncekey._errors import ConfigurationError, TransactionError, describe, is_transient, sqlstate
-from oncekey._exchange import Exchange
-from oncekey._messages import ProblemError, Response
+from oncekey._errors import ConfigurationError, TransactionError, describe, sqlstate
+from oncekey._execution import Execution
+from oncekey._messages import Outcome, ProblemError, Response
 from oncekey._operation import Operation, encode_scope
+from oncekey._outcome import Ending, decide
 from oncekey._sql import Found
 
 _UNCONFIRMED = "The result of this request could not be confirmed; retry shortly with the same key."
 _IN_FAILED_TRANSACTION = "25P02"
 
 
-class _Ending(Enum):
-    """What becomes of the handler's writes and of its response."""
-
-    COMMIT_AND_RECORD = auto()
-    COMMIT = auto()
-    RECORD = auto()
-    DISCARD = auto()
-
-
 class _AbortedError(Exception):
     """The handler caught a database error, after which its transaction can only be rolled back."""
 
 
-class TransactionalExchange(Exchange):
-    connection: Connection
-    """The handler's session or connection. The caller sets it before each `start`."""
-
-    is_nested = False
-    """Whether a transaction that is already open belongs to someone else, who will commit it."""
-
-    has_raised = False
-    """Whether the response comes from an exception."""
-
+class TransactionalExecution(Execution):
+    _connection: Connection
     _gateway_claim: str | None = None
-    _is_open = False
+    _is_open = False  # Whether the transaction is.
 
-    async def _begin(self, scope: object) -> Found | None:
-        self.has_raised = False
+    async def _claim(self, scope: object, connection: Connection | None) -> Found | None:
+        assert connection is not None
+        self._connection = connection
         if self.settings.gateway and self.settings.enabled:
             self._adopt_gateway_claim(scope)
         else:
@@ -63,7 +47,7 @@ class TransactionalExchange(Exchange):
             (line,) = (value for name, value in self.request.headers if name == b"oncekey-claim")
             self._gateway_claim = line.decode()
             # A claim starts with its operation ID.
-            self.operation = Operation(str(UUID(self._gateway_claim[:32])), encode_scope(scope) or "")
+            self._operation = Operation(str(UUID(self._gateway_claim[:32])), encode_scope(scope) or "")
         except ValueError:
             raise ConfigurationError(
                 f"{self.route} has gateway=True, but the request has no valid Oncekey-Claim header; "
@@ -71,113 +55,85 @@ class TransactionalExchange(Exchange):
             ) from None
 
     async def _begin_and_claim(self) -> Found | None:
-        await self.connection.begin(nested=self.is_nested)
+        await self._connection.begin(nested=self._connection.is_enclosed)
         self._is_open = True
         found = await self._claim_key()
         if found is not None:
             self._is_open = False
-            await self.connection.withdraw()
+            await self._connection.withdraw()
         return found
 
     async def _claim_key(self) -> Found | None:
         """Returns None if the transaction has the claim, or needs none."""
         if self._identity is None:
             return None
-        found = await self.store.functions.claim(self.connection, self._identity, self.settings)
+        found = await self.store.functions.claim(self._connection, self._identity, self.settings)
         return None if found.result == "claimed" else found
 
-    def note_exception(self, error: BaseException) -> None:
-        """Called when the handler raises. Its writes will not be committed, whatever the response is."""
-        self.has_raised = True
-        self.connection.explain(error)
-
-    async def roll_back(self) -> None:
-        """Rolls back unless the transaction has ended."""
+    async def roll_back(self, error: BaseException | None = None) -> None:
+        if error is not None:
+            self._connection.explain(error)
         if self._is_open:
             self._is_open = False
-            await self.store.run_on(self.connection, self.connection.rollback())
+            await self.store.run_on(self._connection, self._connection.rollback())
 
-    async def abort(self) -> None:
-        await self.roll_back()
-        if self.is_running:
-            self._end_execution()
-            self._count_execution("failed")
+    def _report_invalid_header(self, error: ValueError) -> None:
+        raise TransactionError(f"{self.route} sent an invalid header: {error}") from None
 
-    async def finish(self, response: Response) -> Response:
+    def _check(self, declared: Outcome | None) -> None:
+        if declared is not None and self.settings.gateway:
+            raise TransactionError(f"{self.route} has gateway=True, so it cannot send Oncekey-Outcome")
+        if declared == "unknown":
+            raise TransactionError(f"{self.route} is transactional, so its outcome cannot be unknown")
+
+    async def _settle(self, response: Response | None, ending: Ending) -> Response | None:
         """Raises `TransactionError` for misuse, and the driver's error if the writes are invalid."""
-        if self.is_running:
-            self._end_execution()
-            started = time.perf_counter()
-            try:
-                other = await self._end(response)
-            except ProblemError as problem:
-                other = self.reject(problem)
-            except Exception:
-                self._count_execution("failed")
-                raise
-            finally:
+        try:
+            return await self._end_transaction(response, ending)
+        except ProblemError as problem:
+            return self.reject(problem)
+        except Exception:
+            self._count_execution("failed")
+            raise
+        finally:
+            if self._is_open:
                 await self.roll_back()
-                self._observe_overhead(started)
-            if other is not None:
-                return other
-        response.headers = self.client_headers(response.headers)
-        return response
 
-    async def _end(self, response: Response) -> Response | None:
-        """Returns None if the client gets the handler's response."""
-        if self.connection.misuse is not None and response.status < 500:
-            raise self.connection.misuse
-        ending = self._choose_ending(response)
-        is_recorded = ending in (_Ending.COMMIT_AND_RECORD, _Ending.RECORD)
-        if ending in (_Ending.COMMIT_AND_RECORD, _Ending.COMMIT):
+    async def _end_transaction(self, response: Response | None, ending: Ending) -> Response | None:
+        if self._connection.misuse is not None and response is not None and response.status < 500:
+            raise self._connection.misuse
+        declared = self.declared_outcome(response)
+        self._check(declared)
+        decision = decide(self.settings, response, declared, ending, is_takeover=False)
+        if decision.commits and response is not None:
+            record = response if decision.outcome == "completed" else None
             try:
-                found = await self._run("complete", self._commit(response if is_recorded else None))
+                found = await self._run("complete", self._commit(record))
             except _AbortedError:
                 if response.status < 400:
                     raise TransactionError(
                         f"{self.route} caught a database error and then reported success, but its writes are lost; "
                         "run a statement that may fail in a nested block (a savepoint)"
                     ) from None
+                decision = decide(self.settings, response, declared, Ending.RAISED, is_takeover=False)
             else:
                 if found is None:
-                    self._count_execution("executed" if is_recorded else "failed")
+                    self._count_execution("failed" if record is None else "executed")
                     return None
                 await self.roll_back()
                 return await self._answer_from(found) or self.reject(ProblemError("not-committed"))
         await self.roll_back()
-        if is_recorded and self._identity is not None:
+        if decision.outcome == "completed" and response is not None and self._identity is not None:
             return await self._record_alone(response)
         self._count_execution("failed")
         return None
-
-    def _choose_ending(self, response: Response) -> _Ending:
-        try:
-            declared = self.settings.recording.declared_outcome(response.headers)
-        except ValueError as error:
-            raise TransactionError(f"{self.route} sent an invalid header: {error}") from None
-        if declared is not None and self.settings.gateway:
-            raise TransactionError(f"{self.route} has gateway=True, so it cannot send Oncekey-Outcome")
-        if declared == "unknown":
-            raise TransactionError(f"{self.route} is transactional, so its outcome cannot be unknown")
-
-        if declared is not None:
-            outcome = "completed" if declared == "completed" else "failed"
-        elif response.status >= 500:
-            outcome = "failed"
-        else:
-            outcome = self.settings.recording.classify(response.status, response.headers)
-        if outcome == "completed":
-            return _Ending.RECORD if self.has_raised else _Ending.COMMIT_AND_RECORD
-        if outcome == "released" and not self.has_raised:
-            return _Ending.COMMIT
-        return _Ending.DISCARD
 
     async def _commit(self, record: Response | None) -> Found | None:
         """Commits the writes, with a record or without. Returns what holds the key instead, if anything does."""
         if not self._is_open:
             raise ended_by_application()
         try:
-            state = await self.connection.prepare_commit()
+            state = await self._connection.prepare_commit()
             if state is TransactionState.ABORTED:
                 raise _AbortedError
             if state is TransactionState.RESTARTED:
@@ -190,7 +146,7 @@ class TransactionalExchange(Exchange):
             if sqlstate(error) == _IN_FAILED_TRANSACTION:
                 raise _AbortedError from None
             raise
-        await self.connection.commit()
+        await self._connection.commit()
         self._is_open = False
         return None
 
@@ -198,14 +154,14 @@ class TransactionalExchange(Exchange):
         functions = self.store.functions
         if self._gateway_claim is not None and record is not None:
             # Without a record, the gateway goes by the response's status.
-            if not await functions.complete_for_gateway(self.connection, self._gateway_claim, record, self.settings):
+            if not await functions.complete_for_gateway(self._connection, self._gateway_claim, record, self.settings):
                 raise ProblemError("not-committed")
         elif self._identity is not None:
             operation_id = self._identity.operation_id
             if record is None:
-                is_current = await functions.finish(self.connection, operation_id, "released")
+                is_current = await functions.finish(self._connection, operation_id, "released")
             else:
-                is_current = await functions.complete(self.connection, operation_id, record, self.settings)
+                is_current = await functions.complete(self._connection, operation_id, record, self.settings)
             if not is_current:
                 raise ended_by_application()
 
@@ -234,10 +190,10 @@ class TransactionalExchange(Exchange):
         """Runs a step on the handler's connection. A failure that a retry may overcome becomes a problem."""
         started = time.perf_counter()
         try:
-            return await self.store.run_on(self.connection, step)
+            return await self.store.run_on(self._connection, step)
         except BaseException as error:
             await self.roll_back()
-            if not is_transient(error) or (self._identity is None and self._gateway_claim is None):
+            if not self._connection.is_transient(error) or (self._identity is None and self._gateway_claim is None):
                 raise
             self._log_store_error(op, describe(error))
             # A serialization failure or a deadlock.
@@ -249,5 +205,5 @@ class TransactionalExchange(Exchange):
             _metrics.histogram(_metrics.store_duration, op).observe(time.perf_counter() - started)
 
     def _count_execution(self, outcome: str) -> None:
-        if self._is_protected():
+        if self._operation is not None:
             self._count(outcome)

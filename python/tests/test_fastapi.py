@@ -466,7 +466,7 @@ def test_openapi_has_the_key_and_the_problems(engine: Engine, mode: str) -> None
     headers = [(header["name"], header["required"]) for header in paths["/"]["post"]["parameters"]]
     assert headers == [("x-account", False), ("Idempotency-Key", True)]
     responses = paths["/"]["post"]["responses"]
-    assert responses.keys() == {"200", "400", "409", "413", "422", "503", "504" if mode == "ordinary" else "202"}
+    assert responses.keys() == {"200", "400", "409", "413", "422", "503", *(["504"] if mode == "ordinary" else [])}
     assert responses["409"]["description"].count("key-reused") == 1
     assert "application/problem+json" in responses["409"]["content"]
     assert paths["/plain"]["post"]["responses"].keys() == {"200"}

@@ -24,7 +24,7 @@ def kind(request: pytest.FixtureRequest) -> str:
 @pytest.fixture(scope="module")
 def tuned(kind: str) -> Iterator[Server]:
     """A server with several options, for the tests that leave it alive."""
-    options = {"on_unknown": "retry", "max_attempts": 3, "duplicate_wait": 0.1, "sweep_interval": 0.2}
+    options = {"duplicate_wait": 0.1, "sweep_interval": 0.2}
     with Server.start(Database.create(), kind, fingerprint_headers=["X-Region"], **options) as server:
         yield server
 
@@ -227,64 +227,14 @@ def test_silent_connection_is_replaced(database: Database, server_kind: str) -> 
         assert server.metric("oncekey_store_errors_total") >= 1
 
 
-def test_retry_takes_over_an_expired_claim_with_the_same_derived_key(tuned: Server) -> None:
-    route, database, key, steps = Route(tuned, "/ordinary"), tuned.database, unique(), "derive charge, wait"
-    takeovers = tuned.metric("oncekey_takeovers_total")
-    with database.gate() as wait_for_handler:
-        first = in_background(route.post, key, steps)
-        wait_for_handler()
-        database.pass_time(key, "5 minutes")
-        database.wait_for_record(key, "unknown")  # A retry cannot take over while the sweep locks the record.
-        second = in_background(route.post, key, steps)
-        wait_until("the second execution", lambda: database.count(BLOCKED) == 2)
-    assert first.result().json()["provider_key"] == second.result().json()["provider_key"]
-    database.wait_for_record(key, "completed")
-    assert route.post(key, steps).content == second.result().content != first.result().content
-    assert tuned.metric("oncekey_takeovers_total") == takeovers + 1
-
-
-def test_unknown_outcome_is_retried_only_within_its_limits(tuned: Server) -> None:
-    route, steps = Route(tuned, "/ordinary"), "insert attempt, commit, return 502"
-    often, late = unique(), unique()
-    assert [problem(route.post(often, steps)) for _ in range(4)] == [(502, None)] * 3 + [(504, "outcome-unknown")]
-    route.post(late, steps)
-    route.database.pass_time(late, "22 hours")
-    assert problem(route.post(late, steps)) == (502, None)
-    route.database.pass_time(late, "1 hour")
-    assert problem(route.post(late, steps)) == (504, "outcome-unknown")
-    assert (len(route.database.entries(often)), len(route.database.entries(late))) == (3, 2)
-
-
-@pytest.mark.parametrize(
-    ("ending", "state"),
-    [
-        ("return 402", "unknown"),
-        ("return 401", "unknown"),
-        ("header Oncekey-Outcome:completed, return 402", "completed"),
-    ],
-)
-def test_failure_after_a_takeover_is_final_only_if_the_handler_says_so(tuned: Server, ending: str, state: str) -> None:
-    """It does not disprove the effect of the first attempt (E14)."""
-    route, database, key, steps = Route(tuned, "/ordinary"), tuned.database, unique(), f"wait, {ending}"
-    with database.gate() as wait_for_handler:
-        first = in_background(route.post, key, steps)
-        wait_for_handler()
-        database.pass_time(key, "5 minutes")
-        database.wait_for_record(key, "unknown")  # A retry cannot take over while the sweep locks the record.
-        second = in_background(route.post, key, steps)
-        wait_until("the second execution", lambda: database.count(BLOCKED) == 2)
-    assert first.result().status_code == second.result().status_code == int(ending[-3:])
-    database.wait_for_record(key, state)
-
-
-@pytest.mark.parametrize(("path", "status"), [("/ordinary", 409), ("/transactional", 202)])
-def test_wait_ends_with_in_progress(tuned: Server, path: str, status: int) -> None:
+@pytest.mark.parametrize("path", MODES)
+def test_wait_ends_with_in_progress(tuned: Server, path: str) -> None:
     key = unique()
     with tuned.database.gate() as wait_for_handler:
         first = in_background(tuned.post, path, key, "wait")
         wait_for_handler()
         response = tuned.post(path, key, "wait")
-    assert (problem(response), response.headers["retry-after"]) == ((status, "in-progress"), "2")
+    assert (problem(response), response.headers["retry-after"]) == ((409, "in-progress"), "2")
     assert response.json()["operation_id"] == first.result().headers["oncekey-operation-id"]
 
 

@@ -1,6 +1,7 @@
 """`oncekey.once`, for queue consumers. `apps/django_tests.py` has its tests for Django."""
 
 import asyncio
+import hashlib
 import uuid
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, ExitStack, suppress
@@ -255,6 +256,17 @@ def test_disabled_block_needs_no_postgresql() -> None:
     engine.dispose()
 
 
+def test_any_key_works_and_different_keys_never_collide(engine: Engine, key: str) -> None:
+    text = "ACME Ltd/2026-12"
+    stored = f"sha256:text:{hashlib.sha256(text.encode()).hexdigest()}"
+    keys = [text, text.encode(), stored, "ACME%20Ltd/2026-12", "\u00ff", b"\xff", "\ud800", "\0", "k" * 256, "k" * 257]
+    for is_replay in (False, True):
+        for number, each in enumerate(keys):
+            with oncekey.once(engine, scope=key, key=each) as job:
+                job.result = number
+            assert (job.is_replay, job.result) == (is_replay, number), each
+
+
 def test_misuse_is_reported(database: Database, engine: Engine, key: str) -> None:
     with pytest.raises(oncekey.ConfigurationError, match=r"not builtins\.str"):
         consume(database.url(), key)
@@ -262,8 +274,10 @@ def test_misuse_is_reported(database: Database, engine: Engine, key: str) -> Non
         consume(create_async_engine(database.url("postgresql+asyncpg")), key)
     with pytest.raises(oncekey.ConfigurationError, match="autocommit"):
         consume(engine.execution_options(isolation_level="AUTOCOMMIT"), key)
-    with pytest.raises(ValueError, match="invalid character"):
-        oncekey.once(engine, scope="billing", key="a b")
+    with pytest.raises(ValueError, match="must not be empty"):
+        oncekey.once(engine, scope="billing", key="")
+    with pytest.raises(oncekey.ConfigurationError, match="`once` has no option 'lease'"):
+        oncekey.once(engine, scope="billing", key=key, lease=timedelta(seconds=1))
     with pytest.raises(ValueError, match="contain None"):
         oncekey.once(engine, scope=("billing", None), key=key)
     with pytest.raises(TypeError, match="the key must be"):

@@ -120,7 +120,10 @@ def test_streamed_or_large_response_is_delivered_and_never_repeated(route: Route
     key, steps = unique(), f"insert order, task, {step}"
     first, retry = route.post(key, steps), route.post(key, steps)
     assert (first.status_code, len(first.content)) == (200, size)
-    assert (problem(retry), retry.json()["original_status"]) == ((409, "response-not-stored"), 200)
+    if (route.path, step) == ("/ordinary", "stream"):
+        assert (is_replay(retry), retry.content) == (True, first.content)
+    else:
+        assert (problem(retry), retry.json()["original_status"]) == ((409, "response-not-stored"), 200)
     wait_until("the task", lambda: len(route.database.entries(key)) == 2)
     assert "order" in route.database.entries(key)
 

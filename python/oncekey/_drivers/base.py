@@ -10,7 +10,7 @@ from enum import Enum, auto
 from functools import lru_cache
 from typing import Any
 
-from oncekey._errors import TransactionError
+from oncekey._errors import TransactionError, is_transient
 from oncekey._options import Settings
 
 COMMIT_ADVICE = (
@@ -34,6 +34,9 @@ class Connection(ABC):
 
     misuse: TransactionError | None = None
     """An error that was raised in the application, and that fails the operation even if it was caught."""
+
+    is_enclosed = False
+    """Whether a transaction that is already open belongs to someone else, who will commit it."""
 
     def __init__(self, native: Any) -> None:
         self.native = native
@@ -77,6 +80,10 @@ class Connection(ABC):
 
     def explain(self, error: BaseException) -> None:  # noqa: B027, because most drivers need not
         """Adds the fix to an error with which the driver refused to end the transaction."""
+
+    def is_transient(self, error: BaseException) -> bool:
+        """Returns whether an error of the claim or the commit is the database's, and a retry may overcome it."""
+        return is_transient(error)
 
     def default_settings(self) -> Settings:
         """Returns the settings that the connection's framework has for oncekey."""

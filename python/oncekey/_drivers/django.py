@@ -5,7 +5,7 @@ from contextlib import contextmanager, suppress
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from django.db import InterfaceError, connections, transaction
+from django.db import Error, InterfaceError, connections, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.utils.connection import ConnectionProxy
 
@@ -101,13 +101,17 @@ class DjangoConnection(Connection):
         if self.native.vendor == "postgresql":
             if self.native.connection is None or self.native.connection.closed:
                 raise InterfaceError("the connection is closed")
-            if self.native.connection.info.transaction_status == _IN_ERROR:
+            if self.is_aborted():
                 return TransactionState.ABORTED
         if self.native.get_rollback():
             await self.rollback()
             await self.begin(nested=True)
             return TransactionState.RESTARTED
         return TransactionState.INTACT
+
+    def is_aborted(self) -> bool:
+        """Returns whether a statement has failed, so that PostgreSQL accepts only a rollback."""
+        return self.native.connection is not None and self.native.connection.info.transaction_status == _IN_ERROR
 
     async def commit(self) -> None:
         self._exit_block(None)
@@ -156,6 +160,10 @@ class DjangoConnection(Connection):
     def explain(self, error: BaseException) -> None:
         if isinstance(error, transaction.TransactionManagementError) and "forbidden" in str(error):
             error.add_note(f"{COMMIT_ADVICE} To undo the writes, raise an exception or call set_rollback(True).")
+
+    def is_transient(self, error: BaseException) -> bool:
+        # The commit also runs the `on_commit` hooks, whose errors the application must get to see.
+        return isinstance(error, Error) and super().is_transient(error)
 
     def default_settings(self) -> Settings:
         from oncekey.django._settings import configuration  # That package imports this module.

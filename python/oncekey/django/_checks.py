@@ -11,10 +11,10 @@ from django.urls import URLResolver, get_resolver
 
 from oncekey._drivers.django import check_database
 from oncekey._errors import ConfigurationError
-from oncekey._options import Settings
+from oncekey._options import Mode, Settings
 from oncekey.django._scopes import authenticated_user
 from oncekey.django._settings import configuration
-from oncekey.django._views import Protection, find_protection
+from oncekey.django._views import Protection, find_protection, is_atomic_request
 
 _MIDDLEWARE = "oncekey.django.IdempotencyMiddleware"
 
@@ -27,7 +27,10 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
             check_database(connections[config.alias])
         scopes = {config.scope} if config.paths else set()
         largest_request = config.settings.max_request_size
-        for name, protection in _protected_views():
+        atomic_views: dict[Mode, set[str]] = {mode: set() for mode in Mode}
+        for name, view, protection in _protected_views():
+            if is_atomic_request(view):
+                atomic_views[protection.settings.mode].add(name)
             largest_request = max(largest_request, protection.settings.max_request_size)
             protection.settings.check_mode(name)
             scopes.add(protection.find_scope(name))
@@ -38,6 +41,21 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
     if scopes and _MIDDLEWARE not in django_settings.MIDDLEWARE:
         message = f"{_MIDDLEWARE} is not in MIDDLEWARE, so no view is protected."
         messages.append(checks.Error(message, hint="Add it at the end.", id="oncekey.E002"))
+    for name in sorted(atomic_views[Mode.RESUMABLE]):
+        message = f"{name} is resumable, but ATOMIC_REQUESTS would roll its finished steps back after a failure."
+        hint = "Wrap the view in transaction.non_atomic_requests."
+        messages.append(checks.Error(message, hint=hint, id="oncekey.E003"))
+    shares_pool = config.claim_alias == config.alias and connections[config.alias].settings_dict["ATOMIC_REQUESTS"]
+    if atomic_views[Mode.ORDINARY] and shares_pool and config.settings.enabled:
+        message = (
+            f"Under ATOMIC_REQUESTS, {', '.join(sorted(atomic_views[Mode.ORDINARY]))} must claim each key on a second "
+            "connection. Behind PgBouncer, requests can use up the pool while they wait for that, and get 503."
+        )
+        hint = (
+            'Set ONCEKEY["CLAIM_DATABASE"] to an alias that bypasses the pool, or make these views transactional. '
+            "Without PgBouncer, silence this check."
+        )
+        messages.append(checks.Warning(message, hint=hint, id="oncekey.W005"))
     if _MIDDLEWARE in django_settings.MIDDLEWARE[:-1]:
         message = f"{_MIDDLEWARE} is not last in MIDDLEWARE, so replays skip the middleware after it."
         messages.append(checks.Warning(message, hint="Move it to the end.", id="oncekey.W001"))
@@ -64,14 +82,14 @@ def check_deployment(**_: object) -> list[checks.CheckMessage]:
     return [checks.Warning(message, hint="Use that setting only for development and tests.", id="oncekey.W003")]
 
 
-def _protected_views() -> Iterator[tuple[str, Protection]]:
+def _protected_views() -> Iterator[tuple[str, Any, Protection]]:
     if not getattr(django_settings, "ROOT_URLCONF", None):
         return
     for view in _views(get_resolver().url_patterns):
         for method in ("POST", "PUT", "PATCH", "DELETE"):
             protection = find_protection(view, method)
             if protection is not None:
-                yield getattr(getattr(view, "cls", view), "__name__", repr(view)), protection
+                yield getattr(getattr(view, "cls", view), "__name__", repr(view)), view, protection
 
 
 def _views(patterns: Sequence[Any]) -> Iterator[Any]:

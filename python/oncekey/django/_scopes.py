@@ -15,7 +15,7 @@ from oncekey._coroutines import resolve
 from oncekey._operation import Scope, ScopePart
 from oncekey.django._messages import keep_body
 from oncekey.django._settings import configuration
-from oncekey.django._visit import Skipped
+from oncekey.django._state import Skipped
 
 
 def authenticated_user(request: Any) -> Scope | None:

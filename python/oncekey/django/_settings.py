@@ -1,8 +1,8 @@
 """The setting `ONCEKEY`."""
 
 import re
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from typing import Any
 
@@ -14,7 +14,7 @@ from django.utils.module_loading import import_string
 
 from oncekey._errors import ConfigurationError
 from oncekey._operation import Scope
-from oncekey._options import Settings
+from oncekey._options import Mode, Settings
 
 ScopeFunction = Callable[[Any], Scope | None]
 
@@ -24,6 +24,7 @@ class Configuration:
     alias: str
     claim_alias: str  # For oncekey's own connections.
     settings: Settings
+    transactional_settings: Settings | None  # For the listed views that `ATOMIC_REQUESTS` wraps, if asked for.
     paths: list[re.Pattern[str]]
     exempt_paths: list[re.Pattern[str]]
     scope_setting: object
@@ -60,12 +61,35 @@ def configuration() -> Configuration:
     paths = _compile("PATHS", options.pop("paths", []))
     exempt_paths = _compile("EXEMPT_PATHS", options.pop("exempt_paths", []))
     scope = options.pop("scope", None)
+    is_transactional = options.pop("transactional", False)
+    refuse_fastapi_options(options)
     settings = Settings().update(options)
+    _check_transactional(is_transactional, alias, has_paths=bool(paths))
+    transactional_settings = replace(settings, mode=Mode.ATOMIC_REQUESTS) if is_transactional else None
     if paths:
         settings.check_mode('ONCEKEY["PATHS"]')
         if scope is None:
             raise ConfigurationError('ONCEKEY["PATHS"] needs a "SCOPE", such as "oncekey.django.authenticated_user"')
-    return Configuration(alias, claim_alias, settings, paths, exempt_paths, scope)
+    return Configuration(alias, claim_alias, settings, transactional_settings, paths, exempt_paths, scope)
+
+
+def refuse_fastapi_options(options: Mapping[str, Any]) -> None:
+    if "commits_before_response" in options:
+        raise ConfigurationError("commits_before_response is for FastAPI; Django's views always do, so remove it")
+
+
+def _check_transactional(value: object, alias: str, *, has_paths: bool) -> None:
+    if not isinstance(value, bool):
+        raise ConfigurationError(f'ONCEKEY["TRANSACTIONAL"] must be True or False, not {value!r}')
+    if value and not has_paths:
+        raise ConfigurationError('ONCEKEY["TRANSACTIONAL"] applies only to ONCEKEY["PATHS"]; list the paths there')
+    # Another database would commit by itself, so its writes could repeat.
+    atomic = [name for name, database in django_settings.DATABASES.items() if database.get("ATOMIC_REQUESTS")]
+    if value and atomic != [alias]:
+        raise ConfigurationError(
+            f'ONCEKEY["TRANSACTIONAL"] needs ATOMIC_REQUESTS on the database {alias!r} and on no other, '
+            f"but it is set on {', '.join(map(repr, atomic)) or 'none'}"
+        )
 
 
 def _check_alias(name: str, alias: str) -> str:

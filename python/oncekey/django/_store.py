@@ -11,16 +11,64 @@ from datetime import timedelta
 from functools import cache
 from typing import Any
 
+from django.conf import settings as django_settings
+from django.core import mail
 from django.core.signals import request_finished
 from django.db import connections
 
+from oncekey import _core
 from oncekey._coroutines import T, run_sync
 from oncekey._drivers.base import Connection, OwnPool, transaction
 from oncekey._drivers.django import DjangoConnection, forget_outer_blocks, note_outer_blocks, pool_of, returning_to_pool
 from oncekey._store import IDLE_SECONDS, Store, Work, Write
 from oncekey.django._settings import Configuration, configuration
 
+# A server that loads the application before it forks has done so by then.
+_IDLE_START_SECONDS = 10
+
 _creation_lock = threading.Lock()
+
+
+def is_under_test() -> bool:
+    """Returns whether `setup_test_environment` is in effect. The in-memory mail backend alone also has an outbox."""
+    return hasattr(mail, "outbox") and "testserver" in django_settings.ALLOWED_HOSTS
+
+
+def start_serving() -> None:
+    """Logs an error if the database is unusable, and has a process report unknown outcomes even without requests."""
+    if not is_under_test():
+        _start_serving(configuration(), os.getpid())
+
+
+@cache
+def _start_serving(config: Configuration, _pid: int) -> None:
+    # The caller may be in an event loop, where Django refuses queries. It may also fork next, so nothing is kept.
+    with ThreadPoolExecutor(1) as thread:
+        thread.submit(_check, config)
+    timer = threading.Timer(_IDLE_START_SECONDS, get_store, kwargs={"is_in_test_case": False})
+    timer.daemon = True
+    timer.start()
+
+
+def _check(config: Configuration) -> None:
+    store = DjangoStore(config)
+    try:
+        run_sync(store.check())
+    finally:
+        store.close()
+
+
+def clear_test_records(*, using: str, **_: object) -> None:
+    """Django sends `post_migrate` when it has set up or flushed a test database. It flushes only its own tables."""
+    if not is_under_test():
+        return
+    config = configuration()
+    if using == config.alias and connections[using].vendor == "postgresql":
+        table = _core.qualify(config.settings.schema, "oncekey.idempotency_keys")
+        with connections[using].cursor() as cursor:
+            cursor.execute("SELECT to_regclass(%s) IS NOT NULL", [table])
+            if cursor.fetchone() == (True,):
+                cursor.execute(f"DELETE FROM {table} WHERE scope_source = 'sql'")
 
 
 def get_store(*, is_in_test_case: bool) -> Store:
@@ -45,7 +93,9 @@ def _on_request_finished(**_: object) -> None:
 
 @cache
 def _create_store(cls: type["DjangoStore"], config: Configuration, _pid: int) -> Store:
-    return cls(config)
+    store = cls(config)
+    store.start()
+    return store
 
 
 class DjangoStore(Store):
@@ -62,12 +112,16 @@ class DjangoStore(Store):
         self._pool = OwnPool(self._connect, is_async=False)
         self._threads = ThreadPoolExecutor(config.settings.max_connections, thread_name_prefix="oncekey")
         self._maintenance = threading.Thread(target=self._maintain, name="oncekey-maintenance", daemon=True)
-        self._start()
 
-    def _start(self) -> None:
+    def start(self) -> None:
         if self.settings.enabled:
             self._maintenance.start()
             atexit.register(lambda: run_sync(self.shut_down()))
+
+    def close(self) -> None:
+        """Ends a store that was never started."""
+        self._threads.shutdown(wait=False)
+        run_sync(self._pool.close_idle(0))
 
     def _maintain(self) -> None:
         run_sync(self.maintain())
@@ -81,11 +135,15 @@ class DjangoStore(Store):
         wrapper.settings_dict["OPTIONS"].setdefault("connect_timeout", math.ceil(2 * timeout.total_seconds()))
         wrapper.settings_dict["CONN_HEALTH_CHECKS"] = False
         wrapper.inc_thread_sharing()
-        wrapper.ensure_connection()
+        try:
+            wrapper.ensure_connection()
+        finally:
+            # Receivers of `connection_created`, as in django.contrib.postgres, open this thread's usual connection.
+            connections.close_all()
         return _TimedConnection(wrapper, timeout)
 
     async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
-        if threading.current_thread() is not self._maintenance:
+        if op != "check" and threading.current_thread() is not self._maintenance:
             connection = _TimedConnection(connections[self._config.alias], self.settings.store_timeout)
             is_available = connection.native.connection is not None or pool_of(connection.native) is not None
             if is_available and not connection.in_transaction():
@@ -126,7 +184,9 @@ class _TimedConnection(DjangoConnection):
 class TestCaseStore(DjangoStore):
     """Keeps the records in the transaction of a `TestCase`, which rolls them back with the test."""
 
-    def _start(self) -> None:
+    may_lose_claims = True
+
+    def start(self) -> None:
         pass
 
     async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109

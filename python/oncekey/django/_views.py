@@ -7,13 +7,15 @@ from functools import lru_cache, partial, wraps
 from typing import Any, ClassVar, TypeVar, Unpack, cast
 
 from asgiref.sync import iscoroutinefunction, sync_to_async
+from django.core.handlers.base import BaseHandler
 from django.db import transaction
 from django.views import View
 
 from oncekey._errors import ConfigurationError
-from oncekey._options import SAFE_METHODS, RouteOptions, Settings
-from oncekey.django._settings import Configuration, ScopeFunction, configuration
-from oncekey.django._visit import VISIT, Skipped, Visit
+from oncekey._operation import Slot, current_slot, unrecorded_operation
+from oncekey._options import SAFE_METHODS, Mode, RouteOptions, Settings
+from oncekey.django._settings import Configuration, ScopeFunction, configuration, refuse_fastapi_options
+from oncekey.django._state import STATE, RequestState, Skipped
 
 ViewT = TypeVar("ViewT", bound=Callable[..., Any])
 
@@ -27,6 +29,9 @@ class ViewOptions(RouteOptions, total=False):
     transactional: bool
     """Whether the view runs in one transaction, which commits together with its response. The default is False."""
 
+    resumable: bool
+    """Whether a retry runs the view again after a crash, an exception or a 5xx. The default is False."""
+
 
 class _Options(dict[str, Any]):
     """A view's options as the key of a cache. They can contain lists."""
@@ -39,10 +44,17 @@ class _Options(dict[str, Any]):
 def _route_settings(config: Configuration | None, options: _Options) -> Settings:
     """Raises `ConfigurationError`. Without a configuration, it only checks the options."""
     others = dict(options)
-    transactional = others.pop("transactional", False)
-    if not isinstance(transactional, bool):
-        raise ConfigurationError(f"transactional must be True or False, not {transactional!r}")
-    return (config.settings if config else Settings()).for_route(others, transactional=transactional)
+    refuse_fastapi_options(others)
+    modes = []
+    for mode in (Mode.RESUMABLE, Mode.TRANSACTIONAL):
+        value = others.pop(mode.value, False)
+        if not isinstance(value, bool):
+            raise ConfigurationError(f"{mode.value} must be True or False, not {value!r}")
+        if value:
+            modes.append(mode)
+    if len(modes) > 1:
+        raise ConfigurationError("a view cannot be both resumable and transactional; keep one of them")
+    return (config.settings if config else Settings()).for_route(others, modes[0] if modes else Mode.ORDINARY)
 
 
 class Protection:
@@ -70,27 +82,26 @@ class Protection:
         return scope
 
     def call(self, view: Callable[..., Any], request: Any, /, *args: Any, **kwargs: Any) -> Any:
-        visit = self._start(request)
-        if visit is not None:
-            with visit.watch_for_exception():
+        state = self._start(request)
+        if state is not None:
+            with state.watch_for_exception():
                 return view(request, *args, **kwargs)
-        if self.settings.transactional and request.method not in SAFE_METHODS:
-            with transaction.atomic(using=configuration().alias):
-                return view(request, *args, **kwargs)
-        return view(request, *args, **kwargs)
+        is_atomic = self.settings.has_transaction and request.method not in SAFE_METHODS
+        with _random_operation(), transaction.atomic(using=configuration().alias) if is_atomic else nullcontext():
+            return view(request, *args, **kwargs)
 
     async def acall(self, view: Callable[..., Any], request: Any, /, *args: Any, **kwargs: Any) -> Any:
-        visit = await sync_to_async(self._start)(request)
-        with nullcontext() if visit is None else visit.watch_for_exception():
+        state = await sync_to_async(self._start)(request)
+        with _random_operation() if state is None else state.watch_for_exception():
             return await view(request, *args, **kwargs)
 
-    def _start(self, request: Any) -> Visit | None:
+    def _start(self, request: Any) -> RequestState | None:
         """Raises `Skipped` unless the view may run. Returns None for a read, or if there is no middleware."""
         if request.method in SAFE_METHODS:
             return None
         settings = self.settings
-        visit: Visit | None = getattr(request, VISIT, None)
-        if visit is None:
+        state: RequestState | None = getattr(request, STATE, None)
+        if state is None:
             # A test's request factory skips the middleware.
             if settings.requires_key(request.method) or (settings.enabled and settings.key_header in request.headers):
                 raise ConfigurationError(
@@ -98,10 +109,16 @@ class Protection:
                     'use a client instead, or set ONCEKEY = {"ENABLED": False}'
                 )
             return None
-        reply = visit.start(settings, self.find_scope(request.path)(request), request)
+        reply = state.start(settings, self.find_scope(request.path)(request), request)
         if reply is not None:
             raise Skipped(reply)
-        return visit
+        return state
+
+
+def _random_operation() -> Slot:
+    slot = current_slot().copy()
+    slot.operation = slot.operation or unrecorded_operation()
+    return slot
 
 
 def idempotent(*, scope: ScopeFunction | None = None, **options: Unpack[ViewOptions]) -> Callable[[ViewT], ViewT]:
@@ -112,6 +129,11 @@ def idempotent(*, scope: ScopeFunction | None = None, **options: Unpack[ViewOpti
 
     A transactional view runs in one transaction, as under `ATOMIC_REQUESTS`, which commits together with its
     rendered response. That does not suit a view that releases a lock or calls a provider after its writes.
+
+    With `resumable=True`, a retry runs the view again after a crash, an unhandled exception, a 5xx or a status in
+    `retry_status`, until it returns a 2xx, a 302, a 303 or `Oncekey-Outcome`. Every step must be safe to repeat,
+    even while an attempt that has outlived its `lease` of 30 seconds is still running. Under `ATOMIC_REQUESTS`,
+    such a view needs `transaction.non_atomic_requests`.
 
     Put this decorator below those that check access, such as `login_required` and `api_view`, so that they also
     run before a replay. Apply it to a method with Django's `method_decorator`.
@@ -172,7 +194,7 @@ class IdempotentMixin:
     """
 
     idempotency_options: ClassVar[ViewOptions] = {}
-    """Options that differ from the `ONCEKEY` setting, including `transactional`. An `@action` can add to them."""
+    """Options that differ from the `ONCEKEY` setting, including the mode. An `@action` can add to them."""
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
         super().__init_subclass__(**kwargs)
@@ -203,7 +225,7 @@ IdempotentMixin.__doc__ = None
 
 def _check_decorated_actions(view_class: type[IdempotentMixin]) -> None:
     """Without its view's scope or `ttl`, for example, an action could leak a response or repeat an operation."""
-    needed = view_class.idempotency_options.keys() - {"transactional"}
+    needed = view_class.idempotency_options.keys() - {"resumable", "transactional"}
     if hasattr(view_class, "get_idempotency_scope"):
         needed.add("scope")
     for name, member in inspect.getmembers_static(view_class, inspect.isfunction):
@@ -213,6 +235,11 @@ def _check_decorated_actions(view_class: type[IdempotentMixin]) -> None:
                 f"@idempotent on {view_class.__name__}.{name} replaces the protection of its view; "
                 f"pass `{'` and `'.join(sorted(lost))}` to the decorator"
             )
+
+
+def is_atomic_request(view: Callable[..., Any]) -> bool:
+    """Returns whether `ATOMIC_REQUESTS` wraps a view of the URL configuration."""
+    return not iscoroutinefunction(view) and BaseHandler().make_view_atomic(view) is not view
 
 
 def find_protection(view: Any, method: str) -> Protection | None:

@@ -1,6 +1,7 @@
 from importlib import import_module
 
 from django.apps import AppConfig, apps
+from django.db.models.signals import post_migrate
 
 
 class OncekeyConfig(AppConfig):
@@ -9,5 +10,6 @@ class OncekeyConfig(AppConfig):
 
     def ready(self) -> None:
         import_module("oncekey.django._checks")
+        post_migrate.connect(import_module("oncekey.django._store").clear_test_records)
         if apps.is_installed("drf_spectacular"):
             import_module("oncekey.django._spectacular")

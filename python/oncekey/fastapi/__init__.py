@@ -11,6 +11,10 @@ async def create_refund(refund: NewRefund, db: Db) -> Refund: ...
 
 @app.post("/orders", dependencies=[Depends(idempotency.transactional(get_db))])  # exactly once
 async def create_order(order: NewOrder, db: Db) -> Order: ...
+
+
+@app.post("/payments", dependencies=[Depends(idempotency.resumable())])  # until it succeeds, in repeatable steps
+async def create_payment(payment: NewPayment) -> Payment: ...
 ```
 """
 
@@ -22,7 +26,7 @@ from fastapi import Depends, FastAPI, params
 from fastapi.routing import APIRoute
 
 from oncekey._errors import ConfigurationError, logger
-from oncekey._options import SAFE_METHODS, Options, RouteOptions, Settings
+from oncekey._options import SAFE_METHODS, Mode, Options, RouteOptions, Settings
 from oncekey.fastapi._dependency import Dependency
 from oncekey.fastapi._internals import require_fastapi
 from oncekey.fastapi._middleware import install
@@ -48,7 +52,7 @@ class Idempotency(Dependency):
     def __init__(self, database: object = None, *, scope: Callable[..., Any], **options: Unpack[Options]) -> None:
         if not callable(scope):
             raise ConfigurationError(f"scope must be a dependency that returns the caller's ID, not {scope!r}")
-        require_fastapi((0, 110), "oncekey")
+        require_fastapi()
         settings = Settings().update(options)
         super().__init__(Database(settings), settings, scope)
         if database is not None:
@@ -68,7 +72,21 @@ class Idempotency(Dependency):
         self, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
     ) -> Callable[..., Any]:
         """Returns a dependency for ordinary routes that need other options, or another scope."""
-        return self._derive(scope, options)
+        return self._derive(Mode.ORDINARY, scope, options)
+
+    def resumable(
+        self, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
+    ) -> Callable[..., Any]:
+        """Returns a dependency for a route that a retry runs again, until it has succeeded.
+
+        A crash, an unhandled exception, a 5xx and a status in `retry_status` leave the operation open. After that,
+        only a 2xx, a 302, a 303 or the header `Oncekey-Outcome` ends it. Retries run for `retry_window`.
+
+        Every step of the handler must be safe to repeat, even while an attempt that has outlived its `lease` of
+        30 seconds is still running. Give providers a key from `current_operation().derive_key`, and put writes in
+        `oncekey.once` blocks.
+        """
+        return self._derive(Mode.RESUMABLE, scope, options)
 
     def transactional(
         self, get_db: Callable[..., Any], /, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
@@ -83,14 +101,16 @@ class Idempotency(Dependency):
         """
         if not callable(get_db):
             raise ConfigurationError(f"transactional needs the dependency that yields the session, not {get_db!r}")
-        # Before, a dependency closed its session before the response was ready to be recorded.
-        require_fastapi((0, 118), "a transactional route")
-        return self._derive(scope, options, get_db)
+        return self._derive(Mode.TRANSACTIONAL, scope, options, get_db)
 
     def _derive(
-        self, scope: Callable[..., Any] | None, options: RouteOptions, get_db: Callable[..., Any] | None = None
+        self,
+        mode: Mode,
+        scope: Callable[..., Any] | None,
+        options: RouteOptions,
+        get_db: Callable[..., Any] | None = None,
     ) -> Dependency:
-        settings = self.settings.for_route(options, transactional=get_db is not None)
+        settings = self.settings.for_route(options, mode)
         dependency = Dependency(self.database, settings, scope or self.scope, get_db, root=self)
         dependency.overridden = frozenset(options if scope is None else [*options, "scope"])
         return dependency

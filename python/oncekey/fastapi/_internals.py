@@ -2,14 +2,17 @@
 
 - A route's `dependant`, the tree of its dependencies, and the function that validates their parameters.
 - An application's `user_middleware` and `middleware_stack`.
+- The names of two functions in a traceback.
 
-Routes are only read. `check_assumptions` runs at startup, so that a version that differs is refused.
+Each use says why no documented interface does the job. Routes are only read. `check_assumptions` runs at startup,
+so that a version that differs is refused.
 """
 
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
 from itertools import takewhile
+from traceback import walk_tb
 from typing import Annotated, Any, SupportsIndex
 
 import fastapi
@@ -31,11 +34,14 @@ from oncekey._errors import ConfigurationError
 Function = Callable[..., Any]
 
 
-def require_fastapi(version: tuple[int, int], feature: str) -> None:
-    if tuple(map(int, fastapi.__version__.split(".")[:2])) < version:
-        raise ConfigurationError(
-            f"{feature} needs FastAPI {version[0]}.{version[1]} or later, not {fastapi.__version__}"
-        )
+# The parameters of one kind that a dependency has, with the attribute of a request that has their values.
+Parameters = tuple[Sequence[Any], str]
+
+
+def require_fastapi() -> None:
+    # Before, a dependency closed its session before the response was ready to be recorded.
+    if tuple(map(int, fastapi.__version__.split(".")[:2])) < (0, 118):
+        raise ConfigurationError(f"oncekey needs FastAPI 0.118 or later, not {fastapi.__version__}")
 
 
 class Route:
@@ -49,43 +55,44 @@ class Route:
         self.path: str = route.path_format
         self.methods: set[str] = set(route.methods)
         self.endpoint: Function = route.endpoint
-        self.dependencies = [dependant.call for dependant in self._solved]
+        self.dependencies: list[object] = [dependant.call for dependant in self._solved]
 
     def matches(self, scope: Scope) -> bool:
         return bool(self._route.matches(scope)[0] == Match.FULL)
 
-    def errors_before(self, dependency: Function, request: HTTPConnection, overrides: Mapping[Any, Any]) -> list[Any]:
-        """Returns the validation errors of the dependencies that precede `dependency`.
+    def parameters_before(self, dependency: object, overrides: Mapping[Any, Any]) -> list[Parameters]:
+        """Returns the parameters of the dependencies that precede `dependency`, apart from those in the body."""
+        return [
+            (fields, source)
+            for dependant in self._solved_before(dependency, overrides)
+            for fields, source in (
+                (dependant.path_params, "path_params"),
+                (dependant.query_params, "query_params"),
+                (dependant.header_params, "headers"),
+                (dependant.cookie_params, "cookies"),
+            )
+            if fields
+        ]
 
-        FastAPI skips a dependency whose parameters are invalid, such as an access check without its header, and
-        goes on to the next. Nothing tells that one about it.
-        """
-        errors = []
-        for dependant in self._solved_before(dependency, overrides):
-            for fields, values in (
-                (dependant.path_params, request.path_params),
-                (dependant.query_params, request.query_params),
-                (dependant.header_params, request.headers),
-                (dependant.cookie_params, request.cookies),
-            ):
-                if fields:
-                    errors += request_params_to_args(fields, values)[1]
-        return errors
-
-    def reads_body_before(self, dependency: Function) -> bool:
-        """Returns whether a dependency that precedes `dependency` has parameters that `errors_before` cannot check."""
+    def reads_body_before(self, dependency: object) -> bool:
+        """Returns whether a dependency that precedes `dependency` has parameters that `validate` cannot check."""
         return any(dependant.body_params for dependant in self._solved_before(dependency, {}))
 
-    def opens_session_before(self, dependency: Function) -> bool:
-        """Returns whether FastAPI enters a synchronous `yield` dependency before `dependency`."""
+    def uses_thread_before(self, dependency: object) -> bool:
+        """Returns whether FastAPI calls a synchronous dependency before `dependency`."""
         earlier = takewhile(lambda call: call is not dependency, self.dependencies)
-        return any(inspect.isgeneratorfunction(call) for call in earlier)
+        return not all(_is_any(call, inspect.iscoroutinefunction, inspect.isasyncgenfunction) for call in earlier)
 
-    def _solved_before(self, dependency: Function, overrides: Mapping[Any, Any]) -> Iterator[Dependant]:
+    def listed_after(self, dependency: object) -> list[Any]:
+        """Returns the entries of `dependencies=[...]` that FastAPI first calls after `dependency`."""
+        earlier = list(takewhile(lambda call: call is not dependency, self.dependencies))
+        return [listed.call for listed in self._root.dependencies if listed.name is None and listed.call not in earlier]
+
+    def _solved_before(self, dependency: object, overrides: Mapping[Any, Any]) -> Iterator[Dependant]:
         order = _in_solving_order(self._root, skipped=overrides, unopened=dependency)
         return takewhile(lambda other: other.call is not dependency, order)
 
-    def shares_result(self, get_db: Function, dependency: Function) -> bool:
+    def shares_result(self, get_db: Function, dependency: object) -> bool:
         """Returns whether the handler gets the result of `get_db` that `dependency` gets, until the response."""
         owner = next(dependant for dependant in self._solved if dependant.call is dependency)
         own = next(dependant for dependant in owner.dependencies if dependant.call is get_db)
@@ -101,8 +108,33 @@ class Route:
         return [use for use in arguments if use.call is get_db] or [use for use in reached if use.call is get_db]
 
 
+def validate(parameters: list[Parameters], request: HTTPConnection) -> list[Any]:
+    """Returns the errors that FastAPI finds in these parameters."""
+    errors = []
+    for fields, source in parameters:
+        errors += request_params_to_args(fields, getattr(request, source))[1]
+    return errors
+
+
+def precedes_handler(error: BaseException | None) -> bool:
+    """Returns whether FastAPI or a dependency provably raised `error` before the handler was called.
+
+    FastAPI does not say whether the handler has started, but the traceback does. If a later version renames these
+    functions, the answer is False, which keeps the key.
+    """
+    frames = [] if error is None else [frame.f_code.co_qualname for frame, _ in walk_tb(error.__traceback__)]
+    if "get_request_handler.<locals>.app" not in frames:
+        return False
+    called = frames[frames.index("get_request_handler.<locals>.app") + 1 :]
+    return not called or called[0] == "solve_dependencies"
+
+
 def _cached_scopes(dependant: Any) -> set[str]:
-    """FastAPI calls a dependency once for each set of OAuth scopes. Since 0.123, only if it can see them."""
+    """FastAPI calls a dependency once for each set of OAuth scopes. Since 0.123, only if it can see them.
+
+    This mirrors the key of its cache, which is not public. Without it, a handler under `Security` could get a
+    second session, whose writes would commit without the key. Only the checks at startup use it.
+    """
     if not hasattr(dependant, "own_oauth_scopes"):
         return set(dependant.security_scopes or ())
     tree: list[Any] = [dependant, *_in_solving_order(dependant)]
@@ -114,7 +146,7 @@ def _cached_scopes(dependant: Any) -> set[str]:
 
 
 def _in_solving_order(
-    parent: Dependant, skipped: Mapping[Any, Any] | None = None, unopened: Function | None = None
+    parent: Dependant, skipped: Mapping[Any, Any] | None = None, unopened: object = None
 ) -> Iterator[Dependant]:
     for dependant in parent.dependencies:
         if dependant.call is unopened:
@@ -126,8 +158,12 @@ def _in_solving_order(
 
 def is_generator(dependency: Any) -> bool:
     """Returns whether a dependency or a handler has `yield`."""
+    return _is_any(dependency, inspect.isgeneratorfunction, inspect.isasyncgenfunction)
+
+
+def _is_any(dependency: Any, *kinds: Callable[[Any], bool]) -> bool:
     candidates = (dependency, inspect.unwrap(dependency), type(dependency).__call__)
-    return any(inspect.isgeneratorfunction(call) or inspect.isasyncgenfunction(call) for call in candidates)
+    return any(is_kind(call) for call in candidates for is_kind in kinds)
 
 
 def find_routes(routes: Sequence[Any]) -> Iterator[Route | FastAPI]:
@@ -150,7 +186,12 @@ class _MiddlewareList(list[Middleware]):
 
 
 def surround_middleware(app: FastAPI, outermost: Middleware, innermost: Middleware) -> None:
-    """Adds middleware on both sides of the application's own, including any that it adds later."""
+    """Adds middleware on both sides of the application's own, including any that it adds later.
+
+    `add_middleware` can only add on the outside of what is there. If a session's middleware came to be outside
+    oncekey's, a success whose commit then failed would be replayed. Wrapping `build_middleware_stack` instead would
+    make OpenTelemetry skip the application.
+    """
     if app.middleware_stack is not None:
         raise ConfigurationError("call `init_app` before the application starts")
     app.user_middleware = _MiddlewareList([outermost, *app.user_middleware, innermost])
@@ -171,7 +212,11 @@ def has_middleware_after_response(app: FastAPI) -> bool:
 
 
 def find_error_middleware(app: FastAPI) -> ServerErrorMiddleware | None:
-    """Returns the middleware that answers an unhandled exception. Tracing may have put another around it."""
+    """Returns the middleware that answers an unhandled exception. Tracing may have put another around it.
+
+    It is outside all other middleware, so its handler is the only place where the client's 500 can be recorded.
+    A handler that oncekey registered would be replaced by the application's own.
+    """
     found = None
     layer: Any = app.middleware_stack
     while layer is not None and not isinstance(layer, fastapi.routing.APIRouter):
@@ -201,7 +246,7 @@ def check_assumptions() -> None:
         if (
             isinstance(route, Route)
             and route.matches(scope)
-            and route.errors_before(protect, HTTPConnection(scope), {})
+            and validate(route.parameters_before(protect, {}), HTTPConnection(scope))
         ):
             return
         cause = None

@@ -19,6 +19,9 @@ from oncekey._store import IDLE_SECONDS, Store, Work
 # oncekey does not use FastAPI's threads. A commit must not queue behind handlers that wait for its connection.
 _MAX_THREADS = 1000
 
+# A loop without a lifespan is usually a test's, and ends before a sweep would be of use.
+_FIRST_SWEEP_SECONDS = 10
+
 
 class Database:
     """The database of one `Idempotency`. Connections belong to an event loop, so each loop gets its own store."""
@@ -44,19 +47,27 @@ class Database:
             with suppress(RuntimeError):  # The loop has been closed.
                 loop.call_soon_threadsafe(store.stop)
 
-    def store(self) -> "LoopStore":
+    def store(self, first_sweep_seconds: float = _FIRST_SWEEP_SECONDS) -> "LoopStore":
         """Returns the running loop's store, and starts it if necessary."""
         loop = asyncio.get_running_loop()
         store = self._stores.get(loop)
         if store is None or store.is_stopped:
             # Test clients create many loops.
             self._stores = {other: store for other, store in self._stores.items() if not other.is_closed()}
-            store = self._stores[loop] = LoopStore(self._settings, self._pool and self._pool.separate())
+            store = self._stores[loop] = LoopStore(
+                self._settings, self._pool and self._pool.separate(), first_sweep_seconds
+            )
         return store
 
     def check(self) -> None:
         if self._settings.enabled and self._pool is None:
             raise ConfigurationError("oncekey has no database; pass one to `Idempotency`, or call `bind` at startup")
+
+    async def start(self) -> None:
+        """Starts the background work, and logs an error if the database or the schema is unusable."""
+        self.check()
+        if self._settings.enabled:
+            await self.store(first_sweep_seconds=0).check()
 
     async def close(self) -> None:
         store = self._stores.pop(asyncio.get_running_loop(), None)
@@ -67,7 +78,7 @@ class Database:
 class LoopStore(Store):
     """Runs a synchronous driver in threads, so that the loop never waits for the database."""
 
-    def __init__(self, settings: Settings, pool: Pool | None) -> None:
+    def __init__(self, settings: Settings, pool: Pool | None, first_sweep_seconds: float) -> None:
         """Without a pool, it can only run steps on the application's connections."""
         super().__init__(settings)
         self._pool = pool
@@ -76,6 +87,7 @@ class LoopStore(Store):
         self._threads = anyio.CapacityLimiter(_MAX_THREADS)
         self._admissions = asyncio.Semaphore(_admission_limit())
         self._calls: set[asyncio.Task[Any]] = set()  # Those that were given up, until they end.
+        self._first_sweep_seconds = first_sweep_seconds
         self._maintenance = asyncio.create_task(self._maintain_until_stopped(), context=Context()) if pool else None
 
     @property
@@ -108,7 +120,7 @@ class LoopStore(Store):
     async def _maintain_until_stopped(self) -> None:
         """Without a lifespan, it is the loop that cancels this task when it ends."""
         try:
-            await self.maintain()
+            await self.maintain(self._first_sweep_seconds)
         finally:
             await self.shut_down()
             await self._close_idle_connections(0)

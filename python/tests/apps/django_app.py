@@ -93,6 +93,11 @@ class Rollback(Exception):  # noqa: N818
     pass
 
 
+async def in_threads(pieces: Any) -> Any:
+    while piece := await sync_to_async(next)(pieces, None):
+        yield piece
+
+
 def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any], *, has_block: bool) -> Any:
     """Runs steps until one ends the handler, or the handler's own atomic block."""
     headers: dict[str, str] = {}
@@ -133,7 +138,9 @@ def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any], *
             case "crash":
                 raise RuntimeError("crash")
             case "stream":
-                return StreamingHttpResponse(iter([b"a", b"b"]))
+                pieces = steps.stream(tag, argument)
+                is_asgi = os.environ.get("DRIVER") == "uvicorn"
+                return StreamingHttpResponse(in_threads(pieces) if is_asgi else pieces, headers=headers)
             case "large":
                 return HttpResponse(bytes(1024 * 1024 + 1))
             case _:
@@ -182,6 +189,10 @@ class Plain(Checked):
 
 class Ordinary(IdempotentMixin, Plain):
     pass
+
+
+class Resumable(IdempotentMixin, Plain):
+    idempotency_options = {"resumable": True}  # noqa: RUF012
 
 
 class PlainViewSet(ViewSet, Checked):
@@ -235,6 +246,7 @@ urlpatterns = [
     path("plain/atomic", PlainViewSet.as_view(ACTIONS)),
     path("ordinary", non_atomic(Ordinary.as_view())),
     path("ordinary/atomic", OrdinaryViewSet.as_view(ACTIONS)),
+    path("resumable", non_atomic(Resumable.as_view())),
     path("transactional", non_atomic(TransactionalViewSet.as_view(ACTIONS))),
     path("transactional/atomic", TransactionalViewSet.as_view(ACTIONS)),
     path("personal", OrdinaryViewSet.as_view({"post": "personal"})),

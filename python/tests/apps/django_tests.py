@@ -28,6 +28,7 @@ else:
 settings.configure(
     ROOT_URLCONF=__name__,
     SECRET_KEY="test",
+    SILENCED_SYSTEM_CHECKS=["oncekey.W005"],
     INSTALLED_APPS=[
         "django.contrib.auth",
         "django.contrib.contenttypes",
@@ -218,7 +219,11 @@ def is_replay(response: Any) -> bool:
 
 
 def failed_checks(**options: Any) -> list[str]:
-    return [message.id for message in run_checks(**options) if message.id.startswith("oncekey")]
+    return [
+        message.id
+        for message in run_checks(**options)
+        if message.id.startswith("oncekey") and not message.is_silenced()
+    ]
 
 
 class SignedIn:
@@ -265,7 +270,7 @@ class Requests(SignedIn):
                 @method_decorator(idempotent())
                 def post(self, request: Any) -> Any: ...
 
-        with override_settings(ROOT_URLCONF=(path("", Secretive.as_view(idempotency_options={"max_attempts": 1})),)):
+        with override_settings(ROOT_URLCONF=(path("", Secretive.as_view(idempotency_options={"require_key": True})),)):
             self.post("/", "a")
             assert self.post("/", "a")["Oncekey-Problem"] == "response-not-stored"
 
@@ -442,7 +447,9 @@ class InTestCase(Requests, TestCase):
         assert failed_checks(include_deployment_checks=True) == []
         for setting, text in [
             ({**ONCEKEY, "TTL": 48}, "ttl must be"),
-            ({**ONCEKEY, "TRANSACTIONAL": True}, "each route must ask"),
+            ({**ONCEKEY, "RESUMABLE": True}, "each route must ask"),
+            ({**ONCEKEY, "COMMITS_BEFORE_RESPONSE": True}, "is for FastAPI"),
+            ({"TRANSACTIONAL": True}, "list the paths"),
             ({**ONCEKEY, "PATHS": ["api/"]}, 'start with "/"'),
             ({**ONCEKEY, "SCOPE": "no.such"}, "cannot import"),
             ({"PATHS": ["/api/"]}, 'needs a "SCOPE"'),
@@ -472,10 +479,6 @@ class InTestCase(Requests, TestCase):
 
 
 class OutsideTestCase(Requests, TransactionTestCase):
-    def tearDown(self) -> None:
-        with connection.cursor() as cursor:
-            cursor.execute("DELETE FROM oncekey.idempotency_keys")
-
     def test_once_runs_hooks_after_its_commit(self) -> None:
         calls = []
         for fails in (True, False, False):

@@ -229,7 +229,7 @@ async def run(script: Script, db: Db, response: Response, background: Background
             case "crash":
                 raise RuntimeError("crash")
             case "stream":
-                return StreamingResponse(iter([b"a", b"b"]))
+                return StreamingResponse(steps.stream(script.tag, argument), headers=headers)
             case "large":
                 return Response(bytes(1024 * 1024 + 1))
             case _:
@@ -245,7 +245,8 @@ def run_in_thread(script: Script, db: Db, response: Response, background: Backgr
 
 
 transactional = idempotency.transactional(get_native, gateway=is_behind_gateway)
-for path, protection in [("/plain", []), ("/ordinary", [idempotency]), ("/transactional", [transactional])]:
+protections = {"/ordinary": [idempotency], "/resumable": [idempotency.resumable()], "/transactional": [transactional]}
+for path, protection in {"/plain": [], **protections}.items():
     handler = run_in_thread if path == "/transactional" and not IS_ASYNC else run
     dependencies = [Depends(dependency) for dependency in (authorize, *protection)]
     app.post(path, dependencies=dependencies, status_code=201, response_model=Result)(handler)

@@ -1,7 +1,8 @@
 """What the test applications have in common.
 
-A request is `{"tag": TAG, "steps": "STEP, STEP"}`. `/ordinary` and `/transactional` are protected, and `/plain`
-runs the same steps without oncekey. The steps run in a transaction, which a successful request commits in the end:
+A request is `{"tag": TAG, "steps": "STEP, STEP"}`. `/ordinary`, `/resumable` and `/transactional` are protected,
+and `/plain` runs the same steps without oncekey.
+The steps run in a transaction, which a successful request commits in the end:
 
 - `insert NAME` adds a row to `entries`, and `wait` blocks while a test holds the advisory lock 1.
 - `commit` and `rollback` end the transaction and begin another.
@@ -10,11 +11,13 @@ runs the same steps without oncekey. The steps run in a transaction, which a suc
 - `task` adds a background task or an `on_commit` hook, which notes how many rows another connection can see.
 - `header NAME:VALUE` adds a header to the response of `return STATUS` or `raise STATUS`, which end the handler.
 - `crash` raises an unhandled error, and `derive NAME` puts a derived key in the response.
-- `stream`, `large` and `sleep SECONDS` do as they say.
+- `stream` sends two pieces, and `stream HOW` is described below. `large` and `sleep SECONDS` do as they say.
 """
 
 import json
 import os
+import time
+from collections.abc import Iterator
 from datetime import timedelta
 from typing import Any
 
@@ -50,3 +53,21 @@ def task(tag: str) -> None:
     with psycopg.connect(DATABASE_URL, application_name="test") as connection:
         visible = connection.execute("SELECT count(*) FROM entries WHERE tag = %s", [tag]).fetchall()[0][0]
         connection.execute("INSERT INTO entries (tag, name) VALUES (%s, %s)", [tag, f"task saw {visible}"])
+
+
+def stream(tag: str, how: str) -> Iterator[bytes]:
+    """After the first piece, `save` waits at the gate, goes on and adds a row. `crash` raises. `endless` never ends."""
+    yield b"a"
+    if how == "crash":
+        raise RuntimeError("crash")
+    if how == "save":
+        with psycopg.connect(DATABASE_URL, application_name="test") as connection:
+            connection.execute(STATEMENTS["wait"])
+            for _ in range(5):
+                time.sleep(0.02)  # A server learns of a disconnect only from a later write.
+                yield b"."
+            connection.execute(INSERT.format(tag, oncekey.current_operation().id))
+    while how == "endless":
+        time.sleep(0.02)
+        yield b"."
+    yield b"b"

@@ -1,28 +1,13 @@
-"""The state of one request, which the two middlewares and the dependency share through the ASGI scope."""
+"""Reads a request."""
 
 import asyncio
 from collections import deque
-from dataclasses import dataclass
 from urllib.parse import quote
 
-from fastapi import FastAPI, HTTPException
 from starlette.requests import ClientDisconnect
 from starlette.types import Message, Receive, Scope
 
-from oncekey._exchange import Exchange
 from oncekey._messages import Request
-from oncekey._operation import Slot
-from oncekey._ordinary import OrdinaryExchange
-from oncekey.fastapi._delivery import Delivery
-
-VISIT = "oncekey.visit"
-
-
-class Skipped(HTTPException):
-    """Keeps a handler from running. Its response is replaced, and dependencies do not take its type for a failure."""
-
-    def __init__(self) -> None:
-        super().__init__(409, "Not a failure: oncekey answers in place of the handler, as with a replay.")
 
 
 def to_request(scope: Scope) -> Request:
@@ -32,7 +17,7 @@ def to_request(scope: Scope) -> Request:
     return Request(scope["method"], path, scope["query_string"].decode("latin-1"), headers)
 
 
-class Body:
+class RequestBody:
     """Keeps a copy of the request's body as the application reads it, to fingerprint it and to read it again."""
 
     def __init__(self, receive: Receive) -> None:
@@ -41,6 +26,7 @@ class Body:
         self._unread: deque[Message] = deque()
         self._size = 0
         self._is_complete = False
+        self._next_message: asyncio.Future[Message] | None = None
 
     async def receive(self, limit: int | None) -> Message | None:
         """Returns the next message, or None if the body exceeds `limit`. Without a limit, it keeps no copy."""
@@ -59,6 +45,16 @@ class Body:
             self._unread.append(message)
         return b"".join([message.get("body", b"") for message in self._messages]) if self._size <= limit else None
 
+    def has_client_left(self) -> bool:
+        """Watches for a disconnect from the first call until `stop_watching`. The body must have been read."""
+        message = self._next_message = self._next_message or asyncio.ensure_future(self._receive())
+        return message.done() and message.exception() is None and message.result()["type"] == "http.disconnect"
+
+    def stop_watching(self) -> None:
+        if self._next_message is not None:
+            self._next_message.cancel()
+            self._next_message = None
+
     def rewind(self) -> None:
         self._unread = deque(self._messages)
 
@@ -71,41 +67,3 @@ class Body:
             if message.get("body") or self._is_complete:
                 self._messages.append(message)
         return message
-
-
-@dataclass(eq=False)
-class Call:
-    """One request, as the server sees it."""
-
-    slot: Slot
-    visit: "Visit | None" = None  # The visit whose handler was allowed to run.
-
-
-@dataclass(eq=False)
-class Visit:
-    """One pass of a request through an application's routes. Middleware can cause several for one call."""
-
-    call: Call
-    app: FastAPI
-    body: Body
-    exchange: Exchange | None = None
-    scope: object = None
-    is_skipped: bool = False  # Whether the handler was kept from running.
-    is_over: bool = False
-    has_exit_code: bool = False  # Whether the route has other `yield` dependencies than oncekey's.
-    error: BaseException | None = None  # An exception that the route raised instead of a response, or after it.
-    delivery: Delivery | None = None
-    admission: asyncio.Semaphore | None = None  # Held from the end of the body until the claim.
-
-    def leave_admission(self) -> None:
-        if self.admission is not None:
-            self.admission.release()
-            self.admission = None
-
-    def is_retried_by(self, other: Exchange, scope: object) -> bool:
-        """Returns whether middleware is repeating this request after an error, which is still one execution."""
-        if not isinstance(self.exchange, OrdinaryExchange) or not self.exchange.is_running or not self.is_over:
-            return False
-        response = self.delivery.response if self.delivery else None
-        has_failed = response is None or response.status >= 400
-        return has_failed and other.request == self.exchange.request and scope == self.scope

@@ -1,26 +1,30 @@
-"""The HTTP protocol for one request: what both modes have in common.
+"""The HTTP protocol for one request: what all modes have in common.
 
-A framework integration drives an `Exchange`:
+A framework integration drives an `Execution`:
 
 1. Once the caller is authenticated, it calls `start`. If that returns True, the handler runs.
 2. Otherwise it calls `answer`, which waits if the request is a duplicate of a running one. The result is the
    response to send, or None if the key has become free. It then returns to step 1.
-3. It passes the handler's response to `finish`.
+3. It passes the handler's response, and how the handler ended, to `finish`.
 """
 
 import time
 from abc import ABC, abstractmethod
+from collections.abc import Callable
+from enum import Enum, auto
 from functools import partial
 
 from oncekey import _core, _metrics
 from oncekey._coroutines import T
+from oncekey._drivers.base import Connection
 from oncekey._errors import logger
-from oncekey._messages import Headers, ProblemError, Request, Response, body_too_large
-from oncekey._operation import Operation, encode_scope, unrecorded_operation
+from oncekey._messages import Headers, Outcome, ProblemError, Request, Response, body_too_large
+from oncekey._operation import Operation, Slot, encode_scope, unrecorded_operation
 from oncekey._options import Settings
+from oncekey._outcome import Ending
 from oncekey._sql import Found, Identity
 from oncekey._store import Store, StoreError, Work
-from oncekey._waiters import TooManyWaitersError, Wait
+from oncekey._waiters import TooManyWaitersError, Wait, retry_after
 
 # The outcome that a problem counts as in `oncekey_requests_total`. All others count as `rejected`.
 _PROBLEM_OUTCOMES = {
@@ -36,63 +40,121 @@ _PROBLEM_OUTCOMES = {
 _RESERVED_HEADERS = frozenset({b"idempotent-replayed", b"oncekey-operation-id", b"oncekey-outcome", b"oncekey-problem"})
 
 
-class Exchange(ABC):
-    """One request to a protected route, from its claim to its record."""
+class State(Enum):
+    UNCLAIMED = auto()  # The handler may not run yet.
+    RUNNING = auto()  # The handler may run, and its outcome is open.
+    FINISHED = auto()
+
+
+class Execution(ABC):
+    """One request to a protected route, from its claim to its record. Each mode has a subclass."""
+
+    state = State.UNCLAIMED
+
+    _identity: Identity | None = None  # None if the request has no key.
+    _operation: Operation | None = None  # None unless this request or a gateway has the claim.
+    _refusal: Found | ProblemError | None = None  # Why the handler must not run.
+    _wait: Wait | None = None
+    _claimed_at = 0.0
+    _claim_seconds = 0.0
 
     def __init__(self, store: Store, settings: Settings, route: str, request: Request) -> None:
         self.store = store
         self.settings = settings
         self.route = route
         self.request = request
-        self.operation: Operation | None = None
-        self.is_running = False  # Whether the handler has been allowed to run, and its outcome is open.
-        self._identity: Identity | None = None  # None if the request has no key.
-        self._found: Found | ProblemError | None = None  # Why the handler must not run.
-        self._wait: Wait | None = None
-        self._claimed_at = 0.0
-        self._claim_seconds = 0.0
 
     @abstractmethod
-    async def _begin(self, scope: object) -> Found | None:
+    async def _claim(self, scope: object, connection: Connection | None) -> Found | None:
         """Claims the key, if there is one. Returns None if the handler may run."""
 
     @abstractmethod
-    async def finish(self, response: Response) -> Response:
-        """Ends the execution. Returns `response` with oncekey's headers, or another response to send instead."""
+    async def _settle(self, response: Response | None, ending: Ending) -> Response | None:
+        """Has `decide` choose the outcome, and writes it. Returns what `finish` returns."""
 
-    @abstractmethod
-    async def abort(self) -> None:
-        """Ends an execution that has no response, as after a cancellation. It can be called at any time."""
+    def records_body(self, response: Response, ending: Ending) -> bool:
+        """Returns whether `finish` should wait until the response's body has been sent."""
+        return False
 
-    async def start(self, scope: object) -> bool:
-        """Claims the request's key for the caller `scope`. Returns whether the handler may run."""
+    async def roll_back(self, error: BaseException | None = None) -> None:  # noqa: B027, because most modes have none
+        """Rolls the mode's transaction back, if it is still open. `error` is what the handler raised."""
+
+    async def abandon(self) -> None:
+        """Frees the key, for a handler that has not begun and never will."""
+        await self.finish(None, Ending.INTERRUPTED)
+
+    @property
+    def has_claim(self) -> bool:
+        """Whether the handler is running for a key."""
+        return self.state is State.RUNNING and self._operation is not None
+
+    async def start(self, scope: object, connection: Connection | None = None) -> bool:
+        """Claims the request's key for the caller `scope`. Returns whether the handler may run.
+
+        `connection` is the handler's session or connection, which only a transactional route uses.
+        """
         started = time.perf_counter()
         try:
-            self._found = await self._begin(scope)
+            self._refusal = await self._claim(scope, connection)
         except ProblemError as problem:
-            self._found = problem
-        if self._found is not None:
+            self._refusal = problem
+        if self._refusal is not None:
             return False
-        self.is_running = True
+        self.state = State.RUNNING
         self._claimed_at = time.perf_counter()
         self._claim_seconds = self._claimed_at - started
-        if not self.settings.enabled:
-            self.operation = unrecorded_operation()
-        elif self._identity is not None:
-            self.operation = Operation(self._identity.operation_id, self._identity.scope)
-        if self._is_protected():
+        if self._identity is not None:
+            self._operation = Operation(self._identity.operation_id, self._identity.scope)
+        if self._operation is not None:
             _metrics.executions_in_flight.inc()
         return True
 
-    async def answer(self) -> Response | None:
+    def fill(self, slot: Slot) -> None:
+        """Makes this the operation that `current_operation` returns."""
+        slot.operation = self._operation or unrecorded_operation()
+
+    async def answer(self, has_client_left: Callable[[], bool] = lambda: False) -> Response | None:
         """Returns the response for a request that must not run, or None if its key has become free."""
-        assert self._found is not None
+        assert self._refusal is not None
         try:
-            if isinstance(self._found, ProblemError):
-                raise self._found
-            return await self._answer_from(self._found)
+            if isinstance(self._refusal, ProblemError):
+                raise self._refusal
+            return await self._answer_from(self._refusal, has_client_left)
         except ProblemError as problem:
             return self.reject(problem)
+
+    async def finish(self, response: Response | None, ending: Ending) -> Response | None:
+        """Ends a running execution. Returns a response to send instead of the handler's, if there is one."""
+        if self.state is not State.RUNNING:
+            return None
+        started = self._stop_running()
+        try:
+            return await self._settle(response, ending)
+        finally:
+            if self._operation is not None:
+                overhead = self._claim_seconds + time.perf_counter() - started
+                _metrics.histogram(_metrics.overhead_duration, self.route).observe(overhead)
+
+    def _stop_running(self) -> float:
+        self.state = State.FINISHED
+        now = time.perf_counter()
+        if self._operation is not None:
+            _metrics.executions_in_flight.dec()
+            _metrics.histogram(_metrics.execution_duration, self.route).observe(now - self._claimed_at)
+        return now
+
+    def declared_outcome(self, response: Response | None) -> Outcome | None:
+        """Returns the value of `Oncekey-Outcome`."""
+        if response is None or b"oncekey-outcome" not in dict(response.headers):
+            return None
+        try:
+            return self.settings.recording.declared_outcome(response.headers)
+        except ValueError as error:
+            self._report_invalid_header(error)
+            return None
+
+    def _report_invalid_header(self, error: ValueError) -> None:
+        logger.warning("ignoring a response header of %s: %s", self.route, error)
 
     def reject(self, problem: ProblemError) -> Response:
         self._count(_PROBLEM_OUTCOMES.get(problem.code, "rejected"))
@@ -170,22 +232,18 @@ class Exchange(ABC):
         except ValueError as error:
             raise ProblemError("key-invalid", str(error)) from None
 
-    async def _answer_from(self, found: Found) -> Response | None:
-        has_waited = found.result == "in_progress"
+    async def _answer_from(self, found: Found, has_client_left: Callable[[], bool] = lambda: False) -> Response | None:
         if found.is_unconfirmed:
             found = await self._look_up()
-            has_waited = found.result in ("in_progress", "free")
-        if has_waited:
-            found = await self._wait_for_outcome()
+        if found.result == "in_progress":
+            found = await self._wait_for_outcome(found, has_client_left)
         match found.result:
             case "free":
                 return None
             case "key_reused":
                 raise ProblemError("key-reused")
             case "unknown":
-                # A waiter only reports the outcome. Recovery is left to the client's next retry (protocol rule W4).
-                may_take_over = self.settings.on_unknown == "retry" and not self.settings.transactional
-                raise ProblemError("outcome-unknown", is_recoverable=has_waited and may_take_over)
+                raise ProblemError("outcome-unknown")
         replay = found.response
         assert replay is not None
         if replay.body is None:
@@ -194,24 +252,23 @@ class Exchange(ABC):
         replay.headers = [*self.client_headers(replay.headers), (b"idempotent-replayed", b"true")]
         return replay
 
-    async def _wait_for_outcome(self) -> Found:
+    async def _wait_for_outcome(self, found: Found, has_client_left: Callable[[], bool]) -> Found:
         """Polls until the key is no longer in progress, and holds no connection of oncekey's in between."""
         assert self._identity is not None
         wait = self._wait = self._wait or Wait(self.settings)
-        if wait.is_over():
-            raise ProblemError("in-progress")
-        try:
-            with wait.take_place(self._identity):
-                while not wait.is_over():
-                    await self.store.sleep(wait.next_delay())
-                    found = await self._look_up()
-                    if found.result != "in_progress":
-                        return found
-                    if wait.is_long() and self.store.is_blocking_others():
-                        break
-        except TooManyWaitersError:
-            raise ProblemError("overloaded") from None
-        raise ProblemError("in-progress")
+        if wait.seconds_left(found) > 0:
+            try:
+                with wait.take_place(self._identity):
+                    while wait.seconds_left(found) > 0 and not has_client_left():
+                        await self.store.sleep(wait.next_delay(found))
+                        found = await self._look_up()
+                        if found.result != "in_progress":
+                            return found
+                        if wait.is_long() and self.store.is_blocking_others():
+                            break
+            except TooManyWaitersError:
+                raise ProblemError("overloaded") from None
+        raise ProblemError("in-progress", retry_after=retry_after(found))
 
     async def _look_up(self) -> Found:
         identity = self._identity
@@ -228,21 +285,6 @@ class Exchange(ABC):
     def _log_store_error(self, op: str, description: str) -> None:
         operation_id = self._identity.operation_id if self._identity else "(none)"
         logger.warning("the %s of operation %s on %s failed: %s", op, operation_id, self.route, description)
-
-    def _is_protected(self) -> bool:
-        return self.settings.enabled and self.operation is not None
-
-    def _end_execution(self) -> None:
-        self.is_running = False
-        if self._is_protected():
-            _metrics.executions_in_flight.dec()
-            duration = time.perf_counter() - self._claimed_at
-            _metrics.histogram(_metrics.execution_duration, self.route).observe(duration)
-
-    def _observe_overhead(self, finish_started: float) -> None:
-        if self._is_protected():
-            overhead = self._claim_seconds + time.perf_counter() - finish_started
-            _metrics.histogram(_metrics.overhead_duration, self.route).observe(overhead)
 
     def _count(self, outcome: str) -> None:
         _metrics.counter(_metrics.requests, self.route, outcome).inc()

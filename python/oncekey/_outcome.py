@@ -1,0 +1,103 @@
+"""Decides an operation's outcome from what happened. It is the counterpart of the gateway's `settle`.
+
+Nothing here does I/O or knows a framework. `tests/test_outcome.py` has the rules as a table.
+"""
+
+from enum import Enum
+from typing import NamedTuple
+
+from oncekey._messages import Outcome, Response
+from oncekey._options import Mode, Settings
+
+
+class Ending(Enum):
+    """How the handler ended. The values explain an unknown outcome in the log."""
+
+    RETURNED = "the handler's response says so"
+
+    RAISED = "the handler raised an exception"
+    """The response was made from an exception. A transaction has been rolled back."""
+
+    NOT_STARTED = "the request was invalid, and an earlier attempt may have taken effect"
+    """Validation refused the request, and the handler provably never started."""
+
+    INTERRUPTED = "the handler was cancelled, or its response did not come to an end"
+
+    REPLACED = "middleware replaced the handler's success with an error, so it may have rolled back"
+
+    FAILED_LATER = (
+        "an exception after the response, such as a background task's, passed through a `yield` dependency or "
+        "middleware that may then have rolled back; if nothing commits after the response, set "
+        "commits_before_response=True"
+    )
+
+
+class Decision(NamedTuple):
+    outcome: Outcome
+    """`completed` records the response, `failed` and `released` free the key, and `unknown` holds it."""
+
+    commits: bool = False
+    """Whether the transaction of a transactional route commits the handler's writes."""
+
+    is_conclusive: bool = False
+    """Whether the response ends the operation whatever its other attempts did."""
+
+    cause: str = ""
+    """Why the outcome is unknown, in the words of `docs/operations/unknown-outcomes.md`."""
+
+
+_HANDLER_FAILED = Decision("unknown", cause="handler failed")
+
+
+def decide(
+    settings: Settings, response: Response | None, declared: Outcome | None, ending: Ending, *, is_takeover: bool
+) -> Decision:
+    """Needs only the response's status and headers (protocol rules Q10 and Q11).
+
+    `declared` is the value of its `Oncekey-Outcome` header, and `is_takeover` is whether an earlier attempt may have
+    taken effect.
+    """
+    if response is None or ending is Ending.INTERRUPTED:
+        return Decision("released") if settings.has_transaction else _HANDLER_FAILED
+    if declared is not None:
+        outcome = declared
+    elif ending is Ending.NOT_STARTED:
+        outcome = "released"
+    else:
+        outcome = settings.recording.classify(response.status, response.headers)
+    if settings.has_transaction:
+        return _decide_transaction(settings.mode, response.status, outcome, declared, ending)
+    return _decide_lease(settings.mode, response.status, outcome, declared, ending, is_takeover)
+
+
+def _decide_transaction(
+    mode: Mode, status: int, outcome: Outcome, declared: Outcome | None, ending: Ending
+) -> Decision:
+    has_returned = ending is Ending.RETURNED
+    if mode is Mode.ATOMIC_REQUESTS and has_returned:
+        # Django would commit whatever the status is. A 500 that has committed must not execute again.
+        return Decision("released" if outcome in ("failed", "released") else "completed", commits=True)
+    if declared is None and status >= 500:
+        return Decision("released")
+    if outcome == "completed":
+        return Decision("completed", commits=has_returned)
+    # A 401 may have counted a failed login.
+    return Decision("released", commits=has_returned and outcome == "released" and declared is None)
+
+
+def _decide_lease(
+    mode: Mode, status: int, outcome: Outcome, declared: Outcome | None, ending: Ending, is_takeover: bool
+) -> Decision:
+    says_saved = status < 400 if declared is None else declared == "completed"
+    if says_saved and ending in (Ending.REPLACED, Ending.FAILED_LATER):
+        return _HANDLER_FAILED
+    is_success = 200 <= status < 300 or status in (302, 303)
+    is_conclusive = outcome == "completed" and (is_success or declared is not None)
+    if declared is None:
+        if mode is Mode.RESUMABLE and (status >= 500 or outcome == "failed"):
+            outcome = "unknown"  # Some steps may be done, so the operation stays open for a retry.
+        elif is_takeover and not is_conclusive:
+            outcome = "unknown"  # The failure of this attempt does not disprove the effect of an earlier one.
+    if outcome == "unknown":
+        return Decision("unknown", cause=f"upstream status {status}" if status >= 400 else "reported by upstream")
+    return Decision(outcome, is_conclusive=is_conclusive)

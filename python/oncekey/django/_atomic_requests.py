@@ -1,0 +1,104 @@
+"""`ONCEKEY["TRANSACTIONAL"]`: the claim and the record join the transaction of `ATOMIC_REQUESTS`.
+
+    BEGIN, claim │ SAVEPOINT, the view, RELEASE or ROLLBACK TO │ complete, COMMIT
+
+oncekey begins first, so Django's own block becomes a savepoint. The writes commit exactly if Django releases it.
+"""
+
+from collections.abc import Callable
+from contextlib import ExitStack
+from enum import Enum, auto
+from typing import Any
+
+from oncekey._coroutines import run_sync
+from oncekey._drivers.django import DjangoConnection
+from oncekey._errors import TransactionError, logger, sqlstate
+from oncekey._messages import Outcome, Response
+from oncekey._outcome import Ending
+from oncekey._sql import Found
+from oncekey._transactional import TransactionalExecution
+
+_ACTIVE_TRANSACTION = "25001"
+
+
+class _Savepoint(Enum):
+    AWAITED = auto()
+    OPEN = auto()
+    RELEASED = auto()
+    ROLLED_BACK = auto()
+
+
+class AtomicRequestExecution(TransactionalExecution):
+    _connection: DjangoConnection
+    _savepoint = _Savepoint.AWAITED
+    _savepoint_name = ""
+    _watch: ExitStack | None = None
+
+    async def _begin_and_claim(self) -> Found | None:
+        if self._identity is None:
+            return None  # The view runs as it does without oncekey.
+        found = await super()._begin_and_claim()
+        if found is None:
+            # Django forgets `set_rollback` when the view returns, so only its statements tell what it decided.
+            self._watch = ExitStack()
+            self._watch.enter_context(self._connection.native.execute_wrapper(self._execute))
+        return found
+
+    def _execute(self, execute: Callable[..., Any], sql: Any, *arguments: Any) -> Any:
+        if self._savepoint is _Savepoint.AWAITED and isinstance(sql, str) and sql.startswith("SAVEPOINT "):
+            self._savepoint, self._savepoint_name = _Savepoint.OPEN, sql.removeprefix("SAVEPOINT ")
+        elif self._savepoint is _Savepoint.OPEN and sql == f"ROLLBACK TO SAVEPOINT {self._savepoint_name}":
+            self._savepoint = _Savepoint.ROLLED_BACK
+        elif self._savepoint is _Savepoint.OPEN and sql == f"RELEASE SAVEPOINT {self._savepoint_name}":
+            return self._release(execute, sql, *arguments)
+        try:
+            return execute(sql, *arguments)
+        except Exception as error:
+            if sqlstate(error) != _ACTIVE_TRANSACTION or "transaction" not in str(sql).lower():
+                raise
+            self._connection.misuse = TransactionError(
+                f'{self.route} sets its own isolation level, but under ONCEKEY["TRANSACTIONAL"] the claim comes first '
+                "in its transaction; mark the view with @idempotent() or IdempotentMixin to make it ordinary"
+            )
+            raise self._connection.misuse from error
+
+    def _release(self, execute: Callable[..., Any], sql: str, *arguments: Any) -> Any:
+        if self._connection.is_aborted():
+            # The view has caught a database error. Django's COMMIT would roll back without a word, and so does this.
+            self._savepoint = _Savepoint.ROLLED_BACK
+            return execute(f"ROLLBACK TO SAVEPOINT {self._savepoint_name}", *arguments)
+        # Django would have committed by now, so a template whose query fails must not undo the view's writes.
+        result = execute(f"{sql}; SAVEPOINT oncekey_view", *arguments)
+        self._savepoint = _Savepoint.RELEASED
+        return result
+
+    async def roll_back(self, error: BaseException | None = None) -> None:
+        """An exception after the view has returned, such as a template's, leaves the view's writes alone."""
+        if error is not None and self._savepoint is _Savepoint.RELEASED:
+            self._recover()
+        else:
+            await super().roll_back(error)
+
+    def _recover(self) -> None:
+        native = self._connection.native
+        if self._is_open and self._connection.is_aborted():
+            run_sync(self._connection.execute("ROLLBACK TO SAVEPOINT oncekey_view"))
+            native.set_rollback(False)
+
+    async def _settle(self, response: Response | None, ending: Ending) -> Response | None:
+        if self._watch is None:
+            return None
+        self._watch.close()
+        if ending is not Ending.INTERRUPTED:
+            ending = Ending.RETURNED if self._savepoint is _Savepoint.RELEASED else Ending.RAISED
+        return await super()._settle(response, ending)
+
+    async def _commit(self, record: Response | None) -> Found | None:
+        self._recover()
+        return await super()._commit(record)
+
+    def _check(self, declared: Outcome | None) -> None:
+        """No header may keep the writes from committing."""
+
+    def _report_invalid_header(self, error: ValueError) -> None:
+        logger.warning("ignoring a response header of %s: %s", self.route, error)

@@ -1,0 +1,208 @@
+"""Follows one request, and tells its `Execution` how the view ended.
+
+The middleware shares it with the view's decorator or mixin.
+"""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from django.db import connections
+from django.http import FileResponse, HttpRequest, HttpResponse, HttpResponseBase, StreamingHttpResponse
+
+from oncekey._coroutines import run_sync
+from oncekey._drivers.django import DjangoConnection, returning_to_pool
+from oncekey._errors import ConfigurationError
+from oncekey._execution import Execution
+from oncekey._messages import server_error
+from oncekey._operation import Slot
+from oncekey._options import Mode, Settings
+from oncekey._ordinary import OrdinaryExecution, ResumableExecution
+from oncekey._outcome import Ending
+from oncekey._transactional import TransactionalExecution
+from oncekey.django import _messages
+from oncekey.django._atomic_requests import AtomicRequestExecution
+from oncekey.django._settings import configuration
+from oncekey.django._store import get_store
+from oncekey.django._streams import Stream
+
+STATE = "oncekey_state"  # The attribute of a request.
+
+_EXECUTIONS: dict[Mode, type[Execution]] = {
+    Mode.ORDINARY: OrdinaryExecution,
+    Mode.RESUMABLE: ResumableExecution,
+    Mode.TRANSACTIONAL: TransactionalExecution,
+    Mode.ATOMIC_REQUESTS: AtomicRequestExecution,
+}
+
+
+class Skipped(BaseException):
+    """Carries a replay or a problem from the view to the middleware.
+
+    It is not an `Exception`, so the code in between neither handles it nor changes a response that was recorded
+    after its changes.
+    """
+
+    def __init__(self, response: HttpResponse) -> None:
+        self.response = response
+
+
+class RequestState(Slot):
+    """One request. Apart from `note_disconnect`, its methods use the database, so they run in the request's thread."""
+
+    omission: str | None = None
+    """Why `ONCEKEY["PATHS"]` leaves a request with a key unprotected."""
+
+    _execution: Execution | None = None
+    _ending = Ending.RETURNED
+    _scope: object = None
+    _stream: Stream | None = None
+    _is_from_settings = False
+    _is_in_handler = False
+    _has_client_left = False
+    _must_finish = False  # Whether the view has a claim or a transaction, so that it must not be cancelled.
+
+    def __init__(self, request: HttpRequest) -> None:
+        self._request = request
+
+    def begin(self) -> None:
+        """Called before the view, when the atomic blocks of other middleware can still be told from its own."""
+        config = configuration()
+        if config.settings.enabled and _messages.has_key_header(self._request, config.settings):
+            _messages.keep_body(self._request, config.settings.max_request_size)
+        self._connection = DjangoConnection(connections[config.alias])
+        self._connection.is_enclosed = self._connection.in_transaction()
+        self._is_in_test_case = self._connection.native.in_atomic_block and not self._connection.is_enclosed
+
+    def note_disconnect(self) -> bool:
+        """Ends the wait of a duplicate. Returns whether the view may be cancelled."""
+        self._has_client_left = True
+        return not self._must_finish
+
+    def start(self, settings: Settings, scope: object, view_request: Any = None) -> HttpResponse | None:
+        """Claims the request's key. Returns None if the view may run, and otherwise the response to send instead.
+
+        `view_request` is the request as the view gets it. It is None if `ONCEKEY["PATHS"]` protects the view.
+        """
+        self.omission = None
+        if self._execution is not None:
+            self._check_second_protection(self._execution, settings, scope)
+            return None
+        route = _messages.route_of(self._request)
+        settings.check_mode(route)
+        request = _messages.to_request(self._request, settings, view_request)
+        self._must_finish = settings.has_transaction or request.may_have_key(settings)
+        if self._must_finish and not settings.has_transaction:
+            self._refuse_open_transaction(route, settings.mode)
+        if self._must_finish and self._has_client_left:
+            return HttpResponse(status=503)  # The middleware that would record has gone too.
+        store = get_store(is_in_test_case=self._is_in_test_case)
+        execution = _EXECUTIONS[settings.mode](store, settings, route, request)
+        while not self._claim(execution, scope):
+            reply = run_sync(execution.answer(lambda: self._has_client_left))
+            if reply is not None:
+                return _messages.from_response(reply)
+        self._execution = execution
+        self._scope = scope
+        self._is_from_settings = view_request is None
+        execution.fill(self)
+        return None
+
+    def _claim(self, execution: Execution, scope: object) -> bool:
+        with returning_to_pool(self._connection.native):
+            return run_sync(execution.start(scope, self._connection))
+
+    def _refuse_open_transaction(self, route: str, mode: Mode) -> None:
+        if not self._connection.in_transaction():
+            return
+        if mode is Mode.RESUMABLE:
+            raise ConfigurationError(
+                f"{route} is resumable, so each step must commit by itself, but it is called inside a transaction; "
+                "under ATOMIC_REQUESTS, add @transaction.non_atomic_requests"
+            )
+        if self._connection.is_enclosed or not self._connection.native.settings_dict["ATOMIC_REQUESTS"]:
+            raise ConfigurationError(
+                f"{route} is called inside a transaction, but an ordinary route commits its claim before the view "
+                "and its record after it. Use ATOMIC_REQUESTS instead of middleware that opens a transaction, put "
+                "@idempotent above @transaction.atomic, or make the route transactional."
+            )
+
+    def _check_second_protection(self, execution: Execution, settings: Settings, scope: object) -> None:
+        """One protected view may call another, which is then part of the first one's operation."""
+        if self._is_from_settings:
+            if not execution.settings.has_transaction:
+                run_sync(execution.abandon())
+            raise ConfigurationError(
+                f'{execution.route} has its own @idempotent, so add its path to ONCEKEY["EXEMPT_PATHS"]'
+            )
+        outer, inner = execution.settings.mode, settings.mode
+        needs_same_mode = inner is Mode.TRANSACTIONAL or outer is Mode.RESUMABLE
+        if scope != self._scope or (needs_same_mode and inner is not outer):
+            raise ConfigurationError(f"{execution.route} is protected twice, in different ways; keep one of them")
+
+    @contextmanager
+    def watch_for_exception(self) -> Iterator[None]:
+        """Surrounds the handler, because REST Framework and django-ninja turn its exceptions into responses."""
+        if self._is_in_handler:
+            yield  # The handler decides what an exception means in a view that it calls.
+            return
+        self._is_in_handler = True
+        self._ending = Ending.RETURNED  # A decorator may be calling the handler again.
+        try:
+            yield
+        except Exception as error:
+            self._ending = Ending.RAISED
+            self._connection.explain(error)
+            raise
+        finally:
+            self._is_in_handler = False
+
+    def note_exception(self, error: Exception) -> None:
+        """Ends the transaction before other middleware and the error views use the connection."""
+        self._ending = Ending.RAISED
+        if self._execution is not None:
+            run_sync(self._execution.roll_back(error))
+
+    def finish(self, response: HttpResponseBase) -> HttpResponseBase:
+        """Records the rendered response. Returns it with oncekey's headers, or another one to send instead."""
+        execution = self._execution
+        if execution is None:
+            return response
+        if getattr(response, "exception", False) is True:
+            self._ending = Ending.RAISED  # REST Framework has handled one from outside the protected function.
+        if response.status_code < 400 and self._needs_session(execution):
+            # A cookie that is not recorded is left to the session's middleware, which may choose another lifetime.
+            _messages.save_session(self._request, response if execution.settings.store_set_cookie else HttpResponse())
+        record = _messages.to_response(response, execution.settings)
+        is_stream = response.streaming and not isinstance(response, FileResponse)
+        # A stream that declares its outcome, such as an endless feed, has done its work.
+        is_working = is_stream and execution.declared_outcome(record) is None
+        if not (is_working and execution.records_body(record, self._ending)):
+            replacement = run_sync(execution.finish(record, self._ending))
+            if replacement is not None:
+                return _messages.from_response(replacement)
+        if is_stream and isinstance(response, StreamingHttpResponse):
+            self._stream = Stream(response, execution, record)
+        _messages.update_headers(response, record.headers, execution.client_headers(record.headers))
+        return response
+
+    def _needs_session(self, execution: Execution) -> bool:
+        """Whether the record depends on the session: for its cookie, or because a failed save undoes the success."""
+        if not execution.has_claim:
+            return False
+        is_modified = getattr(getattr(self._request, "session", None), "modified", False)
+        return execution.settings.store_set_cookie or (is_modified and not execution.settings.has_transaction)
+
+    def drain(self) -> None:
+        """Runs a streamed response that Django will not send, because its client has left."""
+        if self._stream is not None:
+            self._stream.drain()
+
+    def abort(self, error: BaseException) -> None:
+        """Called if there is no response, as when a worker is told to exit."""
+        if self._execution is None:
+            return
+        if isinstance(error, Exception):
+            run_sync(self._execution.finish(server_error(), Ending.RAISED))
+        else:
+            run_sync(self._execution.finish(None, Ending.INTERRUPTED))

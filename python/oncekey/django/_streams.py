@@ -1,0 +1,152 @@
+"""Keeps a streamed response inside its operation, and records it when it ends.
+
+Django produces the pieces after every middleware has returned, and stops when the client leaves. The stream may be
+the part that does the work, so one that is being recorded goes on without its client.
+"""
+
+import asyncio
+import time
+from collections.abc import AsyncIterator, Iterator
+from contextlib import suppress
+from typing import Any
+
+from asgiref.sync import async_to_sync, sync_to_async
+from django.db import close_old_connections
+from django.http import StreamingHttpResponse
+
+from oncekey._coroutines import run_sync
+from oncekey._errors import logger
+from oncekey._execution import Execution, State
+from oncekey._messages import STREAM_GRACE_SECONDS, BodyCopy, Response
+from oncekey._operation import Slot
+from oncekey._outcome import Ending
+
+# The event loop keeps only weak references to its tasks.
+_producers: set[asyncio.Task[None]] = set()
+
+
+class Stream:
+    """Takes over the content of `response`. If `execution` is still running, it finishes with `record` and the body."""
+
+    def __init__(self, response: StreamingHttpResponse, execution: Execution, record: Response) -> None:
+        self._execution = execution
+        self._record = record
+        self._copy = BodyCopy(execution.settings.max_response_size)
+        self._slot = Slot()
+        execution.fill(self._slot)
+        self._is_async = response.is_async
+        self._pieces: Any = response.streaming_content
+        self._is_being_produced = False
+        if execution.state is not State.RUNNING:
+            response.streaming_content = self._aread() if self._is_async else self._read()
+            return
+        response.streaming_content = self._arelay() if self._is_async else self._read()
+        close = response.close
+
+        def drain_and_close() -> None:
+            try:
+                self.drain()
+            finally:
+                close()
+
+        # `close` is the only sign that a WSGI client has left. It closes the view's iterator first, and has no hook.
+        response.close = drain_and_close  # type: ignore[method-assign]
+
+    def drain(self) -> None:
+        """Runs what is left of the stream without a client."""
+        if self._execution.state is not State.RUNNING or self._is_being_produced:
+            return
+        deadline = time.monotonic() + STREAM_GRACE_SECONDS
+        try:
+            if self._is_async:
+                async_to_sync(self._adrain)()
+            else:
+                for _ in self._read():
+                    if time.monotonic() >= deadline:
+                        break
+        except Exception:
+            self._log_failure()
+        finally:
+            self._finish(Ending.INTERRUPTED)
+
+    def _read(self) -> Iterator[bytes]:
+        while True:
+            try:
+                with self._slot.copy():
+                    piece = next(self._pieces, None)
+            except BaseException:
+                self._finish(Ending.INTERRUPTED)
+                raise
+            if piece is None:
+                self._finish(Ending.RETURNED)
+                return
+            self._copy.add(piece)
+            yield piece
+
+    async def _aread(self) -> AsyncIterator[bytes]:
+        while True:
+            with self._slot.copy():
+                piece = await anext(self._pieces, None)
+            if piece is None:
+                return
+            yield piece
+
+    async def _adrain(self) -> None:
+        async with asyncio.timeout(STREAM_GRACE_SECONDS):
+            async for piece in self._aread():
+                self._copy.add(piece)
+        await sync_to_async(self._finish)(Ending.RETURNED)
+
+    async def _arelay(self) -> AsyncIterator[bytes]:
+        """Produces the pieces in another task, because Django cancels this one when the client leaves."""
+        self._is_being_produced = True
+        queue: asyncio.Queue[bytes | Exception | None] = asyncio.Queue(1)
+        has_left = asyncio.Event()
+        producer = asyncio.create_task(self._produce(queue, has_left))
+        _producers.add(producer)
+        producer.add_done_callback(_producers.discard)
+
+        def leave(*_: object) -> None:
+            if not has_left.is_set() and not producer.done():
+                has_left.set()
+                with suppress(asyncio.QueueEmpty):
+                    queue.get_nowait()  # The producer may be waiting for room.
+                timer = producer.get_loop().call_later(STREAM_GRACE_SECONDS, producer.cancel)
+                producer.add_done_callback(lambda _: timer.cancel())
+
+        # If Django is cancelled while it sends a piece, nothing is raised here.
+        sender = asyncio.current_task()
+        assert sender is not None
+        sender.add_done_callback(leave)
+        try:
+            while (piece := await queue.get()) is not None:
+                if isinstance(piece, Exception):
+                    raise piece
+                yield piece
+        except asyncio.CancelledError:
+            leave()
+            await asyncio.wait([producer])  # The request keeps its thread and its connections until then.
+            raise
+
+    async def _produce(self, queue: asyncio.Queue[bytes | Exception | None], has_left: asyncio.Event) -> None:
+        ending, failure = Ending.INTERRUPTED, None
+        try:
+            async for piece in self._aread():
+                self._copy.add(piece)
+                await (asyncio.sleep(0) if has_left.is_set() else queue.put(piece))
+            ending = Ending.RETURNED
+        except Exception as error:
+            failure = error
+            if has_left.is_set():
+                self._log_failure()
+        finally:
+            await sync_to_async(self._finish)(ending)
+            await (sync_to_async(close_old_connections)() if has_left.is_set() else queue.put(failure))
+
+    def _finish(self, ending: Ending) -> None:
+        if self._execution.state is State.RUNNING:
+            self._record.body = self._copy.join()
+            run_sync(self._execution.finish(self._record, ending))
+
+    def _log_failure(self) -> None:
+        logger.exception("the response of %s failed after its client had left", self._execution.route)

@@ -1,0 +1,87 @@
+"""Carries the handler's response to the client, and to its record."""
+
+from starlette.types import Message, Send
+
+from oncekey._execution import Execution
+from oncekey._messages import BodyCopy, Response
+from oncekey._outcome import Ending
+
+
+class ReplacedError(Exception):
+    """Ends a route whose writes were rolled back and whose client got another response, before its tasks run."""
+
+
+async def send_response(response: Response, send: Send) -> None:
+    body = response.body or b""
+    headers = list(response.headers)
+    if response.status not in (204, 304):
+        headers.append((b"content-length", b"%d" % len(body)))
+    await send({"type": "http.response.start", "status": response.status, "headers": headers})
+    await send({"type": "http.response.body", "body": body})
+
+
+class ResponseRelay:
+    """Takes the place of `send` for one response, and keeps a copy of it. `start` is its first message."""
+
+    is_complete = False
+    """Whether the body has come to its end."""
+
+    is_replaced = False
+    """Whether the client got another response instead. `send` has then raised `ReplacedError`."""
+
+    def __init__(self, execution: Execution, start: Message, ending: Ending, *, stores_body: bool) -> None:
+        headers = [(name.lower(), value) for name, value in start.get("headers", ())]
+        self.response = Response(start["status"], headers, None)
+        self.ending = ending
+        self._execution = execution
+        self._copy = BodyCopy(execution.settings.max_response_size) if stores_body and execution.has_claim else None
+        self._held: list[Message] | None = [] if execution.settings.has_transaction else None
+
+    def stops_with_client(self) -> bool:
+        """Returns whether the work is done although the body is not, as with a file or an endless feed."""
+        is_file = b"accept-ranges" in dict(self.response.headers)
+        return is_file or self._execution.declared_outcome(self.response) == "completed"
+
+    async def send(self, message: Message, send: Send) -> None:
+        if message["type"] == "http.response.start":
+            message = {**message, "headers": self._execution.client_headers(self.response.headers)}
+        elif not self.is_complete:
+            self._collect(message)
+        if self._held is not None:
+            await self._send_after_commit(self._held, message, send)
+            return
+        execution = self._execution
+        if message["type"] == "http.response.start" and not execution.records_body(self.response, self.ending):
+            await execution.finish(self.response, self.ending)
+        await send(message)
+        if self.is_complete and execution.settings.commits_before_response:
+            await execution.finish(self.response, self.ending)
+
+    def _collect(self, message: Message) -> None:
+        self.is_complete = not message.get("more_body", False)
+        if message["type"] != "http.response.body":
+            self._copy = None  # The server sends a file by itself.
+        if self._copy is not None:
+            self._copy.add(message.get("body", b""))
+            if self.is_complete:
+                self.response.body = self._copy.join()
+
+    async def _send_after_commit(self, held: list[Message], message: Message, send: Send) -> None:
+        """Holds the response back until it can be recorded. A stream may take long, so its body is left out."""
+        held.append(message)
+        if not self.is_complete and self._copy is not None and not self._copy.is_too_large and self._has_small_body():
+            return
+        self._held = self._copy = None
+        replacement = await self._execution.finish(self.response, self.ending)
+        if replacement is not None:
+            self.is_replaced = True
+            await send_response(replacement, send)
+            raise ReplacedError
+        for each in held:
+            await send(each)
+
+    def _has_small_body(self) -> bool:
+        # Only a streamed response has no length, apart from one that cannot have a body.
+        default = b"0" if self.response.status in (204, 304) else b""
+        length = dict(self.response.headers).get(b"content-length", default)
+        return length.isdigit() and int(length) <= self._execution.settings.max_response_size

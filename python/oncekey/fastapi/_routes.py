@@ -1,0 +1,236 @@
+"""How each route is protected. All of it is worked out, and checked, at startup."""
+
+import inspect
+from collections.abc import Callable
+from functools import cached_property
+from typing import Any
+
+from fastapi import FastAPI
+from fastapi.routing import APIRoute
+from starlette.requests import HTTPConnection
+from starlette.types import Scope
+
+from oncekey._drivers import adapt
+from oncekey._drivers.base import Connection
+from oncekey._errors import ConfigurationError, logger
+from oncekey._execution import Execution
+from oncekey._messages import Request
+from oncekey._options import SAFE_METHODS, Mode, Settings
+from oncekey._ordinary import OrdinaryExecution, ResumableExecution
+from oncekey._transactional import TransactionalExecution
+from oncekey.fastapi._internals import Route, find_routes, has_middleware_after_response, is_generator, validate
+from oncekey.fastapi._store import Database
+
+_EXECUTIONS: dict[Mode, type[Execution]] = {
+    Mode.ORDINARY: OrdinaryExecution,
+    Mode.RESUMABLE: ResumableExecution,
+    Mode.TRANSACTIONAL: TransactionalExecution,
+}
+
+
+class Protection:
+    """What an oncekey dependency asks for. `get_db` gives the session of a transactional route."""
+
+    is_fallback = False
+    """Whether it applies only to a route that has no other."""
+
+    overridden: frozenset[str] = frozenset()
+    """The names of the arguments that were passed to `with_options`, `resumable` or `transactional`."""
+
+    has_route_class = False
+    """Whether the application has asked this `Idempotency` to protect whole routers."""
+
+    def __init__(
+        self,
+        database: Database,
+        settings: Settings,
+        scope: Callable[..., Any],
+        get_db: Callable[..., Any] | None,
+        root: "Protection | None",
+    ) -> None:
+        self.database = database
+        self.settings = settings
+        self.scope = scope
+        self.get_db = get_db
+        self.root = root or self
+
+
+class ProtectedRoute:
+    """A route that has an oncekey dependency. Creating it raises `ConfigurationError` if they do not fit together."""
+
+    def __init__(self, app: FastAPI, route: Route, protections: list[Protection]) -> None:
+        self.route = route
+        self.protections = protections
+        # If a router and its route both have one, the route's applies.
+        explicit = [protection for protection in protections if not protection.is_fallback]
+        self.protection = (explicit or protections)[-1]
+        self.database = self.protection.database
+        self.settings = self.protection.settings
+        others = [other for other in route.dependencies if not isinstance(other, Protection)]
+        self.has_exit_code = any(map(is_generator, others))
+        self.needs_admission = self.database.is_synchronous or route.uses_thread_before(self.protection)
+        self._app = app
+        self._parameters_before = route.parameters_before(self.protection, {})
+        self._is_async = inspect.iscoroutinefunction(route.endpoint)
+        self._check(explicit[:-1])
+
+    def is_turned_off(self) -> bool:
+        """Tests turn all routes off by overriding the `Idempotency` from which they come."""
+        root: object = self.protection.root
+        return root in self._app.dependency_overrides
+
+    def current_settings(self) -> Settings:
+        return self.settings.update({"enabled": False}) if self.is_turned_off() else self.settings
+
+    def create_execution(self, request: Request) -> Execution:
+        settings = self.current_settings()
+        if settings.enabled:
+            self.database.check()
+        return _EXECUTIONS[settings.mode](self.database.store(), settings, self.route.path, request)
+
+    def errors_before(self, request: HTTPConnection) -> list[Any]:
+        """Returns the validation errors of the dependencies that precede oncekey's.
+
+        FastAPI skips a dependency whose parameters are invalid, such as an access check without its header, and
+        goes on to the next. Nothing tells that one about it.
+        """
+        overrides = self._app.dependency_overrides
+        parameters = self.route.parameters_before(self.protection, overrides) if overrides else self._parameters_before
+        return validate(parameters, request)
+
+    def _check(self, replaced: list[Protection]) -> None:
+        route = self.route
+        self.settings.check_mode(route.path)
+        for other in self.protections:
+            if other.settings.mode not in (Mode.ORDINARY, self.settings.mode):
+                modes = f"{other.settings.mode.value} and {self.settings.mode.value}"
+                raise ConfigurationError(f"{route.path} is both {modes}; keep one of them")
+        # Without its router's scope or `ttl`, for example, the route could leak a response or repeat an operation.
+        lost = {name for outer in replaced for name in outer.overridden} - self.protection.overridden
+        if lost and self.settings.enabled:
+            raise ConfigurationError(
+                f"the oncekey dependency of {route.path} replaces its router's, which sets {', '.join(sorted(lost))}; "
+                "pass the same options to the route's `with_options`, `resumable` or `transactional`"
+            )
+        ignores_body = any(not name.startswith("query:") for name in self.settings.fingerprint_ignore)
+        if ignores_body and route.reads_body_before(self.protection):
+            raise ConfigurationError(
+                f"a dependency of {route.path} reads the body before oncekey, and FastAPI would skip it for a retry "
+                "that omits an ignored value; remove fingerprint_ignore, or move the value to a header"
+            )
+        get_db = self.protection.get_db
+        if get_db is not None and is_generator(route.endpoint):
+            raise ConfigurationError(
+                f"{route.path} is transactional, but its handler has `yield`, so it would run only after the commit; "
+                "do the writes first and return a StreamingResponse, or make the route ordinary"
+            )
+        if get_db is not None and not route.shares_result(get_db, self.protection):
+            raise ConfigurationError(
+                f"{route.path} is transactional, so its handler must use the same session as oncekey, until the "
+                'response is sent; declare it with a plain `Depends(get_db)`, without scope="function" or use_cache, '
+                "and not under `Security`"
+            )
+
+    def check_at_startup(self) -> None:
+        """Makes the check of `adapt` early, if the engine or the dependency shows that sessions are synchronous."""
+        get_db = self.protection.get_db
+        if get_db is not None and (self.database.is_synchronous or inspect.isgeneratorfunction(get_db)):
+            self._refuse_async_handler()
+
+    def warn_of_unused_session(self) -> None:
+        """A plain function may return a session that the handler gets elsewhere, such as from middleware."""
+        get_db = self.protection.get_db
+        if get_db is not None and is_generator(get_db) and not self.route.uses_of(get_db):
+            logger.warning(
+                "%s is transactional, but its handler does not depend on %s, the only session that oncekey commits",
+                self.route.path,
+                getattr(get_db, "__name__", get_db),
+            )
+
+    def skips_listed_dependency(self) -> bool:
+        """Returns whether the route lists a dependency that a replay would not reach, which may be an access check."""
+        later = self.route.listed_after(self.protection)
+        return self.settings.enabled and any(not isinstance(other, Protection) for other in later)
+
+    def adapt(self, db: object) -> Connection | None:
+        """Returns the connection of a transactional route."""
+        if self.protection.get_db is None:
+            return None
+        connection = adapt(db)
+        if not isinstance(connection, Connection):
+            raise ConfigurationError(f"{self.route.path} needs a session or a connection, not a {type(db).__name__}")
+        if not connection.is_async:
+            self._refuse_async_handler()
+        return connection
+
+    def _refuse_async_handler(self) -> None:
+        # It would block the event loop while it waits for a lock, and the lock's holder needs the loop to commit.
+        if self._is_async:
+            raise ConfigurationError(
+                f"{self.route.path} is transactional, and its session or the engine of `Idempotency` is synchronous; "
+                "declare its handler with `def` instead of `async def`, or make the route ordinary"
+            )
+
+
+class RouteTable:
+    """The routes of one application."""
+
+    def __init__(self, app: FastAPI) -> None:
+        self.app = app
+        self.protected: list[ProtectedRoute] = []
+        self.mounted_apps: list[FastAPI] = []
+        self.parent: RouteTable | None = None  # That of the application in which this one is mounted.
+        # A router can be included several times, so one of its routes can have several entries.
+        self._entries: dict[int, list[tuple[Route, ProtectedRoute | None]]] = {}
+        self._with_admission: list[ProtectedRoute] = []
+
+    @cached_property
+    def has_exit_code(self) -> bool:
+        """Whether middleware may commit or roll back after the response and its background tasks."""
+        return has_middleware_after_response(self.app) or (self.parent is not None and self.parent.has_exit_code)
+
+    def load(self) -> list[ProtectedRoute]:
+        """Reads the routes again. Returns the protected ones."""
+        entries: dict[int, list[tuple[Route, ProtectedRoute | None]]] = {}
+        mounted_apps = []
+        for route in find_routes(self.app.routes):
+            if isinstance(route, FastAPI):
+                mounted_apps.append(route)
+                continue
+            protections = [dependency for dependency in route.dependencies if isinstance(dependency, Protection)]
+            is_protected = protections and route.methods - SAFE_METHODS
+            protected = ProtectedRoute(self.app, route, protections) if is_protected else None
+            entries.setdefault(id(route.original), []).append((route, protected))
+        self._entries = entries
+        self.mounted_apps = mounted_apps
+        self.protected = [protected for routes in entries.values() for _, protected in routes if protected is not None]
+        self._with_admission = [route for route in self.protected if route.needs_admission]
+        return self.protected
+
+    def unprotected_writes(self) -> list[str]:
+        """Returns the paths of the loaded routes that accept a write and have no oncekey dependency."""
+        entries = [entry for routes in self._entries.values() for entry in routes]
+        return sorted({route.path for route, protected in entries if not protected and route.methods - SAFE_METHODS})
+
+    def has_protected_routes(self) -> bool:
+        return bool(self.load()) or any(RouteTable(app).has_protected_routes() for app in self.mounted_apps)
+
+    def find_admission(self, scope: Scope) -> ProtectedRoute | None:
+        """Returns a route that needs admission, and that the router is likely to choose for a request."""
+        for protected in self._with_admission:
+            if scope["method"] in protected.route.methods and protected.route.matches(scope):
+                return protected
+        return None
+
+    def find(self, scope: Scope) -> ProtectedRoute | None:
+        """Returns the route that the router has chosen for a request, if it is protected."""
+        if not isinstance(scope.get("route"), APIRoute) or scope["app"] is not self.app:
+            return None
+        for is_reloaded in (False, True):
+            if is_reloaded:
+                self.load()  # The route was added after the application started.
+            entries = self._entries.get(id(scope["route"]), ())
+            for route, protected in entries:
+                if len(entries) == 1 or route.matches(scope):
+                    return protected
+        return None

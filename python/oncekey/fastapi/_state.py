@@ -1,0 +1,171 @@
+"""Follows one request, and tells its `Execution` how the handler ended.
+
+In FastAPI, a response is not the end. A `yield` dependency or middleware may commit after it, or fail to. So the
+success of an ordinary route is recorded only when the whole application has returned.
+"""
+
+import time
+from contextlib import suppress
+from enum import Enum, auto
+
+import anyio
+from fastapi.exceptions import RequestValidationError
+from starlette.types import Message, Receive, Send
+
+from oncekey._drivers.base import Connection
+from oncekey._errors import ConfigurationError
+from oncekey._execution import Execution, State
+from oncekey._messages import STREAM_GRACE_SECONDS, Response, server_error
+from oncekey._operation import Slot
+from oncekey._outcome import Ending
+from oncekey.fastapi._internals import precedes_handler
+from oncekey.fastapi._response import ReplacedError, ResponseRelay
+
+_POLL_SECONDS = 0.05
+
+
+class Phase(Enum):
+    BEFORE_HANDLER = auto()  # No handler has been allowed to run.
+    IN_ROUTE = auto()  # The handler, its response, its tasks or its dependencies' exit code is running.
+    IN_MIDDLEWARE = auto()  # The route has returned, and the application's middleware has yet to.
+
+
+class RequestState(Slot):
+    """One request, as the server sees it. `receive` and `send` stand between the server and all middleware."""
+
+    phase = Phase.BEFORE_HANDLER
+    execution: Execution | None = None
+
+    _scope: object = None
+    _has_exit_code = False  # Whether anything between the route and the server may commit after the response.
+    _error: BaseException | None = None  # What the route raised instead of a response, or after it.
+    _relay: ResponseRelay | None = None
+    _is_from_middleware = False  # Whether middleware made the response, from the handler's exception.
+    _client_status: int | None = None
+    _left_at: float | None = None  # When the client was found to be gone, by `time.monotonic()`.
+
+    def __init__(self, receive: Receive) -> None:
+        self._receive = receive
+
+    async def start(
+        self, execution: Execution, scope: object, connection: Connection | None, *, has_exit_code: bool
+    ) -> bool:
+        """Claims the key for the caller `scope`. Returns whether the handler may run."""
+        if self.phase is Phase.IN_ROUTE:
+            raise ConfigurationError("one request cannot run two protected routes at the same time")
+        if self.execution is None or not self._is_repeated(self.execution, execution, scope):
+            if self.execution is not None:
+                await self.execution.finish(None, Ending.INTERRUPTED)
+            self.phase, self.execution = Phase.BEFORE_HANDLER, None
+            if not await execution.start(scope, connection):
+                return False
+            self.execution = execution
+            execution.fill(self)
+        self.phase = Phase.IN_ROUTE
+        self._scope = scope
+        self._has_exit_code = has_exit_code
+        self._error = self._relay = None
+        return True
+
+    def _is_repeated(self, earlier: Execution, execution: Execution, scope: object) -> bool:
+        """Returns whether middleware calls the route again after an error, which is still one execution."""
+        if earlier.state is not State.RUNNING or earlier.settings.has_transaction:
+            return False
+        has_failed = self._relay is None or self._relay.response.status >= 400
+        return has_failed and execution.request == earlier.request and scope == self._scope
+
+    def note_error(self, error: BaseException) -> None:
+        self._error = error
+
+    def leave_route(self) -> None:
+        self.phase = Phase.IN_MIDDLEWARE
+
+    @property
+    def is_unanswered(self) -> bool:
+        """Whether the handler has raised an exception, for which there is no response yet."""
+        return self._relay is None and self._client_status is None and isinstance(self._error, Exception)
+
+    @property
+    def is_replaced(self) -> bool:
+        """Whether the client got another response than the handler's, because the commit failed."""
+        return self._relay is not None and self._relay.is_replaced
+
+    async def relay(self, message: Message, send: Send) -> None:
+        """Takes the handler's response before middleware changes it."""
+        if self._relay is None and message["type"] == "http.response.start":
+            assert self.execution is not None
+            error, self._error = self._error, None  # An exception that has become this response cannot undo it.
+            ending = Ending.RETURNED if error is None else Ending.RAISED
+            is_invalid = isinstance(error, RequestValidationError)
+            if is_invalid and precedes_handler(error):
+                ending = Ending.NOT_STARTED
+            # The response to an invalid request echoes it, with any password.
+            self._relay = ResponseRelay(self.execution, message, ending, stores_body=not is_invalid)
+        await (send(message) if self._relay is None else self._relay.send(message, send))
+
+    async def send(self, send: Send, message: Message) -> None:
+        """Watches the response that the client gets."""
+        if message["type"] == "http.response.start":
+            self._is_from_middleware = self.is_unanswered
+            self._client_status = message["status"]
+        try:
+            if not self._is_from_middleware:
+                await send(message)
+            elif not self.is_replaced:
+                with suppress(ReplacedError):
+                    await self.relay(message, send)
+        except OSError:  # Since version 2.4 of ASGI's HTTP specification, this is how a disconnect shows.
+            self._left_at = self._left_at or time.monotonic()
+            if not self._hides_disconnect():
+                raise
+
+    async def receive(self) -> Message:
+        """Hides a disconnect until the response is complete. Starlette would stop a stream in mid-work."""
+        if self._left_at is None:
+            message = await self._receive()
+            if message["type"] != "http.disconnect":
+                return message
+            self._left_at = time.monotonic()
+        while not self._has_responded() and self._hides_disconnect():  # noqa: ASYNC110, because time ends it too
+            await anyio.sleep(_POLL_SECONDS)
+        return {"type": "http.disconnect"}
+
+    def _has_responded(self) -> bool:
+        return self._relay is not None and self._relay.is_complete and self._client_status is not None
+
+    def _hides_disconnect(self) -> bool:
+        execution, relay = self.execution, self._relay
+        if execution is None or not execution.has_claim or execution.settings.has_transaction:
+            return False
+        if relay is not None and relay.stops_with_client():
+            return False
+        if time.monotonic() < (self._left_at or 0) + STREAM_GRACE_SECONDS:
+            return True
+        if relay is not None and not relay.is_complete:
+            relay.ending = Ending.INTERRUPTED  # A stream that sees the disconnect may end as if it were done.
+        return False
+
+    async def finish(self, error: BaseException | None = None) -> None:
+        """Called when the application has returned, or has raised `error`."""
+        execution = self.execution
+        if execution is not None and execution.state is State.RUNNING:
+            if execution.settings.has_transaction and self.phase is Phase.IN_ROUTE:
+                return  # Middleware has stopped waiting for the handler, which still ends its own transaction.
+            with anyio.CancelScope(shield=True):
+                await execution.finish(*self._find_ending(execution, error))
+        self._error = None  # Its traceback refers to this object, so only the garbage collector could free them.
+
+    def _find_ending(self, execution: Execution, error: BaseException | None) -> tuple[Response | None, Ending]:
+        relay = self._relay
+        if relay is None or execution.settings.has_transaction:
+            return (server_error(), Ending.RAISED) if self.is_unanswered else (None, Ending.INTERRUPTED)
+        response = relay.response
+        if relay.ending is Ending.INTERRUPTED or not (relay.is_complete or relay.stops_with_client()):
+            return response, Ending.INTERRUPTED
+        if relay.ending is Ending.NOT_STARTED:
+            return response, Ending.NOT_STARTED
+        if self._client_status is None or (self._client_status >= 400 and self._client_status != response.status):
+            return response, Ending.REPLACED
+        # The route's exception may be a background task's. Whatever it passed through may have rolled back.
+        may_have_rolled_back = error is not None if self._error is None else self._has_exit_code
+        return response, Ending.FAILED_LATER if may_have_rolled_back else relay.ending
