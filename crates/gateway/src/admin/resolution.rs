@@ -12,6 +12,7 @@ use oncekey_core::policy::RecordingPolicy;
 use oncekey_core::response::{RecordedBody, strip_reserved};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
+use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::admin::changes::RecordAction;
@@ -53,7 +54,9 @@ pub(crate) struct ResponseJson {
     #[schema(minimum = 200, maximum = 599)]
     status: u16,
     headers: Option<HeaderLines>,
-    body: Option<String>,
+    /// A string is the body's text. Any other value is sent as JSON, with `application/json` as the default `Content-Type`.
+    #[schema(value_type = Option<serde_json::Value>)]
+    body: Option<Box<RawValue>>,
     /// An alternative to `body` for binary content.
     body_base64: Option<String>,
     trailers: Option<HeaderLines>,
@@ -63,13 +66,9 @@ impl ResponseJson {
     fn into_action(self) -> Result<RecordAction, String> {
         let status = StatusCode::from_u16(self.status).ok().filter(|_| (200..600).contains(&self.status));
         let status = status.ok_or_else(|| format!("status {} cannot be recorded; allowed: 200 to 599", self.status))?;
-        let (headers, trailers) = (header_map(self.headers)?, header_map(self.trailers)?);
-        // JSON within JSON is easily mistyped, and a client may get the response before anyone notices.
-        if let Some(text) = self.body.as_deref().filter(|text| !text.is_empty() && is_json(&headers)) {
-            let invalid = |error| format!("the Content-Type is JSON, but the body is not: {error}");
-            serde_json::from_str::<IgnoredAny>(text).map_err(invalid)?;
-        }
-        let body = match (self.body, self.body_base64) {
+        let (mut headers, trailers) = (header_map(self.headers)?, header_map(self.trailers)?);
+        let text = self.body.map(|body| body_text(&body, &mut headers)).transpose()?;
+        let body = match (text, self.body_base64) {
             (Some(_), Some(_)) => return Err(r#"set "body" or "body_base64", not both"#.to_owned()),
             (text, None) => text.unwrap_or_default().into_bytes(),
             (None, Some(text)) => STANDARD.decode(text).map_err(|error| format!("the body is not base64: {error}"))?,
@@ -83,6 +82,27 @@ impl ResponseJson {
         let response = RecordedResponse::new(status, &headers, RecordedBody::Stored(body.into()), &recording);
         Ok(RecordAction::Resolve(Some(Arc::new(response.with_trailers(&trailers, &recording)))))
     }
+}
+
+/// Returns the text to replay for the member `body`, and adds the `Content-Type` of a JSON value if it is missing.
+fn body_text(body: &RawValue, headers: &mut HeaderMap) -> Result<String, String> {
+    if !body.get().starts_with('"') {
+        headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static("application/json"));
+        if !is_json(headers) {
+            return Err(
+                r#"the body is JSON, but the Content-Type is not; change it, or make "body" a string"#.to_owned()
+            );
+        }
+        // The value is kept as it was written, because parsing could round a long ID or an amount.
+        return Ok(body.get().to_owned());
+    }
+    let text: String = serde_json::from_str(body.get()).map_err(|error| format!("the body is invalid: {error}"))?;
+    // JSON within JSON is easily mistyped, and a client may get the response before anyone notices.
+    if !text.is_empty() && is_json(headers) {
+        let invalid = |error| format!("the Content-Type is JSON, but the body is not: {error}");
+        serde_json::from_str::<IgnoredAny>(&text).map_err(invalid)?;
+    }
+    Ok(text)
 }
 
 fn is_json(headers: &HeaderMap) -> bool {
@@ -115,4 +135,27 @@ fn header_map(lines: Option<HeaderLines>) -> Result<HeaderMap, String> {
     }
     strip_reserved(&mut headers, &KEY_HEADER);
     Ok(headers)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn body_is_text_or_a_json_value_as_written() {
+        let exact = r#"{"id":18446744073709551617, "amount":12.10}"#;
+        // Each case has the headers and the body that are given, and the Content-Type and the body to replay.
+        for (headers, body, content_type, replayed) in [
+            ("{}", exact, Some("application/json"), exact),
+            ("{}", "[1]", Some("application/json"), "[1]"),
+            (r#"{"Content-Type":"application/hal+json"}"#, "{}", Some("application/hal+json"), "{}"),
+            ("{}", r#""{\"id\":2}""#, None, r#"{"id":2}"#),
+            ("{}", "null", None, ""),
+        ] {
+            let json = format!(r#"{{"status": 201, "headers": {headers}, "body": {body} }}"#);
+            let Ok(RecordAction::Resolve(Some(response))) = parse_response(json.as_bytes()) else { panic!("{json}") };
+            assert_eq!(response.headers.get(CONTENT_TYPE).map(|value| value.to_str().unwrap()), content_type, "{json}");
+            assert_eq!(response.body, RecordedBody::Stored(replayed.into()), "{json}");
+        }
+    }
 }

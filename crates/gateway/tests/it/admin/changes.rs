@@ -122,6 +122,17 @@ async fn accepts_header_pairs_and_base64_body() {
 }
 
 #[tokio::test]
+async fn accepts_json_object_as_body() {
+    let fixture = fixture().await;
+    let id = fixture.unknown("k-1").await;
+    let resolution = r#"{"as":"completed","response":{"status":201,"body":{"id":2}}}"#;
+    assert_eq!(fixture.resolve(id, resolution).await.status, 200);
+    let record = fixture.get(&format!("/api/v1/records/{id}?body=true")).await.json();
+    let expected = json!({"status": 201, "headers": [["content-type", "application/json"]], "body": r#"{"id":2}"#});
+    assert_eq!(record["response"], expected);
+}
+
+#[tokio::test]
 async fn accepts_and_returns_trailers() {
     let fixture = fixture().await;
     let id = fixture.unknown("k-1").await;
@@ -190,6 +201,10 @@ async fn invalid_resolution_changes_nothing() {
         (
             r#"{"as":"completed","response":{"status":200,"headers":{"Content-Type":"application/json"},"body":"{"}}"#,
             "the body is not",
+        ),
+        (
+            r#"{"as":"completed","response":{"status":200,"headers":{"Content-Type":"text/html"},"body":{}}}"#,
+            "the Content-Type is not",
         ),
         (long.as_str(), "1000"),
     ];
