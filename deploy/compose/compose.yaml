@@ -5,8 +5,9 @@ services:
   gateway:
     image: localhost/oncekey:0.1.0
     pull_policy: never
-    command: [serve, --config, /etc/oncekey/oncekey.toml]
+    command: [serve]
     environment:
+      ONCEKEY_CONFIG: /etc/oncekey/oncekey.toml
       ONCEKEY_LISTEN: 0.0.0.0:8080
       ONCEKEY_ADMIN_LISTEN: 0.0.0.0:9464
       ONCEKEY_UPSTREAM: http://app:8000

@@ -77,8 +77,11 @@ spec:
       containers:
         - name: oncekey
           image: localhost/oncekey:0.1.0
-          args: [serve, --config, /etc/oncekey/oncekey.toml]
+          args: [serve]
           env:
+            # Unlike a flag, the variable also reaches the commands of `kubectl exec`.
+            - name: ONCEKEY_CONFIG
+              value: /etc/oncekey/oncekey.toml
             - name: ONCEKEY_LISTEN
               value: 0.0.0.0:8080
             - name: ONCEKEY_ADMIN_LISTEN

@@ -93,6 +93,7 @@ pub(crate) async fn serve(config: Config, bound: Option<Listeners>) -> Result<()
         tls = gateway.tls.borrow().listener.is_some(),
         upstream = gateway.config.settings.describe_upstream(),
         store = gateway.node.engine.store().describe(),
+        namespace = gateway.config.settings.namespace.as_str(),
         "oncekey {VERSION} is listening"
     );
     gateway.node.admin.readiness.send_replace(Readiness::Ready);
@@ -134,7 +135,8 @@ pub(crate) async fn serve_dashboard(config: Config) -> Result<(), Error> {
     let Some(node) = signals.run_until_shutdown(start).await.transpose()? else { return Ok(()) };
     node.admin.readiness.send_replace(Readiness::Ready);
     let store = node.engine.store().describe();
-    tracing::info!(store, "oncekey {VERSION} is serving the dashboard at http://{address}");
+    let namespace = config.settings.namespace.as_str();
+    tracing::info!(store, namespace, "oncekey {VERSION} is serving the dashboard at http://{address}");
     systemd::notify_ready();
 
     signals.wait_for_shutdown().await;

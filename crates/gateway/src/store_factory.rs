@@ -68,7 +68,7 @@ pub(crate) async fn open_for_operator(config: &Config) -> Result<StoreHandle, Er
     match &config.settings.store {
         StoreUrl::Memory => Err(memory_store_error()),
         url @ StoreUrl::Sqlite(path) if !path.exists() => Err(Error::unavailable(format_args!(
-            "Store {url} does not exist; select the gateway's store with --store, --config or ONCEKEY_STORE."
+            "Store {url} does not exist; select the gateway's store with --store, --config, ONCEKEY_STORE or ONCEKEY_CONFIG."
         ))),
         _ => open(&config.settings, keys, false).await.map_err(Error::from),
     }

@@ -211,6 +211,9 @@ impl Checker {
 
     /// Validates a gateway's configuration, and checks that it can drain before it is killed.
     fn check_config(&self, file: &Path, environment: Vec<(&str, String)>, grace_seconds: u64) -> Result {
+        // Otherwise a command that an operator runs in the container would read another store or namespace.
+        let names_the_file = environment.contains(&("ONCEKEY_CONFIG", "/etc/oncekey/oncekey.toml".to_owned()));
+        ensure(names_the_file, "ONCEKEY_CONFIG must name the mounted configuration file")?;
         let effective = read(Command::new(&self.oncekey).arg("check-config").arg(file).env_clear().envs(environment))?;
         let seconds = |name: &str| {
             let line = effective.lines().find(|line| line.split_whitespace().next() == Some(name));

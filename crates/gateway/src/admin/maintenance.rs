@@ -54,5 +54,5 @@ pub(crate) async fn sweep(admin: Admin, caller: Extension<Caller>, body: Body) -
 )]
 pub(crate) async fn stats(admin: Admin) -> ApiResult<StatsView> {
     let stats = admin.session().call(admin.store.count()).await?;
-    Ok(Json(StatsView::new(stats, &admin.guarantees.borrow(), admin.store.describe())))
+    Ok(Json(StatsView::new(stats, &admin.guarantees.borrow(), &admin.store)))
 }

@@ -16,7 +16,7 @@ use oncekey_core::response::RecordedBody;
 use oncekey_core::{
     EffectiveState, GuaranteeLevel, Record, RecordId, RecordedResponse, State, Timestamp, effective_state,
 };
-use oncekey_store::Stats;
+use oncekey_store::{Stats, StoreHandle};
 use serde::{Serialize, Serializer};
 use utoipa::ToSchema;
 
@@ -316,13 +316,15 @@ pub(crate) struct StatsView {
     pub(crate) shadow: Vec<String>,
     /// The type and location of the store, without credentials.
     pub(crate) store: String,
+    /// The namespace whose records are counted.
+    pub(crate) namespace: String,
     /// The oncekey version.
     pub(crate) version: &'static str,
 }
 
 impl StatsView {
-    /// Creates the view. `store` is the output of [`oncekey_store::StoreHandle::describe`].
-    pub(crate) fn new(stats: Stats, guarantees: &Guarantees, store: String) -> Self {
+    /// Creates the view of the `stats` that were read from `store`.
+    pub(crate) fn new(stats: Stats, guarantees: &Guarantees, store: &StoreHandle) -> Self {
         Self {
             records: stats.records,
             bytes: stats.bytes,
@@ -330,7 +332,8 @@ impl StatsView {
             route_guarantees: guarantees.routes.iter().map(|(route, level)| (route.clone(), level.name())).collect(),
             assumed: guarantees.is_assumed,
             shadow: guarantees.shadow.clone(),
-            store,
+            store: store.describe(),
+            namespace: store.namespace().as_str().to_owned(),
             version: env!("CARGO_PKG_VERSION"),
         }
     }

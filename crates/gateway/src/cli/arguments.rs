@@ -85,7 +85,7 @@ fn flag(name: &'static str) -> Arg {
     let flag = Arg::new(name).long(&name[2..]).global(true);
     let (value_name, help) = match name {
         "--json" => return flag.action(ArgAction::SetTrue).help("Print JSON"),
-        "--config" => ("FILE", "The configuration file (TOML)"),
+        "--config" => ("FILE", "The configuration file (TOML) [default: $ONCEKEY_CONFIG]"),
         "--listen" => ("ADDR", "Address to listen on [default: 127.0.0.1:8080]"),
         "--upstream" => {
             ("URL", "URL of the API to protect, or unix:PATH; repeat for replicas [default: http://127.0.0.1:3000]")
@@ -133,7 +133,7 @@ pub(crate) enum Command {
     Demo(DemoArguments),
     /// Validate a configuration and print the effective settings with their sources
     CheckConfig {
-        /// The configuration file; if omitted, only the environment and defaults are used
+        /// The configuration file [default: $ONCEKEY_CONFIG]
         file: Option<PathBuf>,
     },
     /// Check that the gateway could start and reach its store and upstream
@@ -214,6 +214,13 @@ pub(crate) enum Command {
         #[arg(long, value_name = "DIR")]
         out: Option<PathBuf>,
     },
+}
+
+impl Command {
+    /// Returns whether the command takes a configuration file.
+    pub(crate) fn takes_config(&self) -> bool {
+        !matches!(self, Self::Demo(_) | Self::Verify(_) | Self::Copy(_) | Self::Completions { .. } | Self::Man { .. })
+    }
 }
 
 /// Arguments of `demo`.

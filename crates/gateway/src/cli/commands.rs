@@ -10,13 +10,13 @@ use crate::admin::resolution::parse_response;
 use crate::cli::arguments::{Arguments, AuditArguments, Command, CopyArguments, RecordsCommand, ResolveAs};
 use crate::cli::console::Console;
 use crate::cli::{check, demo, explain, manual, operator, verify};
-use crate::config::{Flag, Settings, Sources, load};
+use crate::config::{Config, Flag, Settings, Sources, load};
 use crate::error::Error;
 use crate::{lifecycle, store_factory};
 
 /// Runs the selected command on the standard streams.
 pub(crate) async fn run(arguments: Arguments) -> Result<(), Error> {
-    let Arguments { command, sources, json, .. } = arguments;
+    let Arguments { command, mut sources, json, .. } = arguments;
     let mut input = std::io::stdin().is_terminal().then(|| BufReader::new(std::io::stdin()));
     let console = &mut Console {
         stdout: &mut std::io::stdout(),
@@ -24,11 +24,20 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Error> {
         stdin: input.as_mut().map(|input| input as &mut dyn BufRead),
         json,
     };
+    if let Command::CheckConfig { file } = &command {
+        sources.file.clone_from(file);
+    }
+    if command.takes_config() && sources.file.is_none() {
+        sources.file = sources.environment.config_file();
+        if sources.file.is_none() {
+            report_ignored_file(&command, console);
+        }
+    }
     match command {
         Command::Serve => lifecycle::serve(load(&sources)?, None).await,
         Command::Dashboard => lifecycle::serve_dashboard(load(&sources)?).await,
         Command::Demo(arguments) => demo::run(&arguments, console).await,
-        Command::CheckConfig { file } => check::config(&Sources { file, ..sources }, console),
+        Command::CheckConfig { .. } => check::config(&sources, console),
         Command::Check => check::run(&sources, console).await,
         Command::Explain(arguments) => explain::run(&arguments.requests(), &load(&sources)?, console).await,
         Command::Verify(arguments) => verify::run(arguments, console).await,
@@ -36,12 +45,12 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Error> {
         Command::Copy(arguments) => copy(arguments, &sources, console).await,
         Command::Records(command) => {
             let user = operator::current_user(&sources.environment);
-            records(command, store_factory::open_for_operator(&load(&sources)?), user, console).await
+            records(command, open_and_name_store(&load(&sources)?), user, console).await
         }
         Command::Health => operator::health(load(&sources)?.settings.admin_listen, console).await,
         Command::Sweep { reason } => {
             let operator = audit_operator(operator::current_user(&sources.environment), reason)?;
-            let store = store_factory::open_for_operator(&load(&sources)?).await?;
+            let store = open_and_name_store(&load(&sources)?).await?;
             operator::sweep(&store, &operator, console).await
         }
         Command::Stats => {
@@ -56,6 +65,28 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Error> {
         Command::Completions { shell } => manual::print_completions(shell, console),
         Command::Man { out } => manual::write_pages(out.as_deref(), console),
     }
+}
+
+/// Warns of an `oncekey.toml` in the working directory, whose owner may expect it to be read.
+///
+/// It is not read, because the directory in which a command happens to run must not choose the store.
+fn report_ignored_file(command: &Command, console: &mut Console<'_>) {
+    const WARNING: &str = "./oncekey.toml is ignored; to use it, pass --config oncekey.toml or set ONCEKEY_CONFIG";
+    if !Path::new("oncekey.toml").is_file() {
+        return;
+    }
+    match command {
+        Command::Serve | Command::Dashboard => tracing::warn!("{WARNING}"),
+        Command::CheckConfig { .. } => console.note("warning: ./oncekey.toml is ignored; to check it, pass its name"),
+        _ => console.note(&format!("warning: {WARNING}")),
+    }
+}
+
+/// Opens the store and says which it is, because an empty result from the wrong store or namespace looks like good news.
+async fn open_and_name_store(config: &Config) -> Result<StoreHandle, Error> {
+    let store = store_factory::open_for_operator(config).await?;
+    eprintln!("Using the namespace `{}` of {}.", store.namespace().as_str(), store.describe());
+    Ok(store)
 }
 
 async fn migrate(settings: &Settings, print_sql: bool, console: &mut Console<'_>) -> Result<(), Error> {

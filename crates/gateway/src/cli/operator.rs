@@ -25,9 +25,3 @@ pub(crate) use user::current_user;
 
 #[cfg(test)]
 mod tests;
-
-/// Reports that nothing was found. The user may be searching the wrong store or namespace, which must not look like
-/// good news. `what` completes "No record".
-fn no_record(store: &oncekey_store::StoreHandle, what: &str) -> String {
-    format!("No record {what} in the namespace `{}` of {}.", store.namespace().as_str(), store.describe())
-}

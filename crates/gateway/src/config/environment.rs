@@ -2,6 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::path::PathBuf;
+
+/// The variable that names the configuration file. It is not a setting, because the file cannot set it.
+pub(super) const FILE_VARIABLE: &str = "ONCEKEY_CONFIG";
 
 /// A snapshot of environment variables.
 #[derive(Clone, Default)]
@@ -16,6 +20,11 @@ impl Environment {
     /// Returns a variable's value, or `None` if it is unset. Fails if the value is not UTF-8.
     pub(crate) fn get(&self, name: &str) -> Result<Option<&str>, String> {
         self.0.get(name).map(|value| value.to_str().ok_or_else(|| format!("{name} is not UTF-8"))).transpose()
+    }
+
+    /// Returns the file that `ONCEKEY_CONFIG` names. An empty value names none.
+    pub(crate) fn config_file(&self) -> Option<PathBuf> {
+        self.0.get(FILE_VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from)
     }
 
     /// Returns whether a variable is set.

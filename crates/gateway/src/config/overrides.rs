@@ -9,6 +9,7 @@ use toml::Value;
 
 use crate::config::Environment;
 use crate::config::diagnostic::{ConfigSource, Diagnostic, Diagnostics, closest};
+use crate::config::environment::FILE_VARIABLE;
 use crate::config::layers::{Layers, Level, Setting};
 
 const PREFIX: &str = "ONCEKEY_";
@@ -112,16 +113,17 @@ fn parse_scalar(text: &str) -> Value {
 /// A near match is an error, because ignoring a typo would silently drop a setting. Other names are
 /// only warnings: Kubernetes, for example, sets `ONCEKEY_SERVICE_HOST` for a service called `oncekey`.
 fn check_unknown_variables(environment: &Environment, layers: &Layers, report: &mut Diagnostics) {
-    let known = variables();
+    let known: Vec<_> = variables().into_keys().chain([FILE_VARIABLE.to_owned()]).collect();
     let layers = layers.routes.iter().map(|route| &route.overrides).chain([&layers.top, &layers.defaults]);
     let entries: Vec<_> = layers.flat_map(|layer| layer.entries.values()).collect();
     for variable in environment.names() {
         let Some(name) = variable.strip_prefix(PREFIX) else { continue };
-        if known.contains_key(variable) || entries.iter().any(|entry| refers_to(&entry.value, variable)) {
+        if known.iter().any(|known| known == variable) || entries.iter().any(|entry| refers_to(&entry.value, variable))
+        {
             continue;
         }
         let source = ConfigSource::Environment(variable.to_owned());
-        if let Some(name) = closest(name, known.keys().filter_map(|known| known.strip_prefix(PREFIX))) {
+        if let Some(name) = closest(name, known.iter().filter_map(|known| known.strip_prefix(PREFIX))) {
             let message = format!("no such setting; did you mean `{PREFIX}{name}`?");
             report.errors.push(Diagnostic::new(&source, "", message));
         } else {

@@ -3,7 +3,9 @@
 use std::path::Path;
 use std::process::Output;
 
-use crate::command::{EXIT_USAGE, oncekey, run, run_with_env, stderr, stdout};
+use oncekey_testkit::Process;
+
+use crate::command::{EXIT_USAGE, assert_failure, oncekey, run, run_with_env, stderr, stdout, stdout_json};
 
 fn write_file(directory: &Path, name: &str, text: &str) -> String {
     let path = directory.join(name);
@@ -165,4 +167,56 @@ fn config_file_is_not_loaded_implicitly() {
     write_file(directory.path(), "oncekey.toml", "nonsense");
     let output = oncekey().arg("check-config").current_dir(directory.path()).output().expect("run oncekey");
     assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
+}
+
+#[test]
+fn commands_read_the_file_in_the_variable_and_name_their_store() {
+    let directory = tempfile::tempdir().expect("create temp dir");
+    let store = directory.path().join("records.db").display().to_string();
+    let [shop, other] = ["shop", "other"]
+        .map(|name| write_file(directory.path(), name, &format!("store = 'sqlite:{store}'\nnamespace = '{name}'")));
+    let run_in_pod = |arguments: &[&str]| run_with_env(arguments, &[("ONCEKEY_CONFIG", &shop)]);
+    assert!(stderr(&run_in_pod(&["migrate"])).contains(&store));
+
+    assert_eq!(stdout_json(&run_in_pod(&["stats", "--json"]))["namespace"], "shop");
+    assert_eq!(stdout_json(&run_in_pod(&["stats", "--json", "--config", &other]))["namespace"], "other");
+    let table = run_in_pod(&["stats"]);
+    assert!(stdout(&table).contains(&store) && stdout(&table).contains("shop"), "{}", stdout(&table));
+    for arguments in
+        [&["records", "list", "--json"][..], &["records", "audit"], &["records", "purge", "--all"], &["sweep"]]
+    {
+        let output = run_in_pod(arguments);
+        let first_line = stderr(&output).lines().next().unwrap_or_default();
+        assert!(first_line.contains("namespace `shop`") && first_line.contains(&store), "{arguments:?}: {first_line}");
+    }
+
+    let checked = run_in_pod(&["check-config"]);
+    assert!(stdout(&checked).contains(r#""shop""#) && !stderr(&checked).contains("ONCEKEY_CONFIG"));
+    assert!(stdout(&run_in_pod(&["check-config", &other])).contains(r#""other""#));
+    assert_failure(&run_with_env(&["serve"], &[("ONCEKEY_CONFIG", "missing.toml")]), EXIT_USAGE, &["missing.toml"]);
+    assert_failure(&run_with_env(&["stats"], &[("ONCEKEY_CONFG", &shop)]), EXIT_USAGE, &["`ONCEKEY_CONFIG`"]);
+}
+
+#[tokio::test]
+async fn ignored_file_in_the_working_directory_is_reported() {
+    const WARNING: &str = "oncekey.toml is ignored";
+    let directory = tempfile::tempdir().expect("create temp dir");
+    let warns = |arguments: &[&str], variable: &str| {
+        let output = oncekey().current_dir(&directory).args(arguments).env("ONCEKEY_CONFIG", variable).output();
+        stderr(&output.expect("run oncekey")).contains(WARNING)
+    };
+    assert!(!warns(&["stats"], ""));
+
+    write_file(directory.path(), "oncekey.toml", "namespace = 'shop'");
+    assert!(warns(&["stats"], "") && warns(&["check-config"], ""));
+    assert!(!warns(&["stats"], "oncekey.toml"));
+    assert!(!warns(&["stats", "--config", "oncekey.toml"], ""));
+    assert!(!warns(&["completions", "bash"], ""));
+
+    let mut serve = oncekey();
+    serve.current_dir(&directory).args(["serve", "--listen", "127.0.0.1:0", "--admin", "127.0.0.1:0"]);
+    let gateway = Process::start(&mut serve).expect("start oncekey");
+    gateway.stderr().wait_for(WARNING).await.expect("warning");
+    let listening = gateway.stderr().wait_for("is listening").await.expect("gateway should listen");
+    assert!(listening.contains(r#""namespace":"default""#), "{listening}");
 }

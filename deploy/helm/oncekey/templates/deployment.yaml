@@ -41,8 +41,11 @@ spec:
         - name: oncekey
           image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [serve, --config, /etc/oncekey/oncekey.toml]
+          args: [serve]
           env:
+            # Unlike a flag, the variable also reaches the commands of `kubectl exec`.
+            - name: ONCEKEY_CONFIG
+              value: /etc/oncekey/oncekey.toml
             # The image sets these two variables, so the file cannot change the addresses.
             - name: ONCEKEY_LISTEN
               value: "{{ .Values.bindAddress }}:8080"

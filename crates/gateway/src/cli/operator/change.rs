@@ -3,7 +3,6 @@
 use oncekey_core::{RecordId, State};
 use oncekey_store::{ActionResult, Operator, StoreError, StoreHandle};
 
-use super::no_record;
 use crate::admin::changes::{Change, RecordAction, explain};
 use crate::admin::session::Session;
 use crate::cli::arguments::{ChangeArguments, Selection};
@@ -31,10 +30,6 @@ pub(crate) async fn change(
     };
     let (count, retry_message) = (format_count(change.matched.len()), change.action.retry_message());
     let target_state = change.action.target_state();
-    let explain = |id, result| match result {
-        ActionResult::NotFound => no_record(store, &format!("has the ID {id}")),
-        result => explain(id, result),
-    };
 
     if options.dry_run {
         if let Some(id) = id {

@@ -2,7 +2,6 @@
 
 use oncekey_store::{Filter, StoreHandle};
 
-use super::no_record;
 use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::RecordView;
 use crate::cli::console::{Console, escape, or_dash, table};
@@ -20,7 +19,7 @@ pub(crate) async fn list(store: &StoreHandle, filter: &Filter, console: &mut Con
         let is_first_page = cursor.is_none();
         let (records, next) = Session::for_command(store).list(filter, cursor, PAGE_SIZE).await?;
         if is_first_page && records.is_empty() && !console.json {
-            console.note(&no_record(store, "matches"));
+            console.note("No record matches.");
             return Ok(());
         }
         let text = if console.json {

@@ -35,7 +35,7 @@ pub(crate) async fn stats(
     let stats = store.count().await?;
     let guarantee = store.guarantee().await?.assume(assumed);
     let levels = guarantee_levels(routes, &guarantee);
-    let view = StatsView::new(stats, &levels, store.describe());
+    let view = StatsView::new(stats, &levels, store);
     if console.json {
         console.print_json(&view)?;
     } else {
@@ -53,6 +53,7 @@ fn render_table(view: &StatsView) -> String {
     add_row("bytes", &view.bytes.to_string());
     add_row("guarantee", view.guarantee);
     add_row("store", &escape(&view.store));
+    add_row("namespace", &view.namespace);
     add_row("version", view.version);
     for (route, level) in &view.route_guarantees {
         add_row(&format!("guarantee for {}", escape(route)), level);

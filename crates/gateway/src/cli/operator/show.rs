@@ -3,7 +3,6 @@
 use oncekey_core::RecordId;
 use oncekey_store::{Filter, StoreHandle};
 
-use super::no_record;
 use crate::admin::session::{PAGE_SIZE, Session};
 use crate::admin::view::{BodyView, EventView, RecordView, ResponseView};
 use crate::cli::arguments::RecordSelector;
@@ -22,7 +21,7 @@ pub(crate) async fn show(
         Some(id) => id,
         None => find_unique(store, &Filter { scope, key, ..Filter::default() }).await?,
     };
-    let not_found = || Error::failed(no_record(store, &format!("has the ID {id}")));
+    let not_found = || Error::failed(format_args!("No record has the ID {id}."));
     let view = session.show(id, with_response).await?.ok_or_else(not_found)?;
     if console.json {
         return console.print_json(&view).map(drop);
@@ -38,7 +37,7 @@ pub(crate) async fn show(
 /// because equal values from different sources are different scopes.
 async fn find_unique(store: &StoreHandle, filter: &Filter) -> Result<RecordId, Error> {
     match Session::for_command(store).list(filter, None, PAGE_SIZE).await?.0.as_slice() {
-        [] => Err(Error::failed(no_record(store, "has this scope and key"))),
+        [] => Err(Error::failed("No record has this scope and key.")),
         [record] => Ok(record.id),
         several => {
             let ids: Vec<_> = several.iter().map(|record| record.id.to_string()).collect();

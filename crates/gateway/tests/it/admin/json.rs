@@ -189,6 +189,7 @@ async fn stats_report_counts_and_guarantees() {
             "guarantee": "best_effort",
             "route_guarantees": {"/orders": "at_most_once", "/refunds": "best_effort"},
             "store": "memory",
+            "namespace": "default",
             "version": env!("CARGO_PKG_VERSION"),
         })
     );

@@ -62,6 +62,7 @@ async fn stats_match_admin_api_format() {
         "guarantee": "best_effort",
         "route_guarantees": {},
         "store": "memory",
+        "namespace": "default",
         "version": env!("CARGO_PKG_VERSION"),
     });
     assert_eq!(output.json(), expected);

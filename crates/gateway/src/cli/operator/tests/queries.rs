@@ -46,7 +46,7 @@ async fn json_list_joins_pages_into_one_document() {
 #[tokio::test]
 async fn empty_list_prints_note_to_stderr() {
     let output = TEXT.run(async |console| list(&fixture().store, &Filter::default(), console).await).await.success();
-    assert_eq!(output.streams(), ("", "No record matches in the namespace `default` of memory.\n"));
+    assert_eq!(output.streams(), ("", "No record matches.\n"));
 }
 
 #[tokio::test]
