@@ -8,6 +8,8 @@ const DUPLICATE_WAIT_MS = 10_000;
 const POLL_INTERVAL_MS = 50;
 const SWEEP_INTERVAL_MS = 30_000;
 const SWEEP_BATCH_SIZE = 1000;
+const RETRY_STATUSES = [408, 425, 429];
+const RELEASE_STATUSES = [401, 403];
 
 const pool = new Pool({ connectionString: process.env.DATABASE_URL });
 // Without these listeners, a lost connection would end the process.
@@ -34,14 +36,13 @@ app.post("/orders", express.json(), async (request, response) => {
 });
 
 // Runs `handler(client)` once for the request's key, and commits its writes together with the reply that it returns.
-// An exception rolls everything back. Send every query to `client`: `pool.query` runs outside the transaction.
+// An exception, a 5xx or a status in RETRY_STATUSES rolls everything back, so that a retry runs the handler again.
+// Send every query to `client`: `pool.query` runs outside the transaction.
 async function once(scope, request, handler) {
   const key = request.get("Idempotency-Key") ?? "";
   if (!/^[!-~]{1,255}$/.test(key)) return json(400, { error: "send a unique key in the Idempotency-Key header" });
-  // A route's path is relative to its router, so `baseUrl` is needed to tell two routers apart.
-  const { method, baseUrl, route, params, query, body } = request;
-  const content = JSON.stringify([method, baseUrl, route.path, params, query, body]);
-  const fingerprint = createHash("sha256").update(content).digest();
+  if (!isBodyParsed(request)) return json(415, { error: "this route has no parser for the body's Content-Type" });
+  const fingerprint = fingerprintOf(request);
 
   const attempt = async (client) => {
     const { rows } = await client.query("SELECT * FROM oncekey.claim($1, $2, $3)", [scope, key, fingerprint]);
@@ -49,8 +50,7 @@ async function once(scope, request, handler) {
     switch (record.result) {
       case "claimed": {
         const reply = await handler(client);
-        const values = [record.claim, reply.status, reply.headers, reply.body];
-        await client.query("SELECT oncekey.complete_text($1, $2, $3, $4)", values);
+        await finish(client, record.claim, reply);
         return reply;
       }
       case "completed":
@@ -72,6 +72,35 @@ async function once(scope, request, handler) {
     if (reply) return reply;
   }
   return json(503, { error: "the first request is still running; retry with the same key" }, { "Retry-After": "2" });
+}
+
+// Whether `request.body` holds the whole body. Otherwise different uploads would have one fingerprint, and the second
+// would get the first one's reply. A multipart parser keeps the files elsewhere, so read uploads with `express.raw`.
+function isBodyParsed(request) {
+  const { body, headers } = request;
+  const isEmpty = !headers["transfer-encoding"] && !Number(headers["content-length"]);
+  if (isEmpty || Buffer.isBuffer(body) || typeof body === "string") return true;
+  return body !== undefined && Boolean(request.is("json", "+json", "urlencoded"));
+}
+
+// A route's path is relative to its router, so `baseUrl` is needed to tell two routers apart.
+function fingerprintOf({ method, baseUrl, route, params, query, headers, body }) {
+  const mediaType = headers["content-type"]?.split(";")[0];
+  return createHash("sha256")
+    .update(JSON.stringify([method, baseUrl, route.path, params, query, mediaType]))
+    .update(Buffer.isBuffer(body) ? body : JSON.stringify(body ?? null))
+    .digest();
+}
+
+// Records the reply only if it is final, because every retry would get it.
+async function finish(client, claim, { status, headers, body }) {
+  if (status >= 500 || RETRY_STATUSES.includes(status)) {
+    await client.query("ROLLBACK AND CHAIN"); // Leaves an empty transaction for the caller to commit.
+  } else if (RELEASE_STATUSES.includes(status)) {
+    await client.query("SELECT oncekey.release($1)", [claim]); // The client may retry with better credentials.
+  } else {
+    await client.query("SELECT oncekey.complete_text($1, $2, $3, $4)", [claim, status, headers, body]);
+  }
 }
 
 async function transaction(work) {
