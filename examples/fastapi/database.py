@@ -3,6 +3,7 @@
 import os
 from collections.abc import AsyncIterator
 from typing import Annotated
+from uuid import UUID
 
 from fastapi import Depends
 from sqlalchemy import Text, func, select, text
@@ -40,12 +41,14 @@ class OrderRow(Base):
 class PaymentRow(Base):
     __tablename__ = "payments"
 
-    payment_id: Mapped[int] = mapped_column(primary_key=True)
+    payment_id: Mapped[UUID] = mapped_column(primary_key=True)
     account_id: Mapped[str] = mapped_column(Text)
     operation_id: Mapped[str] = mapped_column(Text)
     sku: Mapped[str] = mapped_column(Text)
     cents: Mapped[int]
     status: Mapped[str] = mapped_column(Text, default="pending")  # Later `paid` or `declined`.
+    intent_id: Mapped[str | None] = mapped_column(Text)  # The payment's ID at Stripe.
+    order_id: Mapped[str | None] = mapped_column(Text)
 
 
 async def create_tables() -> None:

@@ -1,13 +1,16 @@
-"""A card payment that a retry resumes after a crash at any point, with one charge and one order."""
+"""A payment that a retry resumes after a crash at any point, with one charge and one order."""
 
+import logging
 import os
 from datetime import timedelta
 from decimal import Decimal
-from typing import Annotated
+from typing import Annotated, Any
+from uuid import UUID, uuid4
 
 import stripe
-from fastapi import APIRouter, Depends, Header, HTTPException, Request
+from fastapi import APIRouter, Depends, Header, HTTPException, Request, Response
 from pydantic import BaseModel, Field
+from sqlalchemy import select, update
 
 import oncekey
 from database import Db, OrderRow, PaymentRow
@@ -19,57 +22,67 @@ PROVIDER_URL = os.environ.get("PROVIDER_URL", "http://127.0.0.1:12111")
 API_KEY = os.environ.get("STRIPE_API_KEY", "sk_test_example")
 WEBHOOK_SECRET = os.environ.get("STRIPE_WEBHOOK_SECRET", "whsec_example")
 
-# A retry can resume the payment this long after a crash. It must exceed the time that a charge takes.
-LEASE = timedelta(seconds=float(os.environ.get("PAYMENT_LEASE_SECONDS", "30")))
-
 provider = stripe.StripeClient(
     API_KEY, base_addresses={"api": PROVIDER_URL}, http_client=stripe.HTTPXClient(timeout=20)
 )
-resumable = idempotency.resumable(lease=LEASE)
+logger = logging.getLogger(__name__)
 router = APIRouter()
 
 
 class NewPayment(BaseModel):
-    sku: Annotated[str, Field(min_length=1)]
-    cents: Annotated[int, Field(gt=0, le=99_999_999)]
-    payment_method: str
+    sku: Annotated[str, Field(pattern=r"^[\w-]+$", max_length=64)]
+    cents: Annotated[int, Field(gt=0, le=99_999_999)]  # A real shop looks the price up, and saves it in step 1.
+    payment_method: Annotated[str, Field(pattern=r"^\w+$", max_length=255)]
 
 
-@router.post("/payments", status_code=201, dependencies=[Depends(resumable)])
-async def pay(payment: NewPayment, account_id: Account, db: Db) -> dict[str, int | str]:
+@router.post("/payments", status_code=201, dependencies=[Depends(idempotency.resumable())])
+async def pay(payment: NewPayment, account_id: Account, db: Db, response: Response) -> dict[str, Any]:
     operation = oncekey.current_operation()
-    await db.commit()  # Ends the transaction that real authentication may have begun.
+    await db.commit()  # Ends the transaction that authentication may have begun.
 
-    # 1. Save the payment. A retry gets the same ID, so the provider sees the same parameters.
+    # 1. Save the payment. A retry gets the same ID, so Stripe sees the same parameters.
     async with oncekey.once(db, scope=account_id, key=operation.derive_key("save"), payload=payment) as save:
         if not save.is_replay:
-            row = PaymentRow(
-                account_id=account_id, operation_id=str(operation.id), sku=payment.sku, cents=payment.cents
-            )
-            db.add(row)
-            await db.flush()
-            save.result = row.payment_id
+            save.result = await save_payment(db, payment, account_id, operation.id)
     payment_id = save.result
 
-    # 2. Charge the card, while no connection is held. The provider replays the result for a retry.
+    # 2. Charge it, unless the webhook has reported that an earlier attempt succeeded.
+    if await read_status(db, payment_id) != "paid":
+        intent = await charge(db, payment, payment_id, idempotency_key=operation.derive_key("charge"))
+        if intent.status != "succeeded":
+            # The customer or the bank has yet to act. The webhook will place the order.
+            response.status_code = 202
+            return {"payment_id": payment_id, "order_id": None}
+
+    # 3. Place the order, or get the one that the webhook has placed.
+    return {"payment_id": payment_id, "order_id": await place_order(db, payment_id)}
+
+
+async def charge(db: Db, payment: NewPayment, payment_id: UUID, idempotency_key: str) -> stripe.PaymentIntent:
     try:
-        await provider.v1.payment_intents.create_async(
+        intent = await provider.v1.payment_intents.create_async(
             {
                 "amount": payment.cents,
                 "currency": "eur",
                 "payment_method": payment.payment_method,
                 "confirm": True,
+                "automatic_payment_methods": {"enabled": True, "allow_redirects": "never"},
                 "metadata": {"payment_id": str(payment_id)},
             },
-            {"idempotency_key": operation.derive_key("charge")},
+            {"idempotency_key": idempotency_key},
         )
-    except stripe.CardError as error:
+    except (stripe.CardError, stripe.InvalidRequestError) as error:
+        # Nothing was charged, and a retry would be refused too. The header makes this answer final.
+        logger.warning("Stripe refused payment %s: %s", payment_id, error)
         await mark_declined(db, payment_id)
-        # After a crash, only a success or this header ends the operation.
-        raise HTTPException(402, error.user_message, headers={"Oncekey-Outcome": "completed"}) from None
-
-    # 3. Mark it paid, unless the webhook has already done so.
-    return {"payment_id": payment_id, "order_id": await mark_paid(db, payment_id)}
+        raise HTTPException(402, error.code or "refused", headers={"Oncekey-Outcome": "completed"}) from None
+    except stripe.StripeError:
+        # The charge may have happened. Clients retry a 503, and the retry finds out.
+        logger.exception("Stripe gave no result for payment %s", payment_id)
+        raise HTTPException(503, "retry with the same key") from None
+    async with db.begin():
+        await db.execute(update(PaymentRow).filter_by(payment_id=payment_id).values(intent_id=intent.id))
+    return intent
 
 
 @router.post("/webhooks/stripe", status_code=204)
@@ -78,27 +91,78 @@ async def receive_event(request: Request, stripe_signature: Annotated[str, Heade
         event = provider.construct_event(await request.body(), stripe_signature, WEBHOOK_SECRET)
     except (ValueError, stripe.SignatureVerificationError):
         raise HTTPException(400, "invalid signature") from None
+    if event.type not in ("payment_intent.succeeded", "payment_intent.payment_failed"):
+        return
+
+    # Stripe also reports payments that were made elsewhere. After an error, it would resend them for days.
+    try:
+        payment_id = UUID(event.data.object["metadata"]["payment_id"])
+    except (KeyError, ValueError):
+        return
+    if await read_status(db, payment_id) is None:
+        return
+
     if event.type == "payment_intent.succeeded":
-        await mark_paid(db, int(event.data.object["metadata"]["payment_id"]))
+        await place_order(db, payment_id)
+    else:
+        await mark_declined(db, payment_id)
 
 
-async def mark_paid(db: Db, payment_id: int) -> str:
-    """Places the payment's order and returns its ID. The record outlasts the provider's redeliveries."""
+async def place_order(db: Db, payment_id: UUID) -> str:
+    # The record must outlast Stripe's events, which can be resent for 30 days.
     async with oncekey.once(db, scope="paid", key=payment_id, ttl=timedelta(days=60)) as job:
         if not job.is_replay:
-            payment = await db.get_one(PaymentRow, payment_id)
-            payment.status = "paid"
-            items = [Item(sku=payment.sku, qty=1)]
-            content = Order(items=items, amount=Decimal(payment.cents) / 100, currency="EUR").to_json()
-            order = OrderRow(account_id=payment.account_id, operation_id=payment.operation_id, content=content)
-            db.add(order)
-            await db.flush()
-            job.result = order.order_id
+            job.result = await save_order(db, payment_id)
     return job.result
 
 
-async def mark_declined(db: Db, payment_id: int) -> None:
-    """Repeating this changes nothing, so it needs no key."""
+async def mark_declined(db: Db, payment_id: UUID) -> None:
+    # Events arrive in any order, so a failure must not overwrite a later success.
+    pending = update(PaymentRow).filter_by(payment_id=payment_id, status="pending")
     async with db.begin():
-        payment = await db.get_one(PaymentRow, payment_id)
-        payment.status = "declined"
+        await db.execute(pending.values(status="declined"))
+
+
+@router.get("/payments/{payment_id}")
+async def find_payment(payment_id: UUID, account_id: Account, db: Db) -> dict[str, Any]:
+    """Tells a client what to do after a 202. Only this route returns the secret, so that no record stores it."""
+    row = await db.get(PaymentRow, payment_id)
+    await db.close()  # Frees the connection before the call to Stripe.
+    if row is None or row.account_id != account_id:
+        raise HTTPException(404, "no such payment")
+    if row.status == "pending" and row.intent_id:
+        intent = await provider.v1.payment_intents.retrieve_async(row.intent_id)
+        if intent.status == "requires_action":
+            return {"status": "requires_action", "client_secret": intent.client_secret}
+    return {"status": row.status, "order_id": row.order_id}
+
+
+async def read_status(db: Db, payment_id: UUID) -> str | None:
+    async with db.begin():
+        return await db.scalar(select(PaymentRow.status).filter_by(payment_id=payment_id))
+
+
+async def save_payment(db: Db, payment: NewPayment, account_id: str, operation_id: UUID) -> UUID:
+    # The ID is random, because another application on the same Stripe account may have a payment 7 too.
+    payment_id = uuid4()
+    db.add(
+        PaymentRow(
+            payment_id=payment_id,
+            account_id=account_id,
+            operation_id=str(operation_id),
+            sku=payment.sku,
+            cents=payment.cents,
+        )
+    )
+    return payment_id
+
+
+async def save_order(db: Db, payment_id: UUID) -> str:
+    payment = await db.get_one(PaymentRow, payment_id)
+    content = Order(items=[Item(sku=payment.sku, qty=1)], amount=Decimal(payment.cents) / 100, currency="EUR")
+    order = OrderRow(account_id=payment.account_id, operation_id=payment.operation_id, content=content.to_json())
+    db.add(order)
+    await db.flush()  # Generates the ID.
+    payment.status = "paid"
+    payment.order_id = order.order_id
+    return order.order_id

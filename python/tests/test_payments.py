@@ -13,10 +13,11 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import count
 from types import ModuleType
 from typing import Any
+from uuid import uuid4
 
 import httpx
 import pytest
@@ -26,6 +27,9 @@ from fastapi.responses import JSONResponse
 from harness import TIMEOUT, Server, in_background, is_replay, problem, unique, wait_until
 
 DECLINED_CARD = "pm_card_chargeDeclined"
+WAITING_METHODS = ["pm_card_authenticationRequired", "pm_bank_debit"]
+SUCCEEDED = "payment_intent.succeeded"
+FAILED = "payment_intent.payment_failed"
 PAST_THE_LEASE = "1 minute"
 KILLS = 200 if IS_FULL else 2
 CLIENTS = 4
@@ -36,6 +40,10 @@ def import_provider() -> ModuleType:
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
+
+
+def stripe_error(status: int, kind: str = "api_error") -> JSONResponse:
+    return JSONResponse({"error": {"type": kind}}, status, {"Stripe-Should-Retry": "false"})
 
 
 @dataclass
@@ -57,11 +65,16 @@ class Provider:
 
     def __init__(self) -> None:
         self.module = vars(import_provider())
+        self.url = ""
         self.calls = 0
+        self.failure: JSONResponse | None = None  # While it is set, every call gets it.
         self._interruption: Interruption | None = None
 
     async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
         self.calls += 1
+        if self.failure:
+            await self.failure(scope, receive, send)
+            return
         interruption, self._interruption = self._interruption, None
         if interruption is None:
             await self.module["app"](scope, receive, send)
@@ -75,8 +88,7 @@ class Provider:
             await self.module["app"](scope, receive, hold)
         await interruption.wait()
         if interruption.loses_response:
-            error = JSONResponse({"error": {"type": "api_error"}}, 504, {"Stripe-Should-Retry": "false"})
-            await error(scope, receive, send)
+            await stripe_error(504)(scope, receive, send)
         else:
             for message in messages:
                 await send(message)
@@ -107,6 +119,19 @@ class Payment:
             "/payments", json=body, headers={"X-Account-Id": "alice", "Idempotency-Key": self.key}
         )
 
+    def find(self, response: httpx.Response, account: str = "alice") -> httpx.Response:
+        return self.server.client.get(f"/payments/{response.json()['payment_id']}", headers={"X-Account-Id": account})
+
+    def settle(self, *, succeeds: bool = True) -> None:
+        (intent,) = self.intents()
+        url = f"{self.provider.url}/settle/{intent['id']}"
+        httpx.post(url, params={"succeeds": succeeds}, timeout=TIMEOUT, trust_env=False).raise_for_status()
+
+    def deliver(self, event_type: str, subject: dict[str, Any]) -> int:
+        """Sends a webhook, and returns the status of its response."""
+        body, headers = self.provider.module["signed_event"](event_type, subject)
+        return self.server.client.post("/webhooks/stripe", content=body, headers=headers).status_code
+
     def lose_webhooks(self) -> None:
         self.provider.module["WEBHOOK_URL"] = str(self.server.client.base_url.join("/nowhere"))
 
@@ -134,8 +159,12 @@ class Payment:
         rows = self.server.database.execute("SELECT status FROM payments WHERE sku = %s", self.key)
         return [status for (status,) in rows], len(self.charges()), len(self.orders())
 
+    def intents(self) -> list[Any]:
+        intents = list(self.provider.module["intents"].values())  # Another thread adds to them.
+        return [intent for intent in intents if intent["amount"] == self.cents]
+
     def charges(self) -> list[Any]:
-        return [charge for charge in self.provider.module["charges"] if charge["amount"] == self.cents]
+        return [intent for intent in self.intents() if intent["status"] == "succeeded"]
 
     def orders(self) -> list[Any]:
         return self.server.database.execute("SELECT order_id FROM orders WHERE strpos(content, %s) > 0", self.key)
@@ -146,7 +175,7 @@ class Payment:
         assert (retry.content, is_replay(retry)) == (response.content, True)
         assert self.effects() == (["paid"], 1, 1)
         assert self.orders() == [(response.json()["order_id"],)]
-        assert self.charges()[0]["metadata"] == {"payment_id": str(response.json()["payment_id"])}
+        assert self.charges()[0]["metadata"] == {"payment_id": response.json()["payment_id"]}
 
 
 class Killer:
@@ -214,8 +243,9 @@ def shop() -> Iterator[tuple[Server, Provider]]:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         provider_server = uvicorn.Server(uvicorn.Config(provider, interface="asgi3", ws="none", log_config=None))
         serving = in_background(provider_server.run, [listener])
+        provider.url = f"http://127.0.0.1:{listener.getsockname()[1]}"
         try:
-            with start_example("fastapi", PROVIDER_URL=f"http://127.0.0.1:{listener.getsockname()[1]}") as server:
+            with start_example("fastapi", PROVIDER_URL=provider.url) as server:
                 wait_until("the provider", lambda: provider_server.started)
                 yield server, provider
         finally:
@@ -228,6 +258,7 @@ def payment(shop: tuple[Server, Provider]) -> Payment:
     server, provider = shop
     provider.module["WEBHOOK_URL"] = str(server.client.base_url.join("/webhooks/stripe"))
     provider.calls = 0
+    provider.failure = None
     return Payment(server, provider)
 
 
@@ -281,7 +312,7 @@ def test_retry_resumes_at_once_after_the_providers_response_is_lost(payment: Pay
     with payment.provider.interrupt() as wait_for_call:
         request = in_background(payment.post)
         wait_for_call()
-    assert (request.result().status_code, payment.effects()) == (500, (["pending"], 1, 0))
+    assert (request.result().status_code, payment.effects()) == (503, (["pending"], 1, 0))
     payment.assert_paid_once(payment.post())
 
 
@@ -302,13 +333,176 @@ def test_retry_gets_the_same_order_after_a_crash_before_the_response_is_recorded
     payment.assert_paid_once(retry)
 
 
-def test_decline_after_a_crash_is_final(payment: Payment) -> None:
-    payment.card = DECLINED_CARD
+@pytest.mark.parametrize("has_crashed", [False, True])
+@pytest.mark.parametrize(
+    ("changes", "code"),
+    [
+        ({"card": DECLINED_CARD}, "card_declined"),
+        ({"card": "pm_missing"}, "resource_missing"),
+        ({"cents": 1}, "amount_too_small"),
+    ],
+)
+def test_refusal_is_final(payment: Payment, changes: dict[str, Any], code: str, has_crashed: bool) -> None:
+    payment = replace(payment, **changes)
+    if has_crashed:
+        payment.crash_in_provider_call()
+    refused, retry = payment.retry_after(PAST_THE_LEASE), payment.retry_after(PAST_THE_LEASE)
+    assert (refused.status_code, refused.json()) == (402, {"detail": code})
+    assert "oncekey-outcome" not in refused.headers
+    assert (retry.status_code, retry.content, is_replay(retry)) == (402, refused.content, True)
+    assert (payment.effects(), payment.provider.calls) == ((["declined"], 0, 0), 1 + has_crashed)
+
+
+@pytest.mark.parametrize("name", ["sku", "payment_method"])
+def test_text_that_cannot_be_stored_is_rejected(payment: Payment, name: str) -> None:
+    body = {"sku": "tea", "cents": payment.cents, "payment_method": payment.card, name: "a\0"}
+    headers = {"X-Account-Id": "alice", "Idempotency-Key": payment.key}
+    assert payment.server.client.post("/payments", json=body, headers=headers).status_code == 422
+
+
+@pytest.mark.parametrize(
+    ("status", "kind"),
+    [
+        (400, "idempotency_error"),  # The key was used with other parameters.
+        (401, "invalid_request_error"),  # The API key was replaced.
+        (409, "invalid_request_error"),  # The first call is still running.
+        (429, "invalid_request_error"),
+    ],
+)
+def test_error_that_hides_an_earlier_charge_is_not_a_refusal(payment: Payment, status: int, kind: str) -> None:
+    payment.lose_webhooks()
     payment.crash_in_provider_call()
-    declined, retry = payment.retry_after(PAST_THE_LEASE), payment.retry_after(PAST_THE_LEASE)
-    assert (declined.status_code, "oncekey-outcome" in declined.headers) == (402, False)
-    assert (retry.status_code, retry.content, is_replay(retry)) == (402, declined.content, True)
-    assert (payment.effects(), payment.provider.calls) == ((["declined"], 0, 0), 2)
+    payment.provider.failure = stripe_error(status, kind)
+    assert (payment.retry_after(PAST_THE_LEASE).status_code, payment.effects()) == (503, (["pending"], 1, 0))
+    payment.provider.failure = None
+    payment.assert_paid_once(payment.post())
+
+
+@pytest.mark.parametrize("has_charged", [False, True])
+@pytest.mark.parametrize(("retries", "pause"), [(30, "1 second"), (22, "1 hour")])
+def test_client_that_retries_through_an_outage_is_charged_once(
+    payment: Payment, retries: int, pause: str, has_charged: bool
+) -> None:
+    payment.lose_webhooks()
+    with payment.provider.interrupt(is_before=not has_charged) as wait_for_call:
+        request = in_background(payment.post)
+        wait_for_call()
+        payment.provider.failure = stripe_error(503)
+    responses = [request.result(), *(payment.retry_after(pause) for _ in range(retries))]
+    assert {(*problem(response), is_replay(response)) for response in responses} == {(503, None, False)}
+    assert (payment.effects(), payment.provider.calls) == ((["pending"], int(has_charged), 0), 1 + retries)
+
+    payment.provider.failure = None
+    payment.assert_paid_once(payment.retry_after("1 second"))
+
+
+def test_retries_during_an_outage_do_not_extend_the_retry_window(payment: Payment) -> None:
+    payment.provider.failure = stripe_error(503)
+    assert [payment.post().status_code, payment.retry_after("12 hours").status_code] == [503, 503]
+    payment.provider.failure = None
+    assert problem(payment.retry_after("12 hours")) == (504, "outcome-unknown")
+    assert payment.effects() == (["pending"], 0, 0)
+
+
+def test_slow_attempt_that_a_retry_overtakes_gets_the_same_order(payment: Payment) -> None:
+    payment.lose_webhooks()
+    with payment.provider.interrupt(loses_response=False) as wait_for_call:
+        slow = in_background(payment.post)
+        wait_for_call()
+        retry = payment.retry_after(PAST_THE_LEASE)
+    assert slow.result().content == retry.content
+    payment.assert_paid_once(retry)
+
+
+def test_retry_gets_the_webhooks_order_although_the_provider_replays_its_500(payment: Payment) -> None:
+    payment.lose_webhooks()
+    payment.crash_in_provider_call()
+    payment.provider.failure = stripe_error(500)
+    assert payment.retry_after(PAST_THE_LEASE).status_code == 503
+    assert payment.deliver(SUCCEEDED, payment.charges()[0]) == 204
+    payment.assert_paid_once(payment.post())
+
+
+@pytest.mark.parametrize("method", WAITING_METHODS)
+def test_order_is_placed_only_when_a_waiting_payment_succeeds(payment: Payment, method: str) -> None:
+    payment.card = method
+    accepted = payment.post()
+    assert (accepted.status_code, accepted.json()["order_id"]) == (202, None)
+    assert payment.deliver("payment_intent.processing", payment.intents()[0]) == 204
+    assert payment.effects() == (["pending"], 0, 0)
+
+    payment.settle()
+    assert payment.effects() == (["paid"], 1, 1)
+    assert payment.find(accepted).json() == {"status": "paid", "order_id": payment.orders()[0][0]}
+    retry = payment.post()
+    assert (retry.content, is_replay(retry), payment.effects()) == (accepted.content, True, (["paid"], 1, 1))
+
+
+def test_only_the_payer_gets_the_secret_for_authentication_and_no_record_has_it(payment: Payment) -> None:
+    payment.card = "pm_card_authenticationRequired"
+    accepted = payment.post()
+    secret = payment.intents()[0]["client_secret"]
+    assert secret not in accepted.text
+    assert payment.find(accepted).json() == {"status": "requires_action", "client_secret": secret}
+    assert payment.find(accepted, "mallory").status_code == 404
+
+
+def test_waiting_payment_that_fails_has_no_order(payment: Payment) -> None:
+    payment.card = "pm_bank_debit"
+    accepted = payment.post()
+    assert payment.find(accepted).json() == {"status": "pending", "order_id": None}
+    payment.settle(succeeds=False)
+    assert (payment.find(accepted).json()["status"], payment.effects()) == ("declined", (["declined"], 0, 0))
+
+
+def test_retry_gets_the_order_of_a_waiting_payment_that_succeeded_after_a_crash(payment: Payment) -> None:
+    payment.card = "pm_bank_debit"
+    payment.crash_in_provider_call()
+    payment.settle()
+    payment.assert_paid_once(payment.retry_after(PAST_THE_LEASE))
+
+
+@pytest.mark.parametrize("events", [(FAILED, SUCCEEDED, SUCCEEDED), (SUCCEEDED, FAILED, SUCCEEDED)])
+def test_repeated_events_in_any_order_place_one_order(payment: Payment, events: tuple[str, ...]) -> None:
+    payment.lose_webhooks()
+    payment.card = "pm_card_authenticationRequired"
+    payment.post()
+    payment.settle()
+    assert [payment.deliver(event, payment.intents()[0]) for event in events] == [204, 204, 204]
+    assert payment.effects() == (["paid"], 1, 1)
+
+
+@pytest.mark.parametrize(("age", "orders"), [("30 days", 1), ("61 days", 2)])
+def test_resent_event_places_no_order_until_the_record_expires(payment: Payment, age: str, orders: int) -> None:
+    payment.server.database.pass_time(payment.post().json()["payment_id"], age)
+    assert payment.deliver(SUCCEEDED, payment.charges()[0]) == 204
+    assert len(payment.orders()) == orders
+
+
+@pytest.mark.parametrize(
+    ("event_type", "subject"),
+    [
+        (SUCCEEDED, {"object": "payment_intent", "metadata": {}}),
+        (SUCCEEDED, {"object": "payment_intent", "metadata": {"payment_id": "1"}}),
+        (SUCCEEDED, {"object": "payment_intent", "metadata": {"payment_id": str(uuid4())}}),
+        ("balance.available", {"object": "balance"}),
+        ("invoice.created", {"object": "invoice", "metadata": None}),
+    ],
+    ids=["no ID", "another kind of ID", "unknown ID", "no metadata", "null metadata"],
+)
+def test_event_from_elsewhere_is_acknowledged(payment: Payment, event_type: str, subject: dict[str, Any]) -> None:
+    orders = payment.server.database.count("orders")
+    assert payment.deliver(event_type, subject) == 204
+    assert payment.server.database.count("orders") == orders
+
+
+def test_forged_event_places_no_order(payment: Payment) -> None:
+    payment.card = "pm_bank_debit"
+    payment.post()
+    _, headers = payment.provider.module["signed_event"](FAILED, payment.intents()[0])
+    body, _ = payment.provider.module["signed_event"](SUCCEEDED, payment.intents()[0])
+    assert payment.server.client.post("/webhooks/stripe", content=body, headers=headers).status_code == 400
+    assert payment.effects() == (["pending"], 0, 0)
 
 
 def test_retry_after_the_provider_has_forgotten_its_key_charges_nothing(payment: Payment) -> None:
@@ -320,6 +514,7 @@ def test_retry_after_the_provider_has_forgotten_its_key_charges_nothing(payment:
 
 
 def test_checker_sees_the_second_charge_of_a_provider_without_keys(payment: Payment) -> None:
+    payment.lose_webhooks()
     payment.crash_in_provider_call()
     payment.provider.module["results"].clear()
     retry = payment.retry_after(PAST_THE_LEASE)
