@@ -15,15 +15,14 @@ from harness import APPS, PACKAGE, Database, is_replay
 from sqlalchemy import NullPool, create_engine
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
-import oncekey
-
 ROOT = PACKAGE.parent
 GUIDES = ROOT / "docs/guides"
 CONSUMERS = GUIDES / "consumers-and-payments.md"
 
 # What the samples assume that the reader has.
 CONTEXT = """\
-# mypy: allow-untyped-defs, allow-untyped-decorators, allow-subclassing-any, disable-error-code="empty-body"
+# mypy: allow-untyped-defs, allow-untyped-decorators, allow-subclassing-any
+# mypy: disable-error-code="empty-body,import-untyped"
 from datetime import timedelta
 from typing import Annotated, Any
 from django.contrib.auth.decorators import login_required
@@ -43,9 +42,9 @@ MIDDLEWARE: list[str]
 """
 NAMES = {
     **dict.fromkeys(["engine", "test_engine"], "Engine"),
-    **dict.fromkeys(["ModelViewSet", "NewPayment", "NewRefund", "OrderRow", "Refund", "celery", "stripe"], "Any"),
+    **dict.fromkeys(["ModelViewSet", "NewRefund", "OrderRow", "Refund"], "Any"),
     **dict.fromkeys(["current_account_id", "current_user", "get_db", "send_receipt"], "Any"),
-    **dict.fromkeys(["charge", "create_invoice", "place_order", "save_order", "save_payment"], "Any"),
+    **dict.fromkeys(["place_order", "save_order", "send_reminder"], "Any"),
     "idempotency": "oncekey.fastapi.Idempotency",
 }
 
@@ -58,10 +57,15 @@ def samples(page: Path, heading: str = "") -> list[str]:
     return re.findall(r"```python\n(.*?)```", text, flags=re.DOTALL)
 
 
+# `test_payments.py` runs these, as part of the example.
+PAYMENT_SAMPLES = samples(CONSUMERS, "A payment that survives a crash")
+
+
 def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     pages = [ROOT / "README.md", PACKAGE / "README.md", *sorted(ROOT.glob("docs/*/*.md"))]
     # The compatibility suite runs the clients.
     found = [sample for page in pages if page.name != "clients.md" for sample in samples(page)]
+    found = [sample for sample in found if sample not in PAYMENT_SAMPLES]
     control = "oncekey.once(engine, account='a', key='b')"
     for number, sample in enumerate([control, *found]):
         names = [f"{name}: {kind}\n" for name, kind in NAMES.items() if f"def {name}(" not in sample]
@@ -99,10 +103,7 @@ def test_django_samples_replay_and_commit_the_job_with_the_order() -> None:
     subprocess.run([sys.executable, APPS / "django_guide.py", url, *found], check=True)
 
 
-def test_celery_sample_runs_once(database: Database) -> None:
-    invoices = iter([1, 2])
-    names: dict[str, Any] = {"oncekey": oncekey, "create_invoice": lambda *_: next(invoices)}
-    names["celery"] = SimpleNamespace(task=lambda **_: lambda function: function)
-    names["engine"] = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
-    exec(samples(CONSUMERS, "A queue consumer")[0], names)
-    assert [names["bill"](order, 1200) for order in (7, 7, 8)] == [1, 1, 2]
+def test_payment_samples_are_the_code_of_the_example() -> None:
+    example = (ROOT / "examples/fastapi/payments.py").read_text()
+    assert PAYMENT_SAMPLES
+    assert [sample for sample in PAYMENT_SAMPLES if sample not in example] == []

@@ -1,0 +1,194 @@
+"""Runs the guide's consumers as they are printed. The Celery task runs in a real prefork worker."""
+
+import os
+import re
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pytest
+from celery import Celery
+from examples import cut_connections, holding, kill
+from harness import PACKAGE, Database, wait_until
+from sqlalchemy import NullPool, create_engine, text
+from sqlalchemy.exc import OperationalError
+from test_guides import CONSUMERS, samples
+
+import oncekey
+
+pytestmark = pytest.mark.filterwarnings("ignore:The ``noload`` loader strategy")  # In Celery's SQL transport
+
+# These only shorten the worker's waits.
+CELERY_SETTINGS = """\
+worker_lost_wait = 0.1
+task_annotations = {"*": {"retry_backoff_max": 0}}
+"""
+
+
+@dataclass
+class Worker:
+    database: Database
+    client: Celery
+    process: subprocess.Popen[bytes]
+    log: Path
+
+    def bill(self, order_id: int) -> str:
+        """Sends a message, and returns its task's ID."""
+        return self.client.send_task("tasks.bill", [order_id, 1200]).id
+
+    def wait_for_log(self, message: str, times: int = 1) -> None:
+        wait_until(f"{message!r} in the log", lambda: self.log.read_text().count(message) >= times)
+
+    def result(self, task: str) -> int:
+        """Waits for a task to succeed."""
+        success = re.compile(rf"\[{task}\] succeeded in \S+: (\d+)\n")
+        return int(wait_until("the task's success", lambda: success.search(self.log.read_text()))[1])
+
+    def invoices(self) -> list[tuple[int, int]]:
+        return self.database.execute("SELECT id, order_id FROM invoices ORDER BY id")
+
+    def kill_child(self) -> None:
+        (child,) = Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().split()
+        kill(int(child))
+
+    def cut_connection(self) -> None:
+        cut_connections(self.database)
+
+    def interrupt_block(self, fault: str) -> str:
+        """Bills order 7, and causes the fault while the block writes. Returns the task's ID."""
+        with holding(self.database, "LOCK TABLE invoices IN SHARE MODE") as wait_for_statement:
+            task = self.bill(7)
+            wait_for_statement()
+            getattr(self, fault)()
+        return task
+
+
+@contextmanager
+def start_worker(database: Database, directory: Path, *, without: str | None = None) -> Iterator[Worker]:
+    """`without` names an option of the task that is left out."""
+    (sample,) = samples(CONSUMERS, "A queue consumer")
+    lines = [line for line in sample.splitlines() if not line.startswith(f"    {without}=")]
+    (directory / "tasks.py").write_text("\n".join(lines))
+    (directory / "settings.py").write_text(CELERY_SETTINGS)
+    database.execute("CREATE TABLE invoices (id serial PRIMARY KEY, order_id int NOT NULL, cents int NOT NULL)")
+    # The queue is in another database, whose connections no test cuts.
+    broker = Database.create(install=False).url("sqla+postgresql+psycopg")
+    environment = {"BROKER_URL": broker, "DATABASE_URL": database.url("postgresql+psycopg")}
+    environment |= {"CELERY_CONFIG_MODULE": "settings", "PYTHONPATH": str(PACKAGE)}
+    command = ["celery", "--app", "tasks", "worker", "--pool=prefork", "--concurrency=1", "--loglevel=INFO"]
+    log = directory / "worker.log"
+    with log.open("wb") as output, Celery(broker=broker, set_as_current=False) as client:
+        process = subprocess.Popen(
+            [sys.executable, "-m", *command],
+            cwd=directory,
+            env=os.environ | environment,
+            stdout=output,
+            stderr=output,
+            start_new_session=True,
+        )
+        try:
+            worker = Worker(database, client, process, log)
+            worker.wait_for_log(" ready.")  # Otherwise both sides would create the broker's tables at once.
+            yield worker
+        finally:
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+            print(log.read_text()[-5000:])
+
+
+@pytest.fixture
+def worker(database: Database, tmp_path: Path) -> Iterator[Worker]:
+    with start_worker(database, tmp_path) as worker:
+        yield worker
+
+
+def test_duplicate_message_gets_the_first_invoice(worker: Worker) -> None:
+    results = [worker.result(worker.bill(order_id)) for order_id in (7, 7, 8)]
+    assert (results, worker.invoices()) == ([1, 1, 2], [(1, 7), (2, 8)])
+
+
+@pytest.mark.parametrize("fault", ["kill_child", "cut_connection"])
+def test_fault_inside_the_block_leaves_one_invoice(worker: Worker, fault: str) -> None:
+    invoice = worker.result(worker.interrupt_block(fault))
+    assert worker.invoices() == [(invoice, 7)]
+
+
+@pytest.mark.parametrize(
+    ("option", "fault", "error"),
+    [
+        ("acks_late", "kill_child", "WorkerLostError"),
+        ("reject_on_worker_lost", "kill_child", "WorkerLostError"),
+        ("autoretry_for", "cut_connection", "raised unexpected: OperationalError"),
+    ],
+)
+def test_invoice_is_lost_without_an_option(
+    database: Database, tmp_path: Path, option: str, fault: str, error: str
+) -> None:
+    with start_worker(database, tmp_path, without=option) as worker:
+        worker.interrupt_block(fault)
+        worker.wait_for_log(error)
+        # A redelivered message would be ahead of this one.
+        invoice = worker.result(worker.bill(8))
+        assert worker.invoices() == [(invoice, 8)]
+
+
+def test_connection_that_ends_during_the_commit_leaves_one_invoice(worker: Worker) -> None:
+    worker.database.execute(
+        "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS"
+        " 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';"
+        "CREATE CONSTRAINT TRIGGER wait AFTER INSERT ON invoices INITIALLY DEFERRED"
+        " FOR EACH ROW EXECUTE FUNCTION wait()"
+    )
+    with worker.database.gate() as wait_for_commit:
+        task = worker.bill(7)
+        wait_for_commit()
+        worker.cut_connection()
+        worker.wait_for_log(f"[{task}] retry")
+    assert (worker.result(task), worker.invoices()) == (2, [(2, 7)])
+
+
+def test_connection_that_ends_between_tasks_loses_no_invoice(worker: Worker) -> None:
+    worker.result(worker.bill(7))
+    worker.cut_connection()
+    assert (worker.result(worker.bill(8)), worker.invoices()) == (2, [(1, 7), (2, 8)])
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+def test_connection_that_ends_after_the_last_write_raises_what_the_task_retries(
+    database: Database, driver: str
+) -> None:
+    engine = create_engine(database.url(f"postgresql+{driver}"), poolclass=NullPool)
+    with pytest.raises(OperationalError), oncekey.once(engine, scope="billing", key=7) as job:
+        database.execute("SELECT pg_terminate_backend(%s, 60000)", job.db.scalar(text("SELECT pg_backend_pid()")))
+
+
+def test_task_outlasts_an_outage_of_the_database(worker: Worker) -> None:
+    server = Database("postgres", worker.database.address)
+    server.execute(f"ALTER DATABASE {worker.database.name} ALLOW_CONNECTIONS false")
+    task = worker.bill(7)
+    worker.wait_for_log(f"[{task}] retry", times=5)  # More than Celery's default allows
+    server.execute(f"ALTER DATABASE {worker.database.name} ALLOW_CONNECTIONS true")
+    assert (worker.result(task), worker.invoices()) == (1, [(1, 7)])
+
+
+def test_mail_after_an_empty_block_is_sent_at_most_once(database: Database) -> None:
+    sent = []
+
+    def send_reminder(invoice_id: int) -> None:
+        sent.append(invoice_id)
+        if invoice_id == 8:
+            raise TimeoutError("the mail may have been accepted")
+
+    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+    names: dict[str, Any] = {"oncekey": oncekey, "engine": engine, "send_reminder": send_reminder}
+    exec(samples(CONSUMERS, "Sending mail")[0], names)
+    for invoice_id in (7, 7, 8, 8):
+        with suppress(TimeoutError):
+            names["remind"](invoice_id)
+    assert sent == [7, 8]
