@@ -10,10 +10,12 @@ use crate::workspace::{read, root, run};
 use crate::{Result, tools};
 
 /// The ends of paths that the wheel must contain. None of them is needed to import the package.
-const REQUIRED_FILES: [&str; 6] = [
+const REQUIRED_FILES: [&str; 8] = [
     "oncekey/py.typed",
     "oncekey/_core.pyi",
     "oncekey/django/migrations/0001_initial.py",
+    "oncekey/django/templates/oncekey/resolve_operation.html",
+    "oncekey/django/templates/oncekey/unknown_operations.html",
     "/licenses/LICENSE-APACHE",
     "/licenses/LICENSE-MIT",
     "/licenses/LICENSE-THIRD-PARTY",

@@ -5,6 +5,7 @@
 pub(crate) mod application;
 mod blocked_keys;
 mod dashboard;
+mod django_admin;
 mod examples;
 mod express;
 mod protocol;
