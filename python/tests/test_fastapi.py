@@ -24,8 +24,10 @@ from fastapi import (
     Security,
     UploadFile,
 )
+from fastapi.exceptions import RequestValidationError
 from fastapi.middleware.cors import CORSMiddleware
-from fastapi.responses import JSONResponse
+from fastapi.responses import JSONResponse, StreamingResponse
+from fastapi.routing import APIRoute
 from fastapi.security import SecurityScopes
 from fastapi.testclient import TestClient
 from harness import Database, Server, in_background, is_replay, problem, unique, wait_until
@@ -44,6 +46,11 @@ class Entry(SQLModel, table=True):
     id: int | None = Field(default=None, primary_key=True)
     tag: str = "key"
     name: str
+
+
+class SignUp(SQLModel):
+    name: str
+    password: str
 
 
 def account(x_account: Annotated[str, Header()] = "alice") -> str:
@@ -90,6 +97,8 @@ def protect(
 
 
 def dependency(app: FastAPI, mode: str) -> Callable[..., Any]:
+    if mode == "resumable":
+        return app.state.idempotency.resumable()
     return app.state.idempotency if mode == "ordinary" else app.state.idempotency.transactional(get_session)
 
 
@@ -166,7 +175,7 @@ def test_success_that_middleware_replaces_with_an_error_is_unknown(engine: Engin
 
 
 def test_failed_background_task_is_unknown_only_if_a_dependency_may_roll_back(
-    database: Database, engine: Engine
+    engine: Engine, caplog: pytest.LogCaptureFixture
 ) -> None:
     def without_session(tasks: BackgroundTasks) -> None:
         tasks.add_task(int, "not a number")
@@ -177,6 +186,141 @@ def test_failed_background_task_is_unknown_only_if_a_dependency_may_roll_back(
     post_twice(protect(engine, without_session))
     responses = send_twice(protect(engine, with_session), headers={"Idempotency-Key": "other"})
     assert [problem(response) for response in responses] == [(200, None), (504, "outcome-unknown")]
+    assert "if nothing commits after the response, set commits_before_response=True" in caplog.text
+
+
+def test_response_that_follows_the_commit_is_recorded_before_background_tasks(
+    database: Database, engine: Engine
+) -> None:
+    seen = []
+
+    def create(tasks: BackgroundTasks, session: Db) -> None:
+        tasks.add_task(lambda: seen.append(database.record("key")))
+        tasks.add_task(int, "not a number")
+
+    post_twice(protect(engine, create, commits_before_response=True))
+    assert seen == ["completed"]
+
+
+@pytest.mark.parametrize("mode", ["ordinary", "resumable", "transactional"])
+@pytest.mark.parametrize(("source", "record"), [("fastapi", None), ("dependency", None), ("handler", "completed")])
+def test_validation_error_is_never_stored(
+    database: Database, engine: Engine, mode: str, source: str, record: str | None
+) -> None:
+    def validate(step: str) -> None:
+        if step == source:
+            raise RequestValidationError([{"input": "secret"}])
+
+    def sign_up(entry: SignUp, session: Db, _: Annotated[None, Depends(lambda: validate("dependency"))]) -> None:
+        validate("handler")
+
+    body = {"password": "secret"} if source == "fastapi" else {"password": "secret", "name": "alice"}
+    first, retry = send_twice(protect(engine, sign_up, mode), json=body)
+    assert (first.status_code, "secret" in first.text, database.record("key")) == (422, True, record)
+    assert problem(retry) == ((422, None) if record is None else (409, "response-not-stored"))
+    assert "secret" not in str(database.execute("SELECT response_body FROM oncekey.idempotency_keys"))
+
+
+def test_422_of_a_route_class_is_recorded(engine: Engine) -> None:
+    class Translating(APIRoute):
+        def get_route_handler(self) -> Any:
+            handle = super().get_route_handler()
+
+            async def translate(request: Request) -> Any:
+                try:
+                    return await handle(request)
+                except RequestValidationError:
+                    raise HTTPException(422, unique()) from None
+
+            return translate
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=account)
+    idempotency.init_app(app)
+    app.router.route_class = Translating
+    app.post("/", dependencies=[Depends(idempotency)])(lambda required: None)
+    post_twice(app, 422)
+
+
+def test_invalid_retry_does_not_release_an_open_operation(database: Database, engine: Engine) -> None:
+    def charge(x_device: Annotated[str, Header()]) -> None:
+        raise HTTPException(502)
+
+    with TestClient(protect(engine, charge, "resumable")) as client:
+        assert [client.post("/", headers={**KEY, **extra}).status_code for extra in ({"X-Device": "a"}, {})] == [
+            502,
+            422,
+        ]
+    assert database.record("key") == "unknown"
+
+
+def test_resumable_route_has_its_own_rules(database: Database, engine: Engine) -> None:
+    def pay() -> None:
+        with oncekey.once(engine, scope="payments", key="step", ttl=timedelta(seconds=1)):
+            pass
+
+    app = protect(engine, pay, "resumable", require_key=False, lease=timedelta(hours=1))
+    app.delete("/", dependencies=[Depends(dependency(app, "resumable"))])(pay)
+    post_twice(app)
+    assert problem(TestClient(app).delete("/")) == (400, "key-missing")
+    lifetimes = "SELECT claim_ttl_micros / 1e6, ttl_micros / 3600e6 FROM oncekey.idempotency_keys ORDER BY claim_no"
+    assert database.execute(lifetimes) == [(30, 48), (0, 23)]
+    idempotency = app.state.idempotency
+    for misuse in (
+        lambda: Idempotency(engine, scope=account, resumable=True),
+        lambda: idempotency.transactional(get_session, resumable=True),
+        lambda: idempotency.resumable(require_key=False),
+    ):
+        with pytest.raises(oncekey.ConfigurationError, match="resumable"):
+            misuse()
+    app.post("/both", dependencies=[Depends(dependency(app, mode)) for mode in ("resumable", "transactional")])(pay)
+    with pytest.raises(oncekey.ConfigurationError, match="both resumable and transactional"), TestClient(app):
+        pass
+
+
+def test_stream_outlives_a_client_whose_departure_is_an_error_of_send(database: Database) -> None:
+    async def send(message: Any) -> None:
+        raise ConnectionResetError
+
+    async def receive() -> dict[str, Any]:
+        return {"type": "http.request"}
+
+    app = protect(database.url(), lambda: StreamingResponse(iter([b"a", b"b"])))
+    scope = {"type": "http", "asgi": {"spec_version": "2.4"}, "method": "POST", "path": "/", "query_string": b""}
+    asyncio.run(app({**scope, "headers": [(b"idempotency-key", b"key")]}, receive, send))
+    with TestClient(app) as client:
+        retry = client.post("/", headers=KEY)
+    assert (is_replay(retry), retry.content) == (True, b"ab")
+
+
+def test_request_without_a_claim_has_a_random_operation(engine: Engine, mode: str) -> None:
+    def show() -> str:
+        return str(oncekey.current_operation().id)
+
+    app = protect(engine, show, mode, require_key=False)
+    app.get("/", dependencies=[Depends(dependency(app, mode))])(show)
+    with TestClient(app) as client:
+        ids = [client.request(method, "/").json() for method in ("POST", "POST", "GET")]
+        app.dependency_overrides[app.state.idempotency] = lambda: None
+        assert len({*ids, client.post("/").json()}) == 4
+
+
+def test_check_that_a_replay_would_skip_is_reported_once(engine: Engine, caplog: pytest.LogCaptureFixture) -> None:
+    def require_admin() -> None: ...
+
+    app = protect(engine, unique)
+    router = APIRouter(dependencies=[Depends(app.state.idempotency)])
+    router.post("/unchecked", dependencies=[Depends(require_admin)])(unique)
+    router.post("/authenticated", dependencies=[Depends(account)])(unique)
+    app.include_router(router)
+    app.post("/checked", dependencies=[Depends(require_admin), Depends(app.state.idempotency)])(unique)
+    post_twice(app)
+    (warning,) = caplog.messages
+    assert "so a replay skips it: /unchecked; if it checks access" in warning
+
+
+def test_url_that_the_driver_refuses_is_reported_at_startup(caplog: pytest.LogCaptureFixture) -> None:
+    with TestClient(protect("postgresql://localhost/shop?ssl=maybe", unique)):
+        assert [(record.levelname, "check the URL" in record.message) for record in caplog.records] == [("ERROR", True)]
 
 
 def test_middleware_can_retry_after_an_exception(database: Database, engine: Engine, mode: str) -> None:
@@ -673,15 +817,23 @@ def test_more_requests_than_threads_do_not_deadlock_a_synchronous_pool(database:
         assert {request.result().status_code for request in requests} == {201}
 
 
-def test_requests_without_a_claim_leave_threads_to_the_others(database: Database) -> None:
+@pytest.mark.parametrize("synchronous", ["dependency", "engine"])
+def test_requests_without_a_claim_leave_threads_to_the_others(
+    database: Database, engine: Engine, synchronous: str
+) -> None:
+    """Either may mean a synchronous session, which middleware or an asynchronous dependency could provide."""
     entered = []
 
-    def authenticate() -> Iterator[str]:
+    def authenticate() -> str:
         entered.append(1)
-        yield "alice"
+        return "alice"
+
+    async def aauthenticate() -> str:
+        return authenticate()
 
     async def send_burst() -> None:
-        app = protect(database.url(), unique, scope=authenticate, store_timeout=timedelta(minutes=1))
+        source, scope = (engine, aauthenticate) if synchronous == "engine" else (database.url(), authenticate)
+        app = protect(source, unique, scope=scope, store_timeout=timedelta(minutes=1))
         with database.connect() as connection, connection.transaction():
             connection.execute("LOCK oncekey.idempotency_keys")
             burst = asyncio.gather(post_all(app, [unique() for _ in range(50)]))

@@ -3,9 +3,10 @@
 import hashlib
 import signal
 import uuid
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 
+import django
 import httpx
 import pytest
 from harness import Database, Route, Server, gunicorn, in_background, is_replay, problem, unique, wait_until
@@ -269,8 +270,8 @@ def test_lost_connections_are_replaced(tuned: Server, path: str) -> None:
 def test_unusable_schema_gives_a_clear_error(kind: str) -> None:
     database = Database.create(install=False)
     with Server.start(database, kind) as server:
+        assert "requests with a key will fail: the schema oncekey is missing or outdated; install" in server.log()
         assert [server.post(path, "key", "insert order").status_code for path in MODES] == [500, 500]
-        wait_until("the error", lambda: "the schema oncekey is missing or outdated; install" in server.log())
     assert database.entries("key") == []
 
 
@@ -341,3 +342,53 @@ def test_gateway_option_completes_the_gateways_claim(database: Database, kind: s
         assert problem(route.post("key", "insert order", oncekey_claim=claim)) == (503, "not-committed")
     assert database.execute("SELECT response_body FROM oncekey.idempotency_keys") == [(first.content,)]
     assert (database.entries("direct"), database.entries("key")) == ([], ["order"])
+
+
+@pytest.mark.parametrize(
+    ("age", "retry_after"), [("20 seconds", range(10, 31)), ("2 minutes", [30]), ("280 seconds", range(1, 21))]
+)
+def test_nobody_waits_for_an_old_claim(server: Server, age: str, retry_after: Sequence[int]) -> None:
+    key, waits = unique(), server.metric("oncekey_wait_duration_seconds_count")
+    with server.database.gate() as wait_for_handler:
+        first = in_background(server.post, "/ordinary", key, "wait")
+        wait_for_handler()
+        server.database.pass_time(key, age)
+        response = server.post("/ordinary", key, "wait")
+    assert (problem(response), first.result().status_code) == ((409, "in-progress"), 201)
+    assert int(response.headers["retry-after"]) in retry_after
+    assert server.metric("oncekey_wait_duration_seconds_count") == waits
+
+
+@pytest.mark.parametrize("server_kind", ["sqlalchemy+asyncpg", "uvicorn"])
+def test_duplicate_stops_waiting_when_its_client_leaves(database: Database, server_kind: str) -> None:
+    if server_kind == "uvicorn" and django.VERSION < (5, 0):
+        pytest.skip("Django does not notice a disconnect yet")
+    with Server.start(database, server_kind, duplicate_wait=200) as server:
+        for path in MODES:
+            route, key = Route(server, path), unique()
+            with database.gate() as wait_for_handler:
+                first = in_background(route.post, key, "wait")
+                wait_for_handler()
+                with route.send(key, "wait"):
+                    wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
+                wait_until("the waiter to stop", lambda: server.metric("oncekey_waiters") == 0)
+            assert first.result().status_code == 201
+
+
+def test_unknown_outcome_of_a_killed_worker_is_logged_once(database: Database, kind: str) -> None:
+    """The other namespace sweeps the record first, and the processes that report it do not sweep at all."""
+    with Server.start(database, kind) as server, database.gate() as wait_for_handler:
+        in_background(server.post, "/ordinary", "key", "wait")
+        wait_for_handler()
+        server.signal(signal.SIGKILL)
+    database.pass_time("key", "5 minutes")
+    ((operation_id,),) = database.execute("SELECT id FROM oncekey.idempotency_keys")
+    message = f"operation {operation_id} on /ordinary has an unknown outcome (owner lost)"
+    with Server.start(database, kind, namespace="other") as other:
+        database.wait_for_record("key", "unknown")  # The first sweep does not wait for its interval.
+        with Server.start(database, kind, sweep_interval=None) as first:
+            wait_until("the error", lambda: message in first.log())
+        with Server.start(database, kind, sweep_interval=0.1) as second:
+            database.execute("SELECT oncekey.claim('alice', 'later', sha256(''), lease => '1 millisecond')")
+            wait_until("a later error", lambda: "has an unknown outcome" in second.log())
+            assert message not in second.log() + other.log()

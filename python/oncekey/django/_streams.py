@@ -14,10 +14,11 @@ from asgiref.sync import async_to_sync, sync_to_async
 from django.db import close_old_connections
 from django.http import StreamingHttpResponse
 
+from oncekey import _messages
 from oncekey._coroutines import run_sync
 from oncekey._errors import logger
 from oncekey._execution import Execution, State
-from oncekey._messages import STREAM_GRACE_SECONDS, BodyCopy, Response
+from oncekey._messages import BodyCopy, Response
 from oncekey._operation import Slot
 from oncekey._outcome import Ending
 
@@ -56,7 +57,7 @@ class Stream:
         """Runs what is left of the stream without a client."""
         if self._execution.state is not State.RUNNING or self._is_being_produced:
             return
-        deadline = time.monotonic() + STREAM_GRACE_SECONDS
+        deadline = time.monotonic() + _messages.STREAM_GRACE_SECONDS
         try:
             if self._is_async:
                 async_to_sync(self._adrain)()
@@ -92,7 +93,7 @@ class Stream:
             yield piece
 
     async def _adrain(self) -> None:
-        async with asyncio.timeout(STREAM_GRACE_SECONDS):
+        async with asyncio.timeout(_messages.STREAM_GRACE_SECONDS):
             async for piece in self._aread():
                 self._copy.add(piece)
         await sync_to_async(self._finish)(Ending.RETURNED)
@@ -111,7 +112,7 @@ class Stream:
                 has_left.set()
                 with suppress(asyncio.QueueEmpty):
                     queue.get_nowait()  # The producer may be waiting for room.
-                timer = producer.get_loop().call_later(STREAM_GRACE_SECONDS, producer.cancel)
+                timer = producer.get_loop().call_later(_messages.STREAM_GRACE_SECONDS, producer.cancel)
                 producer.add_done_callback(lambda _: timer.cancel())
 
         # If Django is cancelled while it sends a piece, nothing is raised here.

@@ -12,10 +12,11 @@ import anyio
 from fastapi.exceptions import RequestValidationError
 from starlette.types import Message, Receive, Send
 
+from oncekey import _messages
 from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError
 from oncekey._execution import Execution, State
-from oncekey._messages import STREAM_GRACE_SECONDS, Response, server_error
+from oncekey._messages import Response, server_error
 from oncekey._operation import Slot
 from oncekey._outcome import Ending
 from oncekey.fastapi._internals import precedes_handler
@@ -139,7 +140,7 @@ class RequestState(Slot):
             return False
         if relay is not None and relay.stops_with_client():
             return False
-        if time.monotonic() < (self._left_at or 0) + STREAM_GRACE_SECONDS:
+        if time.monotonic() < (self._left_at or 0) + _messages.STREAM_GRACE_SECONDS:
             return True
         if relay is not None and not relay.is_complete:
             relay.ending = Ending.INTERRUPTED  # A stream that sees the disconnect may end as if it were done.

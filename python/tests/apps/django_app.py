@@ -1,7 +1,7 @@
 """Runs the steps of `steps.py` on Django and REST Framework.
 
 Each mode also has a viewset under `ATOMIC_REQUESTS` at `/MODE/atomic`, and functions at `/MODE/function` and
-`/MODE/async`.
+`/MODE/async`. The views under `/listed/` are for `ONCEKEY["PATHS"]`.
 """
 
 import asyncio
@@ -21,6 +21,7 @@ from django.core.asgi import get_asgi_application
 from django.core.wsgi import get_wsgi_application
 from django.db import IntegrityError, connection, transaction
 from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
+from django.template.response import SimpleTemplateResponse
 from django.urls import path
 from django.utils.decorators import method_decorator, sync_and_async_middleware
 from prometheus_client import generate_latest
@@ -63,7 +64,11 @@ settings.configure(
     DATA_UPLOAD_MAX_MEMORY_SIZE=100_000,
     MIDDLEWARE=["django.middleware.gzip.GZipMiddleware", f"{__name__}.stall", "oncekey.django.IdempotencyMiddleware"],
     DATABASES=databases,
-    REST_FRAMEWORK={"UNAUTHENTICATED_USER": None, "DEFAULT_AUTHENTICATION_CLASSES": []},
+    REST_FRAMEWORK={
+        "UNAUTHENTICATED_USER": None,
+        "DEFAULT_AUTHENTICATION_CLASSES": [],
+        "EXCEPTION_HANDLER": f"{__name__}.handle_exception",
+    },
     ONCEKEY={name.upper(): value for name, value in options.items()},
     LOGGING_CONFIG=None,  # Python then prints errors to stderr.
 )
@@ -71,7 +76,7 @@ django.setup()
 
 from rest_framework.exceptions import APIException  # noqa: E402
 from rest_framework.response import Response  # noqa: E402
-from rest_framework.views import APIView  # noqa: E402
+from rest_framework.views import APIView, exception_handler  # noqa: E402
 from rest_framework.viewsets import ViewSet  # noqa: E402
 
 from oncekey.django import IdempotentMixin, idempotent  # noqa: E402
@@ -91,6 +96,26 @@ def error(status: int) -> APIException:
 
 class Rollback(Exception):  # noqa: N818
     pass
+
+
+def handle_exception(exception: Exception, context: Any) -> Any:
+    if isinstance(exception, KeyError):
+        return Response(status=exception.args[0])
+    return exception_handler(exception, context)
+
+
+class FailingTemplate:
+    def __init__(self, statement: str) -> None:
+        self.statement = statement
+
+    def render(self, *_: object) -> None:
+        if self.statement:
+            execute(self.statement)
+        raise RuntimeError("template")
+
+
+def fail_to_connect() -> None:
+    raise ConnectionError
 
 
 async def in_threads(pieces: Any) -> Any:
@@ -125,6 +150,12 @@ def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any], *
                 connection.close()
             case "task":
                 transaction.on_commit(lambda: steps.task(tag))
+            case "failing-task":
+                transaction.on_commit(fail_to_connect)
+            case "handled":
+                raise KeyError(int(argument))
+            case "template":
+                return SimpleTemplateResponse(FailingTemplate(argument))
             case "derive":
                 result["provider_key"] = oncekey.current_operation().derive_key(argument)
             case "sleep":
@@ -249,6 +280,10 @@ urlpatterns = [
     path("resumable", non_atomic(Resumable.as_view())),
     path("transactional", non_atomic(TransactionalViewSet.as_view(ACTIONS))),
     path("transactional/atomic", TransactionalViewSet.as_view(ACTIONS)),
+    path("listed/atomic", PlainViewSet.as_view(ACTIONS)),
+    path("listed/function", function),
+    path("listed/non-atomic", non_atomic(Plain.as_view())),
+    path("listed/marked", OrdinaryViewSet.as_view(ACTIONS)),
     path("personal", OrdinaryViewSet.as_view({"post": "personal"})),
     path("plain/upload", count_bytes),
     path("ordinary/upload", idempotent(scope=account, max_request_size=1000)(count_bytes)),

@@ -61,7 +61,9 @@ from django.contrib.auth import login
 from django.contrib.auth.decorators import login_required
 from django.contrib.auth.models import Group, User
 from django.core.checks import run_checks
-from django.db import connection, transaction
+from django.core.management import call_command
+from django.db import connection, connections, transaction
+from django.db.backends.signals import connection_created
 from django.http import HttpResponseRedirect, JsonResponse
 from django.test import Client, TestCase, TransactionTestCase, modify_settings, override_settings
 from django.test.runner import DiscoverRunner
@@ -260,6 +262,35 @@ class Requests(SignedIn):
                 @method_decorator(idempotent(store_body=False))
                 def post(self, request: Any) -> Any: ...
 
+    def test_request_without_a_claim_has_a_random_operation(self) -> None:
+        def show(request: Any) -> Any:
+            return JsonResponse({"id": oncekey.current_operation().id})
+
+        with override_settings(ROOT_URLCONF=(path("", idempotent(require_key=False)(show)),)):
+            responses = [self.client.post("/"), self.client.post("/"), self.client.get("/")]
+        assert len({response.json()["id"] for response in responses}) == 3
+
+    @override_settings(ONCEKEY={**ONCEKEY, "TRANSACTIONAL": True, "SWEEP_INTERVAL": None})
+    def test_listed_view_can_be_transactional(self) -> None:
+        self.check_retry("/api/entries", "a", 201, ["a"])
+        self.client.raise_request_exception = False
+        for name, is_recorded in [("declined", True), ("crash", False)]:
+            with self.assertLogs("django.request"):
+                assert [is_replay(self.post("/api/entries", name, key=name)) for _ in range(2)] == [False, is_recorded]
+        assert entries() == ["a"]
+
+    def test_resumable_view_is_refused_in_a_transaction(self) -> None:
+        with self.assertRaisesMessage(oncekey.ConfigurationError, "both resumable and transactional"):
+            idempotent(resumable=True, transactional=True)
+        with override_settings(ROOT_URLCONF=(path("", idempotent(resumable=True)(issue_token)),)):
+            assert failed_checks() == ["oncekey.E003"]
+            with self.assertRaisesMessage(oncekey.ConfigurationError, "non_atomic"), self.assertLogs("django.request"):
+                self.post("/")
+        view = transaction.non_atomic_requests(idempotent(resumable=True)(issue_token))
+        with override_settings(ROOT_URLCONF=(path("", view),)):
+            assert failed_checks() == []
+            self.check_retry("/", "a", 200, [])
+
     def test_action_keeps_its_views_options(self) -> None:
         class Secretive(IdempotentMixin, ThirdParty):
             idempotency_options = {"store_body": False}  # noqa: RUF012
@@ -333,7 +364,7 @@ class Requests(SignedIn):
     def test_listed_function_is_protected_for_the_sessions_user(self) -> None:
         self.check_retry("/api/function", "a", 200, ["a"])
         self.client.logout()
-        with self.assertLogs("oncekey") as logs:
+        with self.assertLogs("oncekey", "ERROR") as logs:
             assert not is_replay(self.post("/api/function"))
         assert "ran unprotected" in logs.output[0]
 
@@ -462,6 +493,15 @@ class InTestCase(Requests, TestCase):
             assert failed_checks() == ["oncekey.W001"]
         with override_settings(ONCEKEY={**ONCEKEY, "MAX_REQUEST_SIZE": 10_000_000}):
             assert failed_checks() == ["oncekey.W004"]
+        with override_settings(SILENCED_SYSTEM_CHECKS=[]):
+            assert failed_checks() == ["oncekey.W005"]
+        for databases in ({"default": {}}, {"default": {"ATOMIC_REQUESTS": True}, "other": {"ATOMIC_REQUESTS": True}}):
+            with (
+                override_settings(ONCEKEY={**ONCEKEY, "TRANSACTIONAL": True}),
+                mock.patch.dict(settings.DATABASES, databases),
+            ):
+                (error,) = run_checks(app_configs=[])
+            assert "needs ATOMIC_REQUESTS on the database 'default' and on no other" in error.msg
 
     @modify_settings(MIDDLEWARE={"remove": MIDDLEWARE})
     def test_missing_middleware_is_reported(self) -> None:
@@ -479,6 +519,27 @@ class InTestCase(Requests, TestCase):
 
 
 class OutsideTestCase(Requests, TransactionTestCase):
+    def test_migrate_keeps_the_records_outside_tests(self) -> None:
+        self.post("/ordinary")
+        with override_settings(ALLOWED_HOSTS=["*"]):
+            call_command("migrate", verbosity=0)
+        assert is_replay(self.post("/ordinary"))
+
+    def test_receiver_of_new_connections_leaks_none(self) -> None:
+        """The receiver does what that of django.contrib.postgres does."""
+        opened = []
+
+        def use_the_threads_connection(**_: object) -> None:
+            opened.append(connections["default"])
+            connections["default"].ensure_connection()
+
+        connection_created.connect(use_the_threads_connection)
+        with override_settings(ONCEKEY={**ONCEKEY, "SWEEP_INTERVAL": None}):  # This starts a new store.
+            self.post("/ordinary")
+        connection_created.disconnect(use_the_threads_connection)
+        assert opened
+        assert all(wrapper.connection is None for wrapper in opened)
+
     def test_once_runs_hooks_after_its_commit(self) -> None:
         calls = []
         for fails in (True, False, False):

@@ -24,6 +24,7 @@ from typing import Any
 import psycopg
 
 import oncekey
+from oncekey import _messages
 
 DATABASE_URL = os.environ["DATABASE_URL"]
 
@@ -39,9 +40,12 @@ REVOKED = "SELECT what FROM revoked WHERE account = '{}'"
 def options() -> dict[str, Any]:
     """Returns the options in the variable `OPTIONS`, whose durations are in seconds."""
     given = json.loads(os.environ.get("OPTIONS", "{}"))
+    if "stream_grace" in given:  # It is not an option, and no test should wait for a minute.
+        _messages.STREAM_GRACE_SECONDS = given.pop("stream_grace")
     kinds = oncekey.Options.__annotations__
     return {
-        name: timedelta(seconds=value) if "timedelta" in str(kinds[name]) else value for name, value in given.items()
+        name: timedelta(seconds=value) if "timedelta" in str(kinds.get(name)) and value is not None else value
+        for name, value in given.items()
     }
 
 

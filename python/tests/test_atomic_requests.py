@@ -1,0 +1,81 @@
+"""Django's `ONCEKEY["TRANSACTIONAL"]`, against plain `ATOMIC_REQUESTS`."""
+
+from collections.abc import Iterator
+
+import pytest
+from harness import Database, Route, Server, in_background, is_replay, problem, unique, wait_until
+
+
+@pytest.fixture(scope="module", params=["gunicorn", "uvicorn"])
+def route(request: pytest.FixtureRequest) -> Iterator[Route]:
+    options = {"paths": ["/listed/"], "scope": "django_app.account", "transactional": True, "require_key": False}
+    with Server.start(Database.create(), request.param, **options) as server:
+        yield Route(server, "/listed/atomic")
+
+
+@pytest.mark.parametrize(
+    ("ending", "is_recorded"),
+    [
+        ("nested b", True),
+        ("task", True),
+        ("failing-task", True),
+        ("return 402", True),
+        ("return 500", True),
+        ("return 502", True),
+        ("return 429", False),
+        ("return 403", False),
+        ("header Oncekey-Outcome:failed, return 200", False),
+        ("header Oncekey-Outcome:unknown, return 200", True),
+        ("header Oncekey-Outcome:done, return 200", True),
+        ("task, raise 402", True),
+        ("raise 403", False),
+        ("raise 503", False),
+        ("crash", False),
+        ("orphan", False),
+        ("discard, return 200", True),
+        ("discard, return 500", False),
+        ("violate, return 409", True),
+        ("handled 500", True),  # The project's exception handler does not call `set_rollback`.
+        ("task, template", True),
+        ("template SELECT 1 / 0", True),
+    ],
+)
+def test_view_keeps_what_it_would_without_oncekey(route: Route, ending: str, is_recorded: bool) -> None:
+    key, plain_key, steps = unique(), unique(), f"insert a, {ending}"
+    plain, first = route.server.post("/plain/atomic", plain_key, steps), route.post(key, steps)
+    assert first.status_code == plain.status_code
+    assert route.database.entries(key) == route.database.entries(plain_key)
+    assert route.database.record(key) == ("completed" if is_recorded else None)
+    assert is_replay(route.post(key, steps)) == is_recorded
+
+
+def test_claim_shares_the_transaction_of_the_view(route: Route) -> None:
+    key, steps = unique(), "insert a, wait"
+    with route.database.gate() as wait_for_handler:
+        first = in_background(route.post, key, steps)
+        wait_for_handler()
+        assert route.database.record(key) is None
+        second = in_background(route.post, key, steps)
+        wait_until("the waiter", lambda: route.server.metric("oncekey_waiters") == 1)
+        route.database.execute(
+            "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity "
+            "WHERE datname = current_database() AND wait_event = 'advisory'"
+        )
+    assert (first.result().status_code, second.result().status_code) == (500, 201)
+    assert route.database.entries(key) == ["a"]
+
+
+def test_view_that_sets_its_isolation_level_is_told_to_be_marked(route: Route) -> None:
+    key, steps = unique(), "sql SET TRANSACTION ISOLATION LEVEL SERIALIZABLE"
+    assert route.server.post("/listed/function", key, steps).status_code == 500
+    wait_until("the error", lambda: "mark the view with @idempotent" in route.server.log())
+    # A request without a key or a caller does not get oncekey's transaction.
+    for headers in ({"idempotency_key": None}, {"x_account": None}):
+        assert route.server.post("/listed/function", key, f"{steps}, derive a", **headers).status_code == 201
+
+
+@pytest.mark.parametrize("path", ["/listed/non-atomic", "/listed/marked"])
+def test_non_atomic_or_marked_view_stays_ordinary(route: Route, path: str) -> None:
+    key = unique()
+    route.server.post(path, key, "return 502")
+    assert problem(route.server.post(path, key, "return 502")) == (504, "outcome-unknown")

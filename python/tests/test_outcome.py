@@ -1,0 +1,54 @@
+"""The rules that decide an outcome, without a database or a framework."""
+
+from dataclasses import replace
+
+import pytest
+
+from oncekey._messages import Response
+from oncekey._options import Mode, Settings
+from oncekey._outcome import Ending, decide
+
+# A cell is an outcome. With "+", a transaction commits the handler's writes. With "!", the response ends the
+# operation whichever attempt it comes from. "again" is a later attempt of a resumable operation, and "atomic" is
+# Django's setting `TRANSACTIONAL`.
+TABLE = """
+ending        status  declared   ordinary    resumable   again       transactional  atomic
+RETURNED      201     -          completed!  completed!  completed!  completed+     completed+
+RETURNED      303     -          completed!  completed!  completed!  completed+     completed+
+RETURNED      307     -          completed   completed   unknown     completed+     completed+
+RETURNED      402     -          completed   completed   unknown     completed+     completed+
+RETURNED      401     -          released    released    unknown     released+      released+
+RETURNED      429     -          failed      unknown     unknown     released       released+
+RETURNED      500     -          completed   unknown     unknown     released       completed+
+RETURNED      502     -          unknown     unknown     unknown     released       completed+
+RETURNED      503     completed  completed!  completed!  completed!  completed+     completed+
+RETURNED      200     failed     failed      failed      failed      released       released+
+RETURNED      200     released   released    released    released    released       released+
+RAISED        404     -          completed   completed   unknown     completed      completed
+RAISED        403     -          released    released    unknown     released       released
+RAISED        402     completed  completed!  completed!  completed!  completed      completed
+RAISED        500     -          completed   unknown     unknown     released       released
+NOT_STARTED   422     -          released    released    unknown     released       -
+NOT_STARTED   200     -          released    released    unknown     released       -
+INTERRUPTED   200     -          unknown     unknown     unknown     released       released
+INTERRUPTED   -       -          unknown     unknown     unknown     released       released
+REPLACED      201     -          unknown     unknown     unknown     -              -
+REPLACED      404     -          completed   completed   unknown     -              -
+FAILED_LATER  201     -          unknown     unknown     unknown     -              -
+FAILED_LATER  402     completed  unknown     unknown     unknown     -              -
+FAILED_LATER  409     -          completed   completed   unknown     -              -
+"""
+MODES = [Mode.ORDINARY, Mode.RESUMABLE, Mode.RESUMABLE, Mode.TRANSACTIONAL, Mode.ATOMIC_REQUESTS]
+HEAD, *ROWS = (line.split() for line in TABLE.strip().splitlines())
+
+
+@pytest.mark.parametrize("row", ROWS, ids=lambda row: " ".join(row[:3]))
+def test_outcome_follows_from_the_mode_the_response_and_the_ending(row: list[str]) -> None:
+    ending, status, declared, *cells = row
+    response = None if status == "-" else Response(int(status), [], b"")
+    for column, mode, expected in zip(HEAD[3:], MODES, cells, strict=True):
+        if expected != "-":
+            header = None if declared == "-" else declared
+            settings = replace(Settings(), mode=mode)
+            decision = decide(settings, response, header, Ending[ending], is_takeover=column == "again")
+            assert decision.outcome + "+" * decision.commits + "!" * decision.is_conclusive == expected, column

@@ -1,0 +1,71 @@
+"""Streamed responses, whose pieces may be where the work is done."""
+
+from collections.abc import Iterator
+
+import httpx
+import pytest
+from harness import Database, Route, Server, is_replay, problem, unique, wait_until
+
+KINDS = ["sqlalchemy+asyncpg", "gunicorn", "uvicorn"]
+
+
+@pytest.fixture(scope="module", params=KINDS)
+def server(request: pytest.FixtureRequest) -> Iterator[Server]:
+    with Server.start(Database.create(), request.param) as server:
+        yield server
+
+
+def leave_after_the_first_piece(route: Route, key: str, steps: str) -> None:
+    with route.send(key, steps) as client:
+        received = b""
+        while b"\r\na\r\n" not in received:
+            piece = client.recv(1000)
+            assert piece, received
+            received += piece
+
+
+@pytest.mark.parametrize("path", ["/ordinary", "/resumable"])
+def test_stream_outlives_its_client_and_is_replayed(server: Server, path: str) -> None:
+    route, key = Route(server, path), unique()
+    with route.database.gate():
+        leave_after_the_first_piece(route, key, "stream save")
+        assert route.database.record(key) == "processing"
+    retry = route.post(key, "stream save")
+    assert (is_replay(retry), retry.content) == (True, b"a.....b")
+    assert route.database.entries(key) == [retry.headers["oncekey-operation-id"]]
+
+
+def test_stream_runs_if_its_client_left_before_the_response(server: Server) -> None:
+    route, key, steps = Route(server, "/ordinary"), unique(), "wait, stream save"
+    with route.database.gate() as wait_for_handler:
+        with route.send(key, steps):
+            wait_for_handler()
+        server.client.get("/metrics")  # The server has now seen the disconnect.
+    assert (route.post(key, steps).content, len(route.database.entries(key))) == (b"a.....b", 1)
+
+
+def test_stream_of_a_transactional_route_has_its_operation(server: Server) -> None:
+    key = unique()
+    response = server.post("/transactional", key, "stream save")
+    assert server.database.entries(key) == [response.headers["oncekey-operation-id"]]
+
+
+def test_stream_that_raises_is_unknown(server: Server) -> None:
+    key = unique()
+    with pytest.raises(httpx.TransportError):
+        server.post("/ordinary", key, "stream crash")
+    assert problem(server.post("/ordinary", key, "stream crash")) == (504, "outcome-unknown")
+
+
+def test_feed_that_declares_its_outcome_stops_with_its_client(server: Server) -> None:
+    route, key, steps = Route(server, "/ordinary"), unique(), "header Oncekey-Outcome:completed, stream endless"
+    leave_after_the_first_piece(route, key, steps)
+    assert problem(route.post(key, steps)) == (409, "response-not-stored")
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_stream_that_goes_on_too_long_without_its_client_is_unknown(database: Database, kind: str) -> None:
+    with Server.start(database, kind, stream_grace=0.2) as server:
+        leave_after_the_first_piece(Route(server, "/ordinary"), "key", "stream endless")
+        database.wait_for_record("key", "unknown")
+        wait_until("the end of the execution", lambda: server.metric("oncekey_executions_in_flight") == 0)
