@@ -3,7 +3,7 @@
 import re
 import subprocess
 import sys
-from collections.abc import AsyncIterator
+from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Annotated, Any
@@ -13,7 +13,7 @@ from fastapi import Depends, FastAPI
 from fastapi.testclient import TestClient
 from harness import APPS, PACKAGE, Database, is_replay
 from sqlalchemy import NullPool, create_engine
-from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlmodel import Field, Session, SQLModel
 
 ROOT = PACKAGE.parent
 GUIDES = ROOT / "docs/guides"
@@ -44,7 +44,8 @@ NAMES = {
     **dict.fromkeys(["engine", "test_engine"], "Engine"),
     **dict.fromkeys(["ModelViewSet", "NewRefund", "OrderRow", "Refund"], "Any"),
     **dict.fromkeys(["current_account_id", "current_user", "get_db", "send_receipt"], "Any"),
-    **dict.fromkeys(["place_order", "save_order", "send_reminder"], "Any"),
+    **dict.fromkeys(["create_invoice", "place_order", "save_order", "send_reminder"], "Any"),
+    **dict.fromkeys(["ApiKey", "bearer", "require_admin"], "Any"),
     "idempotency": "oncekey.fastapi.Idempotency",
 }
 
@@ -63,8 +64,9 @@ PAYMENT_SAMPLES = samples(CONSUMERS, "A payment that survives a crash")
 
 def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     pages = [ROOT / "README.md", PACKAGE / "README.md", *sorted(ROOT.glob("docs/*/*.md"))]
-    # The compatibility suite runs the clients.
-    found = [sample for page in pages if page.name != "clients.md" for sample in samples(page)]
+    # The compatibility suite runs the clients, and the tutorials have a test of their own.
+    pages.remove(GUIDES / "clients.md")
+    found = [sample for page in pages if page.parent.name != "tutorials" for sample in samples(page)]
     found = [sample for sample in found if sample not in PAYMENT_SAMPLES]
     control = "oncekey.once(engine, account='a', key='b')"
     for number, sample in enumerate([control, *found]):
@@ -75,25 +77,36 @@ def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     assert set(re.findall(r"(\w+)\.py:\d+: error", report)) == {"sample_0"}, report
 
 
+class Row(SQLModel, table=True):
+    __tablename__ = "sample_orders"
+    id: int | None = Field(default=None, primary_key=True)
+    sku: str
+
+
 @pytest.mark.parametrize(
     ("page", "heading", "path"),
-    [(GUIDES / "fastapi.md", "Set up", "/refunds"), (ROOT / "README.md", "", "/orders")],
+    [
+        (GUIDES / "fastapi.md", "Set up", "/refunds"),
+        (ROOT / "README.md", "", "/orders"),
+        (PACKAGE / "README.md", "", "/orders"),
+    ],
 )
-def test_fastapi_sample_replays(database: Database, page: Path, heading: str, path: str) -> None:
-    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
-    async_engine = create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool)
+def test_fastapi_sample_replays(page: Path, heading: str, path: str) -> None:
+    # The guide installs the schema in a later sample.
+    engine = create_engine(Database.create(install=bool(heading)).url("postgresql+psycopg"), poolclass=NullPool)
+    Row.__table__.create(engine)
 
-    async def get_db() -> AsyncIterator[AsyncSession]:
-        async with AsyncSession(async_engine) as session:
+    def get_db() -> Iterator[Session]:
+        with Session(engine) as session:
             yield session
 
-    names: dict[str, Any] = {"Annotated": Annotated, "Depends": Depends, "app": FastAPI(), "get_db": get_db}
-    names |= {"User": Any, "NewOrder": dict, "Order": Any, "NewRefund": dict, "Refund": Any}
+    names: dict[str, Any] = {"Annotated": Annotated, "Any": Any, "Depends": Depends, "app": FastAPI()}
+    names |= {"User": Any, "NewOrder": Row, "OrderRow": Row, "NewRefund": dict, "Refund": Any}
     names |= {"current_user": lambda: SimpleNamespace(id=7), "current_account_id": lambda: 7}
-    names |= {"Db": Annotated[Any, Depends(get_db)], "engine": engine if path == "/refunds" else async_engine}
+    names |= {"Db": Annotated[Any, Depends(get_db)], "get_db": get_db, "engine": engine}
     exec(samples(page, heading)[0], names)
     with TestClient(names["app"]) as client:
-        responses = [client.post(path, json={}, headers={"Idempotency-Key": "k"}) for _ in range(2)]
+        responses = [client.post(path, json={"sku": "a"}, headers={"Idempotency-Key": "k"}) for _ in range(2)]
     assert [(response.status_code, is_replay(response)) for response in responses] == [(200, False), (200, True)]
 
 
