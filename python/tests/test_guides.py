@@ -32,6 +32,7 @@ from sqlalchemy import Engine
 import oncekey
 import oncekey.fastapi
 from oncekey.django import idempotent
+from oncekey.fastapi import Idempotency
 class User: id: int
 class NewOrder: sku: str
 class Order: ...
