@@ -177,6 +177,9 @@ topologies! {
     django: exactly_once(Service::Instances(Example::Django));
     fastapi_ordinary: at_most_once(Service::Instances(Example::OrdinaryFastApi));
     django_ordinary: at_most_once(Service::Instances(Example::OrdinaryDjango));
+    fastapi_resumable: exactly_once(Service::Instances(Example::ResumableFastApi));
+    django_resumable: exactly_once(Service::Instances(Example::ResumableDjango));
+    django_atomic_requests: exactly_once(Service::Instances(Example::AtomicRequestsDjango));
     // node-postgres cannot choose between two hosts.
     express: Topology { stores: single_postgres, ..exactly_once(Service::Instances(Example::Express)) };
 }

@@ -92,6 +92,8 @@ struct Operation<'a> {
     /// On an ordinary route of the Python package, a fault can make the handler fail, and its 500 is recorded.
     /// A response is also sent before its outcome is known to be recorded.
     is_on_ordinary_application: bool,
+    /// Several attempts of a resumable route may succeed. Each sends the same order, but not as a replay.
+    is_resumable: bool,
 }
 
 impl<'a> Operation<'a> {
@@ -103,8 +105,13 @@ impl<'a> Operation<'a> {
         let end = ended.map_or(Duration::MAX, |event| event.time.end);
         let levels = events.iter().filter(|event| event.time.start <= end).filter_map(|event| event.level);
         let met_failover = log.failovers.iter().any(|failover| failover.start <= end && start <= failover.end);
-        let is_on_ordinary_application = topology.service.is_ordinary_application();
-        Self { events, level: levels.fold(topology.promise, Ord::max), met_failover, is_on_ordinary_application }
+        Self {
+            events,
+            level: levels.fold(topology.promise, Ord::max),
+            met_failover,
+            is_on_ordinary_application: topology.service.is_ordinary_application(),
+            is_resumable: topology.service.is_resumable_application(),
+        }
     }
 
     fn failed_checks(&self, executions: &[String], is_processing: bool) -> BTreeSet<Check> {
@@ -140,7 +147,7 @@ impl<'a> Operation<'a> {
             self.events.iter().any(|event| event.seen == Seen::Unknown && event.time.start > first.time.end);
         created.clone().all(|(_, other, _)| other == order)
             && self.events.iter().all(|event| event.seen != Seen::RecordedError)
-            && originals.len() <= 1
+            && (self.is_resumable || originals.len() <= 1)
             && executions.contains(&order.id)
             && (may_be_unrecorded || !became_unknown)
     }

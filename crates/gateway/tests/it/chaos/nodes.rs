@@ -55,6 +55,11 @@ impl Service {
     pub(super) fn is_ordinary_application(self) -> bool {
         matches!(self, Self::Instances(example) if example.is_ordinary())
     }
+
+    /// Returns whether the clients call a resumable route of the Python package.
+    pub(super) fn is_resumable_application(self) -> bool {
+        matches!(self, Self::Instances(example) if example.is_resumable())
+    }
 }
 
 pub(super) struct Deployment {

@@ -28,25 +28,40 @@ pub(crate) enum Example {
     UnprotectedFastApi,
     /// Like `FastApiInWorker`, with an ordinary route. `LEASE_SECONDS` sets its lease.
     OrdinaryFastApi,
+    /// Like `OrdinaryFastApi`, with a resumable route.
+    ResumableFastApi,
     Django,
     /// Like `Django`, with an ordinary route. `LEASE_SECONDS` sets its lease.
     OrdinaryDjango,
+    /// Like `OrdinaryDjango`, with a resumable route.
+    ResumableDjango,
+    /// Like `Django`, with a view that only `ONCEKEY["TRANSACTIONAL"]` protects.
+    AtomicRequestsDjango,
     Express,
 }
 
 impl Example {
     pub(super) fn directory(self) -> String {
         let name = match self {
-            Self::FastApi | Self::FastApiInWorker | Self::UnprotectedFastApi | Self::OrdinaryFastApi => "fastapi",
-            Self::Django | Self::OrdinaryDjango => "django",
             Self::Express => "express",
+            _ if self.is_django() => "django",
+            _ => "fastapi",
         };
         format!("{EXAMPLES}/{name}")
+    }
+
+    fn is_django(self) -> bool {
+        matches!(self, Self::Django | Self::OrdinaryDjango | Self::ResumableDjango | Self::AtomicRequestsDjango)
     }
 
     /// Returns whether the Python package protects the orders with an ordinary route.
     pub(crate) fn is_ordinary(self) -> bool {
         matches!(self, Self::OrdinaryFastApi | Self::OrdinaryDjango)
+    }
+
+    /// Returns whether a retry runs the handler again, whose `once` block then replays the order.
+    pub(crate) fn is_resumable(self) -> bool {
+        matches!(self, Self::ResumableFastApi | Self::ResumableDjango)
     }
 
     pub(crate) fn read(self, file: &str) -> String {
@@ -55,25 +70,18 @@ impl Example {
 
     /// Returns the SQL expression for the first item's name in a row of `orders`.
     pub(crate) fn sku(self) -> &'static str {
-        match self {
-            Self::Django | Self::OrdinaryDjango => "items #>> '{0,sku}'",
-            _ => "content::json #>> '{items,0,sku}'",
-        }
+        if self.is_django() { "items #>> '{0,sku}'" } else { "content::json #>> '{items,0,sku}'" }
     }
 
     /// Prepares an empty database as the example's README says. The FastAPI example does that itself.
     pub(crate) async fn migrate(self, database: &str) {
-        match self {
-            Self::Django | Self::OrdinaryDjango => {
-                for arguments in ["manage.py makemigrations --check", "manage.py migrate"] {
-                    run(python(arguments).current_dir(self.directory()).env("DATABASE_URL", database)).await;
-                }
+        if self.is_django() {
+            for arguments in ["manage.py makemigrations --check", "manage.py migrate"] {
+                run(python(arguments).current_dir(self.directory()).env("DATABASE_URL", database)).await;
             }
-            Self::Express => {
-                run(oncekey().args(["migrate", "--store", database])).await;
-                Sql::connect(database).await.execute(&self.read("schema.sql")).await;
-            }
-            Self::FastApi | Self::FastApiInWorker | Self::UnprotectedFastApi | Self::OrdinaryFastApi => {}
+        } else if self == Self::Express {
+            run(oncekey().args(["migrate", "--store", database])).await;
+            Sql::connect(database).await.execute(&self.read("schema.sql")).await;
         }
     }
 
@@ -96,8 +104,11 @@ impl Example {
             Self::FastApiInWorker => test_app(UVICORN_WORKER, "preloaded_app"),
             Self::UnprotectedFastApi => test_app(UVICORN_WORKER, "unprotected_app"),
             Self::OrdinaryFastApi => test_app(UVICORN_WORKER, "ordinary_fastapi_app"),
+            Self::ResumableFastApi => test_app(UVICORN_WORKER, "resumable_fastapi_app"),
             Self::Django => python(&format!("{GUNICORN} {THREADED_WORKER} --bind {address} shop.wsgi")),
             Self::OrdinaryDjango => test_app(THREADED_WORKER, "ordinary_django_app"),
+            Self::ResumableDjango => test_app(THREADED_WORKER, "resumable_django_app"),
+            Self::AtomicRequestsDjango => test_app(THREADED_WORKER, "atomic_requests_django_app"),
             Self::Express => {
                 let mut command = node().expect("Node.js");
                 command.arg("app.js");
