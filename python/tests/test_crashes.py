@@ -11,12 +11,12 @@ from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from contextlib import suppress
-from itertools import islice
+from itertools import islice, product
 
 import httpx
 import pytest
 from examples import IS_FULL, crash_postgresql, cut_connections, holding, kill, start_example, worker_id
-from harness import TIMEOUT, Server, is_replay, problem, unique
+from harness import TIMEOUT, Server, is_replay, problem, unique, wait_until
 
 ROUNDS, ORDERS_PER_ROUND = (200, 50) if IS_FULL else (3, 34)
 COPIES = 2
@@ -26,18 +26,18 @@ CLIENTS = 8
 class Shop:
     """One route of an example. Each order's key is also its SKU."""
 
-    def __init__(self, server: Server, *, is_transactional: bool) -> None:
-        self.server, self.database, self.is_transactional = server, server.database, is_transactional
+    def __init__(self, server: Server, mode: str) -> None:
+        self.server, self.database, self.mode = server, server.database, mode
         self.responses: dict[str, list[httpx.Response]] = {}
 
     def post(self, key: str) -> httpx.Response:
         order = {"items": [{"sku": key, "qty": 1}], "amount": "12.50", "currency": "EUR"}
-        path = "/orders" if self.is_transactional else "/ordinary/orders"
+        path = "/orders" if self.mode == "transactional" else f"/{self.mode}/orders"
         return self.server.client.post(path, json=order, headers={"X-Account-Id": "alice", "Idempotency-Key": key})
 
     def place(self, key: str) -> httpx.Response:
         """Retries as a client would. An ordinary route's 409 and 500 can last, so they are returned."""
-        temporary = (202, 500, 503) if self.is_transactional else (503,)
+        temporary = (503,) if self.mode == "ordinary" else (409, 500, 503)
         deadline = time.monotonic() + TIMEOUT
         while time.monotonic() < deadline:
             with suppress(httpx.TransportError):
@@ -99,9 +99,20 @@ def example(request: pytest.FixtureRequest) -> Iterator[Server]:
         yield server
 
 
-def test_transactional_route_places_every_order_exactly_once(example: Server) -> None:
-    shop = Shop(example, is_transactional=True)
+@pytest.mark.parametrize(
+    ("example", "mode"),
+    [*product(["fastapi", "django"], ["transactional", "resumable"]), ("django", "atomic_requests")],
+    indirect=["example"],
+)
+def test_route_places_every_order_exactly_once(example: Server, mode: str) -> None:
+    shop = Shop(example, mode)
     shop.place_orders_during_faults()
+    if mode == "resumable":
+        # A worker may have died between a response and its record. This retry finishes the operation.
+        shop.retry_all()
+        wait_until(
+            "the records", lambda: shop.database.count("oncekey.idempotency_keys WHERE state <> 'completed'") == 0
+        )
     retries, orders = shop.retry_all(), shop.stored_orders()
     for key, retry in retries.items():
         assert (retry.status_code, is_replay(retry)) == (201, True)
@@ -110,7 +121,7 @@ def test_transactional_route_places_every_order_exactly_once(example: Server) ->
 
 
 def test_ordinary_route_executes_every_order_at_most_once(example: Server) -> None:
-    shop = Shop(example, is_transactional=False)
+    shop = Shop(example, "ordinary")
     shop.place_orders_during_faults()
     # A claim whose request got 503 is abandoned, so its order may not have started yet.
     shop.retry_all()

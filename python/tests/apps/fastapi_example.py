@@ -1,11 +1,12 @@
-"""The FastAPI example for `gunicorn --preload`, with its handler also on an ordinary route.
+"""The FastAPI example for `gunicorn --preload`, with its handler also on an ordinary and a resumable route.
 
-That route prints a line for each execution.
+The ordinary route prints a line for each execution.
 """
 
 import os
 from datetime import timedelta
 
+import resumable_fastapi_app
 from fastapi import Depends, Request, Response
 from preloaded_app import app
 
@@ -14,6 +15,9 @@ from database import Db, engine
 from dependencies import Account, idempotency
 
 at_most_once = idempotency.with_options(duplicate_wait=timedelta(seconds=0.1))
+until_success = idempotency.resumable(duplicate_wait=timedelta(seconds=0.1), lease=timedelta(seconds=0.5))
+
+app.post("/resumable/orders", dependencies=[Depends(until_success)])(resumable_fastapi_app.place_order)
 
 
 @app.post("/ordinary/orders", dependencies=[Depends(at_most_once)])
