@@ -78,11 +78,13 @@ pub(crate) fn test_other_versions() -> Result {
     if failed.is_empty() { Ok(()) } else { Err(failed.join("\n").into()) }
 }
 
-/// Runs the long form of the crash tests. They crash the shared PostgreSQL server, so they run one at a time.
+/// Runs the long forms of the recovery matrix and the crash tests.
 pub(crate) fn test_crashes() -> Result {
-    let mut command = pytest(&tools::install_python_apps()?.join("bin"))?;
-    command.args(["--numprocesses=0", "tests/test_crashes.py", "tests/test_payments.py"]);
-    run(command.env("ONCEKEYTEST_TIER", "full"))
+    let programs = tools::install_python_apps()?.join("bin");
+    let run_long = |arguments: &[&str]| run(pytest(&programs)?.args(arguments).env("ONCEKEYTEST_TIER", "full"));
+    run_long(&["tests/test_recovery.py"])?;
+    // These crash the shared PostgreSQL server, so they run one at a time.
+    run_long(&["--numprocesses=0", "tests/test_crashes.py", "tests/test_payments.py"])
 }
 
 /// Protects Wagtail's API and runs Wagtail's own tests of it.
