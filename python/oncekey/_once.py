@@ -43,16 +43,27 @@ class OnceOptions(TypedDict, total=False):
     """The `oncekey.Options` that apply to a `once` block."""
 
     enabled: bool
+    """With False, no key is recorded, so the block runs every time."""
     ttl: timedelta
+    """How long the key and the result are kept. After that, the block runs again. The default is 48 hours."""
     duplicate_wait: timedelta
+    """How long to wait for a block that holds the key, before `InProgressError`. The default is 10 seconds."""
     idle_timeout: timedelta
+    """How long the transaction may idle before PostgreSQL ends it. The default is 10 minutes."""
     fingerprint_ignore: Sequence[str]
+    """JSON pointers to values in the payload that may differ in a redelivery, such as `/sent_at`."""
     max_response_size: int
+    """The largest `job.result`, in bytes. A larger one raises `ValueError`. The default is 1 MiB."""
     namespace: str
+    """Separates the keys of services that share a database. The default is `default`."""
     schema: str
+    """The PostgreSQL schema of oncekey's objects. The default is `oncekey`."""
     max_waiters_per_key: int
+    """The most blocks that may wait for one key in a process. The default is 64."""
     max_waiters_total: int
+    """The most duplicates that may wait in a process. The default is 256."""
     sweep_interval: timedelta | None
+    """How often a finished block also deletes expired records. The default is 30 seconds. None means never."""
 
 
 class Job(Operation):

@@ -88,7 +88,7 @@ class Options(RouteOptions, total=False):
     schema: str
     """The PostgreSQL schema of oncekey's objects. The default is `oncekey`."""
     key_header: str
-    """The default is `Idempotency-Key`."""
+    """The request header that carries the key. The default is `Idempotency-Key`."""
     profile: Literal["default", "ietf"]
     """`ietf` follows the IETF draft: 409 for any request in progress, and 422 for a reused key."""
     max_waiters_per_key: int

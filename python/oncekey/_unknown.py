@@ -40,12 +40,16 @@ class UnknownOperation:
     """The route's pattern, such as `/orders/{id}/pay`."""
 
     method: str
+    """The HTTP method of the request."""
+
     path: str
+    """The path of the request, such as `/orders/7/pay`."""
 
     started_at: datetime
     """When the latest attempt began, in UTC."""
 
     attempts: int
+    """How many attempts have begun."""
 
     cause: str
     """Why the outcome is unknown, such as `owner lost` after a crash."""
