@@ -6,6 +6,7 @@
 #![allow(clippy::print_stdout, reason = "a command prints its result to stdout")]
 
 mod bench;
+mod book;
 mod chaos;
 mod dist;
 mod fuzz;
@@ -26,6 +27,8 @@ Commands:
   test [OPTIONS] [NEXTEST_ARGS]  Install missing tools, then run the checks and tests
   setup                          Install the servers and tools that the tests need
   tidy                           Check crate dependencies and documentation links
+  book                           Update the Python reference and the diagrams, and build the book in target/book
+  latest                         Test the Python package on the newest releases of FastAPI and Django
   dist [--check]                 Build the wheels, archive, image and chart; --check also tests them
   dist binary                    Build only the optimized binary of those packages, and print its path
   dist python                    Build and check only the wheel of the Python package
@@ -45,8 +48,8 @@ Options of `fuzz`:
 Options of `test`:
   --quick       Run only the fast tests that need no external server
   --full        Add every version combination, rustdoc, per-feature builds and long runs
-  --only STEP   Run one step: fmt, tidy, deny, build, clippy, tests, python, doctests, doc, features,
-                versions, crashes or wagtail
+  --only STEP   Run one step: fmt, tidy, book, deny, build, clippy, tests, python, doctests, doc,
+                features, versions, crashes or wagtail
   --keep-going  Continue after a failed step
 
 Other arguments are passed to `cargo nextest run` and imply `--only tests`:
@@ -82,6 +85,8 @@ fn main() -> ExitCode {
             Ok(options) => fuzz::run(&options),
             Err(message) => return usage_error(&message),
         },
+        ["book"] => book::build(),
+        ["latest"] => python::build().and_then(|()| python::test_latest_releases()),
         ["setup"] => tools::install_all(),
         ["tidy"] => tidy::run(),
         [] => return usage_error("a command is required"),

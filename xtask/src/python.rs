@@ -30,6 +30,9 @@ const OTHER_VERSIONS: [(&str, &[&str]); 3] = [
     ("newest", &["fastapi==0.168.5"]),
 ];
 
+/// The packages that `cargo xtask latest` upgrades.
+const FRAMEWORKS: [&str; 5] = ["fastapi", "starlette", "Django", "djangorestframework", "django-ninja"];
+
 /// Installs and builds only what the package's tests need. The downloads and the compiler run side by side.
 pub(crate) fn build() -> Result {
     tools::install_pgbouncer()?;
@@ -76,6 +79,14 @@ pub(crate) fn test_other_versions() -> Result {
         }
     }
     if failed.is_empty() { Ok(()) } else { Err(failed.join("\n").into()) }
+}
+
+/// Runs pytest with the newest releases of the frameworks. No tier includes it, because it can fail without a commit.
+pub(crate) fn test_latest_releases() -> Result {
+    let programs = tools::install_python_variant("latest", &FRAMEWORKS)?.join("bin");
+    // The environment is cached, so it may be from before the last release.
+    run(Command::new(programs.join("pip")).args(["install", "--upgrade", "--no-warn-conflicts"]).args(FRAMEWORKS))?;
+    run(&mut pytest(&programs)?)
 }
 
 /// Runs the long forms of the recovery matrix and the crash tests.

@@ -8,7 +8,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use crate::workspace::{self, cargo, root};
-use crate::{Result, python, tidy, tools};
+use crate::{Result, book, python, tidy, tools};
 
 /// Every step selects the same packages and features, so that all steps and tiers share one build.
 const WORKSPACE: [&str; 3] = ["--workspace", "--all-features", "--locked"];
@@ -51,9 +51,10 @@ struct Step {
     run: fn(&Options) -> Result,
 }
 
-const STEPS: [Step; 13] = [
+const STEPS: [Step; 14] = [
     Step { name: "fmt", tier: Tier::Quick, run: |_| workspace::run(cargo().args(["fmt", "--all", "--check"])) },
     Step { name: "tidy", tier: Tier::Quick, run: |_| tidy::run() },
+    Step { name: "book", tier: Tier::Default, run: |_| book::check() },
     Step { name: "deny", tier: Tier::Default, run: |_| deny() },
     Step {
         name: "build",
@@ -307,8 +308,11 @@ mod tests {
     fn arguments_select_steps() {
         let cases: [(&[&str], &str); 8] = [
             (&["--quick"], "fmt tidy build tests"),
-            (&[], "fmt tidy deny build clippy tests python doctests"),
-            (&["--full"], "fmt tidy deny build clippy tests python doctests doc features versions crashes wagtail"),
+            (&[], "fmt tidy book deny build clippy tests python doctests"),
+            (
+                &["--full"],
+                "fmt tidy book deny build clippy tests python doctests doc features versions crashes wagtail",
+            ),
             (&["--only", "features"], "features"),
             (&["--only=tests"], "build tests"),
             (&["--only", "python"], "build python"),

@@ -30,6 +30,13 @@ const RATTLER: &str = "py-rattler==0.28.0";
 /// The wheel builder, and the C toolchain with which it links against an old glibc.
 const MATURIN: [&str; 2] = ["maturin==1.17.0", "ziglang==0.15.2"];
 
+/// The book's builder, the parser of the Python docstrings, and the library that draws the diagrams.
+const MDBOOK: &str = "mdbook=0.5.2";
+const GRIFFE: &str = "griffelib==2.5.0";
+const MERMAID_VERSION: &str = "11.17.2";
+
+const NODE: &str = "nodejs=22";
+
 /// The test applications and their lock files.
 const APPS: &str = "crates/testkit/apps";
 
@@ -43,6 +50,10 @@ const PYTHON: SystemPackage =
     SystemPackage { name: "python3-venv", probe: &["python3", "-c", "import venv, ensurepip"] };
 
 const CHROMIUM: SystemPackage = SystemPackage { name: "chromium", probe: &["chromium", "--version"] };
+
+/// A font with the same widths as Arial, with which the diagrams are laid out.
+const LIBERATION: SystemPackage =
+    SystemPackage { name: "fonts-liberation", probe: &["test", "-d", "/usr/share/fonts/truetype/liberation"] };
 
 const PROMTOOL: SystemPackage = SystemPackage { name: "prometheus", probe: &["promtool", "--version"] };
 
@@ -91,9 +102,46 @@ pub(crate) fn install_all() -> Result {
     conda_install("traefik", "traefik=3.7.1")?;
     conda_install("curl", "curl=8.23.0")?;
     install_python_apps()?;
-    let node = conda_install("node", "nodejs=22")?;
+    node_with_browser().map(drop)
+}
+
+/// Returns a Node.js command that can start Chromium with Playwright, installing them if necessary.
+pub(crate) fn node_with_browser() -> Result<Command> {
+    let node = conda_install("node", NODE)?;
     let node_apps = install_node_apps(&node)?;
-    install_browser(&node, &node_apps)
+    let mut command = Command::new(node.join("bin/node"));
+    command.env("NODE_PATH", node_apps.join("node_modules"));
+    if let Some(browsers) = install_browser(&node, &node_apps)? {
+        command.env("PLAYWRIGHT_BROWSERS_PATH", browsers);
+    }
+    Ok(command)
+}
+
+/// Returns the mdBook executable, installing it if necessary.
+pub(crate) fn mdbook() -> Result<PathBuf> {
+    Ok(conda_install("mdbook", MDBOOK)?.join("bin/mdbook"))
+}
+
+/// Returns a Python environment with Griffe, installing it if necessary.
+pub(crate) fn install_griffe() -> Result<PathBuf> {
+    let spec = "python=3.12";
+    let python = conda_install("cpython", spec)?.join("bin/python");
+    install_once("griffe", (spec, GRIFFE), |directory| run(create_venv(&python, directory)?.arg(GRIFFE)))
+}
+
+/// Returns Mermaid's script for browsers. It has its dependencies built in, so they are not installed.
+pub(crate) fn install_mermaid() -> Result<PathBuf> {
+    const SCRIPT: &str = "package/dist/mermaid.min.js";
+    apt_install(&[LIBERATION])?;
+    let node = conda_install("node", NODE)?;
+    let directory = install_once("mermaid", MERMAID_VERSION, |directory| {
+        fs::create_dir(directory)?;
+        let mut npm = Command::new(node.join("bin/node"));
+        npm.arg(node.join("bin/npm")).current_dir(directory);
+        let archive = read(npm.args(["pack", "--silent", &format!("mermaid@{MERMAID_VERSION}")]))?;
+        run(Command::new("tar").args(["-xzf", archive.trim(), SCRIPT]).current_dir(directory))
+    })?;
+    Ok(directory.join(SCRIPT))
 }
 
 /// Installs the system packages that the Python package's tests need. It may ask for a password.
@@ -205,11 +253,11 @@ fn install_node_apps(node: &Path) -> Result<PathBuf> {
     })
 }
 
-/// Installs Debian's Chromium. Ubuntu has it only as a snap, so Playwright's build is used there.
-fn install_browser(node: &Path, node_apps: &Path) -> Result {
+/// Installs Debian's Chromium. Ubuntu has it only as a snap, so there it returns the directory of Playwright's build.
+fn install_browser(node: &Path, node_apps: &Path) -> Result<Option<PathBuf>> {
     let is_ubuntu = fs::read_to_string("/etc/os-release").is_ok_and(|release| release.contains("ubuntu"));
     if !is_ubuntu {
-        return apt_install(&[CHROMIUM]);
+        return apt_install(&[CHROMIUM]).map(|()| None);
     }
     install_once("browsers", node_apps, |directory| {
         let mut playwright = Command::new(node.join("bin/node"));
@@ -217,8 +265,8 @@ fn install_browser(node: &Path, node_apps: &Path) -> Result {
             .arg(node_apps.join("node_modules/playwright-core/cli.js"))
             .env("PLAYWRIGHT_BROWSERS_PATH", directory);
         run(playwright.args(["install", "--with-deps", "--only-shell", "chromium"]))
-    })?;
-    Ok(())
+    })
+    .map(Some)
 }
 
 /// Installs the packages that are missing, as root or through sudo.

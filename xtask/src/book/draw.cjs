@@ -1,11 +1,10 @@
-// Draws each Mermaid diagram in a directory as an SVG file that follows the reader's color scheme.
-// Usage: node draw.cjs MERMAID_SCRIPT DIRECTORY
+// Draws Mermaid diagrams as SVG files that follow the reader's color scheme.
+// Usage: node draw.cjs MERMAID_SCRIPT FILE.mmd...
 
 const fs = require("node:fs");
-const path = require("node:path");
 const launch = require("../../../crates/gateway/tests/browser/launch.cjs");
 
-const [mermaidScript, directory] = process.argv.slice(2);
+const [mermaidScript, ...files] = process.argv.slice(2);
 
 // The text is measured here but drawn with the reader's fonts. These all have the same widths.
 const fontFamily = "Arial, Helvetica, 'Liberation Sans', sans-serif";
@@ -67,8 +66,7 @@ async function draw({ source, config, style }) {
 (async () => {
   const browser = await launch();
   try {
-    for (const name of fs.readdirSync(directory).filter((name) => name.endsWith(".mmd"))) {
-      const file = path.join(directory, name);
+    for (const file of files) {
       const page = await browser.newPage();
       await page.addScriptTag({ path: mermaidScript });
       const svg = await page.evaluate(draw, { source: fs.readFileSync(file, "utf8"), config, style });
