@@ -114,7 +114,11 @@ class Execution(ABC):
         slot.operation = self._operation or unrecorded_operation()
 
     async def answer(self, has_client_left: Callable[[], bool] = lambda: False) -> Response | None:
-        """Returns the response for a request that must not run, or None if its key has become free."""
+        """Returns the response for a request that must not run, or None if its key has become free.
+
+        A duplicate waits for at most `duplicate_wait`, 10 seconds by default, and not for a claim older than that.
+        A different request gets `key-reused` at once. Only an open transaction hides its request, so that it waits.
+        """
         assert self._refusal is not None
         try:
             if isinstance(self._refusal, ProblemError):

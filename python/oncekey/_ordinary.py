@@ -105,6 +105,7 @@ class OrdinaryExecution(Execution):
         if claim is None:
             return
         if self.store.may_lose_claims:
+            # Only in Django's `TestCase`, where the view's rollback has undone the claim too.
             await self._call_store("claim", lambda own: self._try_claim(own, claim))
         decision = self._decide(response, ending)
         if decision.outcome == "unknown":

@@ -1,5 +1,14 @@
 """Decides an operation's outcome from what happened. It is the counterpart of the gateway's `settle`.
 
+There are four outcomes. A response's status gives the first guess, which `decide` then corrects by the mode:
+
+| Outcome   | The default statuses                         | A retry                                             |
+|-----------|----------------------------------------------|-----------------------------------------------------|
+| released  | 401 and 403                                  | executes, even if it is a different request         |
+| failed    | 408, 425, 429, and 503 with `Retry-After`    | executes, if it is the same request                 |
+| unknown   | 502, 504, and 503 without `Retry-After`      | is refused, or runs again if the route is resumable |
+| completed | all others, such as the 500 of an exception  | gets a replay                                       |
+
 Nothing here does I/O or knows a framework. `tests/test_outcome.py` has the rules as a table.
 """
 
@@ -11,19 +20,26 @@ from oncekey._options import Mode, Settings
 
 
 class Ending(Enum):
-    """How the handler ended. The values explain an unknown outcome in the log."""
+    """How the handler ended. The values explain an unknown outcome in the log.
+
+    Django and transactional routes decide before other middleware sees the response. So `REPLACED` and `FAILED_LATER`
+    arise only on FastAPI's ordinary and resumable routes, and not under `commits_before_response`.
+    """
 
     RETURNED = "the handler's response says so"
+    """Also if a stream has come to its end, with or without its client. A transaction does not wait for that."""
 
     RAISED = "the handler raised an exception"
-    """The response was made from an exception. A transaction has been rolled back."""
+    """The response was made from an exception. Under `Mode.ATOMIC_REQUESTS`, it means that Django has rolled back."""
 
     NOT_STARTED = "the request was invalid, and an earlier attempt may have taken effect"
-    """Validation refused the request, and the handler provably never started."""
+    """FastAPI's validation refused the request, and the handler provably never started."""
 
     INTERRUPTED = "the handler was cancelled, or its response did not come to an end"
+    """There is no response. Or a stream raised, or was still running a minute after its client had left."""
 
     REPLACED = "middleware replaced the handler's success with an error, so it may have rolled back"
+    """The client got no response, or another status than the handler's that is 400 or above."""
 
     FAILED_LATER = (
         "an exception after the response, such as a background task's, passed through a `yield` dependency or "
@@ -34,7 +50,6 @@ class Ending(Enum):
 
 class Decision(NamedTuple):
     outcome: Outcome
-    """`completed` records the response, `failed` and `released` free the key, and `unknown` holds it."""
 
     commits: bool = False
     """Whether the transaction of a transactional route commits the handler's writes."""
@@ -75,14 +90,15 @@ def _decide_transaction(
 ) -> Decision:
     has_returned = ending is Ending.RETURNED
     if mode is Mode.ATOMIC_REQUESTS and has_returned:
-        # Django would commit whatever the status is. A 500 that has committed must not execute again.
+        # Django would commit whatever the status is. So only a status that asks for a retry may execute again.
         return Decision("released" if outcome in ("failed", "released") else "completed", commits=True)
     if declared is None and status >= 500:
         return Decision("released")
     if outcome == "completed":
         return Decision("completed", commits=has_returned)
-    # A 401 may have counted a failed login.
-    return Decision("released", commits=has_returned and outcome == "released" and declared is None)
+    if outcome == "released" and declared is None:
+        return Decision("released", commits=has_returned)  # A 401 may have counted a failed login.
+    return Decision("released")
 
 
 def _decide_lease(

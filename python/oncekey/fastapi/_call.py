@@ -104,7 +104,7 @@ class RouteCall:
             await app(self._scope, self._receive, self._send_own)
         except BaseException as error:
             if self.handler is Handler.RUNS:
-                if isinstance(error, Exception) and self.state.is_replaced:
+                if isinstance(error, Exception) and self.state.has_commit_failed:
                     return
                 self.state.note_error(error)
             if self.handler is not Handler.SKIPPED or not isinstance(error, Exception):

@@ -7,7 +7,7 @@ from oncekey._messages import BodyCopy, Response
 from oncekey._outcome import Ending
 
 
-class ReplacedError(Exception):
+class NotCommittedError(Exception):
     """Ends a route whose writes were rolled back and whose client got another response, before its tasks run."""
 
 
@@ -26,8 +26,8 @@ class ResponseRelay:
     is_complete = False
     """Whether the body has come to its end."""
 
-    is_replaced = False
-    """Whether the client got another response instead. `send` has then raised `ReplacedError`."""
+    has_commit_failed = False
+    """Whether the client got another response instead. `send` has then raised `NotCommittedError`."""
 
     def __init__(self, execution: Execution, start: Message, ending: Ending, *, stores_body: bool) -> None:
         headers = [(name.lower(), value) for name, value in start.get("headers", ())]
@@ -74,9 +74,9 @@ class ResponseRelay:
         self._held = self._copy = None
         replacement = await self._execution.finish(self.response, self.ending)
         if replacement is not None:
-            self.is_replaced = True
+            self.has_commit_failed = True
             await send_response(replacement, send)
-            raise ReplacedError
+            raise NotCommittedError
         for each in held:
             await send(each)
 

@@ -20,7 +20,7 @@ from oncekey._messages import Response, server_error
 from oncekey._operation import Slot
 from oncekey._outcome import Ending
 from oncekey.fastapi._internals import precedes_handler
-from oncekey.fastapi._response import ReplacedError, ResponseRelay
+from oncekey.fastapi._response import NotCommittedError, ResponseRelay
 
 _POLL_SECONDS = 0.05
 
@@ -87,9 +87,9 @@ class RequestState(Slot):
         return self._relay is None and self._client_status is None and isinstance(self._error, Exception)
 
     @property
-    def is_replaced(self) -> bool:
+    def has_commit_failed(self) -> bool:
         """Whether the client got another response than the handler's, because the commit failed."""
-        return self._relay is not None and self._relay.is_replaced
+        return self._relay is not None and self._relay.has_commit_failed
 
     async def relay(self, message: Message, send: Send) -> None:
         """Takes the handler's response before middleware changes it."""
@@ -112,8 +112,8 @@ class RequestState(Slot):
         try:
             if not self._is_from_middleware:
                 await send(message)
-            elif not self.is_replaced:
-                with suppress(ReplacedError):
+            elif not self.has_commit_failed:
+                with suppress(NotCommittedError):
                     await self.relay(message, send)
         except OSError:  # Since version 2.4 of ASGI's HTTP specification, this is how a disconnect shows.
             self._left_at = self._left_at or time.monotonic()
@@ -167,6 +167,8 @@ class RequestState(Slot):
             return response, Ending.NOT_STARTED
         if self._client_status is None or (self._client_status >= 400 and self._client_status != response.status):
             return response, Ending.REPLACED
-        # The route's exception may be a background task's. Whatever it passed through may have rolled back.
-        may_have_rolled_back = error is not None if self._error is None else self._has_exit_code
-        return response, Ending.FAILED_LATER if may_have_rolled_back else relay.ending
+        if self._error is not None:
+            # It may be a background task's, which does no harm unless it has passed through code that commits.
+            return response, Ending.FAILED_LATER if self._has_exit_code else relay.ending
+        # The route has not raised `error`, so middleware has, perhaps in its commit.
+        return response, relay.ending if error is None else Ending.FAILED_LATER
