@@ -874,9 +874,12 @@ $$;
 
 -- Returns up to `batch_size` operations of a namespace that need an operator, and marks them, so that no other
 -- call returns them. It neither depends on sweeps nor waits for other transactions.
+--
+-- Only a plain index scan marks the entries of finished claims as dead. A bitmap scan would read them all each time.
 CREATE FUNCTION oncekey.report_unknown(namespace text, batch_size integer DEFAULT 100)
 RETURNS TABLE (operation_id uuid, route text, cause text)
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
 #variable_conflict use_variable
 DECLARE
     checked timestamptz := clock_timestamp();
@@ -896,8 +899,10 @@ BEGIN
         WHERE k.state = 'unknown' AND k.reported IS NULL
             AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
         ORDER BY k.claim_no LIMIT batch_size - cardinality(due) FOR UPDATE SKIP LOCKED);
-    RETURN QUERY UPDATE oncekey.idempotency_keys AS k SET reported = true WHERE k.id = ANY (due)
-        RETURNING k.id, k.route, oncekey._cause(k, checked);
+    IF cardinality(due) > 0 THEN
+        RETURN QUERY UPDATE oncekey.idempotency_keys AS k SET reported = true WHERE k.id = ANY (due)
+            RETURNING k.id, k.route, oncekey._cause(k, checked);
+    END IF;
 END
 $$;
 

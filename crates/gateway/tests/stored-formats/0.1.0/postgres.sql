@@ -2,7 +2,7 @@
 -- PostgreSQL database dump
 --
 
-\restrict rNo0q6rMXct0AhhbZipzjoNgitlj5TXrJZoz8CATplfM4H6dcE6zCxeAlHWziqx
+\restrict mHeLPvcCS9iJ8waQbnaVmbK7z4v0S4XRtbguEQ3SMtf9YHDItz3Axv1Pul0qoiG
 
 -- Dumped from database version 15.18
 -- Dumped by pg_dump version 15.18
@@ -26,6 +26,66 @@ CREATE SCHEMA oncekey;
 
 
 ALTER SCHEMA oncekey OWNER TO postgres;
+
+SET default_tablespace = '';
+
+SET default_table_access_method = heap;
+
+--
+-- Name: idempotency_keys; Type: TABLE; Schema: oncekey; Owner: postgres
+--
+
+CREATE TABLE oncekey.idempotency_keys (
+    id uuid NOT NULL,
+    claim_no bigint NOT NULL,
+    created_at timestamp with time zone NOT NULL,
+    started_at timestamp with time zone NOT NULL,
+    deadline timestamp with time zone NOT NULL,
+    completed_at timestamp with time zone,
+    expires_at timestamp with time zone,
+    claim_ttl_micros bigint NOT NULL,
+    ttl_micros bigint NOT NULL,
+    unknown_ttl_micros bigint NOT NULL,
+    replays bigint,
+    attempts integer NOT NULL,
+    response_status smallint,
+    transactional boolean DEFAULT false NOT NULL,
+    state text NOT NULL COLLATE pg_catalog."C",
+    token bytea NOT NULL,
+    owner bytea,
+    namespace text NOT NULL COLLATE pg_catalog."C",
+    scope_source text NOT NULL COLLATE pg_catalog."C",
+    scope text NOT NULL COLLATE pg_catalog."C",
+    idempotency_key text NOT NULL COLLATE pg_catalog."C",
+    fingerprint bytea NOT NULL,
+    recipe text NOT NULL,
+    route text NOT NULL,
+    method text NOT NULL,
+    path text NOT NULL,
+    cause text,
+    response_head bytea,
+    response_body bytea,
+    series uuid,
+    reported boolean
+)
+WITH (fillfactor='90', autovacuum_vacuum_scale_factor='0.1', autovacuum_vacuum_insert_scale_factor='0.05', autovacuum_analyze_scale_factor='0.05');
+ALTER TABLE ONLY oncekey.idempotency_keys ALTER COLUMN response_body SET STORAGE EXTERNAL;
+
+
+ALTER TABLE oncekey.idempotency_keys OWNER TO postgres;
+
+--
+-- Name: _cause(oncekey.idempotency_keys, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._cause(k oncekey.idempotency_keys, at timestamp with time zone) RETURNS text
+    LANGUAGE sql STABLE
+    AS $$
+    SELECT CASE WHEN k.state = 'processing' AND k.deadline <= at THEN 'owner lost' ELSE coalesce(k.cause, 'unspecified') END
+$$;
+
+
+ALTER FUNCTION oncekey._cause(k oncekey.idempotency_keys, at timestamp with time zone) OWNER TO postgres;
 
 --
 -- Name: _claimed_id(text); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -129,7 +189,7 @@ BEGIN
     IF NOT FOUND THEN
         RETURN false;
     END IF;
-    PERFORM oncekey._limit_idle_time('30 seconds');
+    PERFORM oncekey._limit_idle_time(interval '30 seconds');
     RETURN oncekey._commit_durably();
 END
 $$;
@@ -213,51 +273,6 @@ $_$;
 
 
 ALTER FUNCTION oncekey._encode_headers(headers jsonb, dropped text[]) OWNER TO postgres;
-
-SET default_tablespace = '';
-
-SET default_table_access_method = heap;
-
---
--- Name: idempotency_keys; Type: TABLE; Schema: oncekey; Owner: postgres
---
-
-CREATE TABLE oncekey.idempotency_keys (
-    id uuid NOT NULL,
-    claim_no bigint NOT NULL,
-    created_at timestamp with time zone NOT NULL,
-    started_at timestamp with time zone NOT NULL,
-    deadline timestamp with time zone NOT NULL,
-    completed_at timestamp with time zone,
-    expires_at timestamp with time zone,
-    claim_ttl_micros bigint NOT NULL,
-    ttl_micros bigint NOT NULL,
-    unknown_ttl_micros bigint NOT NULL,
-    replays bigint,
-    attempts integer NOT NULL,
-    response_status smallint,
-    transactional boolean DEFAULT false NOT NULL,
-    state text NOT NULL COLLATE pg_catalog."C",
-    token bytea NOT NULL,
-    owner bytea,
-    namespace text NOT NULL COLLATE pg_catalog."C",
-    scope_source text NOT NULL COLLATE pg_catalog."C",
-    scope text NOT NULL COLLATE pg_catalog."C",
-    idempotency_key text NOT NULL COLLATE pg_catalog."C",
-    fingerprint bytea NOT NULL,
-    recipe text NOT NULL,
-    route text NOT NULL,
-    method text NOT NULL,
-    path text NOT NULL,
-    cause text,
-    response_head bytea,
-    response_body bytea
-)
-WITH (fillfactor='90', autovacuum_vacuum_scale_factor='0.1', autovacuum_vacuum_insert_scale_factor='0.05', autovacuum_analyze_scale_factor='0.05');
-ALTER TABLE ONLY oncekey.idempotency_keys ALTER COLUMN response_body SET STORAGE EXTERNAL;
-
-
-ALTER TABLE oncekey.idempotency_keys OWNER TO postgres;
 
 --
 -- Name: _insert_claim(uuid, oncekey.idempotency_keys, text, text, text, bytea, text, interval, text, text, text, interval, interval, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -351,6 +366,19 @@ $$;
 ALTER FUNCTION oncekey._is_abandoned(id uuid, token uuid) OWNER TO postgres;
 
 --
+-- Name: _is_leased(oncekey.idempotency_keys, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._is_leased(k oncekey.idempotency_keys, at timestamp with time zone) RETURNS boolean
+    LANGUAGE sql STABLE
+    AS $$
+    SELECT k.state = 'processing' AND NOT k.transactional AND k.deadline > at
+$$;
+
+
+ALTER FUNCTION oncekey._is_leased(k oncekey.idempotency_keys, at timestamp with time zone) OWNER TO postgres;
+
+--
 -- Name: _limit_idle_time(interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
@@ -363,6 +391,22 @@ $$;
 
 
 ALTER FUNCTION oncekey._limit_idle_time(timeout interval) OWNER TO postgres;
+
+--
+-- Name: _needs_attention(oncekey.idempotency_keys, timestamp with time zone); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey._needs_attention(k oncekey.idempotency_keys, at timestamp with time zone) RETURNS boolean
+    LANGUAGE sql STABLE
+    AS $$
+    SELECT (k.series IS NULL OR k.created_at + interval '15 minutes' <= at) AND CASE oncekey._state(k, at)
+        WHEN 'unknown' THEN true
+        WHEN 'processing' THEN k.series IS NOT NULL AND k.cause IS NOT NULL
+        ELSE false END
+$$;
+
+
+ALTER FUNCTION oncekey._needs_attention(k oncekey.idempotency_keys, at timestamp with time zone) OWNER TO postgres;
 
 --
 -- Name: _operation_id(text, text, text); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -496,7 +540,7 @@ BEGIN
     DELETE FROM oncekey.idempotency_keys AS k
     WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token)
         AND (k.state = 'processing' AND k.cause IS NULL OR k.state = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
-    -- A takeover makes the record unknown again, and does not count as an attempt. The new token ends the claim.
+    -- A resumed operation becomes unknown again, and the claim does not count as an attempt. The new token ends it.
     UPDATE oncekey.idempotency_keys AS k
     SET state = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
         expires_at = finished + k.unknown_ttl_micros * interval '1 microsecond'
@@ -509,10 +553,10 @@ $$;
 ALTER FUNCTION oncekey.abandon(operation_id uuid, token uuid) OWNER TO postgres;
 
 --
--- Name: claim(text, text, bytea, interval, text, text, text, text, text, interval, interval, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
+-- Name: claim(text, text, bytea, interval, text, text, text, text, text, interval, interval, uuid, interval, boolean); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
-CREATE FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl interval DEFAULT '48:00:00'::interval, namespace text DEFAULT 'default'::text, route text DEFAULT ''::text, method text DEFAULT ''::text, path text DEFAULT ''::text, recipe text DEFAULT 'v3'::text, idle_timeout interval DEFAULT '00:10:00'::interval, lease interval DEFAULT NULL::interval, token uuid DEFAULT gen_random_uuid(), unknown_ttl interval DEFAULT '30 days'::interval, OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea) RETURNS record
+CREATE FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl interval DEFAULT '48:00:00'::interval, namespace text DEFAULT 'default'::text, route text DEFAULT ''::text, method text DEFAULT ''::text, path text DEFAULT ''::text, recipe text DEFAULT 'v3'::text, idle_timeout interval DEFAULT '00:10:00'::interval, lease interval DEFAULT NULL::interval, token uuid DEFAULT gen_random_uuid(), unknown_ttl interval DEFAULT '30 days'::interval, resumable boolean DEFAULT false, OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision, OUT series uuid) RETURNS record
     LANGUAGE plpgsql SECURITY DEFINER
     SET search_path TO 'pg_catalog', 'pg_temp'
     SET enable_seqscan TO 'off'
@@ -520,6 +564,7 @@ CREATE FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl inter
 #variable_conflict use_variable
 DECLARE
     existing oncekey.idempotency_keys;
+    checked timestamptz;
     is_claimed boolean;
 BEGIN
     -- `IS NOT TRUE` also rejects null.
@@ -549,6 +594,8 @@ BEGIN
         PERFORM oncekey._reject('token', 'a random UUID');
     ELSIF (unknown_ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
         PERFORM oncekey._reject('unknown_ttl', 'between 1 millisecond and 100 years');
+    ELSIF resumable IS NULL OR resumable AND lease IS NULL THEN
+        PERFORM oncekey._reject('resumable', 'false, or true for a claim with a lease');
     END IF;
     operation_id := oncekey._operation_id(namespace, scope, key);
 
@@ -556,7 +603,8 @@ BEGIN
     FOR pass IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
         IF FOUND THEN
-            result := oncekey._result(existing, fingerprint, clock_timestamp());
+            checked := clock_timestamp();
+            result := oncekey._result(existing, fingerprint, checked);
             EXIT WHEN result <> 'free';
         END IF;
         result := 'in_progress';
@@ -577,11 +625,21 @@ BEGIN
         EXIT WHEN is_claimed;
     END LOOP;
 
-    IF result = 'in_progress' AND lease IS NOT NULL AND existing.token = uuid_send(token)
-        AND oncekey._state(existing, clock_timestamp()) = 'processing' AND NOT existing.transactional
-    THEN
-        -- The caller never learned that its claim was committed. The standbys may not have it yet.
-        is_claimed := oncekey.confirm() IS NOT NULL;
+    IF is_claimed AND resumable THEN
+        -- `_insert_claim` leaves this out, so that other claims do not pay for it. A new series inherits nothing
+        -- from a failed record, whose age would shorten its retry window.
+        series := token;
+        UPDATE oncekey.idempotency_keys AS k SET series = token, created_at = k.started_at, attempts = 1
+        WHERE k.id = operation_id;
+    ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
+        IF lease IS NOT NULL AND existing.token = uuid_send(token) THEN
+            -- The caller never learned that its claim was committed. The standbys may not have it yet.
+            is_claimed := oncekey.confirm() IS NOT NULL;
+            series := existing.series;
+        ELSE
+            claim_age_seconds := date_part('epoch', checked - existing.started_at);
+            lease_left_seconds := date_part('epoch', existing.deadline - checked);
+        END IF;
     END IF;
     IF is_claimed THEN
         result := 'claimed';
@@ -595,7 +653,7 @@ END
 $_$;
 
 
-ALTER FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea) OWNER TO postgres;
+ALTER FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, resumable boolean, OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision, OUT series uuid) OWNER TO postgres;
 
 --
 -- Name: claim_new(text, text, bytea, interval, text, text, text, text, text, interval, interval, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -617,10 +675,11 @@ BEGIN
             ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3(?: (?:headers|ignore)=[!-~]+)*$'
         AND greatest(length(scope), length(key)) <= 255 AND length(namespace) <= 64 AND length(fingerprint) = 32
         AND length(route || method || path) <= 1024
-        AND least(ttl, unknown_ttl, lease) >= '1 millisecond' AND greatest(ttl, unknown_ttl, lease) <= '100 years'
+        AND least(ttl, unknown_ttl, lease, idle_timeout) >= '1 millisecond'
+        AND greatest(ttl, unknown_ttl) <= '100 years' AND greatest(lease, idle_timeout) <= '24 days'
     THEN
-        RETURN oncekey._insert_claim(id, NULL, namespace, scope, key, fingerprint, recipe, ttl, route, method, path,
-            idle_timeout, lease, token, unknown_ttl);
+        RETURN oncekey._insert_claim(id, NULL::oncekey.idempotency_keys, namespace, scope, key, fingerprint, recipe, ttl,
+            route, method, path, idle_timeout, lease, token, unknown_ttl);
     END IF;
     RETURN false;
 END
@@ -654,7 +713,7 @@ BEGIN
             HINT = 'Call oncekey.complete in the same transaction as your writes, with autocommit off. '
                 'If the request needs no writes, pass allow_empty => true.';
     END IF;
-    IF NOT oncekey._complete(id, claim, status, headers, body, '{set-cookie}') THEN
+    IF NOT oncekey._complete(id, claim, status, headers, body, ARRAY['set-cookie']) THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = 'oncekey: the claim is no longer current',
             HINT = 'Roll back. If every request fails like this, check that you complete a claim in the transaction '
                 'that made it, or that the gateway uses this database and schema.';
@@ -692,19 +751,46 @@ BEGIN
         body := '';
     END IF;
     -- A claim with a lease can be completed late, as long as it has not been replaced, because that tells
-    -- what really happened.
+    -- what really happened. A resumable operation can safely run again, so an operator's `failed` stands.
     UPDATE oncekey.idempotency_keys AS k
     SET state = 'completed', completed_at = finished, cause = NULL,
         expires_at = greatest(CASE WHEN token IS NULL THEN k.expires_at END, finished + k.ttl_micros * interval '1 microsecond'),
         response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
     WHERE k.id = operation_id AND CASE WHEN token IS NULL THEN k.expires_at IS NOT NULL AND k.completed_at IS NULL
-        ELSE k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state <> 'completed' END;
+        ELSE k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state <> 'completed'
+            AND (k.series IS NULL OR k.state <> 'failed') END;
     RETURN FOUND AND oncekey._commit_durably();
 END
 $_$;
 
 
 ALTER FUNCTION oncekey.complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea) OWNER TO postgres;
+
+--
+-- Name: complete_series(uuid, uuid, integer, text, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey.complete_series(operation_id uuid, series uuid, status integer, header_lines text, body bytea) RETURNS boolean
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    AS $$
+#variable_conflict use_variable
+DECLARE
+    current_token uuid;
+BEGIN
+    IF series IS NULL THEN
+        PERFORM oncekey._reject('series', 'the series from oncekey.claim or oncekey.resume');
+    END IF;
+    SELECT encode(k.token, 'hex')::uuid INTO current_token FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id AND k.series = series AND k.state IN ('processing', 'unknown') FOR UPDATE;
+    -- A random token matches no record, but the other arguments are still checked.
+    RETURN oncekey.complete_raw(operation_id, coalesce(current_token, gen_random_uuid()), status, header_lines, body);
+END
+$$;
+
+
+ALTER FUNCTION oncekey.complete_series(operation_id uuid, series uuid, status integer, header_lines text, body bytea) OWNER TO postgres;
 
 --
 -- Name: complete_text(text, integer, jsonb, text, boolean); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -763,7 +849,7 @@ DECLARE
     is_finished boolean;
 BEGIN
     IF outcome = 'completed' THEN
-        is_finished := oncekey._complete(id, claim, status, headers, body, '{}');
+        is_finished := oncekey._complete(id, claim, status, headers, body, ARRAY[]::text[]);
     ELSIF outcome = 'released' THEN
         DELETE FROM oncekey.idempotency_keys AS k
         WHERE k.id = id AND k.scope_source = 'sql' AND (
@@ -793,16 +879,57 @@ $$;
 ALTER FUNCTION oncekey.finish(claim text, outcome text, status integer, headers jsonb, body bytea, cause text) OWNER TO postgres;
 
 --
+-- Name: list_unknown(text, integer, bigint); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey.list_unknown(namespace text DEFAULT 'default'::text, max_rows integer DEFAULT 1000, after bigint DEFAULT NULL::bigint) RETURNS TABLE(operation_id uuid, scope text, route text, method text, path text, started_at timestamp with time zone, attempts integer, cause text, claim_no bigint)
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    SET jit TO 'off'
+    AS $$
+#variable_conflict use_variable
+DECLARE
+    checked timestamptz := clock_timestamp();
+    -- Copied records have negative numbers.
+    first_no bigint := coalesce(after + 1, -9223372036854775807);
+BEGIN
+    IF namespace IS NULL THEN
+        PERFORM oncekey._reject('namespace', 'the name of a namespace');
+    ELSIF (max_rows >= 1) IS NOT TRUE THEN
+        PERFORM oncekey._reject('max_rows', 'at least 1');
+    END IF;
+    -- Each branch has its own index. The second finds the passed leases that no sweep has marked.
+    RETURN QUERY (
+        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'unknown' AND k.claim_no >= first_no
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
+        ORDER BY k.claim_no LIMIT max_rows
+    ) UNION ALL (
+        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.deadline <= checked AND k.claim_no >= first_no
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
+    ) ORDER BY 9 LIMIT max_rows;
+END
+$$;
+
+
+ALTER FUNCTION oncekey.list_unknown(namespace text, max_rows integer, after bigint) OWNER TO postgres;
+
+--
 -- Name: lookup(uuid, bytea); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
-CREATE FUNCTION oncekey.lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea) RETURNS record
+CREATE FUNCTION oncekey.lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision) RETURNS record
     LANGUAGE plpgsql SECURITY DEFINER
     SET search_path TO 'pg_catalog', 'pg_temp'
     SET enable_seqscan TO 'off'
     AS $$
 DECLARE
     existing oncekey.idempotency_keys;
+    checked timestamptz;
 BEGIN
     IF operation_id IS NULL THEN
         PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
@@ -812,7 +939,8 @@ BEGIN
     -- The transaction that held the lock may have committed after the first read, so read again.
     FOR pass IN 1..2 LOOP
         SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
-        result := CASE WHEN FOUND THEN oncekey._result(existing, fingerprint, clock_timestamp()) ELSE 'free' END;
+        checked := clock_timestamp();
+        result := CASE WHEN FOUND THEN oncekey._result(existing, fingerprint, checked) ELSE 'free' END;
         EXIT WHEN result <> 'free';
         IF NOT pg_try_advisory_xact_lock_shared(uuid_hash_extended(operation_id, 0)) THEN
             result := 'in_progress';
@@ -823,12 +951,15 @@ BEGIN
         status := existing.response_status;
         headers := oncekey._decode_headers(existing.response_head);
         body := existing.response_body;
+    ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
+        claim_age_seconds := date_part('epoch', checked - existing.started_at);
+        lease_left_seconds := date_part('epoch', existing.deadline - checked);
     END IF;
 END
 $$;
 
 
-ALTER FUNCTION oncekey.lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea) OWNER TO postgres;
+ALTER FUNCTION oncekey.lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision) OWNER TO postgres;
 
 --
 -- Name: oldest_supported_version(); Type: FUNCTION; Schema: oncekey; Owner: postgres
@@ -887,6 +1018,186 @@ $$;
 ALTER FUNCTION oncekey.release(claim text) OWNER TO postgres;
 
 --
+-- Name: report_unknown(text, integer); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey.report_unknown(namespace text, batch_size integer DEFAULT 100) RETURNS TABLE(operation_id uuid, route text, cause text)
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    SET enable_bitmapscan TO 'off'
+    SET jit TO 'off'
+    AS $$
+#variable_conflict use_variable
+DECLARE
+    checked timestamptz := clock_timestamp();
+    due uuid[];
+BEGIN
+    IF namespace IS NULL THEN
+        PERFORM oncekey._reject('namespace', 'the name of a namespace');
+    ELSIF (batch_size >= 1) IS NOT TRUE THEN
+        PERFORM oncekey._reject('batch_size', 'at least 1');
+    END IF;
+    -- Claims come first. A sweep between the two statements then cannot move a record out of sight.
+    due := ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.reported IS NULL
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
+        ORDER BY k.deadline LIMIT batch_size FOR UPDATE SKIP LOCKED);
+    due := due || ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'unknown' AND k.reported IS NULL
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
+        ORDER BY k.claim_no LIMIT batch_size - cardinality(due) FOR UPDATE SKIP LOCKED);
+    IF cardinality(due) > 0 THEN
+        RETURN QUERY UPDATE oncekey.idempotency_keys AS k SET reported = true WHERE k.id = ANY (due)
+            RETURNING k.id, k.route, oncekey._cause(k, checked);
+    END IF;
+END
+$$;
+
+
+ALTER FUNCTION oncekey.report_unknown(namespace text, batch_size integer) OWNER TO postgres;
+
+--
+-- Name: resolve(uuid, bigint, text, text, text, integer, jsonb, bytea, text); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey.resolve(operation_id uuid, claim_no bigint, outcome text, reason text, operator_name text, status integer DEFAULT NULL::integer, headers jsonb DEFAULT '{}'::jsonb, body bytea DEFAULT '\x'::bytea, namespace text DEFAULT 'default'::text) RETURNS boolean
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    AS $$
+#variable_conflict use_variable
+DECLARE
+    finished timestamptz := clock_timestamp();
+    head bytea;
+    subject jsonb;
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.list_unknown');
+    ELSIF claim_no IS NULL THEN
+        PERFORM oncekey._reject('claim_no', 'the claim_no from oncekey.list_unknown');
+    ELSIF (outcome IN ('completed', 'failed')) IS NOT TRUE THEN
+        PERFORM oncekey._reject('outcome', 'completed or failed');
+    ELSIF (length(reason) BETWEEN 1 AND 1000) IS NOT TRUE THEN
+        PERFORM oncekey._reject('reason', '1 to 1,000 characters');
+    ELSIF (length(operator_name) BETWEEN 1 AND 255) IS NOT TRUE THEN
+        PERFORM oncekey._reject('operator_name', '1 to 255 characters');
+    ELSIF namespace IS NULL THEN
+        PERFORM oncekey._reject('namespace', 'the name of a namespace');
+    ELSIF outcome = 'failed' THEN
+        IF status IS NOT NULL THEN
+            PERFORM oncekey._reject('status', 'omitted for the outcome failed, which has no response');
+        END IF;
+        body := NULL;
+    ELSIF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
+        PERFORM oncekey._reject('status', 'between 200 and 599');
+    ELSIF body IS NULL THEN
+        PERFORM oncekey._reject('body', 'empty instead of null');
+    ELSE
+        body := CASE WHEN status IN (204, 304) THEN '' ELSE body END;
+        head := oncekey._encode_head(status, oncekey._encode_headers(headers, ARRAY[]::text[]), body);
+    END IF;
+
+    -- If another transaction changes the record first, the conditions are checked again, or the statement fails.
+    -- `failed` keeps the token, so that a late success can still prevent a second execution.
+    UPDATE oncekey.idempotency_keys AS k
+    SET state = outcome, cause = NULL, completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
+        token = CASE WHEN outcome = 'failed' THEN k.token ELSE uuid_send(gen_random_uuid()) END,
+        response_status = status, response_head = head, response_body = body
+    WHERE k.id = operation_id AND k.namespace = namespace AND k.scope_source = 'sql' AND k.claim_no = claim_no
+        AND oncekey._state(k, finished) = 'unknown'
+    RETURNING jsonb_build_object('id', k.id, 'namespace', k.namespace, 'scope_source', k.scope_source, 'scope', k.scope,
+        'key', k.idempotency_key, 'route', k.route)
+    INTO subject;
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+    -- This is the form of `AuditEntry::encode`. Its time equals the record's, which lets an operator correct it.
+    INSERT INTO oncekey.idempotency_audit (created_at, id, namespace, entry)
+    VALUES (finished, operation_id, namespace, jsonb_build_object(
+        'operator', jsonb_build_object('name', operator_name, 'via', 'sql', 'address', NULL, 'reason', reason,
+            'call_id', left(encode(sha256(uuid_send(gen_random_uuid())), 'hex'), 16)),
+        'change', jsonb_build_object('kind', 'record', 'subject', subject, 'before', 'unknown', 'after', outcome,
+            'response_status', status)));
+    RETURN oncekey._commit_durably();
+END
+$$;
+
+
+ALTER FUNCTION oncekey.resolve(operation_id uuid, claim_no bigint, outcome text, reason text, operator_name text, status integer, headers jsonb, body bytea, namespace text) OWNER TO postgres;
+
+--
+-- Name: resume(uuid, bytea, interval, uuid, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
+--
+
+CREATE FUNCTION oncekey.resume(operation_id uuid, fingerprint bytea, lease interval, token uuid DEFAULT gen_random_uuid(), retry_window interval DEFAULT '23:00:00'::interval, OUT result text, OUT claim text, OUT series uuid) RETURNS record
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path TO 'pg_catalog', 'pg_temp'
+    SET enable_seqscan TO 'off'
+    AS $$
+#variable_conflict use_variable
+DECLARE
+    started timestamptz := clock_timestamp();
+    run_micros bigint;
+    existing oncekey.idempotency_keys;
+    found_result text;
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
+        PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
+    ELSIF (lease BETWEEN '1 millisecond' AND '24 days') IS NOT TRUE THEN
+        PERFORM oncekey._reject('lease', 'between 1 millisecond and 24 days');
+    ELSIF token IS NULL THEN
+        PERFORM oncekey._reject('token', 'a random UUID');
+    ELSIF (retry_window BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
+        PERFORM oncekey._reject('retry_window', 'between 1 millisecond and 100 years');
+    END IF;
+    result := 'in_progress';
+    IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
+        RETURN;
+    ELSIF oncekey._is_abandoned(operation_id, token) THEN
+        RETURN;
+    END IF;
+    SELECT * INTO existing FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id AND k.scope_source = 'sql' FOR UPDATE SKIP LOCKED;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+
+    found_result := oncekey._result(existing, fingerprint, started);
+    IF found_result = 'in_progress' AND existing.token = uuid_send(token) AND existing.series IS NOT NULL THEN
+        -- The caller never learned that its claim was committed. The standbys may not have it yet.
+        PERFORM oncekey.confirm();
+    ELSIF found_result <> 'unknown' THEN
+        RETURN;
+    ELSIF existing.series IS NULL -- The first attempt never promised that its work is safe to repeat.
+        OR existing.created_at + retry_window <= started
+        OR existing.token = uuid_send(token) -- This call was delayed, and its attempt is over.
+    THEN
+        result := 'unknown';
+        RETURN;
+    ELSE
+        run_micros := date_part('epoch', lease) * 1e6;
+        UPDATE oncekey.idempotency_keys AS k
+        SET state = 'processing', token = uuid_send(token), transactional = false, attempts = k.attempts + 1,
+            cause = oncekey._cause(k, started),
+            claim_no = nextval('oncekey.idempotency_claims'), started_at = started, claim_ttl_micros = run_micros,
+            deadline = started + run_micros * interval '1 microsecond', completed_at = NULL, expires_at = NULL,
+            response_status = NULL, response_head = NULL, response_body = NULL
+        WHERE k.id = operation_id;
+    END IF;
+    PERFORM oncekey._commit_durably(), oncekey._limit_idle_time(lease);
+    result := 'claimed';
+    claim := 'lease:' || operation_id || ':' || token;
+    series := existing.series;
+END
+$$;
+
+
+ALTER FUNCTION oncekey.resume(operation_id uuid, fingerprint bytea, lease interval, token uuid, retry_window interval, OUT result text, OUT claim text, OUT series uuid) OWNER TO postgres;
+
+--
 -- Name: schema_version(); Type: FUNCTION; Schema: oncekey; Owner: postgres
 --
 
@@ -925,14 +1236,15 @@ BEGIN
     WHERE locktype = 'advisory' AND classid = hashtext('oncekey.' || namespace)::oid AND objsubid = 2
         AND database = (SELECT oid FROM pg_database WHERE datname = current_database());
     -- Claims with a lease are in the table. One whose lease has passed is unknown, even before a sweep.
-    SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked), count(*) FILTER (WHERE k.deadline <= checked),
+    SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked), count(*) FILTER (WHERE oncekey._needs_attention(k, checked)),
         greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
     INTO open_claims, unknown_records, oldest_claim_age_seconds
     FROM oncekey.idempotency_keys AS k
     WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.namespace = namespace AND k.scope_source = 'sql';
     -- `IS TRUE` keeps the planner on the index of unknown records.
     SELECT unknown_records + count(*) INTO unknown_records
-    FROM oncekey.idempotency_keys AS k WHERE k.state = 'unknown' AND (k.namespace = namespace) IS TRUE;
+    FROM oncekey.idempotency_keys AS k
+    WHERE k.state = 'unknown' AND (k.namespace = namespace AND oncekey._needs_attention(k, checked)) IS TRUE;
     SELECT count(*) FILTER (WHERE k.state = 'completed') / sampled_share,
         count(*) FILTER (WHERE k.state = 'failed') / sampled_share
     INTO completed_records, failed_records
@@ -978,75 +1290,6 @@ $$;
 
 
 ALTER FUNCTION oncekey.sweep(batch_size integer) OWNER TO postgres;
-
---
--- Name: take_over(uuid, bytea, interval, uuid, integer, interval); Type: FUNCTION; Schema: oncekey; Owner: postgres
---
-
-CREATE FUNCTION oncekey.take_over(operation_id uuid, fingerprint bytea, lease interval, token uuid DEFAULT gen_random_uuid(), max_attempts integer DEFAULT 5, retry_window interval DEFAULT '23:00:00'::interval, OUT result text, OUT claim text) RETURNS record
-    LANGUAGE plpgsql SECURITY DEFINER
-    SET search_path TO 'pg_catalog', 'pg_temp'
-    SET enable_seqscan TO 'off'
-    AS $$
-#variable_conflict use_variable
-DECLARE
-    started timestamptz := clock_timestamp();
-    run_micros bigint;
-    existing oncekey.idempotency_keys;
-    found_result text;
-BEGIN
-    IF operation_id IS NULL THEN
-        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
-    ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
-        PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
-    ELSIF (lease BETWEEN '1 millisecond' AND '24 days') IS NOT TRUE THEN
-        PERFORM oncekey._reject('lease', 'between 1 millisecond and 24 days');
-    ELSIF token IS NULL THEN
-        PERFORM oncekey._reject('token', 'a random UUID');
-    ELSIF (max_attempts >= 1) IS NOT TRUE THEN
-        PERFORM oncekey._reject('max_attempts', 'at least 1');
-    ELSIF (retry_window BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
-        PERFORM oncekey._reject('retry_window', 'between 1 millisecond and 100 years');
-    END IF;
-    result := 'in_progress';
-    IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
-        RETURN;
-    ELSIF oncekey._is_abandoned(operation_id, token) THEN
-        RETURN;
-    END IF;
-    SELECT * INTO existing FROM oncekey.idempotency_keys AS k
-    WHERE k.id = operation_id AND k.scope_source = 'sql' FOR UPDATE SKIP LOCKED;
-    IF NOT FOUND THEN
-        RETURN;
-    END IF;
-
-    found_result := oncekey._result(existing, fingerprint, started);
-    IF found_result = 'in_progress' AND existing.token = uuid_send(token) THEN
-        -- The caller never learned that its takeover was committed. The standbys may not have it yet.
-        PERFORM oncekey.confirm();
-    ELSIF found_result <> 'unknown' THEN
-        RETURN;
-    ELSIF existing.attempts >= max_attempts OR existing.created_at + retry_window <= started THEN
-        result := 'unknown';
-        RETURN;
-    ELSE
-        run_micros := date_part('epoch', lease) * 1e6;
-        UPDATE oncekey.idempotency_keys AS k
-        SET state = 'processing', token = uuid_send(token), transactional = false, attempts = k.attempts + 1,
-            cause = CASE WHEN k.state = 'unknown' THEN coalesce(k.cause, 'unspecified') ELSE 'owner lost' END,
-            claim_no = nextval('oncekey.idempotency_claims'), started_at = started, claim_ttl_micros = run_micros,
-            deadline = started + run_micros * interval '1 microsecond', completed_at = NULL, expires_at = NULL,
-            response_status = NULL, response_head = NULL, response_body = NULL
-        WHERE k.id = operation_id;
-    END IF;
-    PERFORM oncekey._commit_durably(), oncekey._limit_idle_time(lease);
-    result := 'claimed';
-    claim := 'lease:' || operation_id || ':' || token;
-END
-$$;
-
-
-ALTER FUNCTION oncekey.take_over(operation_id uuid, fingerprint bytea, lease interval, token uuid, max_attempts integer, retry_window interval, OUT result text, OUT claim text) OWNER TO postgres;
 
 --
 -- Name: idempotency_abandoned; Type: TABLE; Schema: oncekey; Owner: postgres
@@ -1180,61 +1423,61 @@ COPY oncekey.idempotency_audit (seq, created_at, id, namespace, entry) FROM stdi
 -- Data for Name: idempotency_keys; Type: TABLE DATA; Schema: oncekey; Owner: postgres
 --
 
-COPY oncekey.idempotency_keys (id, claim_no, created_at, started_at, deadline, completed_at, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros, replays, attempts, response_status, transactional, state, token, owner, namespace, scope_source, scope, idempotency_key, fingerprint, recipe, route, method, path, cause, response_head, response_body) FROM stdin;
-27380c4f-3e79-8563-be0a-d0e392813d47	1	2024-01-01 00:00:01.652705+00	2024-01-01 00:00:01.652705+00	2273-11-01 00:00:01.652705+00	\N	\N	630000000	172800000000	2592000000000	\N	0	\N	f	processing	\\x43cb43dd186e09bd0122a42f1b37c2c5	\N	default	header:X-Account-Id	acc-1	queued	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\N	\N
-42084474-97ab-8541-b302-00487cf31b00	2	2024-01-01 00:00:01.693016+00	2024-01-01 00:00:01.693016+00	2024-01-01 00:10:31.693016+00	2024-01-01 00:00:01.726108+00	2024-01-03 00:00:01.726108+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x5986c8c0ea886394340d6087f644510a	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	failed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203432392073746f7265640a782d73657269616c3a310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226661696c6564222c2273636f7065223a226163632d31222c2273657269616c223a317d
-64796f64-4ed7-89db-9b22-c3f9ab7c787c	3	2024-01-01 00:00:01.746844+00	2024-01-01 00:00:01.746844+00	2024-01-01 00:10:31.746844+00	2024-01-01 00:00:01.781923+00	2024-01-31 00:00:01.781923+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\xf338a7fa776462ac64d3970ba61d9c5d	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	unknown	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	upstream status 502	\N	\N
-273fd428-81ce-87a8-9baf-339aef04309a	4	2024-01-01 00:00:01.849082+00	2024-01-01 00:00:01.849082+00	2024-01-01 00:10:31.849082+00	2024-01-01 00:00:01.890829+00	2024-01-03 00:00:01.890829+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa1baf7167ba197cb539913fee146fa42	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	too-large	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x3120323031206e6f742d73746f7265640a782d73657269616c3a330a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\N
-6feccad7-becc-884d-9633-16c83401a462	5	2024-01-01 00:00:01.898404+00	2024-01-01 00:00:01.898404+00	2024-01-01 00:10:31.898404+00	2024-01-01 00:00:01.937175+00	2024-01-03 00:00:01.937175+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4f4c03d212f8862c78bb04e4a2ff5907	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	json	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a347d
-6c8eae25-c603-80de-bdf7-468a2a923bb0	6	2024-01-01 00:00:01.967371+00	2024-01-01 00:00:01.967371+00	2024-01-01 00:10:31.967371+00	2024-01-01 00:00:02.007484+00	2024-01-03 00:00:02.007484+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\xb2d8884cc706b9f8557d3d4f5053e911	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	server-error	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203530302073746f7265640a782d73657269616c3a350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365727665722d6572726f72222c2273636f7065223a226163632d31222c2273657269616c223a357d
-1f537646-7988-83e0-a935-80fb9643c075	7	2024-01-01 00:00:02.058314+00	2024-01-01 00:00:02.058314+00	2024-01-01 00:10:32.058314+00	2024-01-01 00:00:02.092522+00	2024-01-03 00:00:02.092522+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x624dbd0243c57259844184b46f68132b	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	binary	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a360a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\\x000000060405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaebecedeeeff0f1f2f3f4f5f6f7f8f9fafbfcfdfeff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c
-b790a84f-5c4a-868f-8242-8a8b91fce074	8	2024-01-01 00:00:02.103178+00	2024-01-01 00:00:02.103178+00	2024-01-01 00:10:32.103178+00	2024-01-01 00:00:02.148441+00	2024-01-03 00:00:02.148441+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf1e0e491d92500129109140cb76944b2	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	empty	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a370a7669613a312e31206f6e63656b65790a0a	\\x
-7b378bb9-6b20-82b3-8aa5-e94de05c085d	9	2024-01-01 00:00:02.166269+00	2024-01-01 00:00:02.166269+00	2024-01-01 00:10:32.166269+00	2024-01-01 00:00:02.17659+00	2024-01-03 00:00:02.17659+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\xb8ee8dbff63220198d138cfa4992f7eb	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	no-content	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230342073746f7265640a782d73657269616c3a380a7669613a312e31206f6e63656b65790a0a	\\x
-c125ca7b-43c6-84c1-8cfb-813fe062b4d8	10	2024-01-01 00:00:02.185575+00	2024-01-01 00:00:02.185575+00	2024-01-01 00:10:32.185575+00	2024-01-01 00:00:02.197855+00	2024-01-03 00:00:02.197855+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x49831559c99465eae0bba0ba4cbc1826	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	repeated-headers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e3b207469746c653dc3a90a782d656d7074793a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a2272657065617465642d68656164657273222c2273636f7065223a226163632d31222c2273657269616c223a397d
-ed12a203-18a0-8375-b4ab-62110e796045	11	2024-01-01 00:00:02.232933+00	2024-01-01 00:00:02.232933+00	2024-01-01 00:10:32.232933+00	2024-01-01 00:00:02.293684+00	2024-01-03 00:00:02.293684+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x305918aa890f332ab207c6e443445c6f	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	trailers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x32203230312073746f7265640a782d73657269616c3a31300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a782d636865636b73756d3a310a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261696c657273222c2273636f7065223a226163632d31222c2273657269616c223a31307d
-c8de5694-4fbf-8226-bd30-43f634e1dc13	12	2024-01-01 00:00:02.346974+00	2024-01-01 00:00:02.346974+00	2024-01-01 00:10:32.346974+00	2024-01-01 00:00:02.381858+00	2024-01-03 00:00:02.381858+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x52f9264fc52323013df7fc805d1c1c9d	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	traced	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x33203230312073746f7265642031313131313131313131313131313131313131313131313131313131313131312d386239386462363637393537633534660a782d73657269616c3a31310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261636564222c2273636f7065223a226163632d31222c2273657269616c223a31317d
-c9fa99c0-44ab-8692-9215-5916178d7f58	13	2024-01-01 00:00:02.437157+00	2024-01-01 00:00:02.437157+00	2024-01-01 00:10:32.437157+00	2024-01-01 00:00:02.476131+00	2024-01-03 00:00:02.476131+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8e790fe35b1ef2cebdd77452401e0b9f	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	compressed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31320a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a636f6e74656e742d656e636f64696e673a677a69700a0a	\\x1f8b08000000000000ff15cc310e80201044d1ab6ca646b36aa59de7100b4c88858889b015e1ee2ce5bc647e417a041b61b7c2ec5718827b3f8959711a67f68b4a7677d27d4409c150fec51b2ab89406ee871eb011f5ac0d31f0bcf550000000
-be231067-70e1-848a-a988-cb1790595043	14	2024-01-01 00:00:02.54007+00	2024-01-01 00:00:02.54007+00	2024-01-01 00:10:32.54007+00	2024-01-01 00:00:02.641596+00	2024-01-03 00:00:02.641596+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcb80af40b29679ca912b712dfff55a3e	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	query	\\x7ace7dec8720f45fad43537ed9302c2835190f768f5f0f3b58152a00a59df363	v3	/orders	POST	/Orders/	\N	\\x31203230312073746f7265640a782d73657269616c3a31330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227175657279222c2273636f7065223a226163632d31222c2273657269616c223a31337d
-f8912922-df75-8b06-828d-a91a193c9969	15	2024-01-01 00:00:02.713493+00	2024-01-01 00:00:02.713493+00	2024-01-01 00:10:32.713493+00	2024-01-01 00:00:02.732982+00	2024-01-03 00:00:02.732982+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6b8c4655b9174a06a4bef2b0282486e1	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	form	\\x62bd0ba298025d96d708e4c269a72bae210284173a86c99253663e6f6e2f168c	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31347d
-eae8e5eb-1e45-822c-b5e1-75ed797e9a7a	16	2024-01-01 00:00:02.751504+00	2024-01-01 00:00:02.751504+00	2024-01-01 00:10:32.751504+00	2024-01-01 00:00:02.793094+00	2024-01-03 00:00:02.793094+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xed613d06ef9a520af750ac64666d9c20	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	multipart	\\x012678edc07b36257ba48e02aeed7bc8b790088938bdd4c70dd4066ef3bda3fc	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d756c746970617274222c2273636f7065223a226163632d31222c2273657269616c223a31357d
-46224a5f-0c54-8453-a9a3-bee8b2d0f368	17	2024-01-01 00:00:02.841473+00	2024-01-01 00:00:02.841473+00	2024-01-01 00:10:32.841473+00	2024-01-01 00:00:02.869535+00	2024-01-03 00:00:02.869535+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf206a75688031aafa89b7fc567a8a365	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	invalid-json	\\x05da7e92657eb028416645871eeb5cd561f8152470f25fe48a050d410331bef9	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31360a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22696e76616c69642d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31367d
-4c5865a2-75f2-80b1-9b34-f4e9b1b086ef	18	2024-01-01 00:00:02.896281+00	2024-01-01 00:00:02.896281+00	2024-01-01 00:10:32.896281+00	2024-01-01 00:00:02.916755+00	2024-01-03 00:00:02.916755+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd3cb8ff961153ccc41cf350494451239	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	method-override	\\xaa1df34906573f03e333b735da955a83134a230a52d251b8d8b60f76be428c8a	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31370a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d6574686f642d6f76657272696465222c2273636f7065223a226163632d31222c2273657269616c223a31377d
-d0156199-2a5d-86a6-ac98-6a2d01eaeb54	19	2024-01-01 00:00:02.949512+00	2024-01-01 00:00:02.949512+00	2024-01-01 00:10:32.949512+00	2024-01-01 00:00:03.006334+00	2024-01-03 00:00:03.006334+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xecc40eb220d26e57908713e9f125294f	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	recipe-json	\\x9a5bbe1876a6ebb117027ee5c862ad02398d30be7151f1315ccb82ea3ba64d91	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31380a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31387d
-243bcd39-0784-8cde-89ed-89016dc2fc12	20	2024-01-01 00:00:03.032411+00	2024-01-01 00:00:03.032411+00	2024-01-01 00:10:33.032411+00	2024-01-01 00:00:03.10928+00	2024-01-03 00:00:03.10928+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x05448a603312f7a77949fb1ea85a2c2f	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	recipe-form	\\xd6a1f806fa6b21c0ee521af09bef97f42f8304b3dfda6cafff4ba0bd66bec2d8	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31397d
-c96f6806-a1ed-8385-bfa3-5001610efd44	21	2024-01-01 00:00:03.131428+00	2024-01-01 00:00:03.131428+00	2024-01-01 00:10:33.131428+00	2024-01-01 00:00:03.144652+00	2024-01-03 00:00:03.144652+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa6f8a994dfa0084188b72ebe6df0b6d0	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	quoted,"key"	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a225c2271756f7465642c5c5c5c226b65795c5c5c225c22222c2273636f7065223a226163632d31222c2273657269616c223a32307d
-6b35e308-75f2-86fd-8d9d-ed42ed651859	22	2024-01-01 00:00:03.20203+00	2024-01-01 00:00:03.20203+00	2024-01-01 00:10:33.20203+00	2024-01-01 00:00:03.263398+00	2024-01-03 00:00:03.263398+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2198efb6fefaf2c54096b6308c86faa0	\\x40f74e277507bcba39f62691c6d83507	default	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0c09500be867825779fc3ef8b4d0ceca34b07c7bb66d1948ee7c3452b0dc5721	v3	/composite	POST	/composite	\N	\\x31203230312073746f7265640a782d73657269616c3a32310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6d706f73697465222c2273636f7065223a226163632d31222c2273657269616c223a32317d
-86f89f70-fcad-89c7-8569-d0c5c87ea4a5	23	2024-01-01 00:00:03.286476+00	2024-01-01 00:00:03.286476+00	2024-01-01 00:10:33.286476+00	2024-01-01 00:00:03.297928+00	2024-01-03 00:00:03.297928+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xf0a01a3406e2523fbbf85e3d67f65171	\\x40f74e277507bcba39f62691c6d83507	default	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x264a9a46b3fbd0766f35067f1a23441e8d01dd750c31a7f38e3546a018edcd44	v3-no-payload	/webhook	POST	/Webhook/	\N	\\x31203230312073746f7265640a782d73657269616c3a32320a7669613a312e31206f6e63656b65790a6f6e63656b65792d726571756573742d6469676573743a343039393363363339666662356631336130613265663563393363393635663130623430356632623837613337393237323338316461326462633135386466610a0a	\\x
-1497765b-864d-8055-a793-06c64d2049c4	24	2024-01-01 00:00:03.317887+00	2024-01-01 00:00:03.317887+00	2024-01-01 00:10:33.317887+00	2024-01-01 00:00:03.363617+00	2024-01-03 00:00:03.363617+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xad4fba3c3a48ce3e630a03ff1708ba87	\\x40f74e277507bcba39f62691c6d83507	default	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22617574686f72697a6174696f6e222c2273636f7065223a22222c2273657269616c223a32337d
-405cdef4-54e9-8d74-84fb-b72b36f835b0	25	2024-01-01 00:00:03.386504+00	2024-01-01 00:00:03.386504+00	2024-01-01 00:10:33.386504+00	2024-01-01 00:00:03.493597+00	2024-01-03 00:00:03.493597+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x938cd0eb86ee02b4ae1f8fed4c0263bf	\\x40f74e277507bcba39f62691c6d83507	default	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6f6b6965222c2273636f7065223a22222c2273657269616c223a32347d
-1e16e6de-b62a-8a06-ae5f-f6f639a41c1f	26	2024-01-01 00:00:03.528011+00	2024-01-01 00:00:03.528011+00	2024-01-01 00:10:33.528011+00	2024-01-01 00:00:03.546847+00	2024-01-03 00:00:03.546847+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xfbad38762e369ae0f3af6737624f4979	\\x40f74e277507bcba39f62691c6d83507	default	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365637265742d686561646572222c2273636f7065223a22222c2273657269616c223a32357d
-4412d929-ec7e-83b1-ba8b-335d6dc5a46a	27	2024-01-01 00:00:04.617711+00	2024-01-01 00:00:04.617711+00	2273-11-01 00:00:04.617711+00	\N	\N	630000000	172800000000	2592000000000	\N	0	\N	f	processing	\\x3af25ca09aae8d4619b104b98c71a7e5	\N	encrypted	header:X-Account-Id	acc-1	queued	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127558fa8909aab8cee05c72d1a515bca710d9eecc123fac121d1632562f547239617933334c788c72d426eea83094bf29080be7c539d6e317b99c815f1ff39f1cf974d3a77b8640c3cdbb83ec9d23700ff0260	/orders	POST	/orders	\N	\N	\N
-d7a8aff7-554f-8854-8458-0939cdff4f0a	28	2024-01-01 00:00:04.691497+00	2024-01-01 00:00:04.691497+00	2024-01-01 00:10:34.691497+00	2024-01-01 00:00:04.743887+00	2024-01-03 00:00:04.743887+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x13e15750e6ec898c64abc140082ae4be	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	failed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f513751faa0db2d13d84d2b5a5ff767acbb05855542c3be1036e1551b05796ab4869ee74d5d27a7bdc267c80248a3e72860daec6880651c2d149e5f8c6a3bdd68182c1f3a6a8da6f6512819a4149835e7628	/orders	POST	/orders	\N	\\x3420343239207365616c65640a0a	\\x01e5299fea6bf8c1271363e56c1ef8d63879d6226a6b6436ff47b72c95a4cb514240bffe7219fab35f3b7e9c2180c562ba289dc42d95b51deb6052ad352296bad3d2c3b61d763cae11236e41531f6265f7f80eb74d5f484cddf8c6773a5cab2eeb1e7fdcde906f9d92098c491d93a6e201cd8b8de872dfb113a57ff4de4f91ae811e7b9001247e5c2515fb0510ed54692d6dbbbc0c58d539bdbd82d2f6bbeb4180374652f026bd83bfdde27b1590e416e0533b801d1ecbe82abff303e30f61e2db
-08bc744a-fff2-8102-b2eb-d951f7f32170	29	2024-01-01 00:00:04.798817+00	2024-01-01 00:00:04.798817+00	2024-01-01 00:10:34.798817+00	2024-01-01 00:00:04.861047+00	2024-01-31 00:00:04.861047+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x17b49321be37bc5fa0de7dc3d5a9b1b8	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	unknown	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1277a16264d14aaabc1797cfd407c890c64745330d03065da75ca70e11d33e3bc16f602831a1bdd812f89ba22378f709f3af79a49efee8393ed1d07a22a3a2c38aec3dc822c2deb79af523ec08a01e3a94f9098	/orders	POST	/orders	upstream status 502	\N	\N
-b5dfabd4-f905-80e4-b7a9-13f42f66c015	30	2024-01-01 00:00:04.904092+00	2024-01-01 00:00:04.904092+00	2024-01-01 00:10:34.904092+00	2024-01-01 00:00:04.954625+00	2024-01-03 00:00:04.954625+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc8bb53a21f1da47838c5b0245335687c	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	too-large	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d673cb9cade88094ccc4d5cba1e65fd39151c9fa9c98a2f957efbfce3175fe711aca43a88b9d333d2d2093e85cc10bb8261d85f5833266a16ac161f1a962c4a18ba601a1fe13208196e15facab52ddb329bb	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1279f8ce8458bbba1f3140a8d06de9a20b8556b7ddb7e8c2d272c83db84546c1a0a6cde99fa90798fd521884421fdf5e0fb41fbe7f4b03b497254765d44b1da738de21f6d6f97e5c33cfd0e355b7996b893cbfaa57dfc1d2a6675eacba323b6e768584d9c6d1dacff9c4bdac69f4cf5140c07e57852acb05ee14c95f11e038165cb563c0645ad75caa8f41baa
-91f47bf5-760b-8759-9bab-ea2f10b0fa9e	31	2024-01-01 00:00:04.98888+00	2024-01-01 00:00:04.98888+00	2024-01-01 00:10:34.98888+00	2024-01-01 00:00:05.020793+00	2024-01-03 00:00:05.020793+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x8631e32a96f24c235a486f38a3b57747	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127c5e92fe647ce0d946eba405eeaa27b93f8c18b0ad20e584d625a6127d95d8d60e921023ca12ff3f76d6d4129599d6303ad268e22b4f6dbcb8e2528a90961b38c6d540d2c8698b95f47640584cee7e5d54fad	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1272a48daf8f749ee725a3ecb8b93597187173f8ea50d4872e845371ee4d40c3ee41d212014f85b6ec3e862984136cac6342db35c22e8b091f235b22120884c7c2e0d65a91ec79f180a5bbafe2de4b732984bbd65e3742ba3a04a32f8c86d9bebdb4d66975e196126fbe4f357bec6ab9cca48f75bc65713de60317091bc54c9b323a23eae759d8202da528941bab6f028de8a3fe987017f2ac011e604859a81cd46f51f2c1a7c958bcc916384c2c6ac16a4c5cd1c07b217
-066acb87-45f3-80a6-b98f-27897e57e08a	32	2024-01-01 00:00:05.031104+00	2024-01-01 00:00:05.031104+00	2024-01-01 00:10:35.031104+00	2024-01-01 00:00:05.058559+00	2024-01-03 00:00:05.058559+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x5fbba14937cb2676f1cfe46bb9c319bb	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	server-error	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127b815a7f34cdff7f475babb9c15641cd2f5f49d3d3bd3054c989e18a09ac102ce1f62dcd775229cb78e6b8e303c5807280bb9096a310bea68041ed6f7cea09fb3bf53efb713c35433a02574746acac86e2644	/orders	POST	/orders	\N	\\x3420353030207365616c65640a0a	\\x01e5299fea6bf8c12710c9bd14280b15b007a4e3cbe8e8e322fe327783e2557f3f1cdf88edbcf16fed7a87ebcf1b7b8095cf6422975cbe21464b56f38fc87d486f26dd5c26c5b2910b63478a8db16c879167eecc9670746c6d1b6c11e71e997a01c7117874b00f1299eb37696779282ba35fe4532d9b8c912439dcf7caf4fc94db6951e9adf0d4b4cd82f7933518a503c5563d63377edd2254bc613c7aad04ce745a662cfafa74cee8d2d458c892ab3bbdf53fb53684c4cfbaec43bfab542ac8abbd59b911af76
-9e455e45-c860-8e44-86a5-b0c27a15a3ad	33	2024-01-01 00:00:05.076431+00	2024-01-01 00:00:05.076431+00	2024-01-01 00:10:35.076431+00	2024-01-01 00:00:05.099992+00	2024-01-03 00:00:05.099992+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x82b70165ef70700532e47b153b6fcdb5	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	binary	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12713e6cb855fec3a32875d72e8987a349a7a98664c4f648330e9ffbc107d376f6470c75c038bc86bb28422e39a4b8e3155aa38af4b2c554ce9d729ba9d2dc0635ffa6c9f5176bf5716afe70de759130a7637cd	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273db546ce573dd67d5eb04db881d1fc81b429d8e54491ff2d2d630aa01f53dfe6392882897c305e8ea5a531855474c142956a5a8a70c5636726066cf3d5732fbbb1a2ab27d040b2d82d68ae82df771f8949f215a79d59692143d6557aece9a2981460a4bd72ea8daadfe1a11bd83e3164fa6c2b6ea5ac3f54cc5783668909e6b9256407981c0263d38f0fc12a41613891830803d0848cfe310457f73445fb2dc4e91d363051080ba4b4b6bd8bcf7ab86b3f03566c74d0d76ef66de98e2a0c651532129e64726258d1034a26fdc801ec3d7402f3b7139a7318320cfef7972677b35628c8d7445ca4970c950b921e55fbbed1d476ae67249db6b8a1d8f9c68ff4f923da9bb3f64a469c20d7b51d90b2bef0782095fe0fcb6b5a221b0d862342fca60c2a2359523aa589cdc82c67ca631cf2784e8875347ff633065aadd2d6501750e266e24d5b9fe3bfbf50d4a919a1db28434eae8d7621d04caf7646372a3d90d714f835cd4a6d3f1d5f3695d8b63e444450f7a59557cf136d6f1df4b90a91040da6897a99b64244e93afa2dff214d6e3658c9ca85251de89a2ea0ae0709eb4f550d8600d8e44a4a4ff3339737dc29d4e3d9a48e
-de9d186b-a74c-8e9a-87c1-0c1f7be30259	34	2024-01-01 00:00:05.13746+00	2024-01-01 00:00:05.13746+00	2024-01-01 00:10:35.13746+00	2024-01-01 00:00:05.182731+00	2024-01-03 00:00:05.182731+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x49cfddfb63d54ac1d9abe5e84c8c8c05	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	empty	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1277391fc6004f2abbd2cb2628aa685d3750a768d6b7e105d248db2cd5a26c0914395545900a1e45b65f451923790b1dab2e886bbba0a01bf36624cec05265b26effafb2732e0c48e67deef30d4df33149f0bf7	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1275866da52f6ad2ec9d52420b86c9728d2e535a3c2e4baa240700dbf94816e85dfe1fa66bb7073b78d10d1ca5d68e74e3f3ede650004dccc03fed79fb103b6472c630e0c38ad19157588dd480ea402da8bc223f5b104e23ba6fdc981c1ac7df0cc51
-c67ce43d-117e-8c70-8844-db15a81e76c0	35	2024-01-01 00:00:05.240995+00	2024-01-01 00:00:05.240995+00	2024-01-01 00:10:35.240995+00	2024-01-01 00:00:05.277733+00	2024-01-03 00:00:05.277733+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\xccffed8bbf73fe77e9054b00c9b924e3	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	no-content	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1270d7abda1ec38ca07bfd2715751485f7e948a9accb2caef7410879b8b8a1104d0a782d1ac4bbab389a159093c0c727fd03a0881aa721e35c1ba590bbd121c45b4934e4ee8226303223d25968d1e8ad9369045	/orders	POST	/orders	\N	\\x3420323034207365616c65640a0a	\\x01e5299fea6bf8c1275385b182c9baca89de24fe3a22c99b084591a9a72b5e2262d7dda91966a01175afc90dcdedd90a0ea8bd98ca2d6d31b10c5e7f2aef33c0c539f296e54cdfd8a622fc67423046eee1f1f50b2a6c6edcee93b0393e2086543c747b96665d10989eb8
-568526bd-7da4-877d-8881-183b3ebe276d	36	2024-01-01 00:00:05.282483+00	2024-01-01 00:00:05.282483+00	2024-01-01 00:10:35.282483+00	2024-01-01 00:00:05.287914+00	2024-01-03 00:00:05.287914+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x21bf80a786a7a32e0fb743544f897ff3	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	repeated-headers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1275bb8e45e7fd6ddf486610cc1e3995637a5041e7baa43a20e320af9c655ceb9d1a447feb70182fcb535a17dd7619f5e32f64178d8a5cfb12d7ae72ba0d421f48b1280252bbee64c94cfa10aff198662051a04	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127e5e905fe1aee90b9d18747a13f94f1a32011f73f82179f9f66216cfbcf60c74b37c028c8569f42ffcb87fec7190e7ed9d3c339aae7f604bbb0f7abc6775e653f6cc0e0d5a8fad32aead200a0d8dc0470b34a5d056ec2194d9eb860d10e2454dfac9ace2030c3dc96cfba89197c7a862651c3fda903f87754320d512a3155b76875e512a60dcbb8282ec3840e826551d9769ccd28e1cc5a2869b821e309ca4ca9933f96811b8c54f1cd31ee819947822ef6a6ca06b97176fe7d253add53bee0d5e8c7770c554aac9e20927c276f863fc53e453e24bf44edbb42312220ee5905a210a220e1222594e558
-325c14f7-1f12-84d6-aa0b-d6e7631dad04	37	2024-01-01 00:00:05.296372+00	2024-01-01 00:00:05.296372+00	2024-01-01 00:10:35.296372+00	2024-01-01 00:00:05.305381+00	2024-01-03 00:00:05.305381+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xabe9e89d8a52d89a31308fcd7298adaa	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	trailers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127a824c7a98eb2c15e765563e385133c50550e74524c6c56202be2866c63f0bdc5dfe31a34587d6df90b1e74bd388874953413cd5469d4c5a84e2d00a8c150337a735e94c013c0bbb4a8b927ec4dcc683b3613	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12759e5025b3ce4aa84af7b7de0b149220389169fc24cd599a8dcbbbb5f6b69e8e84bf461497f9c702ced2f60e21c58166e3f38f8d26725b21530b6b5999a49ca085def078c7f411021c28693896a80f7b3526e1fd84952c74a1a235128cf586dbcbfbbde123a1004564223a522965d604b9d0003669f15aa07cfe4f7b9357b12e2c8e06a166aa3ec9f72fc59d1608408f527683a1d958798f98469be9c2430441c14380569adf3498fc9e604bdd71916e2f6310030e4053746df390ee4040890a5f3399b8ae359b4b5b473
-3778ec08-95cc-8c2f-99bb-91a2246cfbd1	38	2024-01-01 00:00:05.309879+00	2024-01-01 00:00:05.309879+00	2024-01-01 00:10:35.309879+00	2024-01-01 00:00:05.317784+00	2024-01-03 00:00:05.317784+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd050136d7293c9dfd1f554299727bcf6	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	traced	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1277bfabc9b7312384b9682df39279fd04a12e639935d62fc0fdfb5066c42799b19b5d6ebd27004ce7c14706385d07c67eac7eef6c7add2e10cf80d7d810b8f5aa28cd58a4662f5a0ed96eb06b5ff974de51284	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127a8a2ca1c0f6ee58ceacb1753205623176653dbf656ac47f28b6ad2a05173f283ee67119c30299ab37a2756ee3b76163ca5a16af2726d7f3cf27d5b5b81f366d9092eefd6e2a360b9091dc7df5b8a45bb62d32ea66d34d216fa2c0ff51ba38eb02c60d2f625f42cea1b822286ccc696ccab81bc4e42073dd39d27623ac8757f45f6f7804adf79a27ddcd18b6a9185c1ce31fa854aa57fef168e833c68d100c7f66434101ac5198a26b44887f94efeace56f8de6960e7de72cb79d53095380d5ebd3e8dced23bf1e4dcaae8a16ef4d990b4d169373c607cd7890c1f715f69d8c8af652e1524dd233828d496b9940
-80e756c7-3495-896a-9253-d663b76e64c4	39	2024-01-01 00:00:05.325187+00	2024-01-01 00:00:05.325187+00	2024-01-01 00:10:35.325187+00	2024-01-01 00:00:05.33732+00	2024-01-03 00:00:05.33732+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x52aeacf694316751f09e2203eeaf2404	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	compressed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1271913d63b2432e7d03dad4d2f7e2e248011a578495b681a9b501c302d68a96dfca473bb5a02ae8f0e31806de484fe35b3edf6eca8a75ece8a532af57e902fbf8499913ab3080be335e9c1bc24d3e911d202a5	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1271bcc5f269af294462c490702b88092eff2b0f6b065f8042a455c0c3d7fcd248fee7545e7965d58866f0c58c965d5fb8f4bed774d1e6c2c510aecdcdcd5271983fee8b3fd3368d0774b0961df6ad2dec2f011c09bcfba67e241d476af2d60d017e4a82d458722d7742c51dfbf1cb20a5b5e5bfa0980e3f537a5e12c4bdf505521d6c91b41581db6424b53e16a13d30558ddcf7dd4af055088526e1682a8357b470a7c7320222103ad6d6a2abc3a48bc89e824cc6dd77017e0d649d01c8b103556bf9e762b4893c1e40771bc5d47da6c226831e766acd649d84558df146428012e97b6b1dc230126d386a9de837fdbd43573b303413535b30dbf1a265c7abb
-4b941da2-52be-80e9-a0ce-6d1758317ba1	40	2024-01-01 00:00:05.357594+00	2024-01-01 00:00:05.357594+00	2024-01-01 00:10:35.357594+00	2024-01-01 00:00:05.369003+00	2024-01-03 00:00:05.369003+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xffd8fa2a49ca76c59ea5b95994a17d64	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	query	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12736b16c9819585cfaa8366adf0f54f69b08534ee96970b669bf705a2d2b709acf73d6629fd19a36f83d8431dce04d6cb507532924294060a882f04e284d8f1f24b1b595074688edbe415b0e6735f552e4fc04	/orders	POST	/Orders/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127a0412cf997ff9b32c6a536bfe8d01a62031824309ea5229ea3f9eee2fd2470e3ccd8afaaed7150e6687e49cf394ce76c96f65231a1e7cdb48c8d3bee62bb45b78989079eb56587afee6f1aa7097e923b65b1ae8d900cab6d8cd4eb32a99d264e37c0e2f39dbb3ce3891d834ee72e134574aae905e47558afa87f5a52ca117a692d4784c39d3b48a08122bff03e906324639a913d6ccd091788e95c7fb3f9ddbf37cdeb18a7871e3e84201cd81db1b9d183afbb885e7f820f77
-c711e0af-ba27-8cfb-a477-dc06dad4b287	41	2024-01-01 00:00:05.378023+00	2024-01-01 00:00:05.378023+00	2024-01-01 00:10:35.378023+00	2024-01-01 00:00:05.399733+00	2024-01-03 00:00:05.399733+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7e506b1a30a05e8402babb539ac33c5f	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127472db13a915f923db6b90ddd4f30a8b55668736aca80ec8f5c066b7df5da82792ae9f873f84c3c6ba29b360f933f7cdada15c2664738d1513a9e3bdcdb295b228f2a9fe91233ce43ea40bd7751d39411eced	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12742302796c5f0dc7dd31d2bf206c88aa216c428b27356bc7a917d6e69b0178a5359d693ef2a029033a0677ad0884154b4adf45d805e92d46bbc03b7513a3d20227b93e7720819c72e1d8c90c824591b02f71a8ab61d6b567934d61b37a86f452e38748ad8362e27e5d8378b0824f4d3170592428fbba667c7067cf748565294d9b1e8058e89d151e9171f9748865011598c3d42f526be64289c1e8fba3b7ea0e07611d9030d20ae35615fe8841be85a0acc4318a36c2bcb10
-8812a293-f421-8c65-99d3-1ad05b848c0f	42	2024-01-01 00:00:05.404804+00	2024-01-01 00:00:05.404804+00	2024-01-01 00:10:35.404804+00	2024-01-01 00:00:05.440005+00	2024-01-03 00:00:05.440005+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x28ae9f9570995750c879093171a33c9d	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	multipart	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127887fb8fec80605666de4fdc506b2a9061e9dcea812edff9381fd709bd27d54cf0b7eaf5a1f03278ca31045ae5441db31efe0d4cca9c92351589c168e239e0a58d7bfa4002929914043855ffd558b1389a67a	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1272fe2437f4a86b0bd1189d3b6a3bb7c31b1df910f42208a79c1555be2bade368d916f066b25812e7c5a26fc7b5f900e373f26ae0c04969a05518115a7ae70fbcd83a7fc5d32bd912cd7e2ebaf425372b354cc237fcf0a2f63d78dad8fb37775160423b1a200edef59db93a7b8f3bc9536403c11b21d6695d171c88b7fbf29b86dd6fcaabf3a66da2e48bd274c4278aebb8d2cb22973647e21457f91082bfe7ea88047a6014da51180a2eb2e9b11396b8ed13145ab38b42439cf210f08fb
-1e2aec87-9564-850a-904d-fb4cf91da49a	43	2024-01-01 00:00:05.454355+00	2024-01-01 00:00:05.454355+00	2024-01-01 00:10:35.454355+00	2024-01-01 00:00:05.474895+00	2024-01-03 00:00:05.474895+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd9069547ee0bcfcd5863dc0351ce388d	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	invalid-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12744f9633b8958aa2354762f5dcdf38b089c7a7d4219df8cefcc32604edbfc5df112933fdb882741f6ca3f33e513445a0b84d85b3dbc486fccb01258609fe91e1acdbff5734671962be79644bb30013f25df45	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12702775396a1cd1b12385e0d41b67cba1b3729c4ea456c57a7ad83c136ac9b1ea0a3e860d7d71fbdc45003725524f98e34c6a720b9a285e138b4ff7f43f721e5a6a8910008f9fc77ccf4bb56fc30a55ac757de9d8680d77b542c071aee1b55a01c85212165386ce92ad2fcad059cb0a6e1d0e42f3ad61f3a8ce3c251fb846c4f9ebc99eb8a574538db243f60b3a8ccef26e6417d36b2cb9e360a23f6acbea89bfbae0f2f96e50a0a7590ed3f5958bdcf51fa64a7f46160107bff24a88362aeb597
-12756b0c-5286-8590-bfd8-07be15e565ac	44	2024-01-01 00:00:05.488174+00	2024-01-01 00:00:05.488174+00	2024-01-01 00:10:35.488174+00	2024-01-01 00:00:05.511378+00	2024-01-03 00:00:05.511378+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2dc8b57bc28562881a29fcaf93eb2d09	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	method-override	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12765cd3164e62f7ccc79176adca24f426a48349654126031f7efdba50febc81c8cba6d34d414615bea4963744d3f76f5f82c39c1189c2e26961b189abe4dbb390d09cc3cca8c66b75750be8f0f14f5849c6361	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127849460fa754bac6e869cb79bdec5b076d5d3856f01747a75b7db84df9e680477aedb4deab6605e08f91aa89658c3ca4fed2ca65b5b0fc7143870811825b78ef097c37c9f565775f1e47821a0334780fa366f5eb77cd07fe3f1cd5a9875d3ef0dea17e981a0577dbf6f6d9e013cc145c2466833db6e1eddc8e6604c24b7f382300db7255cb14f630a1cbcdf7c6eec397a5c155ae07f17ae276f1dc0aa6c75976e33c160a523fc2dcf72aef78884377b162f84626616c3fa44b519675bfbf5e832ecb70e
-8c7bd95f-97eb-89de-a3ca-8b1c8eec7c6c	45	2024-01-01 00:00:05.547548+00	2024-01-01 00:00:05.547548+00	2024-01-01 00:10:35.547548+00	2024-01-01 00:00:05.607634+00	2024-01-03 00:00:05.607634+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa06be55a0544f748aa74fdd08aa42488	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	recipe-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127f9a3fdeba52ccd4eec688a3a298af7d1fae175ff7f90ff6f588579d8ae9eee5ea71444a267575a25cd32a165dcce10f212ba4367d143bc389b5ee3880fdeebe7bdcb76b8e04246edcd00667234d8eb6b9464d16d77563bcab214e732ab1509f278e180ecff695abbf1476dad9e71366a3b55640293f0744ced763a243f7aca288d8fe28b7ec3e9831738443dc7	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12718e97c2911a4bef6da0922a8ed4eba4b51a1bfba018137795c83151708e3014a808141323f82731f184d3e255932f1b1e2ae9f25c620df106692b2a1f76f1c2a4c1637ad180439cd5e012f65ef3e295d92e967549c9ef500ea3bc2d98d72cb6a32ad71b716dab320166ef8a5b9dc457b09c78b7470ddbc62a029757f4b45ca3e6dcf9b6d05d8422cc698f9e95b140d199f6496205b12e45c041b768653b7cabed1ade4ca98dec7c50a18104259e8428eb10852a16d089a6af0848e64b5d89e
-b74ea7e3-5462-8f58-a4f8-c7db1ee843a2	46	2024-01-01 00:00:05.66086+00	2024-01-01 00:00:05.66086+00	2024-01-01 00:10:35.66086+00	2024-01-01 00:00:05.689456+00	2024-01-03 00:00:05.689456+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd293aa7c6f04208cd07fab918f68066c	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	recipe-form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127cfb9f644cdb0b1bfa01effd2b933218505bd7ad5f1adb75f1568097d4d35622b2576e6d0e967c6df0d58f6d59c1bfb0632a1c032cb609849b2b3798c1f48a2d70f59e11297a2ce879f56f457bd11b5914027f01207d783aaa2a4b4d4dce06c052e338f30ae0fe467e07f3cd114cc3c92733f0afbfcf14d6e673e11a7d9b1a29e7baf8206d7688b408319e1bad6	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127b3297a5ca952fc26b0abd399f8be0f2070a9ad83d1186bdbd6acc95c794080098ff0c93f80a3da08db94ec44e852b15cfd51bc7e4ae773a7c8ee82aacfcbf108d9e85937c2e8ce3fdbed9cffe5c9be6cf7a1908f4073ce285db0426fa61588c2abe53551213c827da52052b2e6b953270893ee3d1b1b98df8e962c6c498411fbd147563138f7604907d226cf6db7aa6d6b4c5e9ea85e950bdf0a0c3b499e25b9d1c41dd98e2afaf62f4c2c1a4815e60ca1281e060b9cdae0dd853e235e1889
-84c9bbbf-51bf-81dd-b7d7-0d967010b77e	47	2024-01-01 00:00:05.748192+00	2024-01-01 00:00:05.748192+00	2024-01-01 00:10:35.748192+00	2024-01-01 00:00:05.784881+00	2024-01-03 00:00:05.784881+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x6380f8a061c37dae864128f4c36320ad	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	quoted,"key"	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e8880a93f912e44413eb6ba9a174f40750f491693fe7e0be55a3801e748163b5143c48955b1ed67a15ed30f3de95b3f4fb2f4476d99fa9e7c050b50f781d5dc93afa9494c1869969b2b348fba2ce92bf963e	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1270ed7a52fb425bff34e610bcdf4bcd44a445e29754590222fb68be28646d912a8cbbc786bab0f4d6d34e7a85ec8d454cec904929cd8df1cec6cc97f772300912867600b60735f14a538abf8cb23dc367528ad1e3d8827aa2a6f647dd242691e55b38c8ba326bec88d997491d3d4efa6ed322c2bd36d12917981e2cb7a5f92ff9e4e01d611869e3a9cd09c3a38f150649e8bd72a732de09285ec87557b126cb00be8e3d6431b23c57f0ffb6c0ab29dfee08446ab8fe7665e7f1f6f7116f4b6092ca598f6b1a179840d4543
-3f469ca2-9e0f-8f2a-9593-cdac1b6ef8fb	48	2024-01-01 00:00:05.799408+00	2024-01-01 00:00:05.799408+00	2024-01-01 00:10:35.799408+00	2024-01-01 00:00:05.815355+00	2024-01-03 00:00:05.815355+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x0d0383a79f0efaa7d4132f2ba9be1d9e	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12776c89d3c08ba184a1f830e3bceaf50cf3aa665627b4f6763df398cf70a229180933a7a9a6e337dd501fd9215781def0aeec4e14cecb1386b717c1c63a74bc967f3ec6541c553294ac8b91d0ffdc4ac33dab3	/composite	POST	/composite	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127afbc7270f265720327d30934bb83b93f473b96f23c328e9db370cd1978926c19bb4703143ce203d1fe6effe2a8234a4464d919907be22a76fee9ceec9877a639422c98afdcb71f139a1c8dc84a15fa53a961ddd5d48a75fae49ab13ce974da9bfcbccb598917c9c3db5741a000786083a2da25783f93dc06f5185b21fa92ffeada0406e9fc36524d5cda49d78a39fceb0eb592b571e41c18f3d9130eb479c6235f9d44de3f86efebea55e78b53c9f65dd039747f240139d803ecc63cc1
-bb706bca-c217-81fe-b6be-78ded006a023	49	2024-01-01 00:00:05.838369+00	2024-01-01 00:00:05.838369+00	2024-01-01 00:10:35.838369+00	2024-01-01 00:00:05.850115+00	2024-01-03 00:00:05.850115+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcf3fd8ee621a1ea9c5fff91c16037d54	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12753b025df3ee506ac700b3685a87f620c0f3862e34fe2f0248755f12ae45d3ae65acd376c9d8599c07b41ed3fae6e32ac1215e0f5acb13a55531639cdd6cfcc24704797842804ed7f96f291f67655a2fa34c7eaf2509440fc8be800a3a8	/webhook	POST	/Webhook/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127d5ae5ea5ff32e72a582b1c91aa32353259f5a0f7d5a8555668c78d697fab5ac82798583b92c9ba98364154a9ba8c732bfda67def9267b1497fd1b506fa6d701f8592d5a013368595ab88a52b7695e758c008fed7279da2c4aa3ed10e1fb592a2e74fc9aaf97ca72567fe5fa4710b83e14799680432e631419b34ad28725fabcf5c16a2f452c36e4288d2ac69fc3ceb53d03d25d40bd262b2030c3cf0b9fcd0c97531127a2cb40399faa618ac51003ab550ff90ec86cdf06e2fcc
-0a5d143a-02a9-8b5b-88cd-161f531775b4	50	2024-01-01 00:00:05.876315+00	2024-01-01 00:00:05.876315+00	2024-01-01 00:10:35.876315+00	2024-01-01 00:00:05.927392+00	2024-01-03 00:00:05.927392+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe78e61c6b352f606aeb595403976a4ff	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1279d51a55e983da2822e4c20c5bbdb1258080f33ba10f09f6af6fba04cf3a2f3b89aa8c0f96b1d8f8447e54cc9c9f53b4779fb951f93595d64f1e8db706a17d4af8d40461d413b86d41a815d3422ecc09a62ab	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f7a3212fa603b307648c7a09a9b363b125b7b42eacadd28a21a4cfbfd67f754010d7334dbdc0b1b2250973cd4604800f5da9ebb999ce0e678e77a8e4e348dd99c0b087c125fb683fc50c9ba273aa56aa2ed58bcadafba0a6d0d40a178ba501f7b7d4a7e5356740f94a7bd5fc28d977ba1b6765dc20fcb3b9140e5e4a3b3da06d1b39221c30811f195163794466ee5b93276aa9746d79d4c7b648eda50fce82def97eb0ca05976d8ae671a67ad6991d7b5783a1b03455fc7f0085925b
-a36eaf54-85af-89c4-b623-19b9d21ff4fe	51	2024-01-01 00:00:05.958003+00	2024-01-01 00:00:05.958003+00	2024-01-01 00:10:35.958003+00	2024-01-01 00:00:06.017073+00	2024-01-03 00:00:06.017073+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x29b3bcd8bf5d37e1ff5c77049b487ada	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e7816b364e124b4bcf572d9debd1170b8f435182a7b40f6d844720a77ce5c3e71f202011ed2ceee1e403dd75f4e5dfecd6632eea8fb48ff03b3f66a45949d670309c359df122e9306e2233f977b2e513dc00	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1271d3aed8841264d9fcdbb15a761bf4881ff12c2d1b242fc199e41ae709ad7f7d05deeed7ed490689d17e292106b2b4a038b0daf922b12a0f5505a1a7ba0056a63ab00a1bd841fc6df3a0754d62c27faf434eadacc388ffaf3304e1b5e9716baee578006a8e2393dd28f225dd2cde70a21cc99e456de794ce5f5e7dd2c8ee3f77134f0981ea068b298477d2028838d743fa8888bd2115de42e0bd4460cd199a15145a570dab45c8bfc54e7137b75350bd1d4baeb9cbe
-516e798e-ce91-84bd-a2d9-f01973999c79	52	2024-01-01 00:00:06.037204+00	2024-01-01 00:00:06.037204+00	2024-01-01 00:10:36.037204+00	2024-01-01 00:00:06.09407+00	2024-01-03 00:00:06.09407+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x1454c579b3aeb7ea11047176df1ca19f	\\x6b9b8595fd10d318cceeb56c9370f83b	encrypted	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e4817853af468b46b3c0e0e9fdc8aef4474b225aecad87ad87cf86f55421706f441132fc7515f54a34bd257965e3dc9fbf19b20ba376c6c0136b50e86d332ffd19af6da5ed8616bb155ce472627ea748985c	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127d46974b07ccd596c663249cd0c594eeb72abc40267105d72757f49136623853b250436d904de56f9b5cde4370a05e5216ac0785c0907fac614589ee1181fece2e5f94f526a70a3e001a4f23f631c5b9f819f0b2a7c34513da128e09acde89fe51e4708182196ef1d09e7e6783e689189fef5f612060cf7d99e36011df42c3c3de66fc1e2a7760f0a9d2490cf389347c84d33c0173cd16f17d4131936a1da3fd7a42b4a12c8506acb52cc6c512627ce61ddbb9f1fb7ea1398192e9849
-697a878d-893a-82b0-8c69-30d7e267bef7	53	2024-01-01 00:00:06.306258+00	2024-01-01 00:00:06.306258+00	2024-01-01 00:00:06.306258+00	2024-01-01 00:00:06.310855+00	2024-01-03 00:00:07.306258+00	0	172800000000	2592000000000	\N	1	201	t	completed	\\x8e98dc171002430197f61538e70fd814	\\x00000000000000000000000000000000	default	sql	acc-1	sql-interface	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\\x31203230312073746f7265640a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e0a0a	\\x6f72646572
-13e535f5-1c1b-8e34-9222-ca5e996d6e67	54	2024-01-01 00:00:06.33012+00	2024-01-01 00:00:06.33012+00	2024-01-01 00:05:06.33012+00	\N	\N	300000000	172800000000	2592000000000	\N	1	\N	f	processing	\\x395f22c022b74005bb038ca883ae9424	\\x00000000000000000000000000000000	default	sql	acc-1	leased	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\N	\N
+COPY oncekey.idempotency_keys (id, claim_no, created_at, started_at, deadline, completed_at, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros, replays, attempts, response_status, transactional, state, token, owner, namespace, scope_source, scope, idempotency_key, fingerprint, recipe, route, method, path, cause, response_head, response_body, series, reported) FROM stdin;
+27380c4f-3e79-8563-be0a-d0e392813d47	1	2024-01-01 00:00:03.317637+00	2024-01-01 00:00:03.317637+00	2273-11-01 00:00:03.317637+00	\N	\N	630000000	172800000000	2592000000000	\N	0	\N	f	processing	\\x797269c1d8324391126952c260ac98c9	\N	default	header:X-Account-Id	acc-1	queued	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\N	\N	\N	\N
+42084474-97ab-8541-b302-00487cf31b00	2	2024-01-01 00:00:03.401767+00	2024-01-01 00:00:03.401767+00	2024-01-01 00:10:33.401767+00	2024-01-01 00:00:03.435935+00	2024-01-03 00:00:03.435935+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x09c4e617eceb7c8189ec669bd446c832	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	failed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203432392073746f7265640a782d73657269616c3a310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226661696c6564222c2273636f7065223a226163632d31222c2273657269616c223a317d	\N	\N
+64796f64-4ed7-89db-9b22-c3f9ab7c787c	3	2024-01-01 00:00:03.472744+00	2024-01-01 00:00:03.472744+00	2024-01-01 00:10:33.472744+00	2024-01-01 00:00:03.504101+00	2024-01-31 00:00:03.504101+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x7244af0095b723ae6385d2c1659387df	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	unknown	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
+273fd428-81ce-87a8-9baf-339aef04309a	4	2024-01-01 00:00:03.518256+00	2024-01-01 00:00:03.518256+00	2024-01-01 00:10:33.518256+00	2024-01-01 00:00:03.540829+00	2024-01-03 00:00:03.540829+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x39228f4dc3efa520d4e79a9b957eac34	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	too-large	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x3120323031206e6f742d73746f7265640a782d73657269616c3a330a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\N	\N	\N
+6feccad7-becc-884d-9633-16c83401a462	5	2024-01-01 00:00:03.564713+00	2024-01-01 00:00:03.564713+00	2024-01-01 00:10:33.564713+00	2024-01-01 00:00:03.595351+00	2024-01-03 00:00:03.595351+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x03508d18dbd20790672fea4fef8b396f	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	json	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a347d	\N	\N
+6c8eae25-c603-80de-bdf7-468a2a923bb0	6	2024-01-01 00:00:03.695915+00	2024-01-01 00:00:03.695915+00	2024-01-01 00:10:33.695915+00	2024-01-01 00:00:03.719106+00	2024-01-03 00:00:03.719106+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x27b4c99d5b647b081944804b7877040c	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	server-error	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203530302073746f7265640a782d73657269616c3a350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365727665722d6572726f72222c2273636f7065223a226163632d31222c2273657269616c223a357d	\N	\N
+1f537646-7988-83e0-a935-80fb9643c075	7	2024-01-01 00:00:03.734263+00	2024-01-01 00:00:03.734263+00	2024-01-01 00:10:33.734263+00	2024-01-01 00:00:03.770639+00	2024-01-03 00:00:03.770639+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xaecf311c294cbf9f9edc0a97e08f8df8	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	binary	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a360a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a0a	\\x000000060405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c2d2e2f303132333435363738393a3b3c3d3e3f404142434445464748494a4b4c4d4e4f505152535455565758595a5b5c5d5e5f606162636465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebfc0c1c2c3c4c5c6c7c8c9cacbcccdcecfd0d1d2d3d4d5d6d7d8d9dadbdcdddedfe0e1e2e3e4e5e6e7e8e9eaebecedeeeff0f1f2f3f4f5f6f7f8f9fafbfcfdfeff0102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f202122232425262728292a2b2c	\N	\N
+b790a84f-5c4a-868f-8242-8a8b91fce074	8	2024-01-01 00:00:03.814919+00	2024-01-01 00:00:03.814919+00	2024-01-01 00:10:33.814919+00	2024-01-01 00:00:03.851127+00	2024-01-03 00:00:03.851127+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xdbf139bac5ce3621f60cf7c6265ebb04	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	empty	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a370a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
+7b378bb9-6b20-82b3-8aa5-e94de05c085d	9	2024-01-01 00:00:03.877376+00	2024-01-01 00:00:03.877376+00	2024-01-01 00:10:33.877376+00	2024-01-01 00:00:03.892623+00	2024-01-03 00:00:03.892623+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x5498a861a92b9f778b47451223f5ed73	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	no-content	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230342073746f7265640a782d73657269616c3a380a7669613a312e31206f6e63656b65790a0a	\\x	\N	\N
+c125ca7b-43c6-84c1-8cfb-813fe062b4d8	10	2024-01-01 00:00:03.909539+00	2024-01-01 00:00:03.909539+00	2024-01-01 00:10:33.909539+00	2024-01-01 00:00:03.932038+00	2024-01-03 00:00:03.932038+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x9dda9b48265a40398f6619583faf4bc0	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	repeated-headers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e3b207469746c653dc3a90a782d656d7074793a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a2272657065617465642d68656164657273222c2273636f7065223a226163632d31222c2273657269616c223a397d	\N	\N
+ed12a203-18a0-8375-b4ab-62110e796045	11	2024-01-01 00:00:03.948799+00	2024-01-01 00:00:03.948799+00	2024-01-01 00:10:33.948799+00	2024-01-01 00:00:03.996641+00	2024-01-03 00:00:03.996641+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x084502a68cd1c17cb7204773290ae142	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	trailers	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x32203230312073746f7265640a782d73657269616c3a31300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a782d636865636b73756d3a310a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261696c657273222c2273636f7065223a226163632d31222c2273657269616c223a31307d	\N	\N
+c8de5694-4fbf-8226-bd30-43f634e1dc13	12	2024-01-01 00:00:04.028809+00	2024-01-01 00:00:04.028809+00	2024-01-01 00:10:34.028809+00	2024-01-01 00:00:04.052372+00	2024-01-03 00:00:04.052372+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x488b56f582451a24cf557164ccef9649	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	traced	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x33203230312073746f7265642031313131313131313131313131313131313131313131313131313131313131312d653732636362306561343332386636360a782d73657269616c3a31310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a0a	\\x7b22657865637574696f6e223a312c226b6579223a22747261636564222c2273636f7065223a226163632d31222c2273657269616c223a31317d	\N	\N
+c9fa99c0-44ab-8692-9215-5916178d7f58	13	2024-01-01 00:00:04.075521+00	2024-01-01 00:00:04.075521+00	2024-01-01 00:10:34.075521+00	2024-01-01 00:00:04.113345+00	2024-01-03 00:00:04.113345+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x226d20d236d29d7637fcd268727b0106	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	compressed	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31320a636f6e74656e742d747970653a6170706c69636174696f6e2f6f637465742d73747265616d0a7669613a312e31206f6e63656b65790a636f6e74656e742d656e636f64696e673a677a69700a0a	\\x1f8b08000000000000ff15cc310e80201044d1ab6ca646b36aa59de7100b4c88858889b015e1ee2ce5bc647e417a041b61b7c2ec5718827b3f8959711a67f68b4a7677d27d4409c150fec51b2ab89406ee871eb011f5ac0d31f0bcf550000000	\N	\N
+be231067-70e1-848a-a988-cb1790595043	14	2024-01-01 00:00:04.14078+00	2024-01-01 00:00:04.14078+00	2024-01-01 00:10:34.14078+00	2024-01-01 00:00:04.156118+00	2024-01-03 00:00:04.156118+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x59ebe7582963069b736867b8964250f2	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	query	\\x7ace7dec8720f45fad43537ed9302c2835190f768f5f0f3b58152a00a59df363	v3	/orders	POST	/Orders/	\N	\\x31203230312073746f7265640a782d73657269616c3a31330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227175657279222c2273636f7065223a226163632d31222c2273657269616c223a31337d	\N	\N
+f8912922-df75-8b06-828d-a91a193c9969	15	2024-01-01 00:00:04.172402+00	2024-01-01 00:00:04.172402+00	2024-01-01 00:10:34.172402+00	2024-01-01 00:00:04.190469+00	2024-01-03 00:00:04.190469+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb8c6ec893ec4371cc938aeb82185e382	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	form	\\x62bd0ba298025d96d708e4c269a72bae210284173a86c99253663e6f6e2f168c	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31347d	\N	\N
+eae8e5eb-1e45-822c-b5e1-75ed797e9a7a	16	2024-01-01 00:00:04.209202+00	2024-01-01 00:00:04.209202+00	2024-01-01 00:10:34.209202+00	2024-01-01 00:00:04.230397+00	2024-01-03 00:00:04.230397+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3000d120de6a156c8fe106e410c7a516	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	multipart	\\x012678edc07b36257ba48e02aeed7bc8b790088938bdd4c70dd4066ef3bda3fc	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d756c746970617274222c2273636f7065223a226163632d31222c2273657269616c223a31357d	\N	\N
+46224a5f-0c54-8453-a9a3-bee8b2d0f368	17	2024-01-01 00:00:04.24419+00	2024-01-01 00:00:04.24419+00	2024-01-01 00:10:34.24419+00	2024-01-01 00:00:04.257433+00	2024-01-03 00:00:04.257433+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x4738300adec4da948827ef6e0596c7d3	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	invalid-json	\\x05da7e92657eb028416645871eeb5cd561f8152470f25fe48a050d410331bef9	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31360a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22696e76616c69642d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31367d	\N	\N
+4c5865a2-75f2-80b1-9b34-f4e9b1b086ef	18	2024-01-01 00:00:04.271714+00	2024-01-01 00:00:04.271714+00	2024-01-01 00:10:34.271714+00	2024-01-01 00:00:04.299222+00	2024-01-03 00:00:04.299222+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xea1b11936a3d826551d969a3cc9c71f5	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	method-override	\\xaa1df34906573f03e333b735da955a83134a230a52d251b8d8b60f76be428c8a	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a31370a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a226d6574686f642d6f76657272696465222c2273636f7065223a226163632d31222c2273657269616c223a31377d	\N	\N
+d0156199-2a5d-86a6-ac98-6a2d01eaeb54	19	2024-01-01 00:00:04.306443+00	2024-01-01 00:00:04.306443+00	2024-01-01 00:10:34.306443+00	2024-01-01 00:00:04.333377+00	2024-01-03 00:00:04.333377+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xea7da457dc73173637eb051a94b76065	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	recipe-json	\\x9a5bbe1876a6ebb117027ee5c862ad02398d30be7151f1315ccb82ea3ba64d91	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31380a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d6a736f6e222c2273636f7065223a226163632d31222c2273657269616c223a31387d	\N	\N
+243bcd39-0784-8cde-89ed-89016dc2fc12	20	2024-01-01 00:00:04.347534+00	2024-01-01 00:00:04.347534+00	2024-01-01 00:10:34.347534+00	2024-01-01 00:00:04.396373+00	2024-01-03 00:00:04.396373+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcf7ea6ea30fbec69bbd681192579bd20	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	recipe-form	\\xd6a1f806fa6b21c0ee521af09bef97f42f8304b3dfda6cafff4ba0bd66bec2d8	v3 headers=x-tenant ignore=/sent_at,form%3Acsrf,query%3Anonce	/recipe	POST	/recipe	\N	\\x31203230312073746f7265640a782d73657269616c3a31390a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227265636970652d666f726d222c2273636f7065223a226163632d31222c2273657269616c223a31397d	\N	\N
+c96f6806-a1ed-8385-bfa3-5001610efd44	21	2024-01-01 00:00:04.420464+00	2024-01-01 00:00:04.420464+00	2024-01-01 00:10:34.420464+00	2024-01-01 00:00:04.450161+00	2024-01-03 00:00:04.450161+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2623e442426f27ec4b18392c496c3066	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	quoted,"key"	\\xdbb6b0146004a893080082698c7986668f03091d6033e7c9052a0057de7ce202	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32300a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a225c2271756f7465642c5c5c5c226b65795c5c5c225c22222c2273636f7065223a226163632d31222c2273657269616c223a32307d	\N	\N
+6b35e308-75f2-86fd-8d9d-ed42ed651859	22	2024-01-01 00:00:04.460766+00	2024-01-01 00:00:04.460766+00	2024-01-01 00:10:34.460766+00	2024-01-01 00:00:04.485552+00	2024-01-03 00:00:04.485552+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x701156431838e5843dea9a8a45ec2b8e	\\xaed1503091ce3137819a19afd0f36347	default	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0c09500be867825779fc3ef8b4d0ceca34b07c7bb66d1948ee7c3452b0dc5721	v3	/composite	POST	/composite	\N	\\x31203230312073746f7265640a782d73657269616c3a32310a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6d706f73697465222c2273636f7065223a226163632d31222c2273657269616c223a32317d	\N	\N
+86f89f70-fcad-89c7-8569-d0c5c87ea4a5	23	2024-01-01 00:00:04.508887+00	2024-01-01 00:00:04.508887+00	2024-01-01 00:10:34.508887+00	2024-01-01 00:00:04.53728+00	2024-01-03 00:00:04.53728+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x7e46aafbe6ac4f5c65b75417643dfa4b	\\xaed1503091ce3137819a19afd0f36347	default	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x264a9a46b3fbd0766f35067f1a23441e8d01dd750c31a7f38e3546a018edcd44	v3-no-payload	/webhook	POST	/Webhook/	\N	\\x31203230312073746f7265640a782d73657269616c3a32320a7669613a312e31206f6e63656b65790a6f6e63656b65792d726571756573742d6469676573743a343039393363363339666662356631336130613265663563393363393635663130623430356632623837613337393237323338316461326462633135386466610a0a	\\x	\N	\N
+1497765b-864d-8055-a793-06c64d2049c4	24	2024-01-01 00:00:04.546415+00	2024-01-01 00:00:04.546415+00	2024-01-01 00:10:34.546415+00	2024-01-01 00:00:04.576839+00	2024-01-03 00:00:04.576839+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x702cd3769e0b034316553ef96dc5a097	\\xaed1503091ce3137819a19afd0f36347	default	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32330a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22617574686f72697a6174696f6e222c2273636f7065223a22222c2273657269616c223a32337d	\N	\N
+405cdef4-54e9-8d74-84fb-b72b36f835b0	25	2024-01-01 00:00:04.589198+00	2024-01-01 00:00:04.589198+00	2024-01-01 00:10:34.589198+00	2024-01-01 00:00:04.602381+00	2024-01-03 00:00:04.602381+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x1e2781e2aced6ece5131e8476f0573df	\\xaed1503091ce3137819a19afd0f36347	default	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32340a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a22636f6f6b6965222c2273636f7065223a22222c2273657269616c223a32347d	\N	\N
+1e16e6de-b62a-8a06-ae5f-f6f639a41c1f	26	2024-01-01 00:00:04.624654+00	2024-01-01 00:00:04.624654+00	2024-01-01 00:10:34.624654+00	2024-01-01 00:00:04.641202+00	2024-01-03 00:00:04.641202+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x46473ef1f140c8cb74484c4188732208	\\xaed1503091ce3137819a19afd0f36347	default	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\xfc312013345fbf7d27391950e72e832904dd25e880b2906c3c92796a15a69b18	v3	/orders	POST	/orders	\N	\\x31203230312073746f7265640a782d73657269616c3a32350a636f6e74656e742d747970653a6170706c69636174696f6e2f6a736f6e0a7669613a312e31206f6e63656b65790a0a	\\x7b22657865637574696f6e223a312c226b6579223a227365637265742d686561646572222c2273636f7065223a22222c2273657269616c223a32357d	\N	\N
+4412d929-ec7e-83b1-ba8b-335d6dc5a46a	27	2024-01-01 00:00:05.763504+00	2024-01-01 00:00:05.763504+00	2273-11-01 00:00:05.763504+00	\N	\N	630000000	172800000000	2592000000000	\N	0	\N	f	processing	\\xecd7749c0664e6f9515a3e7f622a5296	\N	encrypted	header:X-Account-Id	acc-1	queued	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1277bd47fc8b23ffeb7cf619f8df5b9be4190d1635083ee422d8e350d5c3a763b2f6f5da64984bf7da39b2bc6030bbd864fc9e7922865a3a400e35eed18f7d4d51c689049c0748fe1ce86f130fd5eff9f2307b1	/orders	POST	/orders	\N	\N	\N	\N	\N
+d7a8aff7-554f-8854-8458-0939cdff4f0a	28	2024-01-01 00:00:05.860215+00	2024-01-01 00:00:05.860215+00	2024-01-01 00:10:35.860215+00	2024-01-01 00:00:05.906357+00	2024-01-03 00:00:05.906357+00	630000000	172800000000	2592000000000	\N	1	429	f	failed	\\x01a536611cf195737be91d2d1ff112be	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	failed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127697cc12843b0efa28e144a5793ee441c378c74d16ea2c2753fcf31a19ebcbd935219d8b50fce011da2c66c6067b2b418593311fb91f613bb84fa4a8783cefa1f837bee85d96c3cd8ad8679668133890b67ee	/orders	POST	/orders	\N	\\x3420343239207365616c65640a0a	\\x01e5299fea6bf8c127cb10d78287c8e3f680e27cb92cfa4b816a44b38cdf4a5f980f69762df275c2da29b45a1f8ceb4b1cc8b06a1a39ffae48ddd9f8b943a3359f2dbe6f423fa6508646096a0b97391e86e0a6534690fd8a808b15212ab8d2841e91d51565085d83c5d8e6324ade3e48d93b210ee410be1b6f77111951ecc56e267c6eb360accb7fa250be038523909262e7d2c467b0ef50f19f9550dca26466a8ad30208600ec1c374b50f619669ae4af66c3ec7be9cca078ce2180ad7655771a	\N	\N
+08bc744a-fff2-8102-b2eb-d951f7f32170	29	2024-01-01 00:00:05.929533+00	2024-01-01 00:00:05.929533+00	2024-01-01 00:10:35.929533+00	2024-01-01 00:00:05.954526+00	2024-01-31 00:00:05.954526+00	630000000	172800000000	2592000000000	\N	1	\N	f	unknown	\\x67e13f83e5a8e10d34e8c54fcf330501	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	unknown	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12729517ad4bd24e36efd528ff16c716290cba11c70b32235add6f89cc01200c5bcde9478c4a80f7655a928d85da5bc71191a64c61063d327bf322ce0f0f58f155b2bbd2771e4699393fc44d6cda6c01237804b	/orders	POST	/orders	upstream status 502	\N	\N	\N	\N
+b5dfabd4-f905-80e4-b7a9-13f42f66c015	30	2024-01-01 00:00:05.974147+00	2024-01-01 00:00:05.974147+00	2024-01-01 00:10:35.974147+00	2024-01-01 00:00:05.989453+00	2024-01-03 00:00:05.989453+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x202c2dbc20782720f183e0df82302b9f	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	too-large	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12727735da1ca43f32eabf8f6979f09a8760e40a8e30b90cf6b0e3cb4c006a1167c859f9acff5f25800f5e469e80072ce96568e1f5bd8b85637573687d4f5fd943decc60146309937ab4e4e23ba09336c1e32e7	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1270eabbf105913de7b34eaa372587888dfa07ce1afdd22a7a0b1ff965dd7d4d8a67f234c11f3f802a11b6b99545f37f8e48566d3da91544e6faa379d78e848dc94b7217ad64ed23d70ddbc5c3b33d4ff38775ef73f092572eebb93ef71d676fc96f5c75ca876a64052c14fff433d015c1c936e10006852a8bd95c34251e132fc08f74b64ddda568e1e5ccff6	\N	\N
+91f47bf5-760b-8759-9bab-ea2f10b0fa9e	31	2024-01-01 00:00:06.004072+00	2024-01-01 00:00:06.004072+00	2024-01-01 00:10:36.004072+00	2024-01-01 00:00:06.021093+00	2024-01-03 00:00:06.021093+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa4c64f323307384a309d99d732e47c5f	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127fc6f7e75f176b9efe14d66f9159f08292ee5ab133e37ce5d2adddabe2ecb5fc5f44f10e3d6fc4f4ea1cb22e9b7016c5e5c2ef28d634d9a6dcea9ec2a326ad40eb3fc4c0c10c2ac4b51c85ac36baa12b8f5be	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1275718d7e544b4da0aed92626160a783cc693506ab3382bf248752f9346e6dd872c7a86885dbaeec5ecc8fd7fa4345e5593ed7019c1dd6af7026dab6bad85c87ec21d15f31e129f53ce103183815cf8efde16a95179f124b0122a406fb8f6699c9d029bdc71c22b420eecce0cad90bd10af2b0eefc4a3139d70fcdcafb707bc818f5709e8c67f0797cadeef4a2cf4d72bcb4756fb6fa8a646a48342f35d0420db1d2066e905b36e36aabc3a48a1d775c5b266f59c27933	\N	\N
+066acb87-45f3-80a6-b98f-27897e57e08a	32	2024-01-01 00:00:06.037169+00	2024-01-01 00:00:06.037169+00	2024-01-01 00:10:36.037169+00	2024-01-01 00:00:06.050735+00	2024-01-03 00:00:06.050735+00	630000000	172800000000	2592000000000	\N	1	500	f	completed	\\x51b901a08add2eb0d16f0c3855683a4e	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	server-error	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127c017a1c8c3486561e65dbe1c9565ad5f06b3d704a88a735bdfa823d1daf357ec0620be3acd276d69cd2dd3a88aac7249d5cb7172ccc39031dde4848f248e9fb2a655f2c191dc224e3f4568e031c9f2aaed42	/orders	POST	/orders	\N	\\x3420353030207365616c65640a0a	\\x01e5299fea6bf8c127ed0f47e6b74e44fcb134312a1e49d2949347468610f31b597ea49329176ff1006b3b5416c2760892ba101e3cc432cf1bfaca5e038d4e6ca42c269fcc33d1bec09b71d760151f60a097b8de87484741ea45a2fac58bfe98ae93f7fc73664f81ab320cd21d2f5fc9e25b2c01082dbd41e18e7dcaa9d6f91aa35f985520d90f6e3583006771a543c38cfaa7d95aa8fe5064054b722ed681e6fc0120228aaedeb7f156d3fe73212bbba08e349cb483fefbe43f7c80db36ba6999843c9fb87bcc	\N	\N
+9e455e45-c860-8e44-86a5-b0c27a15a3ad	33	2024-01-01 00:00:06.06768+00	2024-01-01 00:00:06.06768+00	2024-01-01 00:10:36.06768+00	2024-01-01 00:00:06.080259+00	2024-01-03 00:00:06.080259+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xb2d4c9138f02950b74b405b553aae140	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	binary	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12746e87be9c6e96a3cc03381d148e6b09200e009ca426a73f3a0c4972a35caae56180e9fa99548fa59d73c8acef5e56ca1731c6912bfafd2ca2d4b4c151c86fbf0e33372c0743bf247251a44f7f2cc89a3b9cc	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127ee0adf95f8795648f867175b427e98c9c6407c24860b651678c6b9e5c794cf6504ff58145c86a4314349c7e1533d10445d59f1243f86c3ba19da40617a294b9e3c54fff5627b81f00e4f2f968f035f91e32ba64208f2b7064f375bbc213c9e970b2d26ceb16e65d194a1a3c6b42d9d71da6e4d5deff115ee7f74783f2fb6c07a78bca208f261f6567961ad111557ff3d619573b0a74d7bf286d32c6ab28cd15635e6ab9fb91fdf9e984cc01f1d7e8c99070972f2fd95ba236ba2369a2782f165ac3a3627b615e51e5680a90f63a6098c587f9dfe7c083ba4c1bf1eb2d3ee47af79d35b01fb68092f72b9d75286c455554342f7bc1b157a31644159d5ac89cc6fa6305bea33c45d78e79a5ecf401d4401659032121722e07e88c09ba5425df94767da17d524f040f9326dbb37aa1f59d7ebde1b8844d158f80411feda5bb4a8aed50174a854f5dfd8d8f11b44019da0f0c529fc34d2752c9f8b36e8dafad9611ee601c3fb07e6b96061bee3078a091956d201ab3558146673494c7ab3eadbd28c2ae2615908283184875910e04bd03e522e26af2d56d0348bfa8731aa5ff4829b501f907c8819b10bd86587094281d8df9ecb72	\N	\N
+de9d186b-a74c-8e9a-87c1-0c1f7be30259	34	2024-01-01 00:00:06.095521+00	2024-01-01 00:00:06.095521+00	2024-01-01 00:10:36.095521+00	2024-01-01 00:00:06.108856+00	2024-01-03 00:00:06.108856+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x037d0bee088d46827215cb46df8aa484	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	empty	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1270e6c0df44e7af29e1740abc7b62868aac9d3fc142fe3fd92625c0a266fd308aff0b8909eb409673be5f287aa793241a5fedd07b502fbaaa69bac829372a22605dbbe1722df45e752b6a6e48bb880253ca4da	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12716ee6c9649f67a9ae6bd5b7a3db8ae3240be42a13b968eb076ca88239e234e6adea64ee8df3a7b8564fd15f2a3eca40408ca1c59a4af15aa391628b1a09f438b85397e17a1f1c6d1ea3e260add6ca46a6c0bf25029baf05b63d435e1cc72c4c6cf	\N	\N
+c67ce43d-117e-8c70-8844-db15a81e76c0	35	2024-01-01 00:00:06.12699+00	2024-01-01 00:00:06.12699+00	2024-01-01 00:10:36.12699+00	2024-01-01 00:00:06.138649+00	2024-01-03 00:00:06.138649+00	630000000	172800000000	2592000000000	\N	1	204	f	completed	\\x982260191278056dbec7f0158cf01346	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	no-content	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127e78117f87405a31e24de09312c3377cda6bf16bdcf414f0ea2aae7fcfc1b9f97f38672bcda4fd36d2d4a418694517d7e2419e8fd84ddbc30e81f0a0da52a54722cf72a4e3343ee5ea66a979c50022e73831f	/orders	POST	/orders	\N	\\x3420323034207365616c65640a0a	\\x01e5299fea6bf8c127d1ea38340694cf0a3eab861a0caf3e0b449b6ff8f11ab77c96fc779465d7e95cfc8b06270486d58e4acb38494e1988c74085a19554d37cb279d458be8ce68b77b8ea356e53ff7aab1bd0de2d4678c906199d24559f7b43fddfdd8f131bdecd2274	\N	\N
+568526bd-7da4-877d-8881-183b3ebe276d	36	2024-01-01 00:00:06.156786+00	2024-01-01 00:00:06.156786+00	2024-01-01 00:10:36.156786+00	2024-01-01 00:00:06.17923+00	2024-01-03 00:00:06.17923+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x2bcf669d73fa133af1e3275a384184b6	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	repeated-headers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1276bc7ed432eccdd37e344de751ad72604e323a6d40eb6cf230e9d3d0acded70a30285f7912863c0da55dd55fe980e2b8af1d87ab38eee46832f623ead326262ef1c7d4ab10931e4ee2e1d51b59d9d45a27918	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12768bb8c7501bfb959ccb83a3dfc576a958f51e647862d9a6057057f616dbd160eb961e09669f3234addf48f284304519ccbbd0879dae30fb53bc9f927a90f28bb835e4937da4b5fb9d68c47696703a6a0c6b3e0bb8dceefd226db2a9efe7a09bbc03cd0f6fa08b5a1d10cdc5647f955ce2234378b988e143983cd3613775c22c9569b8ba03f944eeb7e31714e183cb6c342f105ecc5fd02d0b2195bbe411b89cde7172418c10c518cef4de95e061a130dcfeeb590eb66a11a8614184f7224c5ac185ba35f8b4641b535c240e357a867cd4bc817ac800b55a1c1616d5d3492f9082ad8f1b47727700114	\N	\N
+325c14f7-1f12-84d6-aa0b-d6e7631dad04	37	2024-01-01 00:00:06.18773+00	2024-01-01 00:00:06.18773+00	2024-01-01 00:10:36.18773+00	2024-01-01 00:00:06.207929+00	2024-01-03 00:00:06.207929+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc947a9b9ee611ee9146edc3b59f4b6f5	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	trailers	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127813741d1aa409979969ed4b3fbba661ab91d07ac9beaa102d3e02b4aafa61d2691670c3b0fc9140ddb522f95297f711cab2cfd50efb7d7393355d59905c945b0d63884caf2b2a109105a91667df7c484643d	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1273703d08b4533c01cbeb8ed7252b1399942a9876632a1aca524de28efc10159d1d6461be1a51f092e6997883d6ab14c67b2bc48572ec0ddac8d34506624774d8ec3ca83ef3c9ecf9866575a2740a86491a6c05ce6b6b7eea7c0df07c708c65676c5290133c18372cf7c9163d7bab04016799de5248c3c0446184fc99b68fb9a092bb15d15005bc0edee324cf6e2f53736cfcb99fa5084f8653a20a5fcbfad776387990a19fa02f35333f3b66534f928e8876a5ca114755902e537b96660fd1af8730aa348345b0aae32df	\N	\N
+3778ec08-95cc-8c2f-99bb-91a2246cfbd1	38	2024-01-01 00:00:06.232742+00	2024-01-01 00:00:06.232742+00	2024-01-01 00:10:36.232742+00	2024-01-01 00:00:06.248859+00	2024-01-03 00:00:06.248859+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xa089d82f162d0a57314f7885b5b38b59	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	traced	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1273fa657d03a616c70419c3196115a54fdac15e513cb6403da061a13be1150ec69fad13393903c0b534a2cfbd4c55702f15027f2e15f2e835a106c7318c83e38b00e9939294ada8dd813113f484742071a7245	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1277147806db8867917a3401adb7f1a99d437ce33534223f07692ffdfb3fd7639e8cde57a2f9a4db5fe2d7a54cc5446043746fecb836296754af09c8a6b9e66cc834579ead6d3b21764f641288043294b336ec9ea412ab25ed6c2167e6cecb0f76c091bf1c6fd882391d9d1f7961bcffb796ba90479fc63c896900cb69291fb5c82638e1a5c774879da79ba230cf74828db28aa88d51af1c2cbcf1283ad2017290da25627996751475c25bb2955f2fc261e0bc7805f02956f068f57b5c0702a7b32cf8075391a2c7956650f164ba3e8b6ec2c27d8444f1a1dcdd8596726cbfcd9b652932c8f68a59d4599aa87b1a8	\N	\N
+80e756c7-3495-896a-9253-d663b76e64c4	39	2024-01-01 00:00:06.26497+00	2024-01-01 00:00:06.26497+00	2024-01-01 00:10:36.26497+00	2024-01-01 00:00:06.276957+00	2024-01-03 00:00:06.276957+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x153b54298f01966ca9bb7668f58472be	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	compressed	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1271ae570fd1f457595a0005ed6a00cc2fa3a504480a8c5533f3e7085081ae8da40a2cd425de1d75b2390d0e5fa8869ba63bd2bc2373558c3ec220293c830c5dc5e098900964c9668051266de2e0c1dcc6ee585	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12752aedde6ccd3f2a2052567b8fc9feab347d085121c868ab9db82cbd5a4758b9933e82ee84684c2c697df491e3076039ac2bf8b33ee862efb5443ad43eca82b0cc2ab1acc3ea6a4ea59dc81b0984f4117e315f1769a02baf2f0f53dbe551967aa5c3e8f48ac1c71e311a54a55c24eb7637da8340e4cad9a28508a61335c8fe45469513141cf5c59ead4619413508d036bd8768d2f36413d9c2ae7b4cc8c264a58ffdaa234682941f1305a31cb1704a793f5877f35a9def6c0277cf4184fddc729c00c39634e66a1c4215121eb88c0dbaab2aeffb6226701cb8bb9e53cb84d88d74a03614ffd59959d525f4e22f714782131b7bb1991ae6cf785525d5e3674	\N	\N
+4b941da2-52be-80e9-a0ce-6d1758317ba1	40	2024-01-01 00:00:06.296219+00	2024-01-01 00:00:06.296219+00	2024-01-01 00:10:36.296219+00	2024-01-01 00:00:06.312388+00	2024-01-03 00:00:06.312388+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x76f2e1be1c1efcdbe1937132320812bb	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	query	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12782c9a95bd297da7730e7ac5658a798593ebe6b26ae737baff1e08ad88e25e32b737be1974c135aac74dcd5186274bb8220f54419f8666a2788ba379263bf62e430ba9612fc4c771a3d62de6d4f8b1671df38	/orders	POST	/Orders/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127d12f33a7fa94df15c00e849aa16ef35a3819e498221ed4e07a57756ffb51c3f4c41d1162c9a18852520dd25b7a3efda3c1e43ae3edb2ee72f4d3dbbd4f513daf10fc27c9130038e56c40b109881a02871f8e7428758e55076ee146f68ec0b50c665b664ed3df999e21636b6b94392514347c5e541d5c33e37834ad657a805570ccf938ac515d94ec81062a9d84ea39e35e094e210997bcc4f866635a9a33c07ac15dde4e5c54107d53ed14df77debd8b1eeeb42a0973bf7bf9	\N	\N
+c711e0af-ba27-8cfb-a477-dc06dad4b287	41	2024-01-01 00:00:06.325285+00	2024-01-01 00:00:06.325285+00	2024-01-01 00:10:36.325285+00	2024-01-01 00:00:06.345119+00	2024-01-03 00:00:06.345119+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x323db736f236c2ed8deb1059c5b83104	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12735419e43a62f20bca33389ef69345a2731483ee0083c7b355138fad7f1c804a556669110a75120c7c76fe53df383011b618a866b1e0993f58d913b520ea57a90fa621002d93fe7cf3a9aec979c19d74a270a	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127d0071df4e5ac1e8dbacb7823e612eadfd3e2d06451145a6f8c4c4b7732be36127e2226f8600c3d84ec2854ac838a6e9600a641a25dc7b0102940f842fe3c244a49c3957c562627c8c0f3282ab3a84105e33b28d4c3d3cdcc78d86d02af831a346b7dba5c6bbaf992330f9bd2c603bf72e738b03b238483f12c0f910c855b01840001307051cbe888fca71116f7b4bd8823b4497ba7f942d9cddfb0e6b512196674c096d688b31267b1064d88a61688e123d6c523a948fb10	\N	\N
+8812a293-f421-8c65-99d3-1ad05b848c0f	42	2024-01-01 00:00:06.364764+00	2024-01-01 00:00:06.364764+00	2024-01-01 00:10:36.364764+00	2024-01-01 00:00:06.378953+00	2024-01-03 00:00:06.378953+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xc29b43de343701224e6532b6c0339992	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	multipart	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127ffe47671d5dcc6837295ef95c6b581c817a083f2117407022956aebb23d078c011495c1e2c160a5df173a2996b38cf6432e9f68f98c768617a76f7aa8b0c58e6a985c65ecb5d9c3ccb55ce690f8835d9ef0a	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12791f89101c92369264639dc88100281e8995b1b3177d44aa2328c99779a035fdd8f6a24bf45c24efde417078e964ce3218fd6d37c350f57bfd1d628a843a56e9a1b7cec9a85b444c7499359809a461e6f655d4c10517f33019b66256260e286efeca6e0fac610a4039c0b20668639af91fe80dfe4d2289858ee50126f30d166ae8cd0b54ebfc1ccbb02759e98493be0849a6b3723d7382514fb590079262f87b4ce31af5f55f72c446071ec8cd977f827be8ac6d7904e9704b7b673186d	\N	\N
+1e2aec87-9564-850a-904d-fb4cf91da49a	43	2024-01-01 00:00:06.389758+00	2024-01-01 00:00:06.389758+00	2024-01-01 00:10:36.389758+00	2024-01-01 00:00:06.397424+00	2024-01-03 00:00:06.397424+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3fefecf1356bc90c0178aa293dd1f577	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	invalid-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1276796f781b7cadaf5f15ff1eb785e44c1ec4ded7dc3e2202cf1c6b469a98e6d8a817292a0c83c995ae709b463c942058e1d13cabcf4db056f0380ee689b79387820761bd5b9c9695f19d9d73aec1763e9e97b	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127b47785260fc70a50a7208916ec3521668d93383c0873a54b7528183fa89065ea9b3e1634956a483674325e46a7ee943af77655179469b11f74e8ea57ac64d77744824fd28a1f3bcf8e9d2941f6835715a92437dfa1752d80e666da574c3ca5fbfacbc3b2af88515cf2f7b6b84ff6c468df05bbf1018dcf3d7bb02fc815b95bb45c972d9635b861009e33e31b68f58b3775d6d706d979bc76c66de52019faf26e009350e8ea4bacc21ae18ec0140a7758412f7f4cbecd0e9cc1a970dd23b90eb7	\N	\N
+12756b0c-5286-8590-bfd8-07be15e565ac	44	2024-01-01 00:00:06.428237+00	2024-01-01 00:00:06.428237+00	2024-01-01 00:10:36.428237+00	2024-01-01 00:00:06.458327+00	2024-01-03 00:00:06.458327+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x3371bf0dcc80e7408f7640180149ba6c	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	method-override	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1277dd0e01096c965d66691d997b0195b9a1394f3b6c91223ff02b16e26e444895eda55b288da000653370a367f45b6512319267ff04259c21208ffeea40e9388b07db5c83c768d9e34d0f00d6a51cc99a131ea	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127cf42eee472d7e342338660ae8108168acedc48cc157f70dc5b78ec3df588ba63614c64580f88d8aabcb893aadc21bd8fc12171848eaa6febab63c9bb0326b2c1ff7460cf30daebbed4b9ebc97dc256383f9c1dc34a4e6d23b3815d31c665929652c11f66488a9889d3ddc1bc286a63e0e33c82f6b08947866134d4c6fd5b8043a3988c32906ebcde2b42632a579b2a1c772cb9d436084fa59d706bb6a1d2c9b180ca313494413f1feb579657aecbaf7ba9fcbc1c66064559052b39904aba5119d4a77a	\N	\N
+8c7bd95f-97eb-89de-a3ca-8b1c8eec7c6c	45	2024-01-01 00:00:06.460759+00	2024-01-01 00:00:06.460759+00	2024-01-01 00:10:36.460759+00	2024-01-01 00:00:06.483979+00	2024-01-03 00:00:06.483979+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x631f84d4c799f9594e883b1447cbf46a	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	recipe-json	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127942dfa259751a9461aae9775099b5f4fd2c7c6b88c1a7c7dcdc82365c7f0b6b7411281e7ff8ba514b61807318e7ec461dc2d787e749e9a250d9e92a035f1f81758a1553003853170d91b6a60ebe62b70e17ff752f73b30d7f3eb0e29349d8b4951e9e3f54a4dd1ed901069680f85b8b72fb2de0adef1cabea32183fa884d0704cc539b4c9aef06df6783636008	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127634a32ce0ca63f6d1b645a12e03c6266cd8149c911a63006603151a63285f537ff692dbaa009019a1310980f9561ff7194f333c8a9ea9e5a5b832f750305c8c0f2b3fdb14dae2152f645fe6911b3454199997ccd04b9c31f11503c00675e895f2ed74bcf214ac049b6bda49a1d97447080ddb48d9b0507acfd0377883bf9d82b21112b53d93e5989480d9c8832ac797c084730228aeabb74352eee789c387ea5711397990de843648193095102cc50d654992b1c6d6769dab394e271a9780d	\N	\N
+b74ea7e3-5462-8f58-a4f8-c7db1ee843a2	46	2024-01-01 00:00:06.49925+00	2024-01-01 00:00:06.49925+00	2024-01-01 00:10:36.49925+00	2024-01-01 00:00:06.512826+00	2024-01-03 00:00:06.512826+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xec3a348659fd662f7104141354bb8e9f	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	recipe-form	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1277f1e0dc23f25e224e30cfd6dfdb53bfa3332ac6526c1a7d20a3bc937f810a7bb59a5be4a46a63a44887804c70726e76e248792fe202e526f0255c1e1fe6b3f6ce1f08d9b11e9275a0906c24cfdd4f8be7ab4d99b7a09be8cf91a4a196d588f2bee86448a3ee96de0cd5a67fe72cfc3e71902855beeb64815c2f9ab525d69322d498fafab3c6f2a101b54fb4eaa	/recipe	POST	/recipe	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1277c6e084d9fad1589de45ba01f2c5e3ca54e2ec1e26477fdcd215a18c8e5155a45ca36e36de018722b92ff787e3e84d5e9409693a4ec1f3b38e8a3885fdc7fcccda49254109e73a802a816f5d5608d5dec37b102e4646771fdc4e8cb70f0109eb64905c900658e6d49ccc346901401ab5577e6b607ae4cc765610d92a33aca82f23dc142bb5717886c8ddd5f32781127f036e22b987ececf4428355397f4a4c8ea7be039eaa4212fa01a266788cf7d7c8c41472a8aa1e5e84313bcabda6a58d	\N	\N
+84c9bbbf-51bf-81dd-b7d7-0d967010b77e	47	2024-01-01 00:00:06.532753+00	2024-01-01 00:00:06.532753+00	2024-01-01 00:10:36.532753+00	2024-01-01 00:00:06.548866+00	2024-01-03 00:00:06.548866+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xceef80f0da5308bbd39a1427d2c224fa	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	quoted,"key"	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c1272f31545be6ac35a5a38771043051bbccbd68767c6fae2a8e9534c2d6cf34d2f065a26ef5c23927ec068702649b9b6008dd745d12122edd791c348a1abd47f8b7e6a71aa1c79f2a5d098b3a7b82904c061c57	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f2172609eee6edc42a58dbf61ed623f5a57bf526994fb92786bd6dc06b2c471c467694b307a01ce270615769f6a22d4f3ed062ec07bad3d746b0ac7ee4d86f13b5a074ff08b003d072d7e2bf3e8a31090a9ed41c7d6834bb96542fce443682c8665dd8709b6a2779c194078df343c3207c4e00df254132ac8949ab5d2db3f828ffbaa6c809a475470116082091612cfb21216b2fc58c65feeaa27972b42a70b1c1c808b68db58baa65128241feccecd144627bc49ae7929e2300c0f5bf99b0d4c5833154dd63414eceae	\N	\N
+3f469ca2-9e0f-8f2a-9593-cdac1b6ef8fb	48	2024-01-01 00:00:06.56663+00	2024-01-01 00:00:06.56663+00	2024-01-01 00:10:36.56663+00	2024-01-01 00:00:06.578398+00	2024-01-03 00:00:06.578398+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xe2ad593b25e6bbac4436b7c8b2e64e1e	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	header:X-Account-Id	acc-1	a%3Ab%25:7	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12739acd1bc5822626ac1807bab32f123b7e1f4d284a90de354ffdc16aeaec467bc60301d2e769eadb7a90401c8da162ca5f269a3c0ea8c0d41964049ab7ce7de708ff9b5bc020def175f71e732e2df3218def4	/composite	POST	/composite	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c1275715aba38b552d2fe862bc553a3028f9bd4a332955d6e9a325e02c04348546495b544a36838a9c0aa4245d76668028fcdf781ae1d3d0328746d10efae291af732939829ee7f682f58a6be1eec2ebcd6b731e57f913fd9f370385cff0ab331c5eb100656ad2d8a38a2ae7a24e7e01e7a04007791c4e12fae9c29b658ca09f1baa6a0416d7e189f5f6ba38ef4c477d288a27e62224227dd93338b55a09ccb0bb925d7943013d9fe545e06039043cc832957196a0f44034e0f568eb2d5279	\N	\N
+bb706bca-c217-81fe-b6be-78ded006a023	49	2024-01-01 00:00:06.592952+00	2024-01-01 00:00:06.592952+00	2024-01-01 00:10:36.592952+00	2024-01-01 00:00:06.61338+00	2024-01-03 00:00:06.61338+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xcb21511ea28de20fcddc68871b78a127	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	path POST /Webhook/ "api.example" ""	/webhook	evt_1	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127d0fd55a3cdbe84b00517da780f0b7da7322418819b9fab45ee33bb289dcc80e1ddfa5e3f0ac2c2969ca6ca54070c61eea236f41cacf5b538087fa30c8dc8e3c4455226154a77cd1a98eb66e6aa8e7248d982559078a79081f34219dee7	/webhook	POST	/Webhook/	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c12799f06310b502eea9babf34108ecde8910b2ae303c16599e65ed7cc3b6b3442ec4dcc02f42e3c77373ad9b6aa830aaf335969962c3d63099156e3d14c82606fde280aae9641c9a5f69755fc503cef63a6cb0321d142b0be0cfc45588ae8d2f7e9a689d7aa508282eae57ec0043e881cd718cb194618a29ad4e2ab9f59f9b2557564696d7fc9dedc5b7a38dacd2056132428f6790bb500decca6d2a4a6eb5183abec844047a7105047c06510859c056759f1810286cdd5e8d8181c	\N	\N
+0a5d143a-02a9-8b5b-88cd-161f531775b4	50	2024-01-01 00:00:06.621156+00	2024-01-01 00:00:06.621156+00	2024-01-01 00:10:36.621156+00	2024-01-01 00:00:06.643438+00	2024-01-03 00:00:06.643438+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x18eabb8479e6ec775493c4d04c0f173f	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	authorization	bffde20413347b7a00e1363de3f97ca69e419dc0aea55f4a4a75018fab3a0e8e	authorization	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127425ae7950af8ffec3e0bf57087613e41e47933eb5d196f8c1c5513657ad5b7990f451dbc478b1c4570b45a83f06d6678e32c1886c55dd3180ba287783df21408c8d47989816a09f466e163c61410b992b577	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127a5547f68d7b47d42fd40e3a660cbf1a265df1b5c5c080741d238f59e5ef94b7931cd2f74fb9a6b7b2e9facf7b9502c77f45d7ec0fd8f627e7fbd9c0e7a358a76033ed02fc7e9dae91552020d8ef21bc3417544815d20df4da048008ae6e8f484e25c375f73fa990ae19a4f617d45e922579379bb808d7cf530aee5d98861e962f5ce32f5f800b5e0ea0cabc31d59eda825cb4aaddc3fbc54fa3e6b31da3ffdbc6c866834636344d05b4aa5253fef316e2bb1a753a1a95c5e8a7bee39	\N	\N
+a36eaf54-85af-89c4-b623-19b9d21ff4fe	51	2024-01-01 00:00:06.664776+00	2024-01-01 00:00:06.664776+00	2024-01-01 00:10:36.664776+00	2024-01-01 00:00:06.671546+00	2024-01-03 00:00:06.671546+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\xd3131a94c1889f727129b48dac71c4e3	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	cookie:session	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	cookie	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c127bf376213456801493c648e7704a565e705f48fafb5a597563c52b38552fe582f9838cbd6c1a636a30c866cb7bbf6ea6b94ad033476a2d339b3ad98a93b6895c5632a4ac4976f50f45e4215f03a7c270a5838	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f7f65870284cdc588295f5ada1a86e1cabf61166686a2d817fa08493314e7d3ed791687a39e2b372943696d425bf30a30d3a15ba5a5ce31b1d1254c1bacde4614cd03fa4d35ad92079e82ccd7b3ee0b5e97f0f8c54ec30e45058235e6e94e344d78b7a231a89fadb28569b22d34f1e04054638d5a40199a70d6db29de7bf470b0bc247c446657f6c06f95ca22776d2809404c8f0cae03e735f762ad87b7202611f9a58a7147763a01426a36d135172fe5cf29b154a	\N	\N
+516e798e-ce91-84bd-a2d9-f01973999c79	52	2024-01-01 00:00:06.681494+00	2024-01-01 00:00:06.681494+00	2024-01-01 00:10:36.681494+00	2024-01-01 00:00:06.714074+00	2024-01-03 00:00:06.714074+00	630000000	172800000000	2592000000000	\N	1	201	f	completed	\\x84118f2a20f168f50b13efe4edc973d3	\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	encrypted	secret-header:X-Api-Key	2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b	secret-header	\\x0000000000000000000000000000000000000000000000000000000000000000	sealed 01e5299fea6bf8c12767a3ac6a947c210f1ad83b56747802d59df00320e4104c30d7a4ee0354e51057ac0f8971cdc65f13739a83c98538b743aa358f522ed08dd38d3c301f1eae649c45480fee6f9b244a3db2d26748206972c99a	/orders	POST	/orders	\N	\\x3420323031207365616c65640a0a	\\x01e5299fea6bf8c127f72d18f9146eedeae4ef760304661ad10a8e5527f02336f11142fb0bd45bc17b4a0a519f01f7028b8c3bccb48d3254af149eef989c445bcf0fee1f3273b21264599739efbc263d8e268c968af7f317b18d82e5b8ebc503e862ce4c0a3c9ef0ef65da7e99680bac909762ddc47e52bb55bd7f84fec3a37c10c755135ca500c90dd73c0d7f93d3bf148899c925b700644726c984d24b7a8ccbf26200ea121abc065a41a88ecaa9a72ec735e7c208c17df2b4d28397b3021ad0cb563764	\N	\N
+697a878d-893a-82b0-8c69-30d7e267bef7	53	2024-01-01 00:00:06.903302+00	2024-01-01 00:00:06.903302+00	2024-01-01 00:00:06.903302+00	2024-01-01 00:00:06.957175+00	2024-01-03 00:00:07.903302+00	0	172800000000	2592000000000	\N	1	201	t	completed	\\xa0842f0654a74103ac7b7c9e84f83280	\\x00000000000000000000000000000000	default	sql	acc-1	sql-interface	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\\x31203230312073746f7265640a6c696e6b3a3c2f623e0a6c696e6b3a3c2f613e0a0a	\\x6f72646572	\N	\N
+13e535f5-1c1b-8e34-9222-ca5e996d6e67	54	2024-01-01 00:00:07.076504+00	2024-01-01 00:00:07.076504+00	2024-01-01 00:05:07.076504+00	\N	\N	300000000	172800000000	2592000000000	\N	1	\N	f	processing	\\x99b814ee59af4c31a805d807203ecce2	\\x00000000000000000000000000000000	default	sql	acc-1	leased	\\x3eeb7e96e59ce40f9cb1a089daba079fd699f6867a30f6634af8570967b2375a	v3				\N	\N	\N	\N	\N
 \.
 
 
@@ -1243,7 +1486,7 @@ a36eaf54-85af-89c4-b623-19b9d21ff4fe	51	2024-01-01 00:00:05.958003+00	2024-01-01
 --
 
 COPY oncekey.idempotency_nodes (owner, alive_until) FROM stdin;
-\\x6b9b8595fd10d318cceeb56c9370f83b	-infinity
+\\xe058c1ffad5f5e9e88ba5a69e8e2f11b	-infinity
 \.
 
 
@@ -1252,8 +1495,8 @@ COPY oncekey.idempotency_nodes (owner, alive_until) FROM stdin;
 --
 
 COPY oncekey.idempotency_queue (id, token, request, enqueued_at, scope_hash, due_at, namespace) FROM stdin;
-27380c4f-3e79-8563-be0a-d0e392813d47	\\x43cb43dd186e09bd0122a42f1b37c2c5	\\x010100000004504f5354000000072f6f72646572730000000a00000004686f73740000000b6170692e6578616d706c650000000f6964656d706f74656e63792d6b6579000000067175657565640000000c782d6163636f756e742d6964000000056163632d310000000c636f6e74656e742d74797065000000106170706c69636174696f6e2f6a736f6e0000000d617574686f72697a6174696f6e0000000d426561726572207175657565640000000b782d746573742d626f6479000000046563686f0000000e636f6e74656e742d6c656e6774680000000238300000000f782d666f727761726465642d666f72000000093132372e302e302e3100000011782d666f727761726465642d70726f746f000000046874747000000010782d666f727761726465642d686f73740000000b6170692e6578616d706c657b22736b75223a2022415c7530306539222c2022616d6f756e74223a20312e323065332c202274616773223a205b6e756c6c2c20747275652c207b2262223a202d302c202261223a20225c6e227d5d7d	2024-01-01 00:00:01.652705+00	9159785888781486379	\N	default
-4412d929-ec7e-83b1-ba8b-335d6dc5a46a	\\x3af25ca09aae8d4619b104b98c71a7e5	\\x01e5299fea6bf8c1273f81a9f79fb832d221864ca6aa4b2cc0fb219598c85396db0a3ce691d597e5468d072a2d78d115ec205d692d11eb55925f7b7a52854cbe52725bc7bf2115916c7b96929b0116a783eb4b4fd2f032a53bd5b50093bdc3c917bfe891c9982caa9d9fe0b82744f78761f3c3d5bfad24b195e39d55b34e104a578bdc40b2b643c4eb307eff298c4aa4221214d97435e81f67e1052d20be934a5f1aaa59077e4eea0d960a6a8dca6e152a25a429ef4085d5f9e91531fb844bbff1fdf0e3bc34b9b259ec7e645e9a1feb650e16758b1f380e803caf6bf39076f820e8844e49641803a4a2e0683c356520ad894c62cc1074b48328814afbc5333b15daea54969d6044911c24737bbe5e90c106dccaba59e4d6c2eef599ea054df678d36220f35b527f6d7ac61d750468a8c6eacf7bd937a07be26b2a73e628a118fbf0bf237683532620c5b4adb203e4b2e85443fabfc478a608d092fa167ddf35f09c184217ad03cfba7656f1b5f86bcad9fffaba151d48869fe432fb3700c5cd6925c22e03d47ae8aceb4b6854565ae9968c691467922a15811a1365c2bf4e903355a2fc66f45b46e2179ae860f8ed1f3d853c8d7b14df3b56121a5b1eb3f4f28bd7e183	2024-01-01 00:00:04.617711+00	-1027002988059785800	\N	encrypted
+27380c4f-3e79-8563-be0a-d0e392813d47	\\x797269c1d8324391126952c260ac98c9	\\x010100000004504f5354000000072f6f72646572730000000a00000004686f73740000000b6170692e6578616d706c650000000f6964656d706f74656e63792d6b6579000000067175657565640000000c782d6163636f756e742d6964000000056163632d310000000c636f6e74656e742d74797065000000106170706c69636174696f6e2f6a736f6e0000000d617574686f72697a6174696f6e0000000d426561726572207175657565640000000b782d746573742d626f6479000000046563686f0000000e636f6e74656e742d6c656e6774680000000238300000000f782d666f727761726465642d666f72000000093132372e302e302e3100000011782d666f727761726465642d70726f746f000000046874747000000010782d666f727761726465642d686f73740000000b6170692e6578616d706c657b22736b75223a2022415c7530306539222c2022616d6f756e74223a20312e323065332c202274616773223a205b6e756c6c2c20747275652c207b2262223a202d302c202261223a20225c6e227d5d7d	2024-01-01 00:00:03.317637+00	9159785888781486379	\N	default
+4412d929-ec7e-83b1-ba8b-335d6dc5a46a	\\xecd7749c0664e6f9515a3e7f622a5296	\\x01e5299fea6bf8c127020e4a54c373bf1e3c49d6dd76f69717a21e37e7efba067f9f23dafed01c5c5e6c77e27c56e91c3e18bd87146c3c64374b5b94e119cce8448de788413bf445d9aa5c352049bff223bded3815831919acc183bc9d10f2c7c14c5b3edca97305ba7e7e7135e4780eb3c99e6566fb0bf1b669c53359c9db88ba02b2a4bb50da11a3765964fd8c57b5ec0d573f2b9521ef9cbcc37e1fbd52157aa706bdd4d974b498ff0b01ef1d19b74622a0f0109acb4fe90a12778f3c1179096e78200e4b4fcf5ceb17f1dbe993db2714e2f640dc2dd5f3ca9596b346f14223664f77be76ccbb6ef488bb9d107729948b2142c9540b34608e1f89698bb5469678decbf70f8e62fdf8e03d9bb6d3b99ad51048566ad8f6eabc7d44334f63e7403841224116a512c63d373c07f235d0c0cc8128e19272195e55fb83c3cb639d7f5697eab1a141bf2adf8e89cc82ec18f513b574aaa4f4e903f177490ecf35a4e248c4fdd751a654e5472d3df684cf27be2d07fa2b038f33e985d84a82142bb16690da0e2572c6adeda74801f9dee61ac840538896ba41388fa09b12f52bb8e32909221fe203080e6473f14f84930d27d76cae15e1dade8439b441c100be67688ae2a655	2024-01-01 00:00:05.763504+00	-1027002988059785800	\N	encrypted
 \.
 
 
@@ -1367,7 +1610,7 @@ CREATE INDEX idempotency_keys_running ON oncekey.idempotency_keys USING btree (d
 -- Name: idempotency_keys_unknown; Type: INDEX; Schema: oncekey; Owner: postgres
 --
 
-CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys USING btree (claim_no) WHERE (state = 'unknown'::text);
+CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys USING btree (claim_no, reported) WHERE (state = 'unknown'::text);
 
 
 --
@@ -1396,6 +1639,13 @@ CREATE INDEX idempotency_queue_scope ON oncekey.idempotency_queue USING btree (s
 --
 
 CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_keys DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN (((new.expires_at IS NOT NULL) AND (new.completed_at IS NULL))) EXECUTE FUNCTION oncekey._require_outcome();
+
+
+--
+-- Name: FUNCTION _cause(k oncekey.idempotency_keys, at timestamp with time zone); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._cause(k oncekey.idempotency_keys, at timestamp with time zone) FROM PUBLIC;
 
 
 --
@@ -1469,10 +1719,24 @@ REVOKE ALL ON FUNCTION oncekey._is_abandoned(id uuid, token uuid) FROM PUBLIC;
 
 
 --
+-- Name: FUNCTION _is_leased(k oncekey.idempotency_keys, at timestamp with time zone); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._is_leased(k oncekey.idempotency_keys, at timestamp with time zone) FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION _limit_idle_time(timeout interval); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
 REVOKE ALL ON FUNCTION oncekey._limit_idle_time(timeout interval) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION _needs_attention(k oncekey.idempotency_keys, at timestamp with time zone); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey._needs_attention(k oncekey.idempotency_keys, at timestamp with time zone) FROM PUBLIC;
 
 
 --
@@ -1518,10 +1782,10 @@ REVOKE ALL ON FUNCTION oncekey.abandon(operation_id uuid, token uuid) FROM PUBLI
 
 
 --
--- Name: FUNCTION claim(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea); Type: ACL; Schema: oncekey; Owner: postgres
+-- Name: FUNCTION claim(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, resumable boolean, OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision, OUT series uuid); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
-REVOKE ALL ON FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea) FROM PUBLIC;
+REVOKE ALL ON FUNCTION oncekey.claim(scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text, recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval, resumable boolean, OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision, OUT series uuid) FROM PUBLIC;
 
 
 --
@@ -1546,6 +1810,13 @@ REVOKE ALL ON FUNCTION oncekey.complete_raw(operation_id uuid, token uuid, statu
 
 
 --
+-- Name: FUNCTION complete_series(operation_id uuid, series uuid, status integer, header_lines text, body bytea); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey.complete_series(operation_id uuid, series uuid, status integer, header_lines text, body bytea) FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION complete_text(claim text, status integer, headers jsonb, body text, allow_empty boolean); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
@@ -1567,10 +1838,17 @@ REVOKE ALL ON FUNCTION oncekey.finish(claim text, outcome text, status integer, 
 
 
 --
--- Name: FUNCTION lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea); Type: ACL; Schema: oncekey; Owner: postgres
+-- Name: FUNCTION list_unknown(namespace text, max_rows integer, after bigint); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
-REVOKE ALL ON FUNCTION oncekey.lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea) FROM PUBLIC;
+REVOKE ALL ON FUNCTION oncekey.list_unknown(namespace text, max_rows integer, after bigint) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey.lookup(operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea, OUT claim_age_seconds double precision, OUT lease_left_seconds double precision) FROM PUBLIC;
 
 
 --
@@ -1595,6 +1873,27 @@ REVOKE ALL ON FUNCTION oncekey.release(claim text) FROM PUBLIC;
 
 
 --
+-- Name: FUNCTION report_unknown(namespace text, batch_size integer); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey.report_unknown(namespace text, batch_size integer) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION resolve(operation_id uuid, claim_no bigint, outcome text, reason text, operator_name text, status integer, headers jsonb, body bytea, namespace text); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey.resolve(operation_id uuid, claim_no bigint, outcome text, reason text, operator_name text, status integer, headers jsonb, body bytea, namespace text) FROM PUBLIC;
+
+
+--
+-- Name: FUNCTION resume(operation_id uuid, fingerprint bytea, lease interval, token uuid, retry_window interval, OUT result text, OUT claim text, OUT series uuid); Type: ACL; Schema: oncekey; Owner: postgres
+--
+
+REVOKE ALL ON FUNCTION oncekey.resume(operation_id uuid, fingerprint bytea, lease interval, token uuid, retry_window interval, OUT result text, OUT claim text, OUT series uuid) FROM PUBLIC;
+
+
+--
 -- Name: FUNCTION schema_version(); Type: ACL; Schema: oncekey; Owner: postgres
 --
 
@@ -1616,15 +1915,8 @@ REVOKE ALL ON FUNCTION oncekey.sweep(batch_size integer) FROM PUBLIC;
 
 
 --
--- Name: FUNCTION take_over(operation_id uuid, fingerprint bytea, lease interval, token uuid, max_attempts integer, retry_window interval, OUT result text, OUT claim text); Type: ACL; Schema: oncekey; Owner: postgres
---
-
-REVOKE ALL ON FUNCTION oncekey.take_over(operation_id uuid, fingerprint bytea, lease interval, token uuid, max_attempts integer, retry_window interval, OUT result text, OUT claim text) FROM PUBLIC;
-
-
---
 -- PostgreSQL database dump complete
 --
 
-\unrestrict rNo0q6rMXct0AhhbZipzjoNgitlj5TXrJZoz8CATplfM4H6dcE6zCxeAlHWziqx
+\unrestrict mHeLPvcCS9iJ8waQbnaVmbK7z4v0S4XRtbguEQ3SMtf9YHDItz3Axv1Pul0qoiG
 
