@@ -146,6 +146,12 @@ impl Series {
     pub(crate) fn throughput_ratios(&self, baseline: &Self) -> Spread {
         Spread::of(self.0.iter().zip(&baseline.0).map(|(own, other)| own.per_second / other.per_second))
     }
+
+    /// Divides the CPU time of this target and its database by that of `baseline`, round by round.
+    pub(crate) fn cpu_ratios(&self, baseline: &Self) -> Spread {
+        let total = |sample: &Sample| sample.cpu + sample.database_cpu;
+        Spread::of(self.0.iter().zip(&baseline.0).map(|(own, other)| total(own) / total(other)))
+    }
 }
 
 /// A summary of one value per round. It is displayed as percentages.

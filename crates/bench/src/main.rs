@@ -83,6 +83,8 @@ enum Scenario {
     Python,
     /// The round trips and the instructions of Python and PostgreSQL for the same applications.
     PythonInstructions,
+    /// The CPU time that the Python package adds to a realistic application, on persistent and new connections.
+    PythonRealistic,
     /// Size and WAL in PostgreSQL with a million records.
     Storage,
     /// Checks that memory use and store size stay flat under a steady load.
@@ -155,6 +157,7 @@ async fn measure(scenario: Scenario, programs: &Programs, arguments: &Arguments)
         Scenario::Memory => scenarios::memory::run(&programs.gateway, quick).await,
         Scenario::Python => scenarios::python::run(config).await,
         Scenario::PythonInstructions => scenarios::python_instructions::run(quick).await,
+        Scenario::PythonRealistic => scenarios::python_realistic::run(config).await,
         Scenario::Storage => scenarios::storage::run(&programs.gateway, quick).await,
         Scenario::Soak if quick => scenarios::soak::run(&programs.gateway, Duration::from_secs(15)).await,
         Scenario::Soak => scenarios::soak::run(&programs.gateway, Duration::from_mins(minutes.into())).await,

@@ -5,6 +5,7 @@ pub(crate) mod latency;
 pub(crate) mod memory;
 pub(crate) mod python;
 pub(crate) mod python_instructions;
+pub(crate) mod python_realistic;
 pub(crate) mod replay;
 pub(crate) mod soak;
 pub(crate) mod storage;

@@ -29,7 +29,7 @@ pub(super) struct Application {
     /// The arguments of `python -m`, which end with the start of the address.
     arguments: &'static str,
     /// The first rows of [`PROTECTIONS`] that it has.
-    protections: usize,
+    pub(super) protections: usize,
 }
 
 pub(super) const ASYNCPG: Application = Application {
@@ -48,6 +48,19 @@ pub(super) const DJANGO: Application = Application {
     protections: 5,
 };
 pub(super) const APPLICATIONS: [Application; 3] = [ASYNCPG, SQLALCHEMY, DJANGO];
+
+/// The realistic application. Its two forms are named after their connections to PostgreSQL.
+pub(super) const SHOP: Application = Application {
+    name: "Persistent",
+    arguments: "gunicorn shop_app:app -k gthread --keep-alive=60 --timeout=0 --no-control-socket --bind=127.0.0.1:",
+    protections: 5,
+};
+pub(super) const SHOP_WITH_NEW_CONNECTIONS: Application = Application {
+    name: "New",
+    arguments: "gunicorn shop_app:app -k gthread --keep-alive=60 --timeout=0 --no-control-socket \
+        --env=NEW_CONNECTIONS=1 --bind=127.0.0.1:",
+    ..SHOP
+};
 
 /// A way to protect an application.
 #[derive(Clone, Copy, Debug)]
