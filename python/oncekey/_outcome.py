@@ -27,7 +27,11 @@ class Ending(Enum):
     """
 
     RETURNED = "the handler's response says so"
-    """Also if a stream has come to its end, with or without its client. A transaction does not wait for that."""
+    """Under `Mode.ATOMIC_REQUESTS`, it means that Django would have committed.
+
+    A stream must also have come to its end, with or without its client. That is not needed if the work is done before
+    the body: on a transactional route, for a file, and under `Oncekey-Outcome: completed`.
+    """
 
     RAISED = "the handler raised an exception"
     """The response was made from an exception. Under `Mode.ATOMIC_REQUESTS`, it means that Django has rolled back."""

@@ -39,7 +39,8 @@ class ResponseRelay:
 
     def stops_with_client(self) -> bool:
         """Returns whether the work is done although the body is not, as with a file or an endless feed."""
-        is_file = b"accept-ranges" in dict(self.response.headers)
+        headers = dict(self.response.headers)
+        is_file = headers.get(b"accept-ranges") == b"bytes" and b"content-length" in headers
         return is_file or self._execution.declared_outcome(self.response) == "completed"
 
     async def send(self, message: Message, send: Send) -> None:
