@@ -46,7 +46,7 @@ NAMES = {
     **dict.fromkeys(["ModelViewSet", "NewRefund", "OrderRow", "Refund"], "Any"),
     **dict.fromkeys(["current_account_id", "current_user", "get_db", "send_receipt"], "Any"),
     **dict.fromkeys(["create_invoice", "place_order", "save_order", "send_reminder"], "Any"),
-    **dict.fromkeys(["ApiKey", "bearer", "require_admin"], "Any"),
+    **dict.fromkeys(["ApiKey", "bearer", "logger", "order_id", "require_admin"], "Any"),
     "idempotency": "oncekey.fastapi.Idempotency",
 }
 
@@ -67,6 +67,7 @@ def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     pages = [ROOT / "README.md", PACKAGE / "README.md", *sorted(ROOT.glob("docs/*/*.md"))]
     # The compatibility suite runs the clients, and the tutorials have a test of their own.
     pages.remove(GUIDES / "clients.md")
+    pages.remove(ROOT / "docs/reference/python.md")  # It has signatures, which come from the package.
     found = [sample for page in pages if page.parent.name != "tutorials" for sample in samples(page)]
     found = [sample for sample in found if sample not in PAYMENT_SAMPLES]
     control = "oncekey.once(engine, account='a', key='b')"

@@ -23,6 +23,8 @@ with psycopg.connect(sys.argv[1], autocommit=True) as connection:
     while not connection.execute(sys.argv[2]).fetchall(): pass' {url} {inserted}
 }}
 wait_for_server() {{ until curl -o /dev/null http://127.0.0.1:{port}/ 2> /dev/null; do kill -0 $server || exit; done; }}
+django-admin() {{ python -m django "$@"; }}
+uvicorn() {{ exec python -m uvicorn "$@"; }}
 curl() {{ command curl --no-progress-meter --noproxy '*' "$@"; }}
 """
 INSERTED = (
