@@ -167,6 +167,8 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
     @asynccontextmanager
     async def _run(self) -> AsyncIterator[Job]:
         outer = current_slot()
+        if outer.operation is not None:
+            outer.operation._has_steps = True  # noqa: SLF001, because only applications must not use it
         if outer.least_ttl > self._settings.ttl:
             self._settings = replace(self._settings, ttl=outer.least_ttl)
         async with AsyncExitStack() as stack:

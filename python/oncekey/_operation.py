@@ -19,6 +19,8 @@ Scope = ScopePart | tuple[ScopePart, ...]
 class Operation:
     """One operation, which a scope and a key identify."""
 
+    _has_steps = False  # Whether this attempt has derived a key or entered a `once` block.
+
     def __init__(self, operation_id: str, scope: str) -> None:
         self._id = operation_id
         self._scope = scope
@@ -33,6 +35,7 @@ class Operation:
 
         The key is a UUID. It is the same for every attempt of the operation, and differs for each `name`.
         """
+        self._has_steps = True
         return _core.derive_key(self._id, f"{self._scope}\n{name}")
 
 

@@ -16,7 +16,7 @@ from oncekey._errors import ConfigurationError, logger
 from oncekey._execution import Execution
 from oncekey._messages import Response
 from oncekey._operation import Slot
-from oncekey._outcome import Decision, Ending, decide
+from oncekey._outcome import Attempt, Decision, Ending, decide
 from oncekey._sql import Found, Identity
 from oncekey._store import Write
 
@@ -96,8 +96,15 @@ class OrdinaryExecution(Execution):
         return self.has_claim and self._decide(response, ending).outcome == "completed"
 
     def _decide(self, response: Response | None, ending: Ending) -> Decision:
-        is_takeover = self._held is not None and self._held.is_takeover
-        return decide(self.settings, response, self.declared_outcome(response), ending, is_takeover=is_takeover)
+        assert self._held is not None
+        assert self._operation is not None
+        if self._held.is_takeover:
+            attempt = Attempt.LATER
+        elif self._operation._has_steps:  # noqa: SLF001, because only applications must not use it
+            attempt = Attempt.FIRST_WITH_STEPS
+        else:
+            attempt = Attempt.FIRST
+        return decide(self.settings, response, self.declared_outcome(response), ending, attempt)
 
     async def _settle(self, response: Response | None, ending: Ending) -> None:
         """Never raises a database error, because the client should get the response in any case."""

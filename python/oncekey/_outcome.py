@@ -12,7 +12,7 @@ There are four outcomes. A response's status gives the first guess, which `decid
 Nothing here does I/O or knows a framework. `tests/test_outcome.py` has the rules as a table.
 """
 
-from enum import Enum
+from enum import Enum, auto
 from typing import NamedTuple
 
 from oncekey._messages import Outcome, Response
@@ -52,6 +52,14 @@ class Ending(Enum):
     )
 
 
+class Attempt(Enum):
+    """What an operation with a lease may have done, whatever its response says."""
+
+    FIRST = auto()
+    FIRST_WITH_STEPS = auto()  # It has derived a key or entered a `once` block, which would outlive a release.
+    LATER = auto()  # An earlier attempt may have taken effect.
+
+
 class Decision(NamedTuple):
     outcome: Outcome
 
@@ -69,13 +77,13 @@ _HANDLER_FAILED = Decision("unknown", cause="handler failed")
 
 
 def decide(
-    settings: Settings, response: Response | None, declared: Outcome | None, ending: Ending, *, is_takeover: bool
+    settings: Settings,
+    response: Response | None,
+    declared: Outcome | None,
+    ending: Ending,
+    attempt: Attempt = Attempt.FIRST,
 ) -> Decision:
-    """Needs only the response's status and headers (protocol rules Q10 and Q11).
-
-    `declared` is the value of its `Oncekey-Outcome` header, and `is_takeover` is whether an earlier attempt may have
-    taken effect.
-    """
+    """Needs only the response's status and headers. `declared` is its `Oncekey-Outcome` (rules Q10 and Q11)."""
     if response is None or ending is Ending.INTERRUPTED:
         return Decision("released") if settings.has_transaction else _HANDLER_FAILED
     if declared is not None:
@@ -86,7 +94,7 @@ def decide(
         outcome = settings.recording.classify(response.status, response.headers)
     if settings.has_transaction:
         return _decide_transaction(settings.mode, response.status, outcome, declared, ending)
-    return _decide_lease(settings.mode, response.status, outcome, declared, ending, is_takeover)
+    return _decide_lease(settings.mode, response.status, outcome, declared, ending, attempt)
 
 
 def _decide_transaction(
@@ -106,7 +114,7 @@ def _decide_transaction(
 
 
 def _decide_lease(
-    mode: Mode, status: int, outcome: Outcome, declared: Outcome | None, ending: Ending, is_takeover: bool
+    mode: Mode, status: int, outcome: Outcome, declared: Outcome | None, ending: Ending, attempt: Attempt
 ) -> Decision:
     says_saved = status < 400 if declared is None else declared == "completed"
     if says_saved and ending in (Ending.REPLACED, Ending.FAILED_LATER):
@@ -116,8 +124,10 @@ def _decide_lease(
     if declared is None:
         if mode is Mode.RESUMABLE and (status >= 500 or outcome == "failed"):
             outcome = "unknown"  # Some steps may be done, so the operation stays open for a retry.
-        elif is_takeover and not is_conclusive:
+        elif attempt is Attempt.LATER and not is_conclusive:
             outcome = "unknown"  # The failure of this attempt does not disprove the effect of an earlier one.
+        elif mode is Mode.RESUMABLE and attempt is Attempt.FIRST_WITH_STEPS and outcome == "released":
+            outcome = "failed"  # A different request with this key would be given these steps as its own.
     if outcome == "unknown":
         return Decision("unknown", cause=f"upstream status {status}" if status >= 400 else "reported by upstream")
     return Decision(outcome, is_conclusive=is_conclusive)

@@ -41,7 +41,8 @@ async def report_unknown(transact: Transact, functions: Functions, namespace: st
             for operation in operations:
                 logger.error(
                     "operation %s on %s has an unknown outcome (%s), so its retries may be refused until someone "
-                    "resolves it; see oncekey.list_unknown and docs/operations/unknown-outcomes.md#in-python",
+                    "resolves it with oncekey.resolve or in Django's admin; "
+                    "see oncekey's documentation, docs/operations/unknown-outcomes.md#in-python",
                     operation["operation_id"],
                     operation["route"],
                     operation["cause"],

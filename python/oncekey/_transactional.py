@@ -104,7 +104,7 @@ class TransactionalExecution(Execution):
             raise self._connection.misuse
         declared = self.declared_outcome(response)
         self._check(declared)
-        decision = decide(self.settings, response, declared, ending, is_takeover=False)
+        decision = decide(self.settings, response, declared, ending)
         if decision.commits and response is not None:
             record = response if decision.outcome == "completed" else None
             try:
@@ -115,7 +115,7 @@ class TransactionalExecution(Execution):
                         f"{self.route} caught a database error and then reported success, but its writes are lost; "
                         "run a statement that may fail in a nested block (a savepoint)"
                     ) from None
-                decision = decide(self.settings, response, declared, Ending.RAISED, is_takeover=False)
+                decision = decide(self.settings, response, declared, Ending.RAISED)
             else:
                 if found is None:
                     self._count_execution("failed" if record is None else "executed")

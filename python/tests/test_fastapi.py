@@ -202,6 +202,28 @@ def test_response_that_follows_the_commit_is_recorded_before_background_tasks(
     assert seen == ["completed"]
 
 
+@pytest.mark.parametrize("commits_before_response", [False, True])
+@pytest.mark.parametrize(("fails", "record"), [(False, "completed"), (True, "unknown")])
+def test_generator_of_events_is_recorded_only_if_it_did_not_raise(
+    database: Database, engine: Engine, commits_before_response: bool, fails: bool, record: str
+) -> None:
+    """FastAPI ends the body of such a handler as if it had succeeded, and raises its exception afterwards."""
+    sse = pytest.importorskip("fastapi.sse", reason="FastAPI has server-sent events since 0.135")
+    idempotency = Idempotency(engine, scope=lambda: "alice", commits_before_response=commits_before_response)
+    app = FastAPI()
+    idempotency.init_app(app)
+
+    @app.post("/orders", response_class=sse.EventSourceResponse, dependencies=[Depends(idempotency)])
+    async def answer() -> AsyncIterator[int]:
+        yield 1
+        if fails:
+            raise ValueError
+
+    with TestClient(app, raise_server_exceptions=False) as client:
+        assert client.post("/orders", headers={"Idempotency-Key": "key"}).status_code == 200
+    assert database.record("key") == record
+
+
 @pytest.mark.parametrize("mode", ["ordinary", "resumable", "transactional"])
 @pytest.mark.parametrize(("source", "record"), [("fastapi", None), ("dependency", None), ("handler", "completed")])
 def test_validation_error_is_never_stored(

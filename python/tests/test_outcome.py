@@ -6,7 +6,7 @@ import pytest
 
 from oncekey._messages import Response
 from oncekey._options import Mode, Settings
-from oncekey._outcome import Ending, decide
+from oncekey._outcome import Attempt, Ending, decide
 
 # A cell is an outcome. With "+", a transaction commits the handler's writes. With "!", the response ends the
 # operation whichever attempt it comes from. "again" is a later attempt of a resumable operation, and "atomic" is
@@ -50,5 +50,15 @@ def test_outcome_follows_from_the_mode_the_response_and_the_ending(row: list[str
         if expected != "-":
             header = None if declared == "-" else declared
             settings = replace(Settings(), mode=mode)
-            decision = decide(settings, response, header, Ending[ending], is_takeover=column == "again")
+            attempt = Attempt.LATER if column == "again" else Attempt.FIRST
+            decision = decide(settings, response, header, Ending[ending], attempt)
             assert decision.outcome + "+" * decision.commits + "!" * decision.is_conclusive == expected, column
+
+
+@pytest.mark.parametrize(
+    ("mode", "declared", "outcome"),
+    [(Mode.RESUMABLE, None, "failed"), (Mode.RESUMABLE, "released", "released"), (Mode.ORDINARY, None, "released")],
+)
+def test_steps_keep_a_resumable_key_for_their_request(mode: Mode, declared: str | None, outcome: str) -> None:
+    settings, response = replace(Settings(), mode=mode), Response(403, [], b"")
+    assert decide(settings, response, declared, Ending.RETURNED, Attempt.FIRST_WITH_STEPS).outcome == outcome

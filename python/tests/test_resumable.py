@@ -71,6 +71,13 @@ def test_rejection_of_a_first_attempt_is_final(route: Route) -> None:
     assert [is_replay(route.post(key, "raise 402")) for _ in range(2)] == [False, True]
 
 
+@pytest.mark.parametrize(("steps", "other"), [("", (201, None)), ("derive charge, ", (409, "key-reused"))])
+def test_refusal_frees_the_key_for_another_request_only_before_a_step(route: Route, steps: str, other: object) -> None:
+    key = unique()
+    assert not any(is_replay(route.post(key, f"{steps}return 403")) for _ in range(2))
+    assert problem(route.post(key, "return 201")) == other
+
+
 @pytest.mark.parametrize(
     ("ending", "state"),
     [

@@ -92,7 +92,9 @@ class RouteCall:
                     request.body = await self._body.read_all(route.settings.max_request_size)
             connection = route.adapt(db)
             has_exit_code = route.has_exit_code or self.routes.has_exit_code
-            may_run = await self.state.start(self._execution, scope, connection, has_exit_code=has_exit_code)
+            may_run = await self.state.start(
+                self._execution, scope, connection, has_exit_code=has_exit_code, is_generator=route.is_generator
+            )
         finally:
             self._leave_admission()
         self.handler = Handler.RUNS if may_run else Handler.SKIPPED

@@ -1,5 +1,6 @@
 """Carries the handler's response to the client, and to its record."""
 
+import anyio
 from starlette.types import Message, Send
 
 from oncekey._execution import Execution
@@ -51,12 +52,14 @@ class ResponseRelay:
         if self._held is not None:
             await self._send_after_commit(self._held, message, send)
             return
-        execution = self._execution
-        if message["type"] == "http.response.start" and not execution.records_body(self.response, self.ending):
-            await execution.finish(self.response, self.ending)
+        if message["type"] == "http.response.start" and not self._execution.records_body(self.response, self.ending):
+            await self.record()
         await send(message)
-        if self.is_complete and execution.settings.commits_before_response:
-            await execution.finish(self.response, self.ending)
+
+    async def record(self) -> None:
+        """Finishes the execution now, instead of when the application returns."""
+        with anyio.CancelScope(shield=True):  # A disconnect cancels the task that sends a stream.
+            await self._execution.finish(self.response, self.ending)
 
     def _collect(self, message: Message) -> None:
         self.is_complete = not message.get("more_body", False)

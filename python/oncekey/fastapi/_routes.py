@@ -68,6 +68,7 @@ class ProtectedRoute:
         self.settings = self.protection.settings
         others = [other for other in route.dependencies if not isinstance(other, Protection)]
         self.has_exit_code = any(map(is_generator, others))
+        self.is_generator = is_generator(route.endpoint)
         self.needs_admission = self.database.is_synchronous or route.uses_thread_before(self.protection)
         self._app = app
         self._parameters_before = route.parameters_before(self.protection, {})

@@ -39,6 +39,7 @@ class RequestState(Slot):
 
     _scope: object = None
     _has_exit_code = False  # Whether anything between the route and the server may commit after the response.
+    _is_generator = False  # Whether the handler has `yield`. If it sends events, it raises only after their end.
     _error: BaseException | None = None  # What the route raised instead of a response, or after it.
     _relay: ResponseRelay | None = None
     _is_from_middleware = False  # Whether middleware made the response, from the handler's exception.
@@ -49,7 +50,13 @@ class RequestState(Slot):
         self._receive = receive
 
     async def start(
-        self, execution: Execution, scope: object, connection: Connection | None, *, has_exit_code: bool
+        self,
+        execution: Execution,
+        scope: object,
+        connection: Connection | None,
+        *,
+        has_exit_code: bool,
+        is_generator: bool,
     ) -> bool:
         """Claims the key for the caller `scope`. Returns whether the handler may run."""
         if self.phase is Phase.IN_ROUTE:
@@ -64,7 +71,7 @@ class RequestState(Slot):
             execution.fill(self)
         self.phase = Phase.IN_ROUTE
         self._scope = scope
-        self._has_exit_code = has_exit_code
+        self._has_exit_code, self._is_generator = has_exit_code, is_generator
         self._error = self._relay = None
         return True
 
@@ -93,8 +100,8 @@ class RequestState(Slot):
 
     async def relay(self, message: Message, send: Send) -> None:
         """Takes the handler's response before middleware changes it."""
+        assert self.execution is not None
         if self._relay is None and message["type"] == "http.response.start":
-            assert self.execution is not None
             error, self._error = self._error, None  # An exception that has become this response cannot undo it.
             ending = Ending.RETURNED if error is None else Ending.RAISED
             is_invalid = isinstance(error, RequestValidationError)
@@ -102,13 +109,21 @@ class RequestState(Slot):
                 ending = Ending.NOT_STARTED
             # The response to an invalid request echoes it, with any password.
             self._relay = ResponseRelay(self.execution, message, ending, stores_body=not is_invalid)
-        await (send(message) if self._relay is None else self._relay.send(message, send))
+        relay = self._relay
+        if relay is None:
+            await send(message)
+            return
+        await relay.send(message, send)
+        if relay.is_complete and self.execution.settings.commits_before_response and not self._is_generator:
+            await relay.record()
 
     async def send(self, send: Send, message: Message) -> None:
         """Watches the response that the client gets."""
         if message["type"] == "http.response.start":
             self._is_from_middleware = self.is_unanswered
             self._client_status = message["status"]
+        if self._left_at is not None and self._hides_disconnect():
+            send = _discard  # Over HTTP/2, a server may wait forever for room on a closed stream.
         try:
             if not self._is_from_middleware:
                 await send(message)
@@ -167,8 +182,14 @@ class RequestState(Slot):
             return response, Ending.NOT_STARTED
         if self._client_status is None or (self._client_status >= 400 and self._client_status != response.status):
             return response, Ending.REPLACED
+        if self._error is not None and self._is_generator:
+            return response, Ending.INTERRUPTED
         if self._error is not None:
             # It may be a background task's, which does no harm unless it has passed through code that commits.
             return response, Ending.FAILED_LATER if self._has_exit_code else relay.ending
         # The route has not raised `error`, so middleware has, perhaps in its commit.
         return response, relay.ending if error is None else Ending.FAILED_LATER
+
+
+async def _discard(message: Message) -> None:
+    await anyio.lowlevel.checkpoint()
