@@ -8,8 +8,9 @@ from harness import Database, Route, Server, in_background, is_replay, problem, 
 
 @pytest.fixture(scope="module", params=["gunicorn", "uvicorn"])
 def route(request: pytest.FixtureRequest) -> Iterator[Route]:
+    """Sentry wraps every view, and so changes what Django seems to do with it."""
     options = {"paths": ["/listed/"], "scope": "django_app.account", "transactional": True, "require_key": False}
-    with Server.start(Database.create(), request.param, **options) as server:
+    with Server.start(Database.create(), request.param, sentry=True, comment_sql=True, **options) as server:
         yield Route(server, "/listed/atomic")
 
 
@@ -38,11 +39,16 @@ def route(request: pytest.FixtureRequest) -> Iterator[Route]:
         ("handled 500", True),  # The project's exception handler does not call `set_rollback`.
         ("task, template", True),
         ("template SELECT 1 / 0", True),
+        ("template save", True),
     ],
 )
-def test_view_keeps_what_it_would_without_oncekey(route: Route, ending: str, is_recorded: bool) -> None:
+@pytest.mark.parametrize("comment", [None, "yes"])
+def test_view_keeps_what_it_would_without_oncekey(
+    route: Route, ending: str, is_recorded: bool, comment: str | None
+) -> None:
     key, plain_key, steps = unique(), unique(), f"insert a, {ending}"
-    plain, first = route.server.post("/plain/atomic", plain_key, steps), route.post(key, steps)
+    plain = route.server.post("/plain/atomic", plain_key, steps)
+    first = route.server.post(route.path, key, steps, x_comment=comment)
     assert first.status_code == plain.status_code
     assert route.database.entries(key) == route.database.entries(plain_key)
     assert route.database.record(key) == ("completed" if is_recorded else None)

@@ -5,6 +5,7 @@
 oncekey begins first, so Django's own block becomes a savepoint. The writes commit exactly if Django releases it.
 """
 
+import re
 from collections.abc import Callable
 from contextlib import ExitStack
 from enum import Enum, auto
@@ -19,6 +20,9 @@ from oncekey._sql import Found
 from oncekey._transactional import TransactionalExecution
 
 _ACTIVE_TRANSACTION = "25001"
+
+# Django's own statements. The application's wrappers may have put comments around them.
+_SAVEPOINT_STATEMENT = re.compile(r'(ROLLBACK TO |RELEASE |)SAVEPOINT ("s\d+_x\d+")')
 
 
 class _Savepoint(Enum):
@@ -45,12 +49,15 @@ class AtomicRequestExecution(TransactionalExecution):
         return found
 
     def _execute(self, execute: Callable[..., Any], sql: Any, *arguments: Any) -> Any:
-        if self._savepoint is _Savepoint.AWAITED and isinstance(sql, str) and sql.startswith("SAVEPOINT "):
-            self._savepoint, self._savepoint_name = _Savepoint.OPEN, sql.removeprefix("SAVEPOINT ")
-        elif self._savepoint is _Savepoint.OPEN and sql == f"ROLLBACK TO SAVEPOINT {self._savepoint_name}":
-            self._savepoint = _Savepoint.ROLLED_BACK
-        elif self._savepoint is _Savepoint.OPEN and sql == f"RELEASE SAVEPOINT {self._savepoint_name}":
-            return self._release(execute, sql, *arguments)
+        statement = _SAVEPOINT_STATEMENT.search(sql) if isinstance(sql, str) and "SAVEPOINT" in sql else None
+        if statement is not None:
+            verb, name = statement.groups()
+            if self._savepoint is _Savepoint.AWAITED and not verb:
+                self._savepoint, self._savepoint_name = _Savepoint.OPEN, name
+            elif self._savepoint is _Savepoint.OPEN and name == self._savepoint_name:
+                if verb == "RELEASE ":
+                    return self._release(execute, sql, *arguments)
+                self._savepoint = _Savepoint.ROLLED_BACK
         try:
             return execute(sql, *arguments)
         except Exception as error:
@@ -68,7 +75,7 @@ class AtomicRequestExecution(TransactionalExecution):
             self._savepoint = _Savepoint.ROLLED_BACK
             return execute(f"ROLLBACK TO SAVEPOINT {self._savepoint_name}", *arguments)
         # Django would have committed by now, so a template whose query fails must not undo the view's writes.
-        result = execute(f"{sql}; SAVEPOINT oncekey_view", *arguments)
+        result = execute(f"{sql}\n; SAVEPOINT oncekey_view", *arguments)
         self._savepoint = _Savepoint.RELEASED
         return result
 
@@ -81,7 +88,8 @@ class AtomicRequestExecution(TransactionalExecution):
 
     def _recover(self) -> None:
         native = self._connection.native
-        if self._is_open and self._connection.is_aborted():
+        has_failed = self._is_open and (self._connection.is_aborted() or native.get_rollback())
+        if has_failed and self._savepoint is _Savepoint.RELEASED:
             run_sync(self._connection.execute("ROLLBACK TO SAVEPOINT oncekey_view"))
             native.set_rollback(False)
 
@@ -89,7 +97,8 @@ class AtomicRequestExecution(TransactionalExecution):
         if self._watch is None:
             return None
         self._watch.close()
-        if ending is not Ending.INTERRUPTED:
+        # If the savepoint was not seen to end, a response commits. That keeps only what Django has not undone.
+        if ending is not Ending.INTERRUPTED and self._savepoint in (_Savepoint.RELEASED, _Savepoint.ROLLED_BACK):
             ending = Ending.RETURNED if self._savepoint is _Savepoint.RELEASED else Ending.RAISED
         return await super()._settle(response, ending)
 

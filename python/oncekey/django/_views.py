@@ -7,8 +7,7 @@ from functools import lru_cache, partial, wraps
 from typing import Any, ClassVar, TypeVar, Unpack, cast
 
 from asgiref.sync import iscoroutinefunction, sync_to_async
-from django.core.handlers.base import BaseHandler
-from django.db import transaction
+from django.db import connections, transaction
 from django.views import View
 
 from oncekey._errors import ConfigurationError
@@ -239,7 +238,10 @@ def _check_decorated_actions(view_class: type[IdempotentMixin]) -> None:
 
 def is_atomic_request(view: Callable[..., Any]) -> bool:
     """Returns whether `ATOMIC_REQUESTS` wraps a view of the URL configuration."""
-    return not iscoroutinefunction(view) and BaseHandler().make_view_atomic(view) is not view
+    # Django has no public way to ask. Its `make_view_atomic` cannot tell, because Sentry makes it wrap every view.
+    exempt = getattr(view, "_non_atomic_requests", ())
+    aliases = [alias for alias, options in connections.settings.items() if options["ATOMIC_REQUESTS"]]
+    return not iscoroutinefunction(view) and any(alias not in exempt for alias in aliases)
 
 
 def find_protection(view: Any, method: str) -> Protection | None:

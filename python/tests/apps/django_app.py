@@ -10,7 +10,7 @@ import os
 import threading
 import time
 import uuid
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Any
 
 import django
@@ -24,6 +24,7 @@ from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
 from django.template.response import SimpleTemplateResponse
 from django.urls import path
 from django.utils.decorators import method_decorator, sync_and_async_middleware
+from django.utils.deprecation import MiddlewareMixin
 from prometheus_client import generate_latest
 from psycopg.conninfo import conninfo_to_dict
 
@@ -41,6 +42,16 @@ def stall(get_response: Any) -> Any:
         return response
 
     return middleware if iscoroutinefunction(get_response) else get_response
+
+
+class CommentSql(MiddlewareMixin):
+    """Puts a different comment around each statement if the request has `X-Comment`, as tracing does."""
+
+    def process_request(self, request: Any) -> None:
+        connection.execute_wrappers[:] = [self.comment] if "X-Comment" in request.headers else []
+
+    def comment(self, execute: Any, sql: str, *arguments: Any) -> Any:
+        return execute(f"/* before */ {sql} -- {uuid.uuid4()}", *arguments)
 
 
 def database_settings(url: str) -> dict[str, Any]:
@@ -62,7 +73,12 @@ settings.configure(
     ALLOWED_HOSTS=["*"],
     INSTALLED_APPS=["oncekey.django"],
     DATA_UPLOAD_MAX_MEMORY_SIZE=100_000,
-    MIDDLEWARE=["django.middleware.gzip.GZipMiddleware", f"{__name__}.stall", "oncekey.django.IdempotencyMiddleware"],
+    MIDDLEWARE=[
+        "django.middleware.gzip.GZipMiddleware",
+        f"{__name__}.stall",
+        *([f"{__name__}.CommentSql"] if options.pop("comment_sql", False) else []),
+        "oncekey.django.IdempotencyMiddleware",
+    ],
     DATABASES=databases,
     REST_FRAMEWORK={
         "UNAUTHENTICATED_USER": None,
@@ -109,9 +125,11 @@ class FailingTemplate:
         self.statement = statement
 
     def render(self, *_: object) -> None:
-        if self.statement:
-            execute(self.statement)
-        raise RuntimeError("template")
+        # Like `Model.save`, this block marks the enclosing one for a rollback if it fails.
+        with transaction.atomic(savepoint=False) if self.statement == "save" else nullcontext():
+            if self.statement.startswith("SELECT"):
+                execute(self.statement)
+            raise RuntimeError("template")
 
 
 def fail_to_connect() -> None:

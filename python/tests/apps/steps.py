@@ -42,11 +42,23 @@ def options() -> dict[str, Any]:
     given = json.loads(os.environ.get("OPTIONS", "{}"))
     if "stream_grace" in given:  # It is not an option, and no test should wait for a minute.
         _messages.STREAM_GRACE_SECONDS = given.pop("stream_grace")
+    if given.pop("sentry", False):
+        start_sentry()
     kinds = oncekey.Options.__annotations__
     return {
         name: timedelta(seconds=value) if "timedelta" in str(kinds.get(name)) and value is not None else value
         for name, value in given.items()
     }
+
+
+def start_sentry() -> None:
+    """Uses Sentry's default settings, but prints the messages instead of sending them."""
+    import sentry_sdk  # It is slow to import, and few tests need it.
+
+    def print_message(event: Any, hint: Any) -> None:
+        print("Sentry got:", event.get("logentry", {}).get("formatted"), flush=True)
+
+    sentry_sdk.init("http://key@127.0.0.1:9/1", before_send=print_message)
 
 
 def parse(steps: str) -> list[tuple[str, str]]:
