@@ -1,5 +1,6 @@
 """Deletes expired records, refreshes the gauges of the whole database, and reports unknown outcomes."""
 
+import sys
 from collections.abc import Awaitable, Callable
 from typing import Any
 
@@ -10,6 +11,11 @@ from oncekey._sql import Functions, Stats
 
 _BATCH_SIZE = 1000
 _MAX_BATCHES = 100
+
+_UNKNOWN_OUTCOME = (
+    "operation %s on %s has an unknown outcome (%s), so its retries may be refused until someone resolves it with "
+    "oncekey.resolve or in Django's admin; see oncekey's documentation, docs/operations/unknown-outcomes.md#in-python"
+)
 
 Transact = Callable[[Callable[[Connection], Awaitable[Any]]], Awaitable[Any]]
 
@@ -33,20 +39,22 @@ async def sweep(transact: Transact, functions: Functions, namespace: str) -> Non
         _publish(stats)
 
 
+def _alert(message: str, *values: object) -> None:
+    logger.error(message, *values)
+    # Since version 3, Sentry's default settings ignore the log. Only the application imports and starts it.
+    sentry = sys.modules.get("sentry_sdk")
+    if sentry is not None and int(sentry.VERSION.partition(".")[0]) >= 3:
+        entry = {"message": message, "params": values, "formatted": message % values}
+        sentry.capture_event({"level": "error", "logger": logger.name, "logentry": entry})
+
+
 async def report_unknown(transact: Transact, functions: Functions, namespace: str) -> None:
     """Logs each unknown outcome as an error, which error trackers pick up. Only one process gets each."""
     try:
         for _ in range(_MAX_BATCHES):
             operations = await transact(lambda connection: functions.report_unknown(connection, namespace, _BATCH_SIZE))
             for operation in operations:
-                logger.error(
-                    "operation %s on %s has an unknown outcome (%s), so its retries may be refused until someone "
-                    "resolves it with oncekey.resolve or in Django's admin; "
-                    "see oncekey's documentation, docs/operations/unknown-outcomes.md#in-python",
-                    operation["operation_id"],
-                    operation["route"],
-                    operation["cause"],
-                )
+                _alert(_UNKNOWN_OUTCOME, operation["operation_id"], operation["route"], operation["cause"])
             if len(operations) < _BATCH_SIZE:
                 break
     except Exception as error:

@@ -386,8 +386,8 @@ def test_unknown_outcome_of_a_killed_worker_is_logged_once(database: Database, k
     message = f"operation {operation_id} on /ordinary has an unknown outcome (owner lost)"
     with Server.start(database, kind, namespace="other") as other:
         database.wait_for_record("key", "unknown")  # The first sweep does not wait for its interval.
-        with Server.start(database, kind, sweep_interval=None) as first:
-            wait_until("the error", lambda: message in first.log())
+        with Server.start(database, kind, sweep_interval=None, sentry=True) as first:
+            wait_until("the error", lambda: f"Sentry got: {message}" in first.log())
         with Server.start(database, kind, sweep_interval=0.1) as second:
             database.execute("SELECT oncekey.claim('alice', 'later', sha256(''), lease => '1 millisecond')")
             wait_until("a later error", lambda: "has an unknown outcome" in second.log())
