@@ -56,7 +56,7 @@ class Attempt(Enum):
     """What an operation with a lease may have done, whatever its response says."""
 
     FIRST = auto()
-    FIRST_WITH_STEPS = auto()  # It has derived a key or entered a `once` block, which would outlive a release.
+    FIRST_WITH_STEPS = auto()  # It has derived a key or entered a `once` block, which another request must not inherit.
     LATER = auto()  # An earlier attempt may have taken effect.
 
 
@@ -122,12 +122,11 @@ def _decide_lease(
     is_success = 200 <= status < 300 or status in (302, 303)
     is_conclusive = outcome == "completed" and (is_success or declared is not None)
     if declared is None:
-        if mode is Mode.RESUMABLE and (status >= 500 or outcome == "failed"):
+        has_left_steps = outcome == "released" and attempt is Attempt.FIRST_WITH_STEPS
+        if mode is Mode.RESUMABLE and (status >= 500 or outcome == "failed" or has_left_steps):
             outcome = "unknown"  # Some steps may be done, so the operation stays open for a retry.
         elif attempt is Attempt.LATER and not is_conclusive:
             outcome = "unknown"  # The failure of this attempt does not disprove the effect of an earlier one.
-        elif mode is Mode.RESUMABLE and attempt is Attempt.FIRST_WITH_STEPS and outcome == "released":
-            outcome = "failed"  # A different request with this key would be given these steps as its own.
     if outcome == "unknown":
         return Decision("unknown", cause=f"upstream status {status}" if status >= 400 else "reported by upstream")
     return Decision(outcome, is_conclusive=is_conclusive)

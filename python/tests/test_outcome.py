@@ -57,7 +57,7 @@ def test_outcome_follows_from_the_mode_the_response_and_the_ending(row: list[str
 
 @pytest.mark.parametrize(
     ("mode", "declared", "outcome"),
-    [(Mode.RESUMABLE, None, "failed"), (Mode.RESUMABLE, "released", "released"), (Mode.ORDINARY, None, "released")],
+    [(Mode.RESUMABLE, None, "unknown"), (Mode.RESUMABLE, "released", "released"), (Mode.ORDINARY, None, "released")],
 )
 def test_steps_keep_a_resumable_key_for_their_request(mode: Mode, declared: str | None, outcome: str) -> None:
     settings, response = replace(Settings(), mode=mode), Response(403, [], b"")

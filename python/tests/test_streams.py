@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+import django
 import httpx
 import pytest
 from harness import Database, Route, Server, is_replay, problem, unique, wait_until
@@ -69,3 +70,27 @@ def test_stream_that_goes_on_too_long_without_its_client_is_unknown(database: Da
         leave_after_the_first_piece(Route(server, "/ordinary"), "key", "stream endless")
         database.wait_for_record("key", "unknown")
         wait_until("the end of the execution", lambda: server.metric("oncekey_executions_in_flight") == 0)
+
+
+@pytest.mark.parametrize("kind", ["gunicorn", "uvicorn"])
+def test_stream_that_middleware_drops_still_runs(database: Database, kind: str) -> None:
+    with Server.start(database, kind, drop_responses=True) as server:
+        assert server.post("/ordinary", "key", "stream save", x_drop="yes").status_code == 500
+        assert server.post("/ordinary", "key", "stream save").content == b"a.....b"
+        assert len(database.entries("key")) == 1
+
+
+def test_stream_runs_if_its_client_leaves_while_middleware_has_it(database: Database) -> None:
+    if django.VERSION < (5, 0):
+        pytest.skip("Django does not notice a disconnect yet")
+    with Server.start(database, "uvicorn") as server:
+        with Route(server, "/ordinary").send("key", "stream save", "X-Stall: 1\r\n"):
+            wait_until("the middleware", lambda: "stalled" in server.log())
+        database.wait_for_record("key", "completed")
+
+
+def test_slow_success_is_recorded_however_long_ago_its_client_left(database: Database) -> None:
+    with Server.start(database, "sqlalchemy+asyncpg", stream_grace=0) as server:
+        with Route(server, "/ordinary/outlive").send("key", ""):
+            database.wait_for_record("key", "processing")
+        database.wait_for_record("key", "completed")

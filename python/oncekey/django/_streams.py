@@ -5,13 +5,15 @@ the part that does the work, so one that is being recorded goes on without its c
 """
 
 import asyncio
+import threading
 import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import suppress
 from typing import Any
 
 from asgiref.sync import async_to_sync, sync_to_async
-from django.db import close_old_connections
+from django.core.signals import request_finished, request_started
+from django.db import close_old_connections, connections
 from django.http import StreamingHttpResponse
 
 from oncekey import _messages
@@ -24,6 +26,9 @@ from oncekey._outcome import Ending
 
 # The event loop keeps only weak references to its tasks.
 _producers: set[asyncio.Task[None]] = set()
+
+# Its attribute `stream` belongs to the request that the thread is serving.
+_serving = threading.local()
 
 
 class Stream:
@@ -52,10 +57,17 @@ class Stream:
 
         # `close` is the only sign that a WSGI client has left. It closes the view's iterator first, and has no hook.
         response.close = drain_and_close  # type: ignore[method-assign]
+        _serving.stream = self
+        request_started.connect(_forget_stream)
+        request_finished.connect(_drain_unsent_stream)
+
+    @property
+    def needs_draining(self) -> bool:
+        return self._execution.state is State.RUNNING and not self._is_being_produced
 
     def drain(self) -> None:
         """Runs what is left of the stream without a client."""
-        if self._execution.state is not State.RUNNING or self._is_being_produced:
+        if not self.needs_draining:
             return
         deadline = time.monotonic() + _messages.STREAM_GRACE_SECONDS
         try:
@@ -151,3 +163,18 @@ class Stream:
 
     def _log_failure(self) -> None:
         logger.exception("the response of %s failed after its client had left", self._execution.route)
+
+
+def _forget_stream(**_: object) -> None:
+    _serving.stream = None
+
+
+def _drain_unsent_stream(**_: object) -> None:
+    """Django never closes a response that other middleware has dropped, or was handling when the client left."""
+    stream: Stream | None = getattr(_serving, "stream", None)
+    _forget_stream()
+    if stream is not None and stream.needs_draining:
+        stream.drain()
+        for connection in connections.all(initialized_only=True):
+            if not connection.in_atomic_block:  # Only a test has one.
+                connection.close_if_unusable_or_obsolete()  # Django's own cleanup came before.

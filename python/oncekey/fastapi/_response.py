@@ -44,6 +44,9 @@ class ResponseRelay:
         is_file = headers.get(b"accept-ranges") == b"bytes" and b"content-length" in headers
         return is_file or self._execution.declared_outcome(self.response) == "completed"
 
+    def is_event_stream(self) -> bool:
+        return dict(self.response.headers).get(b"content-type", b"").startswith(b"text/event-stream")
+
     async def send(self, message: Message, send: Send) -> None:
         if message["type"] == "http.response.start":
             message = {**message, "headers": self._execution.client_headers(self.response.headers)}

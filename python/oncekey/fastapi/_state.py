@@ -39,7 +39,7 @@ class RequestState(Slot):
 
     _scope: object = None
     _has_exit_code = False  # Whether anything between the route and the server may commit after the response.
-    _is_generator = False  # Whether the handler has `yield`. If it sends events, it raises only after their end.
+    _is_generator = False  # Whether the handler has `yield`.
     _error: BaseException | None = None  # What the route raised instead of a response, or after it.
     _relay: ResponseRelay | None = None
     _is_from_middleware = False  # Whether middleware made the response, from the handler's exception.
@@ -114,8 +114,12 @@ class RequestState(Slot):
             await send(message)
             return
         await relay.send(message, send)
-        if relay.is_complete and self.execution.settings.commits_before_response and not self._is_generator:
+        if relay.is_complete and self.execution.settings.commits_before_response and not self._may_raise_later(relay):
             await relay.record()
+
+    def _may_raise_later(self, relay: ResponseRelay) -> bool:
+        """If a generator of server-sent events fails, FastAPI ends the body as usual, and raises afterwards."""
+        return self._is_generator and relay.is_event_stream()
 
     async def send(self, send: Send, message: Message) -> None:
         """Watches the response that the client gets."""
@@ -133,6 +137,7 @@ class RequestState(Slot):
         except OSError:  # Since version 2.4 of ASGI's HTTP specification, this is how a disconnect shows.
             self._left_at = self._left_at or time.monotonic()
             if not self._hides_disconnect():
+                self._reveal_disconnect()
                 raise
 
     async def receive(self) -> Message:
@@ -144,6 +149,7 @@ class RequestState(Slot):
             self._left_at = time.monotonic()
         while not self._has_responded() and self._hides_disconnect():  # noqa: ASYNC110, because time ends it too
             await anyio.sleep(_POLL_SECONDS)
+        self._reveal_disconnect()
         return {"type": "http.disconnect"}
 
     def _has_responded(self) -> bool:
@@ -155,11 +161,12 @@ class RequestState(Slot):
             return False
         if relay is not None and relay.stops_with_client():
             return False
-        if time.monotonic() < (self._left_at or 0) + _messages.STREAM_GRACE_SECONDS:
-            return True
-        if relay is not None and not relay.is_complete:
+        return time.monotonic() < (self._left_at or 0) + _messages.STREAM_GRACE_SECONDS
+
+    def _reveal_disconnect(self) -> None:
+        relay = self._relay
+        if relay is not None and not relay.is_complete and not relay.stops_with_client():
             relay.ending = Ending.INTERRUPTED  # A stream that sees the disconnect may end as if it were done.
-        return False
 
     async def finish(self, error: BaseException | None = None) -> None:
         """Called when the application has returned, or has raised `error`."""
@@ -182,7 +189,7 @@ class RequestState(Slot):
             return response, Ending.NOT_STARTED
         if self._client_status is None or (self._client_status >= 400 and self._client_status != response.status):
             return response, Ending.REPLACED
-        if self._error is not None and self._is_generator:
+        if self._error is not None and self._may_raise_later(relay):
             return response, Ending.INTERRUPTED
         if self._error is not None:
             # It may be a background task's, which does no harm unless it has passed through code that commits.

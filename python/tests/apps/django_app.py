@@ -38,10 +38,16 @@ def stall(get_response: Any) -> Any:
     async def middleware(request: Any) -> Any:
         response = await get_response(request)
         if "X-Stall" in request.headers:
+            print("stalled", flush=True)
             await asyncio.Event().wait()
         return response
 
     return middleware if iscoroutinefunction(get_response) else get_response
+
+
+class DropResponse(MiddlewareMixin):
+    def process_response(self, request: Any, response: Any) -> Any:
+        return HttpResponse(status=500) if "X-Drop" in request.headers else response
 
 
 class CommentSql(MiddlewareMixin):
@@ -76,6 +82,7 @@ settings.configure(
     MIDDLEWARE=[
         "django.middleware.gzip.GZipMiddleware",
         f"{__name__}.stall",
+        *([f"{__name__}.DropResponse"] if options.pop("drop_responses", False) else []),
         *([f"{__name__}.CommentSql"] if options.pop("comment_sql", False) else []),
         "oncekey.django.IdempotencyMiddleware",
     ],

@@ -252,6 +252,11 @@ for path, protection in {"/plain": [], **protections}.items():
     app.post(path, dependencies=dependencies, status_code=201, response_model=Result)(handler)
 
 
+@app.post("/ordinary/outlive", dependencies=[Depends(idempotency)])
+async def outlive_the_client(script: Script, request: Request) -> None:
+    await request.receive()  # The body has been read, so this is the disconnect.
+
+
 @app.get("/metrics")
 async def metrics() -> Response:
     return Response(generate_latest())
