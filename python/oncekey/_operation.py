@@ -72,6 +72,21 @@ class Slot:
             _slot.reset(self._token)
 
 
+class GeneratorSlot:
+    """Surrounds each step of a generator, which goes on in the slot where it stopped, such as a `once` block's."""
+
+    def __init__(self, slot: Slot) -> None:
+        self._current: Slot | None = slot
+
+    def __enter__(self) -> None:
+        self._outer = _slot.get()
+        _slot.set(self._current)
+
+    def __exit__(self, *_: object) -> None:
+        self._current = _slot.get()
+        _slot.set(self._outer)
+
+
 _slot: ContextVar[Slot | None] = ContextVar("oncekey_slot", default=None)
 
 

@@ -94,3 +94,8 @@ def test_slow_success_is_recorded_however_long_ago_its_client_left(database: Dat
         with Route(server, "/ordinary/outlive").send("key", ""):
             database.wait_for_record("key", "processing")
         database.wait_for_record("key", "completed")
+
+
+def test_once_block_can_span_the_pieces_of_a_stream(database: Database) -> None:
+    with Server.start(database, "gunicorn") as server:
+        assert server.post("/resumable", "key", "stream once").content == b"a.b"

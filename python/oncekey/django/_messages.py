@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache, lru_cache
-from http.cookies import SimpleCookie
+from http.cookies import CookieError, SimpleCookie
 from io import BytesIO
 from types import SimpleNamespace
 from typing import Any
@@ -194,5 +194,6 @@ def from_response(reply: Response) -> HttpResponse:
     update_headers(response, [(b"content-type", b"")], reply.headers)
     for name, value in reply.headers:
         if name == b"set-cookie":
-            response.cookies.update(SimpleCookie(value.decode("latin-1")))
+            with suppress(CookieError):  # An operator may have mistyped it in a resolution.
+                response.cookies.update(SimpleCookie(value.decode("latin-1")))
     return response

@@ -21,7 +21,7 @@ from oncekey._coroutines import run_sync
 from oncekey._errors import logger
 from oncekey._execution import Execution, State
 from oncekey._messages import BodyCopy, Response
-from oncekey._operation import Slot
+from oncekey._operation import GeneratorSlot, Slot
 from oncekey._outcome import Ending
 
 # The event loop keeps only weak references to its tasks.
@@ -38,8 +38,9 @@ class Stream:
         self._execution = execution
         self._record = record
         self._copy = BodyCopy(execution.settings.max_response_size)
-        self._slot = Slot()
-        execution.fill(self._slot)
+        slot = Slot()
+        execution.fill(slot)
+        self._slot = GeneratorSlot(slot)
         self._is_async = response.is_async
         self._pieces: Any = response.streaming_content
         self._is_being_produced = False
@@ -85,7 +86,7 @@ class Stream:
     def _read(self) -> Iterator[bytes]:
         while True:
             try:
-                with self._slot.copy():
+                with self._slot:
                     piece = next(self._pieces, None)
             except BaseException:
                 self._finish(Ending.INTERRUPTED)
@@ -98,7 +99,7 @@ class Stream:
 
     async def _aread(self) -> AsyncIterator[bytes]:
         while True:
-            with self._slot.copy():
+            with self._slot:
                 piece = await anext(self._pieces, None)
             if piece is None:
                 return
