@@ -1,7 +1,7 @@
 """Django's database connections."""
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -38,17 +38,21 @@ def pool_of(wrapper: BaseDatabaseWrapper) -> Any:
     return getattr(wrapper, "pool", None)
 
 
-@contextmanager
-def returning_to_pool(wrapper: BaseDatabaseWrapper) -> Iterator[None]:
+def returning_to_pool(wrapper: BaseDatabaseWrapper) -> AbstractContextManager[None]:
     """Gives back a connection that the block takes from Django's pool. The view may not need one for a long time.
 
     A connection that the request already had may have a role or a tenant, and stays open.
     """
     is_borrowed = wrapper.connection is None and pool_of(wrapper) is not None
+    return _closing(wrapper) if is_borrowed else nullcontext()
+
+
+@contextmanager
+def _closing(wrapper: BaseDatabaseWrapper) -> Iterator[None]:
     try:
         yield
     finally:
-        if is_borrowed and not wrapper.in_atomic_block:
+        if not wrapper.in_atomic_block:
             wrapper.close()
 
 

@@ -64,11 +64,8 @@ def route_of(request: HttpRequest) -> str:
 def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> Request:
     """`parsed` is the request that the view gets, which may be REST Framework's."""
     # `request.headers` is cached, so reading it would hide later changes to `META` from the view.
-    headers = []
-    for variable, value in request.META.items():
-        name = _header_name(variable)
-        if name is not None:
-            headers.append((name, value.encode("latin-1", "replace")))
+    lines = zip(map(_header_name, request.META), request.META.values(), strict=True)
+    headers = [(name, value.encode("latin-1", "replace")) for name, value in lines if name is not None]
     query = request.META.get("QUERY_STRING", "")
     result = Request(request.method or "", escape_uri_path(request.path), query, headers)
     if result.may_have_key(settings):

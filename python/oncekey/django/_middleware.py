@@ -21,7 +21,7 @@ from oncekey._options import SAFE_METHODS
 from oncekey.django import _messages
 from oncekey.django._settings import configuration
 from oncekey.django._state import STATE, RequestState, Skipped
-from oncekey.django._store import on_request_started, start_serving
+from oncekey.django._store import note_request, start_serving
 from oncekey.django._views import find_protection, is_atomic_request
 
 _NO_CALLER = 'ONCEKEY["SCOPE"] found no caller with an ID; make that function authenticate as the view does'
@@ -37,8 +37,7 @@ class IdempotencyMiddleware:
         config = configuration()
         if config.settings.enabled:
             check_database(connections[config.alias])
-            request_started.connect(on_request_started)
-            request_started.connect(_watch_input)
+            request_started.connect(_on_request_started)
             start_serving()
         else:
             logger.warning("oncekey is disabled, so a retried request executes again")
@@ -155,7 +154,8 @@ class IdempotencyMiddleware:
             logger.log(level, message, route, omission)
 
 
-def _watch_input(environ: dict[str, Any] | None = None, **_: object) -> None:
+def _on_request_started(sender: type, environ: dict[str, Any] | None = None, **_: object) -> None:
+    note_request(sender)
     if environ is not None:
         _messages.watch_input(environ)
 

@@ -77,7 +77,7 @@ def get_store(*, is_in_test_case: bool) -> Store:
         return _create_store(TestCaseStore if is_in_test_case else DjangoStore, configuration(), os.getpid())
 
 
-def on_request_started(sender: type, **_: object) -> None:
+def note_request(sender: type) -> None:
     """Any request starts the sweeps and the gauges, unless a test sends it from inside a transaction."""
     is_from_test = getattr(sender, "__module__", "") == "django.test.client"
     if is_from_test and connections[configuration().alias].in_atomic_block:
