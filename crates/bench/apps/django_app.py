@@ -2,7 +2,6 @@
 
 import hashlib
 import json
-import os
 
 from django.conf import settings
 from django.core.wsgi import get_wsgi_application
@@ -92,4 +91,4 @@ views = {
     "own-transactional": transaction.atomic(with_own_keys(create_order)),
     "own-ordinary": with_own_keys(commit_order),
 }
-urlpatterns = [path("orders", views[orders.KEYS]), path("pid", lambda request: HttpResponse(os.getpid()))]
+urlpatterns = [path("orders", views[orders.KEYS]), path("pid", lambda request: HttpResponse(orders.prepare_count()))]

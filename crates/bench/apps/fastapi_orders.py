@@ -99,5 +99,5 @@ def create_app(database, get_db, endpoints, open_state) -> FastAPI:
                     return await endpoints["none"](order, account_id, db)
 
     app.post("/orders", dependencies=dependencies)(endpoint)
-    app.get("/pid")(lambda: os.getpid())
+    app.get("/pid")(orders.prepare_count)
     return app

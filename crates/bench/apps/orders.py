@@ -10,6 +10,7 @@ Each one connects to `DATABASE_URL`. `KEYS` selects what protects its orders:
 None of them sweeps, because no record expires during a run.
 """
 
+import gc
 import os
 
 import psycopg
@@ -31,6 +32,15 @@ TABLES = """
     );
     CREATE INDEX IF NOT EXISTS own_keys_expiry ON own_keys (expires_at)
 """
+
+
+def prepare_count():
+    """Returns the worker's process ID, for a count of its instructions.
+
+    A full garbage collection costs as much as a dozen requests. One now keeps it from falling into some counts only.
+    """
+    gc.collect()
+    return os.getpid()
 
 
 def create_tables():
