@@ -1,5 +1,6 @@
 """Streamed responses, whose pieces may be where the work is done."""
 
+import signal
 from collections.abc import Iterator
 
 import django
@@ -99,3 +100,26 @@ def test_slow_success_is_recorded_however_long_ago_its_client_left(database: Dat
 def test_once_block_can_span_the_pieces_of_a_stream(database: Database) -> None:
     with Server.start(database, "gunicorn") as server:
         assert server.post("/resumable", "key", "stream once").content == b"a.b"
+
+
+def test_stream_that_a_shutdown_ends_early_is_unknown(database: Database) -> None:
+    with Server.start(database, "asyncpg") as server:
+        assert [is_replay(server.post("/ordinary/events", "whole", "")) for _ in range(2)] == [False, True]
+        with Route(server, "/ordinary/events").send("key", "endless") as client:
+            assert client.recv(1)
+            server.signal(signal.SIGTERM)
+            database.wait_for_record("key", "unknown")
+
+
+def test_response_is_recorded_if_its_http_2_connection_has_closed(database: Database) -> None:
+    command = ["hypercorn", "fastapi_app:app", "--bind", "fd://{fd}", "--workers", "0"]
+    with Server(database, command, {"DRIVER": "asyncpg", "OPTIONS": "{}"}) as server:
+        server.client = httpx.Client(base_url=server.client.base_url, http1=False, http2=True, trust_env=False)
+        assert server.post("/ordinary", "stays", "insert order").http_version == "HTTP/2"
+        with database.gate():
+            server.client.timeout = httpx.Timeout(None, read=1)
+            with pytest.raises(httpx.ReadTimeout):
+                server.post("/ordinary", "key", "wait, sleep 0.2, insert order")
+            server.client.close()
+            database.wait_for_record("key", "processing")
+        database.wait_for_record("key", "completed")

@@ -44,6 +44,7 @@ class Stream:
         self._is_async = response.is_async
         self._pieces: Any = response.streaming_content
         self._is_being_produced = False
+        self._is_cut_off = False  # A generator that catches its cancellation seems to end as usual.
         if execution.state is not State.RUNNING:
             response.streaming_content = self._aread() if self._is_async else self._read()
             return
@@ -106,10 +107,13 @@ class Stream:
             yield piece
 
     async def _adrain(self) -> None:
-        async with asyncio.timeout(_messages.STREAM_GRACE_SECONDS):
+        async with asyncio.timeout(_messages.STREAM_GRACE_SECONDS) as limit:
             async for piece in self._aread():
                 self._copy.add(piece)
-        await sync_to_async(self._finish)(Ending.RETURNED)
+                if limit.expired():
+                    break
+        if not limit.expired():
+            await sync_to_async(self._finish)(Ending.RETURNED)
 
     async def _arelay(self) -> AsyncIterator[bytes]:
         """Produces the pieces in another task, because Django cancels this one when the client leaves."""
@@ -120,12 +124,16 @@ class Stream:
         _producers.add(producer)
         producer.add_done_callback(_producers.discard)
 
+        def cut_off() -> None:
+            self._is_cut_off = True
+            producer.cancel()
+
         def leave(*_: object) -> None:
             if not has_left.is_set() and not producer.done():
                 has_left.set()
                 with suppress(asyncio.QueueEmpty):
                     queue.get_nowait()  # The producer may be waiting for room.
-                timer = producer.get_loop().call_later(_messages.STREAM_GRACE_SECONDS, producer.cancel)
+                timer = producer.get_loop().call_later(_messages.STREAM_GRACE_SECONDS, cut_off)
                 producer.add_done_callback(lambda _: timer.cancel())
 
         # If Django is cancelled while it sends a piece, nothing is raised here.
@@ -148,7 +156,9 @@ class Stream:
             async for piece in self._aread():
                 self._copy.add(piece)
                 await (asyncio.sleep(0) if has_left.is_set() else queue.put(piece))
-            ending = Ending.RETURNED
+                if self._is_cut_off:
+                    break
+            ending = Ending.INTERRUPTED if self._is_cut_off else Ending.RETURNED
         except Exception as error:
             failure = error
             if has_left.is_set():

@@ -109,7 +109,7 @@ class OuterMiddleware:
             with Slot():
                 await self.app(scope, receive, send)
             return
-        with RequestState(receive) as state:
+        with RequestState(scope, receive) as state:
             scope[_STATE] = state
             try:
                 await self.app(scope, state.receive, partial(state.send, send))

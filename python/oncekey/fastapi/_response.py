@@ -1,5 +1,7 @@
 """Carries the handler's response to the client, and to its record."""
 
+import asyncio
+
 import anyio
 from starlette.types import Message, Send
 
@@ -35,6 +37,7 @@ class ResponseRelay:
         self.response = Response(start["status"], headers, None)
         self.ending = ending
         self._execution = execution
+        self._producer = asyncio.current_task()
         self._copy = BodyCopy(execution.settings.max_response_size) if stores_body and execution.has_claim else None
         self._held: list[Message] | None = [] if execution.settings.has_transaction else None
 
@@ -43,6 +46,11 @@ class ResponseRelay:
         headers = dict(self.response.headers)
         is_file = headers.get(b"accept-ranges") == b"bytes" and b"content-length" in headers
         return is_file or self._execution.declared_outcome(self.response) == "completed"
+
+    def interrupt(self) -> None:
+        """Notes that the body may end before its work is done."""
+        if not self.is_complete and not self.stops_with_client():
+            self.ending = Ending.INTERRUPTED
 
     def is_event_stream(self) -> bool:
         return dict(self.response.headers).get(b"content-type", b"").startswith(b"text/event-stream")
@@ -65,7 +73,11 @@ class ResponseRelay:
             await self._execution.finish(self.response, self.ending)
 
     def _collect(self, message: Message) -> None:
+        if self._producer is not None and self._producer.cancelled():
+            self.interrupt()  # At a shutdown, sse-starlette cancels its streams, and then ends them as usual.
         self.is_complete = not message.get("more_body", False)
+        if self.is_complete:
+            self._producer = None  # Its context refers to this object.
         if message["type"] != "http.response.body":
             self._copy = None  # The server sends a file by itself.
         if self._copy is not None:

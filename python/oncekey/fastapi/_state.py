@@ -4,13 +4,15 @@ In FastAPI, a response is not the end. A `yield` dependency or middleware may co
 success of an ordinary route is recorded only when the whole application has returned.
 """
 
+import asyncio
 import time
 from contextlib import suppress
 from enum import Enum, auto
+from functools import partial
 
 import anyio
 from fastapi.exceptions import RequestValidationError
-from starlette.types import Message, Receive, Send
+from starlette.types import Message, Receive, Scope, Send
 
 from oncekey import _messages
 from oncekey._drivers.base import Connection
@@ -23,6 +25,7 @@ from oncekey.fastapi._internals import precedes_handler
 from oncekey.fastapi._response import NotCommittedError, ResponseRelay
 
 _POLL_SECONDS = 0.05
+_LAST_SEND_SECONDS = 0.25
 
 
 class Phase(Enum):
@@ -45,8 +48,10 @@ class RequestState(Slot):
     _is_from_middleware = False  # Whether middleware made the response, from the handler's exception.
     _client_status: int | None = None
     _left_at: float | None = None  # When the client was found to be gone, by `time.monotonic()`.
+    _last_send: asyncio.Future[None] | None = None  # The end of the body, if the server has not taken it yet.
 
-    def __init__(self, receive: Receive) -> None:
+    def __init__(self, scope: Scope, receive: Receive) -> None:
+        self._is_http_1 = scope.get("http_version", "1.1").startswith("1")
         self._receive = receive
 
     async def start(
@@ -127,7 +132,9 @@ class RequestState(Slot):
             self._is_from_middleware = self.is_unanswered
             self._client_status = message["status"]
         if self._left_at is not None and self._hides_disconnect():
-            send = _discard  # Over HTTP/2, a server may wait forever for room on a closed stream.
+            send = _discard
+        elif not self._is_http_1 and self.execution is not None and self.execution.has_claim:
+            send = partial(self._send_without_stalling, send)
         try:
             if not self._is_from_middleware:
                 await send(message)
@@ -139,6 +146,16 @@ class RequestState(Slot):
             if not self._hides_disconnect():
                 self._reveal_disconnect()
                 raise
+
+    async def _send_without_stalling(self, send: Send, message: Message) -> None:
+        """Over HTTP/2, Hypercorn waits forever to end a response on a closed connection. The record must not wait."""
+        if self._last_send is not None:
+            await self._last_send  # Trailers follow the body.
+        if message["type"] != "http.response.body" or message.get("more_body", False):
+            await send(message)
+            return
+        self._last_send = asyncio.ensure_future(send(message))
+        await asyncio.wait([self._last_send], timeout=_LAST_SEND_SECONDS)
 
     async def receive(self) -> Message:
         """Hides a disconnect until the response is complete. Starlette would stop a stream in mid-work."""
@@ -164,9 +181,8 @@ class RequestState(Slot):
         return time.monotonic() < (self._left_at or 0) + _messages.STREAM_GRACE_SECONDS
 
     def _reveal_disconnect(self) -> None:
-        relay = self._relay
-        if relay is not None and not relay.is_complete and not relay.stops_with_client():
-            relay.ending = Ending.INTERRUPTED  # A stream that sees the disconnect may end as if it were done.
+        if self._relay is not None:
+            self._relay.interrupt()  # A stream that sees the disconnect may end as if it were done.
 
     async def finish(self, error: BaseException | None = None) -> None:
         """Called when the application has returned, or has raised `error`."""
@@ -177,6 +193,12 @@ class RequestState(Slot):
             with anyio.CancelScope(shield=True):
                 await execution.finish(*self._find_ending(execution, error))
         self._error = None  # Its traceback refers to this object, so only the garbage collector could free them.
+        if self._last_send is not None:
+            if error is not None and not isinstance(error, Exception):
+                self._last_send.cancel()
+                return
+            with suppress(OSError):
+                await self._last_send  # The client may only be slow.
 
     def _find_ending(self, execution: Execution, error: BaseException | None) -> tuple[Response | None, Ending]:
         relay = self._relay

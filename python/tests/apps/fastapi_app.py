@@ -4,6 +4,7 @@ import asyncio
 import inspect
 import os
 import uuid
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from typing import Annotated, Any
 
@@ -20,6 +21,7 @@ from pydantic import BaseModel
 from sqlalchemy import create_engine, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
+from sse_starlette import EventSourceResponse
 
 import oncekey
 from oncekey.fastapi import Idempotency
@@ -255,6 +257,16 @@ for path, protection in {"/plain": [], **protections}.items():
 @app.post("/ordinary/outlive", dependencies=[Depends(idempotency)])
 async def outlive_the_client(script: Script, request: Request) -> None:
     await request.receive()  # The body has been read, so this is the disconnect.
+
+
+@app.post("/ordinary/events", dependencies=[Depends(idempotency)])
+async def send_events(script: Script) -> Response:
+    async def events() -> AsyncIterator[str]:
+        yield "a"
+        if script.steps == "endless":
+            await asyncio.Event().wait()
+
+    return EventSourceResponse(events())
 
 
 @app.get("/metrics")
