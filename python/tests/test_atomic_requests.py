@@ -85,3 +85,21 @@ def test_non_atomic_or_marked_view_stays_ordinary(route: Route, path: str) -> No
     key = unique()
     route.server.post(path, key, "return 502")
     assert problem(route.server.post(path, key, "return 502")) == (504, "outcome-unknown")
+
+
+@pytest.mark.parametrize("path", ["/listed/function", "/transactional/function"])
+def test_view_that_middleware_retries_after_a_deadlock_commits_once(route: Route, path: str) -> None:
+    route, key, steps = Route(route.server, path), unique(), "insert a, deadlock"
+    with route.database.gate() as wait_for_handler:
+        first = in_background(lambda: route.post(key, steps, x_retry="insert b, wait"))
+        wait_for_handler()
+        duplicate = in_background(lambda: route.post(key, steps, x_retry="insert b"))
+        wait_until("the duplicate", lambda: duplicate.done() or route.server.metric("oncekey_waiters"))
+    assert (first.result().status_code, first.result().json()) == (201, duplicate.result().json())
+    assert route.database.entries(key) == ["b"]
+
+
+def test_deadlock_that_nobody_retries_frees_the_key_and_keeps_the_error_log(route: Route) -> None:
+    key = unique()
+    assert route.server.post("/listed/function", key, "insert a, deadlock", x_retry="give up").status_code == 500
+    assert (route.database.entries(key), route.database.record(key)) == (["error log"], None)

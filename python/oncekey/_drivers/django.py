@@ -11,10 +11,11 @@ from django.utils.connection import ConnectionProxy
 
 from oncekey._drivers import not_postgresql
 from oncekey._drivers.base import COMMIT_ADVICE, Connection, Pool, TransactionState
-from oncekey._errors import ConfigurationError
+from oncekey._errors import ConfigurationError, sqlstate
 from oncekey._options import Settings
 
 _IN_ERROR = 3  # libpq's PQTRANS_INERROR
+_INVALID_TERMINATION = "2D000"  # The SQLSTATE of oncekey's check against an early commit.
 
 # The atomic blocks that were open when the current request started. Only a test has any.
 _outer_depths: WeakKeyDictionary[BaseDatabaseWrapper, int] = WeakKeyDictionary()
@@ -164,6 +165,11 @@ class DjangoConnection(Connection):
     def explain(self, error: BaseException) -> None:
         if isinstance(error, transaction.TransactionManagementError) and "forbidden" in str(error):
             error.add_note(f"{COMMIT_ADVICE} To undo the writes, raise an exception or call set_rollback(True).")
+        if sqlstate(error) == _INVALID_TERMINATION:
+            error.add_note(
+                "check_constraints() and SET CONSTRAINTS ALL IMMEDIATE cause this too. Name your own constraints "
+                "instead of ALL, or make the view ordinary."
+            )
 
     def is_transient(self, error: BaseException) -> bool:
         # The commit also runs the `on_commit` hooks, whose errors the application must get to see.

@@ -30,6 +30,7 @@ class _Savepoint(Enum):
     OPEN = auto()
     RELEASED = auto()
     ROLLED_BACK = auto()
+    RETRYING = auto()  # After a deadlock or a serialization failure, another transaction is open, without the claim.
 
 
 class AtomicRequestExecution(TransactionalExecution):
@@ -56,7 +57,7 @@ class AtomicRequestExecution(TransactionalExecution):
                 self._savepoint, self._savepoint_name = _Savepoint.OPEN, name
             elif self._savepoint is _Savepoint.OPEN and name == self._savepoint_name:
                 if verb == "RELEASE ":
-                    return self._release(execute, sql, *arguments)
+                    return self._release(execute, *arguments)
                 self._savepoint = _Savepoint.ROLLED_BACK
         try:
             return execute(sql, *arguments)
@@ -69,13 +70,14 @@ class AtomicRequestExecution(TransactionalExecution):
             )
             raise self._connection.misuse from error
 
-    def _release(self, execute: Callable[..., Any], sql: str, *arguments: Any) -> Any:
+    def _release(self, execute: Callable[..., Any], *arguments: Any) -> Any:
         if self._connection.is_aborted():
             # The view has caught a database error. Django's COMMIT would roll back without a word, and so does this.
             self._savepoint = _Savepoint.ROLLED_BACK
             return execute(f"ROLLBACK TO SAVEPOINT {self._savepoint_name}", *arguments)
         # Django would have committed by now, so a template whose query fails must not undo the view's writes.
-        result = execute(f"{sql}\n; SAVEPOINT oncekey_view", *arguments)
+        # The commit releases both savepoints.
+        result = execute("SAVEPOINT oncekey_view", *arguments)
         self._savepoint = _Savepoint.RELEASED
         return result
 
@@ -83,8 +85,18 @@ class AtomicRequestExecution(TransactionalExecution):
         """An exception after the view has returned, such as a template's, leaves the view's writes alone."""
         if error is not None and self._savepoint is _Savepoint.RELEASED:
             self._recover()
-        else:
-            await super().roll_back(error)
+            return
+        await super().roll_back(error)
+        if error is not None and self._watch is not None and sqlstate(error).startswith("40"):
+            # Middleware may answer such an error by calling the view again. Those writes need a record too.
+            await self._connection.begin(nested=self._connection.is_enclosed)
+            self._is_open = True
+            self._savepoint = _Savepoint.RETRYING
+
+    def declared_outcome(self, response: Response | None) -> Outcome | None:
+        if self._savepoint is _Savepoint.RETRYING and response is not None and response.status >= 500:
+            return "failed"  # Nobody has finished the operation. What the error handlers wrote still commits.
+        return super().declared_outcome(response)
 
     def _recover(self) -> None:
         native = self._connection.native
@@ -98,12 +110,16 @@ class AtomicRequestExecution(TransactionalExecution):
             return None
         self._watch.close()
         # If the savepoint was not seen to end, a response commits. That keeps only what Django has not undone.
-        if ending is not Ending.INTERRUPTED and self._savepoint in (_Savepoint.RELEASED, _Savepoint.ROLLED_BACK):
-            ending = Ending.RETURNED if self._savepoint is _Savepoint.RELEASED else Ending.RAISED
+        if ending is not Ending.INTERRUPTED and self._savepoint not in (_Savepoint.AWAITED, _Savepoint.OPEN):
+            ending = Ending.RAISED if self._savepoint is _Savepoint.ROLLED_BACK else Ending.RETURNED
         return await super()._settle(response, ending)
 
     async def _commit(self, record: Response | None) -> Found | None:
         self._recover()
+        if self._savepoint is _Savepoint.RETRYING and not self._connection.is_aborted():
+            found = await self._claim_key()
+            if found is not None:
+                return found
         return await super()._commit(record)
 
     def _check(self, declared: Outcome | None) -> None:

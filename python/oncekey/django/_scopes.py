@@ -9,6 +9,7 @@ from django.apps import apps
 from django.contrib.auth import get_user_model
 from django.core.exceptions import PermissionDenied
 from django.db import connections, transaction
+from django.db.models import Model
 from django.http import Http404, HttpRequest
 
 from oncekey._coroutines import resolve
@@ -31,11 +32,17 @@ def authenticated_user(request: Any) -> Scope | None:
     parts = [user_id]
     if not apps.is_installed("django.contrib.auth") or not isinstance(user, get_user_model()):
         # Another kind of caller, such as an API key, can have the same ID as a user.
-        parts.insert(0, user.__class__.__name__)
+        parts.insert(0, _kind_of(user))
     schema = getattr(connections[configuration().alias], "schema_name", None)
     if schema is not None:
         parts.insert(0, schema)
     return tuple(parts)
+
+
+def _kind_of(caller: Any) -> str:
+    """Two applications can have classes of the same name. A model's label stays the same if its module moves."""
+    cls = caller.__class__  # Unlike `type`, it sees through a lazy object.
+    return cls._meta.label if issubclass(cls, Model) else f"{cls.__module__}.{cls.__qualname__}"
 
 
 def _is_before_rest_framework(request: Any) -> bool:

@@ -59,6 +59,7 @@ class RequestState(Slot):
     _stream: Stream | None = None
     _is_from_settings = False
     _is_in_handler = False
+    _is_rolled_back = False
     _has_client_left = False
     _must_finish = False  # Whether the view has a claim or a transaction, so that it must not be cancelled.
 
@@ -85,6 +86,10 @@ class RequestState(Slot):
         `view_request` is the request as the view gets it. It is None if `ONCEKEY["PATHS"]` protects the view.
         """
         self.omission = None
+        if self._execution is not None and self._is_rolled_back and settings.mode is Mode.TRANSACTIONAL:
+            # Middleware calls the view again after its exception, which has freed the key.
+            run_sync(self._execution.abandon())
+            self._execution, self._is_rolled_back = None, False
         if self._execution is not None:
             self._check_second_protection(self._execution, settings, scope)
             return None
@@ -162,6 +167,7 @@ class RequestState(Slot):
         self._ending = Ending.RAISED
         if self._execution is not None:
             run_sync(self._execution.roll_back(error))
+            self._is_rolled_back = self._execution.settings.mode is Mode.TRANSACTIONAL
 
     def finish(self, response: HttpResponseBase) -> HttpResponseBase:
         """Records the rendered response. Returns it with oncekey's headers, or another one to send instead."""

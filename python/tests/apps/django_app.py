@@ -19,7 +19,7 @@ from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.conf import settings
 from django.core.asgi import get_asgi_application
 from django.core.wsgi import get_wsgi_application
-from django.db import IntegrityError, connection, transaction
+from django.db import IntegrityError, OperationalError, connection, transaction
 from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
 from django.template.response import SimpleTemplateResponse
 from django.urls import path
@@ -60,6 +60,19 @@ class CommentSql(MiddlewareMixin):
         return execute(f"/* before */ {sql} -- {uuid.uuid4()}", *arguments)
 
 
+class RetryDeadlocks(MiddlewareMixin):
+    """With `X-Retry: STEPS`, answers a deadlock by calling the view again with those steps."""
+
+    def process_exception(self, request: Any, exception: Exception) -> Any:
+        if "X-Retry" not in request.headers or not isinstance(exception, OperationalError):
+            return None
+        if request.headers["X-Retry"] == "give up":
+            execute(steps.INSERT.format(json.loads(request.body)["tag"], "error log"))
+            return None
+        request.POST = {**json.loads(request.body), "steps": request.headers["X-Retry"]}
+        return transaction.atomic(request.resolver_match.func)(request)
+
+
 def database_settings(url: str) -> dict[str, Any]:
     parameters = conninfo_to_dict(url)
     return {"ENGINE": "django.db.backends.postgresql", "NAME": parameters.pop("dbname"), "OPTIONS": parameters}
@@ -84,6 +97,7 @@ settings.configure(
         f"{__name__}.stall",
         *([f"{__name__}.DropResponse"] if options.pop("drop_responses", False) else []),
         *([f"{__name__}.CommentSql"] if options.pop("comment_sql", False) else []),
+        f"{__name__}.RetryDeadlocks",
         "oncekey.django.IdempotencyMiddleware",
     ],
     DATABASES=databases,
@@ -144,8 +158,9 @@ def fail_to_connect() -> None:
 
 
 async def in_threads(pieces: Any) -> Any:
-    while piece := await sync_to_async(next)(pieces, None):
-        yield piece
+    with suppress(asyncio.CancelledError):  # Such a stream seems to end as usual when it is cut off.
+        while piece := await sync_to_async(next)(pieces, None):
+            yield piece
 
 
 def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any], *, has_block: bool) -> Any:

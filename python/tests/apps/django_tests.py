@@ -10,6 +10,7 @@ import sys
 import uuid
 from contextlib import suppress
 from functools import partial
+from types import SimpleNamespace
 from typing import Any
 from unittest import mock
 
@@ -502,6 +503,14 @@ class InTestCase(Requests, TestCase):
             ):
                 (error,) = run_checks(app_configs=[])
             assert "needs ATOMIC_REQUESTS on the database 'default' and on no other" in error.msg
+
+    def test_callers_of_different_classes_with_one_id_have_different_scopes(self) -> None:
+        classes = [type("Client", (), {"__module__": module, "id": 1}) for module in ("shop", "partner")]
+        callers = [User(pk=1), Group(pk=1), *(cls() for cls in classes)]
+        for caller in callers[1:]:
+            caller.is_authenticated = True
+        scopes = [authenticated_user(SimpleNamespace(user=caller)) for caller in callers]
+        assert scopes == [(1,), ("auth.Group", 1), ("shop.Client", 1), ("partner.Client", 1)]
 
     @modify_settings(MIDDLEWARE={"remove": MIDDLEWARE})
     def test_missing_middleware_is_reported(self) -> None:

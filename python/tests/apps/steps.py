@@ -7,7 +7,7 @@ The steps run in a transaction, which a successful request commits in the end:
 - `insert NAME` adds a row to `entries`, and `wait` blocks while a test holds the advisory lock 1.
 - `commit` and `rollback` end the transaction and begin another.
 - `violate` catches a unique violation, and `nested NAME` inserts in a savepoint that it rolls back.
-- `orphan` violates a deferred constraint, and `sql STATEMENT` runs any statement.
+- `orphan` violates a deferred constraint, `deadlock` raises that error, and `sql STATEMENT` runs any statement.
 - `task` adds a background task or an `on_commit` hook, which notes how many rows another connection can see.
 - `header NAME:VALUE` adds a header to the response of `return STATUS` or `raise STATUS`, which end the handler.
 - `crash` raises an unhandled error, and `derive NAME` puts a derived key in the response.
@@ -30,6 +30,7 @@ DATABASE_URL = os.environ["DATABASE_URL"]
 
 INSERT = "INSERT INTO entries (tag, name) VALUES ('{}', '{}')"
 STATEMENTS = {
+    "deadlock": "DO $$ BEGIN RAISE deadlock_detected; END $$",
     "wait": "SELECT pg_advisory_xact_lock_shared(1)",
     "orphan": "INSERT INTO children VALUES ('nobody')",
 }
