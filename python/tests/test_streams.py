@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import django
 import httpx
 import pytest
-from harness import Database, Route, Server, is_replay, problem, unique, wait_until
+from harness import TIMEOUT, Database, Route, Server, is_replay, problem, unique, wait_until
 
 KINDS = ["sqlalchemy+asyncpg", "gunicorn", "uvicorn"]
 
@@ -111,15 +111,18 @@ def test_stream_that_a_shutdown_ends_early_is_unknown(database: Database) -> Non
             database.wait_for_record("key", "unknown")
 
 
-def test_response_is_recorded_if_its_http_2_connection_has_closed(database: Database) -> None:
+@pytest.mark.parametrize("ending", ["insert order", "large", "stream large"])
+def test_response_is_recorded_if_its_http_2_connection_has_closed(database: Database, ending: str) -> None:
     command = ["hypercorn", "fastapi_app:app", "--bind", "fd://{fd}", "--workers", "0"]
     with Server(database, command, {"DRIVER": "asyncpg", "OPTIONS": "{}"}) as server:
         server.client = httpx.Client(base_url=server.client.base_url, http1=False, http2=True, trust_env=False)
-        assert server.post("/ordinary", "stays", "insert order").http_version == "HTTP/2"
+        server.client.timeout = httpx.Timeout(TIMEOUT)
+        server.client.headers["Accept-Encoding"] = "identity"
+        assert server.post("/ordinary", "stays", ending).http_version == "HTTP/2"
         with database.gate():
             server.client.timeout = httpx.Timeout(None, read=1)
             with pytest.raises(httpx.ReadTimeout):
-                server.post("/ordinary", "key", "wait, sleep 0.2, insert order")
+                server.post("/ordinary", "key", f"wait, sleep 0.2, {ending}")
             server.client.close()
             database.wait_for_record("key", "processing")
         database.wait_for_record("key", "completed")

@@ -25,7 +25,6 @@ from oncekey.fastapi._internals import precedes_handler
 from oncekey.fastapi._response import NotCommittedError, ResponseRelay
 
 _POLL_SECONDS = 0.05
-_LAST_SEND_SECONDS = 0.25
 
 
 class Phase(Enum):
@@ -48,11 +47,11 @@ class RequestState(Slot):
     _is_from_middleware = False  # Whether middleware made the response, from the handler's exception.
     _client_status: int | None = None
     _left_at: float | None = None  # When the client was found to be gone, by `time.monotonic()`.
-    _last_send: asyncio.Future[None] | None = None  # The end of the body, if the server has not taken it yet.
 
     def __init__(self, scope: Scope, receive: Receive) -> None:
         self._is_http_1 = scope.get("http_version", "1.1").startswith("1")
         self._receive = receive
+        self._receiving = asyncio.Lock()  # A server tells only one receiver of a disconnect.
 
     async def start(
         self,
@@ -133,8 +132,8 @@ class RequestState(Slot):
             self._client_status = message["status"]
         if self._left_at is not None and self._hides_disconnect():
             send = _discard
-        elif not self._is_http_1 and self.execution is not None and self.execution.has_claim:
-            send = partial(self._send_without_stalling, send)
+        elif not self._is_http_1 and self._is_recording():
+            send = partial(self._send_unless_client_leaves, send)
         try:
             if not self._is_from_middleware:
                 await send(message)
@@ -147,23 +146,33 @@ class RequestState(Slot):
                 self._reveal_disconnect()
                 raise
 
-    async def _send_without_stalling(self, send: Send, message: Message) -> None:
-        """Over HTTP/2, Hypercorn waits forever to end a response on a closed connection. The record must not wait."""
-        if self._last_send is not None:
-            await self._last_send  # Trailers follow the body.
-        if message["type"] != "http.response.body" or message.get("more_body", False):
-            await send(message)
-            return
-        self._last_send = asyncio.ensure_future(send(message))
-        await asyncio.wait([self._last_send], timeout=_LAST_SEND_SECONDS)
+    async def _send_unless_client_leaves(self, send: Send, message: Message) -> None:
+        """Over HTTP/2, Hypercorn waits forever for room on a closed connection. Nothing would be recorded."""
+        sending = asyncio.ensure_future(send(message))
+        watching = asyncio.ensure_future(self._next_message())  # The body has been read, so this is the disconnect.
+        try:
+            await asyncio.wait([sending, watching], return_when=asyncio.FIRST_COMPLETED)
+            if sending.done() or self._left_at is None:
+                await sending
+        finally:
+            sending.cancel()
+            watching.cancel()
+
+    async def _next_message(self) -> Message | None:
+        """Returns None if the client has left."""
+        async with self._receiving:
+            if self._left_at is None:
+                message = await self._receive()
+                if message["type"] != "http.disconnect":
+                    return message
+                self._left_at = time.monotonic()
+        return None
 
     async def receive(self) -> Message:
         """Hides a disconnect until the response is complete. Starlette would stop a stream in mid-work."""
-        if self._left_at is None:
-            message = await self._receive()
-            if message["type"] != "http.disconnect":
-                return message
-            self._left_at = time.monotonic()
+        message = await self._next_message()
+        if message is not None:
+            return message
         while not self._has_responded() and self._hides_disconnect():  # noqa: ASYNC110, because time ends it too
             await anyio.sleep(_POLL_SECONDS)
         self._reveal_disconnect()
@@ -172,11 +181,13 @@ class RequestState(Slot):
     def _has_responded(self) -> bool:
         return self._relay is not None and self._relay.is_complete and self._client_status is not None
 
+    def _is_recording(self) -> bool:
+        """Returns whether a record waits for the application to return."""
+        execution = self.execution
+        return execution is not None and execution.has_claim and not execution.settings.has_transaction
+
     def _hides_disconnect(self) -> bool:
-        execution, relay = self.execution, self._relay
-        if execution is None or not execution.has_claim or execution.settings.has_transaction:
-            return False
-        if relay is not None and relay.stops_with_client():
+        if not self._is_recording() or (self._relay is not None and self._relay.stops_with_client()):
             return False
         return time.monotonic() < (self._left_at or 0) + _messages.STREAM_GRACE_SECONDS
 
@@ -193,12 +204,6 @@ class RequestState(Slot):
             with anyio.CancelScope(shield=True):
                 await execution.finish(*self._find_ending(execution, error))
         self._error = None  # Its traceback refers to this object, so only the garbage collector could free them.
-        if self._last_send is not None:
-            if error is not None and not isinstance(error, Exception):
-                self._last_send.cancel()
-                return
-            with suppress(OSError):
-                await self._last_send  # The client may only be slow.
 
     def _find_ending(self, execution: Execution, error: BaseException | None) -> tuple[Response | None, Ending]:
         relay = self._relay
