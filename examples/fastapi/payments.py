@@ -38,7 +38,7 @@ class NewPayment(BaseModel):
 @router.post("/payments", status_code=201, dependencies=[Depends(idempotency.resumable())])
 async def pay(payment: NewPayment, account_id: Account, db: Db, response: Response) -> dict[str, Any]:
     operation = oncekey.current_operation()
-    await db.commit()  # Ends the transaction that authentication may have begun.
+    await db.commit()  # Authentication may have begun a transaction, and `once` needs to begin its own.
 
     # 1. Save the payment. A retry gets the same ID, so Stripe sees the same parameters.
     async with oncekey.once(db, scope=account_id, key=operation.derive_key("save"), payload=payment) as save:

@@ -115,7 +115,7 @@ def test_fastapi_sample_replays(page: Path, heading: str, path: str) -> None:
 def test_django_samples_replay_and_commit_the_job_with_the_order() -> None:
     url, guide = Database.create(install=False).url(), GUIDES / "django.md"
     found = [*samples(guide, "Set up"), *samples(guide, "Mark a view"), *samples(CONSUMERS, "Work after the commit")]
-    subprocess.run([sys.executable, APPS / "django_guide.py", url, *found], check=True)
+    subprocess.run([sys.executable, APPS / "django_guide.py", url, *found, *samples(guide, "Tests")], check=True)
 
 
 def test_payment_samples_are_the_code_of_the_example() -> None:

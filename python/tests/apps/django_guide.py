@@ -1,6 +1,7 @@
 """Builds a project from the guides' Django samples, which are its arguments after the database's URL."""
 
 import sys
+from types import SimpleNamespace
 from typing import Any
 
 import django
@@ -86,3 +87,4 @@ for target in ("/api/groups", "/api/orders", "/orders/1/pay", "/orders"):
         response = client.post(target, {"name": target}, headers={"Idempotency-Key": target})
         assert (response.status_code, response.get("Idempotent-Replayed")) == (201, replayed), response.content
 assert [job.args for job in ProcrastinateJob.objects.all()] == [{"order_id": Group.objects.get(name="/orders").pk}]
+views["test_retry_is_replayed"](SimpleNamespace(client=client))
