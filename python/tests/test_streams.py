@@ -111,10 +111,12 @@ def test_stream_that_a_shutdown_ends_early_is_unknown(database: Database) -> Non
             database.wait_for_record("key", "unknown")
 
 
-@pytest.mark.parametrize("ending", ["insert order", "large", "stream large"])
-def test_response_is_recorded_if_its_http_2_connection_has_closed(database: Database, ending: str) -> None:
+@pytest.mark.parametrize(("ending", "middleware"), [("insert order", ""), ("large", ""), ("large", "yes")])
+def test_response_is_recorded_if_its_http_2_connection_has_closed(
+    database: Database, ending: str, middleware: str
+) -> None:
     command = ["hypercorn", "fastapi_app:app", "--bind", "fd://{fd}", "--workers", "0"]
-    with Server(database, command, {"DRIVER": "asyncpg", "OPTIONS": "{}"}) as server:
+    with Server(database, command, {"DRIVER": "asyncpg", "OPTIONS": "{}", "HTTP_MIDDLEWARE": middleware}) as server:
         server.client = httpx.Client(base_url=server.client.base_url, http1=False, http2=True, trust_env=False)
         server.client.timeout = httpx.Timeout(TIMEOUT)
         server.client.headers["Accept-Encoding"] = "identity"

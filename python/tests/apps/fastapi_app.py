@@ -185,6 +185,8 @@ async def authorize(db: Db, account: Annotated[str | None, Depends(authenticate)
 
 
 app = FastAPI(lifespan=lifespan)
+if os.environ.get("HTTP_MIDDLEWARE"):  # It sends every body as a stream.
+    app.middleware("http")(lambda request, call_next: call_next(request))
 app.add_middleware(CORSMiddleware, allow_origins=["https://shop.example"])
 options = steps.options()
 is_behind_gateway = options.pop("gateway", False)

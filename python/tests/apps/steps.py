@@ -75,11 +75,9 @@ def task(tag: str) -> None:
 def stream(tag: str, how: str) -> Iterator[bytes]:
     """After the first piece, `save` waits at the gate, goes on and adds a row. `crash` raises. `endless` never ends.
 
-    `once` sends a piece from inside a block, and `large` sends one that fills the server's buffer.
+    `once` sends a piece from inside a block.
     """
     yield b"a"
-    if how == "large":
-        yield bytes(500_000)
     if how == "crash":
         raise RuntimeError("crash")
     if how == "save":
