@@ -1,12 +1,15 @@
 """Streamed responses, whose pieces may be where the work is done."""
 
+import json
 import signal
+import socket
 from collections.abc import Iterator
 
 import django
 import httpx
 import pytest
-from harness import TIMEOUT, Database, Route, Server, is_replay, problem, unique, wait_until
+from h2.connection import H2Connection
+from harness import Database, Route, Server, is_replay, problem, unique, wait_until
 
 KINDS = ["sqlalchemy+asyncpg", "gunicorn", "uvicorn"]
 
@@ -117,14 +120,20 @@ def test_response_is_recorded_if_its_http_2_connection_has_closed(
 ) -> None:
     command = ["hypercorn", "fastapi_app:app", "--bind", "fd://{fd}", "--workers", "0"]
     with Server(database, command, {"DRIVER": "asyncpg", "OPTIONS": "{}", "HTTP_MIDDLEWARE": middleware}) as server:
-        server.client = httpx.Client(base_url=server.client.base_url, http1=False, http2=True, trust_env=False)
-        server.client.timeout = httpx.Timeout(TIMEOUT)
-        server.client.headers["Accept-Encoding"] = "identity"
-        assert server.post("/ordinary", "stays", ending).http_version == "HTTP/2"
-        with database.gate():
-            server.client.timeout = httpx.Timeout(None, read=1)
-            with pytest.raises(httpx.ReadTimeout):
-                server.post("/ordinary", "key", f"wait, sleep 0.2, {ending}")
-            server.client.close()
-            database.wait_for_record("key", "processing")
+        with database.gate() as wait_for_handler, send_over_http_2(server, f"wait, sleep 0.2, {ending}") as client:
+            wait_for_handler()
+            client.close()
         database.wait_for_record("key", "completed")
+
+
+def send_over_http_2(server: Server, steps: str) -> socket.socket:
+    """Unlike httpx, this keeps the default window of 64 KiB, which a large response fills."""
+    head = {":method": "POST", ":scheme": "http", ":authority": "a", ":path": "/ordinary"}
+    head |= {"x-account": "alice", "idempotency-key": "key", "content-type": "application/json"}
+    connection = H2Connection()
+    connection.initiate_connection()
+    connection.send_headers(1, list(head.items()))
+    connection.send_data(1, json.dumps({"tag": "key", "steps": steps}).encode(), end_stream=True)
+    client = socket.create_connection(server.address)
+    client.sendall(connection.data_to_send())
+    return client
