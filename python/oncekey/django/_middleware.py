@@ -25,6 +25,7 @@ from oncekey.django._store import note_request, start_serving
 from oncekey.django._views import find_protection, is_atomic_request
 
 _NO_CALLER = 'ONCEKEY["SCOPE"] found no caller with an ID; make that function authenticate as the view does'
+_BYPASSED = "another middleware answered from `process_view`, so Django skipped oncekey's; mark the view"
 
 
 class IdempotencyMiddleware:
@@ -102,10 +103,13 @@ class IdempotencyMiddleware:
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: object) -> HttpResponse | None:
         """Protects a path of `ONCEKEY["PATHS"]`, unless its view has a decorator or a mixin that will."""
-        config = configuration()
         state: RequestState | None = getattr(request, STATE, None)
+        if state is None:
+            return None
+        state.is_bypassed = False
+        config = configuration()
         method = request.method or ""
-        if state is None or not config.paths or config.is_exempt(request.path_info) or find_protection(view, method):
+        if not config.paths or config.is_exempt(request.path_info) or find_protection(view, method):
             return None
         if not config.is_listed(request.path_info):
             if _messages.has_key_header(request, config.settings):
@@ -139,6 +143,8 @@ class IdempotencyMiddleware:
             state.note_exception(exception)
 
     def _finish(self, request: HttpRequest, state: RequestState, response: HttpResponseBase) -> HttpResponseBase:
+        if state.is_bypassed and _is_listed_with_key(request):
+            state.omission = _BYPASSED
         if state.omission is not None and response.status_code < 300:
             self._report_unprotected(_messages.route_of(request), state.omission)
         return state.finish(response)
@@ -149,9 +155,15 @@ class IdempotencyMiddleware:
         if route not in self._reported_routes and configuration().settings.enabled:
             self._reported_routes.add(route)
             # A listed path that protects nothing looks as if it did, so an error tracker should hear of it.
-            level = logging.ERROR if omission is _NO_CALLER else logging.WARNING
+            level = logging.ERROR if omission in (_NO_CALLER, _BYPASSED) else logging.WARNING
             message = '%s ran unprotected, because %s, or add the path to ONCEKEY["EXEMPT_PATHS"]'
             logger.log(level, message, route, omission)
+
+
+def _is_listed_with_key(request: HttpRequest) -> bool:
+    config = configuration()
+    is_listed = config.is_listed(request.path_info) and not config.is_exempt(request.path_info)
+    return is_listed and _messages.has_key_header(request, config.settings)
 
 
 def _on_request_started(sender: type, environ: dict[str, Any] | None = None, **_: object) -> None:

@@ -53,6 +53,9 @@ class RequestState(Slot):
     omission: str | None = None
     """Why `ONCEKEY["PATHS"]` leaves a request with a key unprotected."""
 
+    is_bypassed = True
+    """Whether neither `process_view` nor a marked view has seen the request."""
+
     _execution: Execution | None = None
     _ending = Ending.RETURNED
     _scope: object = None
@@ -85,7 +88,7 @@ class RequestState(Slot):
 
         `view_request` is the request as the view gets it. It is None if `ONCEKEY["PATHS"]` protects the view.
         """
-        self.omission = None
+        self.omission, self.is_bypassed = None, False
         if self._execution is not None and self._is_rolled_back and settings.mode is Mode.TRANSACTIONAL:
             # Middleware calls the view again after its exception, which has freed the key.
             run_sync(self._execution.abandon())

@@ -71,6 +71,7 @@ from django.test.runner import DiscoverRunner
 from django.test.utils import CaptureQueriesContext
 from django.urls import path
 from django.utils.decorators import method_decorator
+from django.utils.deprecation import MiddlewareMixin
 from django.views import View
 from django.views.decorators.cache import never_cache
 from drf_spectacular.generators import SchemaGenerator
@@ -187,6 +188,11 @@ def create_entry(request: Any, entry: NewEntry) -> int:
     if entry.name == "declined":
         raise HttpError(402, str(uuid.uuid4()))
     return entry_id
+
+
+class CallView(MiddlewareMixin):
+    def process_view(self, request: Any, view: Any, args: Any, kwargs: Any) -> Any:
+        return view(request, *args, **kwargs)
 
 
 def wrap_in_transaction(get_response: Any) -> Any:
@@ -383,6 +389,14 @@ class Requests(SignedIn):
                 self.post(url)
         (warning,) = logs.output
         assert "/api/entries ran unprotected" in warning
+
+    @modify_settings(MIDDLEWARE={"prepend": f"{__name__}.CallView"})
+    def test_middleware_that_calls_a_listed_view_by_itself_is_reported(self) -> None:
+        with self.assertLogs("oncekey", "ERROR") as logs:
+            for url in ("/api/exempt", "/api/transactional", "/api/function"):
+                assert self.post(url, name=url, key=url).status_code < 300
+        (error,) = logs.output
+        assert "/api/function ran unprotected, because another middleware" in error
 
     def test_listed_view_keeps_its_own_mode(self) -> None:
         self.check_retry("/api/transactional", "a", 201, ["a"])
