@@ -36,6 +36,7 @@ def route(request: pytest.FixtureRequest) -> Iterator[Route]:
         ("discard, return 200", True),
         ("discard, return 500", False),
         ("violate, return 409", True),
+        ("violate, return 201", False),
         ("handled 500", True),  # The project's exception handler does not call `set_rollback`.
         ("task, template", True),
         ("template SELECT 1 / 0", True),

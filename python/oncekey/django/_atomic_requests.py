@@ -30,6 +30,7 @@ class _Savepoint(Enum):
     OPEN = auto()
     RELEASED = auto()
     ROLLED_BACK = auto()
+    ABORTED = auto()  # It was rolled back without the view's knowledge, after a database error that the view caught.
     RETRYING = auto()  # After a deadlock or a serialization failure, another transaction is open, without the claim.
 
 
@@ -73,7 +74,7 @@ class AtomicRequestExecution(TransactionalExecution):
     def _release(self, execute: Callable[..., Any], *arguments: Any) -> Any:
         if self._connection.is_aborted():
             # The view has caught a database error. Django's COMMIT would roll back without a word, and so does this.
-            self._savepoint = _Savepoint.ROLLED_BACK
+            self._savepoint = _Savepoint.ABORTED
             return execute(f"ROLLBACK TO SAVEPOINT {self._savepoint_name}", *arguments)
         # Django would have committed by now, so a template whose query fails must not undo the view's writes.
         # The commit releases both savepoints.
@@ -96,6 +97,8 @@ class AtomicRequestExecution(TransactionalExecution):
     def declared_outcome(self, response: Response | None) -> Outcome | None:
         if self._savepoint is _Savepoint.RETRYING and response is not None and response.status >= 500:
             return "failed"  # Nobody has finished the operation. What the error handlers wrote still commits.
+        if self._savepoint is _Savepoint.ABORTED and response is not None and response.status < 400:
+            return "failed"  # The view's writes are lost, so a retry must not be told of a success.
         return super().declared_outcome(response)
 
     def _recover(self) -> None:
@@ -111,7 +114,8 @@ class AtomicRequestExecution(TransactionalExecution):
         self._watch.close()
         # If the savepoint was not seen to end, a response commits. That keeps only what Django has not undone.
         if ending is not Ending.INTERRUPTED and self._savepoint not in (_Savepoint.AWAITED, _Savepoint.OPEN):
-            ending = Ending.RAISED if self._savepoint is _Savepoint.ROLLED_BACK else Ending.RETURNED
+            is_undone = self._savepoint in (_Savepoint.ROLLED_BACK, _Savepoint.ABORTED)
+            ending = Ending.RAISED if is_undone else Ending.RETURNED
         return await super()._settle(response, ending)
 
     async def _commit(self, record: Response | None) -> Found | None:
