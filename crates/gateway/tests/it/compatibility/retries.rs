@@ -44,6 +44,7 @@ const RETRIED: &[(&str, &[Answer])] = &[
     ("rate-limited", &[Status(429, &[])]),
     // A waiting duplicate gets the first attempt's failure as a replay, although the key is free again (W4).
     ("shared-failure", &[Status(503, &[REPLAYED, RETRY_SOON])]),
+    ("shared-failure-without-a-pause", &[Status(500, &[REPLAYED])]),
     ("truncated", &[Truncated]),
 ];
 
