@@ -11,7 +11,7 @@ WITHOUT_ADMIN = """
 import sys, django
 from django.conf import settings
 from django.core.management import call_command
-settings.configure(INSTALLED_APPS=["oncekey.django"], ONCEKEY={"ENABLED": False})
+settings.configure(INSTALLED_APPS=["oncekey.django"], DATABASES={"default": {}}, ONCEKEY={"ENABLED": False})
 django.setup()
 call_command("makemigrations", "oncekey", check=True, dry_run=True, skip_checks=False)
 assert "django.contrib.admin" not in sys.modules

@@ -346,7 +346,7 @@ def test_refusal_is_final(payment: Payment, changes: dict[str, Any], code: str, 
     payment = replace(payment, **changes)
     if has_crashed:
         payment.crash_in_provider_call()
-    refused, retry = payment.retry_after(PAST_THE_LEASE), payment.retry_after(PAST_THE_LEASE)
+    refused, retry = payment.retry_after(PAST_THE_LEASE), payment.post()
     assert (refused.status_code, refused.json()) == (402, {"detail": code})
     assert "oncekey-outcome" not in refused.headers
     assert (retry.status_code, retry.content, is_replay(retry)) == (402, refused.content, True)

@@ -118,7 +118,8 @@ def test_status_and_outcome_header_decide_whether_a_retry_executes(route: Route)
 def test_streamed_or_large_response_is_delivered_and_never_repeated(route: Route, step: str, size: int) -> None:
     """The first response carries the writes and the work after the commit, as it does without oncekey (P16)."""
     key, steps = unique(), f"insert order, task, {step}"
-    first, retry = route.post(key, steps), route.post(key, steps)
+    # Older versions of Django compress each piece of an asynchronous stream by itself, and httpx reads only the first.
+    first, retry = route.post(key, steps, accept_encoding="identity"), route.post(key, steps)
     assert (first.status_code, len(first.content)) == (200, size)
     if (route.path, step) == ("/ordinary", "stream"):
         assert (is_replay(retry), retry.content) == (True, first.content)

@@ -70,6 +70,8 @@ def test_feed_that_declares_its_outcome_stops_with_its_client(server: Server) ->
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_stream_that_goes_on_too_long_without_its_client_is_unknown(database: Database, kind: str) -> None:
+    if kind == "uvicorn" and django.VERSION < (5, 0):
+        pytest.skip("Django does not notice a disconnect yet")
     with Server.start(database, kind, stream_grace=0.2) as server:
         leave_after_the_first_piece(Route(server, "/ordinary"), "key", "stream endless")
         database.wait_for_record("key", "unknown")
