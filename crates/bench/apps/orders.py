@@ -37,7 +37,7 @@ TABLES = """
 def prepare_count():
     """Returns the worker's process ID, for a count of its instructions.
 
-    A full garbage collection costs as much as a dozen requests. One now keeps it from falling into some counts only.
+    It collects first, so that no count pays for the garbage of the startup.
     """
     gc.collect()
     return os.getpid()
