@@ -32,7 +32,7 @@ DECLARE
     ]) PLACING 'oncekey/operation/v1' FROM 1));
 BEGIN
     -- Set the version to 8 and the variant to that of RFC 9562.
-    RETURN encode(substr(set_byte(set_byte(hash, 6, get_byte(hash, 6) & 15 | 128), 8, get_byte(hash, 8) & 63 | 128), 1, 16), 'hex');
+    RETURN encode(substr(set_byte(set_byte(hash, 6, get_byte(hash, 6) & 15 | 128), 8, get_byte(hash, 8) & 63 | 128), 1, 16), 'hex')::uuid;
 END
 $$;
 
@@ -156,7 +156,8 @@ CREATE FUNCTION oncekey._is_abandoned(id uuid, token uuid) RETURNS boolean LANGU
 #variable_conflict use_variable
 BEGIN
     IF current_setting('transaction_isolation') = 'read committed' THEN
-        RETURN EXISTS (SELECT FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token);
+        PERFORM FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token;
+        RETURN FOUND;
     END IF;
     -- Only an insert notices a row that the snapshot does not show.
     INSERT INTO oncekey.idempotency_abandoned VALUES (id, token, 'infinity') ON CONFLICT DO NOTHING;
@@ -196,7 +197,7 @@ BEGIN
         RETURN false;
     ELSE
         deadline := started + lease;
-        lease_micros := date_part('epoch', lease) * 1e6;
+        lease_micros := (date_part('epoch', lease) * 1e6)::bigint;
     END IF;
     IF replaced.id IS NOT NULL THEN
         DELETE FROM oncekey.idempotency_keys AS k WHERE k.id = (
@@ -348,8 +349,8 @@ BEGIN
     IF NOT FOUND AND current_setting('transaction_isolation') = 'read committed'
         AND concat_ws(E'\n', scope, key, namespace, recipe)
             ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3(?: (?:headers|ignore)=[!-~]+)*$'
-        AND greatest(length(scope), length(key)) <= 255 AND length(namespace) <= 64 AND length(fingerprint) = 32
-        AND length(route || method || path) <= 1024
+        AND greatest(octet_length(scope), octet_length(key)) <= 255 AND octet_length(namespace) <= 64
+        AND length(fingerprint) = 32 AND octet_length(route || method || path) <= 1024
         AND least(ttl, unknown_ttl, lease, idle_timeout) >= '1 millisecond'
         AND greatest(ttl, unknown_ttl) <= '100 years' AND greatest(lease, idle_timeout) <= '24 days'
     THEN
@@ -557,15 +558,23 @@ BEGIN
     ELSIF status IN (204, 304) THEN
         body := '';
     END IF;
-    -- A claim with a lease can be completed late, as long as it has not been replaced, because that tells
-    -- what really happened. A resumable operation can safely run again, so an operator's `failed` stands.
-    UPDATE oncekey.idempotency_keys AS k
-    SET state = 'completed', completed_at = finished, cause = NULL,
-        expires_at = greatest(CASE WHEN token IS NULL THEN k.expires_at END, finished + k.ttl_micros * interval '1 microsecond'),
-        response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
-    WHERE k.id = operation_id AND CASE WHEN token IS NULL THEN k.expires_at IS NOT NULL AND k.completed_at IS NULL
-        ELSE k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state <> 'completed'
-            AND (k.series IS NULL OR k.state <> 'failed') END;
+    IF token IS NULL THEN
+        -- `_insert_claim` has set the state, and an expiry that is usually late enough. `IS TRUE` keeps the
+        -- planner from scanning the index of expiries, which looks as cheap while the table is empty.
+        UPDATE oncekey.idempotency_keys AS k
+        SET completed_at = finished, expires_at = greatest(k.expires_at, finished + k.ttl_micros * interval '1 microsecond'),
+            response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+        WHERE k.id = operation_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE;
+    ELSE
+        -- A claim with a lease can be completed late, as long as it has not been replaced, because that tells
+        -- what really happened. A resumable operation can safely run again, so an operator's `failed` stands.
+        UPDATE oncekey.idempotency_keys AS k
+        SET state = 'completed', cause = NULL,
+            completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
+            response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+        WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state <> 'completed'
+            AND (k.series IS NULL OR k.state <> 'failed');
+    END IF;
     RETURN FOUND AND oncekey._commit_durably();
 END
 $$;
