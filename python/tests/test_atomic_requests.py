@@ -20,6 +20,7 @@ def route(request: pytest.FixtureRequest) -> Iterator[Route]:
         ("nested b", True),
         ("task", True),
         ("failing-task", True),
+        ("deadlocking-task", True),
         ("return 402", True),
         ("return 500", True),
         ("return 502", True),
@@ -37,6 +38,9 @@ def route(request: pytest.FixtureRequest) -> Iterator[Route]:
         ("discard, return 500", False),
         ("violate, return 409", True),
         ("violate, return 201", False),
+        ("violate-orm, return 409", True),
+        ("violate-orm, return 201", False),
+        ("violate-orm, return 302", False),
         ("handled 500", True),  # The project's exception handler does not call `set_rollback`.
         ("task, template", True),
         ("template SELECT 1 / 0", True),

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from traceback import walk_tb
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -68,6 +69,15 @@ def check_database(wrapper: BaseDatabaseWrapper) -> None:
         raise not_postgresql(f"the database {wrapper.alias!r} uses {wrapper.vendor}")
     if not wrapper.settings_dict["AUTOCOMMIT"]:
         raise ConfigurationError(f"oncekey needs Django's default, AUTOCOMMIT = True, for {wrapper.alias!r}")
+
+
+def _is_from_hook(error: BaseException) -> bool:
+    """Returns whether an `on_commit` hook raised `error`. The writes have then committed, whatever the error says.
+
+    Django commits and runs the hooks in one call. A hook of oncekey's own could mark the commit, but the
+    application's tests would find it in `captureOnCommitCallbacks`.
+    """
+    return any(frame.f_code.co_name == "run_and_clear_commit_hooks" for frame, _ in walk_tb(error.__traceback__))
 
 
 class _Rollback(Exception):  # noqa: N818, because it is not an error
@@ -172,8 +182,7 @@ class DjangoConnection(Connection):
             )
 
     def is_transient(self, error: BaseException) -> bool:
-        # The commit also runs the `on_commit` hooks, whose errors the application must get to see.
-        return isinstance(error, Error) and super().is_transient(error)
+        return isinstance(error, Error) and not _is_from_hook(error) and super().is_transient(error)
 
     def default_settings(self) -> Settings:
         from oncekey.django._settings import configuration  # That package imports this module.

@@ -30,7 +30,7 @@ class _Savepoint(Enum):
     OPEN = auto()
     RELEASED = auto()
     ROLLED_BACK = auto()
-    ABORTED = auto()  # It was rolled back without the view's knowledge, after a database error that the view caught.
+    ABORTED = auto()  # It was rolled back after a database error. A view that caught the error may not know that.
     RETRYING = auto()  # After a deadlock or a serialization failure, another transaction is open, without the claim.
 
 
@@ -59,7 +59,8 @@ class AtomicRequestExecution(TransactionalExecution):
             elif self._savepoint is _Savepoint.OPEN and name == self._savepoint_name:
                 if verb == "RELEASE ":
                     return self._release(execute, *arguments)
-                self._savepoint = _Savepoint.ROLLED_BACK
+                # The ORM asks for this rollback after any error, even one that the view has caught.
+                self._savepoint = _Savepoint.ABORTED if self._connection.is_aborted() else _Savepoint.ROLLED_BACK
         try:
             return execute(sql, *arguments)
         except Exception as error:

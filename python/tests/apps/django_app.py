@@ -19,7 +19,7 @@ from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.conf import settings
 from django.core.asgi import get_asgi_application
 from django.core.wsgi import get_wsgi_application
-from django.db import IntegrityError, OperationalError, connection, transaction
+from django.db import IntegrityError, OperationalError, connection, models, transaction
 from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
 from django.template.response import SimpleTemplateResponse
 from django.urls import path
@@ -119,6 +119,14 @@ from rest_framework.viewsets import ViewSet  # noqa: E402
 from oncekey.django import IdempotentMixin, idempotent  # noqa: E402
 
 
+class Taken(models.Model):
+    name = models.TextField(primary_key=True)
+
+    class Meta:
+        app_label = "test"
+        db_table = "taken"
+
+
 def execute(statement: str) -> list[Any]:
     with connection.cursor() as cursor:
         cursor.execute(statement)
@@ -178,6 +186,9 @@ def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any], *
             case "violate":
                 with suppress(IntegrityError):
                     execute(steps.VIOLATE)
+            case "violate-orm":
+                with suppress(IntegrityError):
+                    Taken.objects.create(name="taken")
             case "commit" if has_block:
                 return None
             case "rollback" if has_block:
@@ -192,6 +203,8 @@ def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any], *
                 transaction.on_commit(lambda: steps.task(tag))
             case "failing-task":
                 transaction.on_commit(fail_to_connect)
+            case "deadlocking-task":
+                transaction.on_commit(lambda: execute(steps.STATEMENTS["deadlock"]))
             case "handled":
                 raise KeyError(int(argument))
             case "template":
