@@ -6,9 +6,9 @@ The claim and the outcome are one statement each, which commits by itself. If th
 lease passes and the outcome is unknown. An ordinary route then holds the key, and a resumable one runs again.
 """
 
-from collections.abc import Callable
+import os
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from uuid import uuid4
 
 from oncekey import _metrics
 from oncekey._drivers.base import Connection
@@ -29,7 +29,7 @@ class _Claim:
     """One try to get a claim. A thread may go on with it after the request has given up."""
 
     identity: Identity
-    token: str
+    token: str  # 32 hexadecimal digits, which PostgreSQL takes as a UUID.
     is_granted: bool = False
     unanswered: int = 0  # The calls that may have made the claim, or may still make it.
     is_given_up: bool = False
@@ -38,7 +38,7 @@ class _Claim:
     @property
     def is_takeover(self) -> bool:
         """Whether an earlier attempt may have taken effect."""
-        return self.series not in (None, self.token)
+        return self.series is not None and self.series.replace("-", "") != self.token
 
 
 class OrdinaryExecution(Execution):
@@ -48,7 +48,7 @@ class OrdinaryExecution(Execution):
         identity = self._identify(scope)
         if identity is None:
             return None
-        claim = _Claim(identity, token=str(uuid4()))
+        claim = _Claim(identity, token=os.urandom(16).hex())
         try:
             found = await self._call_store("claim", lambda own: self._try_claim(own, claim))
             if found.result != "claimed":
@@ -78,8 +78,8 @@ class OrdinaryExecution(Execution):
         claim.unanswered -= 1
         return found
 
-    async def _send_claim(self, connection: Connection, claim: _Claim) -> Found:
-        return await self.store.functions.claim(connection, claim.identity, self.settings, claim.token)
+    def _send_claim(self, connection: Connection, claim: _Claim) -> Awaitable[Found]:
+        return self.store.functions.claim(connection, claim.identity, self.settings, claim.token)
 
     def _abandonment(self, claim: _Claim) -> Write:
         operation_id = claim.identity.operation_id
@@ -138,7 +138,7 @@ class OrdinaryExecution(Execution):
                 # Otherwise a slow handler with an impatient client would never finish.
                 is_current = await functions.complete_series(connection, operation_id, response, settings, series)
             else:
-                is_current = await functions.complete(connection, operation_id, response, settings, token)
+                is_current = await functions.complete_lease(connection, operation_id, response, settings, token)
             if not is_current and decision.outcome != "released":
                 _metrics.fenced_writes.inc()
                 logger.warning("outcome rejected: the claim of operation %s was replaced or purged", operation_id)

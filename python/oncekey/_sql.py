@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from functools import cache, lru_cache
 from typing import Any, Literal
+from uuid import UUID
 
 from oncekey import _core
 from oncekey._drivers.base import Connection
@@ -24,7 +25,8 @@ _CLAIM = (
     "result = 'completed' AND current_setting('synchronous_standby_names') <> '' "
     f"FROM oncekey.claim({_CLAIM_ARGUMENTS}, {{resumable}})"
 )
-_COMPLETE = "SELECT oncekey.complete_raw(%s::text::uuid, %s::text::uuid, %s, %s, %s)"
+_COMPLETE = "SELECT oncekey.complete_raw(%s::text::uuid, NULL, %s, %s, %s)"
+_COMPLETE_LEASE = "SELECT oncekey.complete_raw(%s::text::uuid, %s::text::uuid, %s, %s, %s)"
 _COMPLETE_SERIES = "SELECT oncekey.complete_series(%s::text::uuid, %s::text::uuid, %s, %s, %s)"
 _LOOKUP = (
     "SELECT result, status, headers::text, body, claim_age_seconds, lease_left_seconds, "
@@ -170,18 +172,19 @@ class Functions:
         (is_done,) = await self._call(connection, statement, operation_id, token)
         return bool(is_done)
 
-    async def complete(
-        self,
-        connection: Connection,
-        operation_id: str,
-        response: Response,
-        settings: Settings,
-        token: str | None = None,
-    ) -> bool:
-        """Records as much of a response as the settings allow. Returns False if the claim is no longer current."""
+    async def complete(self, connection: Connection, operation_id: str, response: Response, settings: Settings) -> bool:
+        """Records as much of a response as the settings allow. Returns False unless the transaction has the claim."""
         lines, body = _recorded_parts(response, settings)
-        (is_current,) = await self._call(connection, _COMPLETE, operation_id, token, response.status, lines, body)
-        if not is_current and token is not None:
+        (is_current,) = await self._call(connection, _COMPLETE, operation_id, response.status, lines, body)
+        return bool(is_current)
+
+    async def complete_lease(
+        self, connection: Connection, operation_id: str, response: Response, settings: Settings, token: str
+    ) -> bool:
+        """Like `complete`, for a claim with a lease. Returns False if it is no longer current."""
+        lines, body = _recorded_parts(response, settings)
+        (is_current,) = await self._call(connection, _COMPLETE_LEASE, operation_id, token, response.status, lines, body)
+        if not is_current:
             # Only `finish` recognizes an earlier call whose commit was not acknowledged.
             claim = _claim_text(operation_id, token)
             (is_current,) = await self._call(connection, _FINISH, claim, "completed", response.status, "{}", None, "")
@@ -295,7 +298,7 @@ def _claim_parameters(identity: Identity, token: str | None) -> tuple[object, ..
 
 def _claim_text(operation_id: str, token: str | None) -> str:
     """Returns the claim as `oncekey.claim` does."""
-    return f"sql:{operation_id}" if token is None else f"lease:{operation_id}:{token}"
+    return f"sql:{operation_id}" if token is None else f"lease:{operation_id}:{UUID(token)}"
 
 
 def _recorded_parts(response: Response, settings: Settings) -> tuple[str, bytes | None]:

@@ -1,6 +1,6 @@
 """asyncpg connections and pools."""
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -91,8 +91,9 @@ class AsyncpgConnection(Connection):
     async def execute(self, statement: str) -> None:
         await self.native.execute(statement)
 
-    async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
-        return tuple(await self.native.fetchrow(number_placeholders(statement), *parameters))
+    def fetch_row(self, statement: str, *parameters: object) -> Awaitable[Sequence[Any]]:
+        row: Awaitable[Sequence[Any]] = self.native.fetchrow(number_placeholders(statement), *parameters)
+        return row
 
     async def close(self) -> None:
         await self.native.close()

@@ -68,7 +68,7 @@ class Connection(ABC):
     async def execute(self, statement: str) -> None: ...
 
     @abstractmethod
-    async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
+    def fetch_row(self, statement: str, *parameters: object) -> Awaitable[Sequence[Any]]:
         """Runs a statement whose placeholders are `%s`, and returns its only row."""
 
     @abstractmethod

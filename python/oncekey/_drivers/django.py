@@ -89,6 +89,7 @@ class DjangoConnection(Connection):
 
     is_async = False
     _block: transaction.Atomic | None = None
+    _last_cursor: Any = None
 
     def in_transaction(self) -> bool:
         """The atomic blocks of a test do not count, because the code under test does not have them."""
@@ -164,7 +165,9 @@ class DjangoConnection(Connection):
             native.ensure_connection()
         if native.Database.__name__ == "psycopg2":
             return native.connection.cursor()  # It cannot send parameters separately.
-        return native.Database.Cursor(native.connection)
+        if self._last_cursor is None or self._last_cursor.connection is not native.connection:
+            self._last_cursor = native.Database.Cursor(native.connection)
+        return self._last_cursor
 
     async def close(self) -> None:
         self.native.close()

@@ -1,6 +1,6 @@
 """SQLAlchemy and SQLModel: sessions, connections, engines and sessionmakers, synchronous and asynchronous."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import nullcontext, suppress
 from typing import Any
 
@@ -47,21 +47,24 @@ def adapt(source: Any) -> Connection | Pool | None:
 class _Text(str):
     """A parameter that SQLAlchemy's logs and errors do not show, because it may be a key or a response."""
 
+    __slots__ = ()
+
     def __repr__(self) -> str:
         return "<hidden>"
 
 
 class _Bytes(bytes):
+    __slots__ = ()
+
     def __repr__(self) -> str:
         return "<hidden>"
 
 
-def _hide(parameter: object) -> object:
-    if isinstance(parameter, str):
-        return _Text(parameter)
-    if isinstance(parameter, bytes):
-        return _Bytes(parameter)
-    return parameter
+_HIDDEN: dict[type, type] = {str: _Text, bytes: _Bytes}
+
+
+def _hide(parameters: Sequence[object]) -> tuple[object, ...]:
+    return tuple([_HIDDEN[type(value)](value) if type(value) in _HIDDEN else value for value in parameters])
 
 
 class _SqlalchemyConnection(Connection):
@@ -87,14 +90,14 @@ class _SqlalchemyConnection(Connection):
         options = {"no_parameters": True}
         await self._call(lambda: self._postgresql().exec_driver_sql(statement, execution_options=options))
 
-    async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
+    def fetch_row(self, statement: str, *parameters: object) -> Awaitable[Sequence[Any]]:
         def fetch() -> Sequence[Any]:
             connection = self._postgresql()
             is_numbered = connection.dialect.paramstyle == "numeric_dollar"
             text = number_placeholders(statement) if is_numbered else statement
-            return connection.exec_driver_sql(text, tuple(map(_hide, parameters))).one()
+            return connection.exec_driver_sql(text, _hide(parameters)).fetchall()[0]
 
-        return await self._call(fetch)
+        return self._call(fetch)
 
     def _postgresql(self) -> sqlalchemy.Connection:
         connection = self._connection()
@@ -164,7 +167,8 @@ class OrmSession(_SqlalchemyConnection):
             return TransactionState.ABORTED
         if not self._transaction.is_active and not self._was_rolled_back:
             raise ended_by_application()
-        await self._call(self._session.flush)
+        if self._session.new or self._session.dirty or self._session.deleted:
+            await self._call(self._session.flush)
         return TransactionState.RESTARTED if self._was_rolled_back else TransactionState.INTACT
 
     async def commit(self) -> None:
@@ -186,8 +190,9 @@ class OrmSession(_SqlalchemyConnection):
                     set_committed_value(instance, name, value)
 
     def _stop_watching(self) -> None:
-        with suppress(KeyError, ValueError):
-            self._session.info[_WATCHERS].remove(self)
+        watchers = self._session.info.get(_WATCHERS, [])
+        if self in watchers:
+            watchers.remove(self)
         self._is_unused = False
         if vars(self._session).get("connection") == self._refuse_isolation_level:
             del self._session.connection
@@ -195,7 +200,7 @@ class OrmSession(_SqlalchemyConnection):
 
 def _loaded_attributes(session: Session) -> list[tuple[object, str, object]]:
     """Returns the attributes that a commit would keep, and whose values a rollback cannot change."""
-    if session.expire_on_commit or session.info.get(_HAS_FLUSHED):
+    if session.expire_on_commit or not session.identity_map or session.info.get(_HAS_FLUSHED):
         return []
     loaded: list[tuple[object, str, object]] = []
     for instance in session.identity_map.values():

@@ -22,6 +22,8 @@ from oncekey._options import Settings
 
 _INPUT = "oncekey.input"  # A key of the WSGI environment.
 
+_variable_name = cache(HttpHeaders.to_wsgi_name)
+
 
 class _Input:
     """Notes whether `wsgi.input` ends early. WSGI servers and Django pass such a body on as if it were complete."""
@@ -81,7 +83,7 @@ def _header_name(variable: str) -> bytes | None:
 
 
 def has_key_header(request: HttpRequest, settings: Settings) -> bool:
-    return HttpHeaders.to_wsgi_name(settings.key_header) in request.META
+    return _variable_name(settings.key_header) in request.META
 
 
 def keep_body(request: HttpRequest, limit: int) -> bool:

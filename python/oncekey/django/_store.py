@@ -8,7 +8,7 @@ import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any
 
 from django.conf import settings as django_settings
@@ -172,13 +172,18 @@ class _TimedConnection(DjangoConnection):
 
     def __init__(self, native: Any, timeout: timedelta) -> None:
         super().__init__(native)
-        self._milliseconds = int(timeout.total_seconds() * 1000)
+        self._timeout = timeout
 
     async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
-        setting = f"set_config('lock_timeout', '{self._milliseconds}', true)"
-        # A condition runs before the select list. Only a subquery, which costs more, also runs before FROM.
-        condition = f"(SELECT {setting})" if " FROM " in statement else setting
-        return await super().fetch_row(f"{statement} WHERE {condition} IS NOT NULL", *parameters)
+        return await super().fetch_row(_with_lock_timeout(statement, self._timeout), *parameters)
+
+
+@lru_cache(maxsize=1024)
+def _with_lock_timeout(statement: str, timeout: timedelta) -> str:
+    setting = f"set_config('lock_timeout', '{int(timeout.total_seconds() * 1000)}', true)"
+    # A condition runs before the select list. Only a subquery, which costs more, also runs before FROM.
+    condition = f"(SELECT {setting})" if " FROM " in statement else setting
+    return f"{statement} WHERE {condition} IS NOT NULL"
 
 
 class TestCaseStore(DjangoStore):

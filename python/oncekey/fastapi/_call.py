@@ -1,6 +1,7 @@
 """Calls an application's routes for one request, and answers in the handler's place if that must not run."""
 
 import asyncio
+from collections.abc import Awaitable
 from contextlib import suppress
 from enum import Enum, auto
 
@@ -12,7 +13,7 @@ from oncekey._errors import logger
 from oncekey._execution import Execution
 from oncekey._messages import ProblemError, Request, Response, body_too_large
 from oncekey.fastapi._request import RequestBody, to_request
-from oncekey.fastapi._response import send_response
+from oncekey.fastapi._response import discard, send_response
 from oncekey.fastapi._routes import ProtectedRoute, RouteTable
 from oncekey.fastapi._state import RequestState
 
@@ -88,7 +89,7 @@ class RouteCall:
             if self._execution is None:
                 request = self._read_request()
                 self._execution = route.create_execution(request)
-                if request.may_have_key(self._execution.settings):
+                if route is self._keyed_route or self._may_have_key(route):
                     request.body = await self._body.read_all(route.settings.max_request_size)
             connection = route.adapt(db)
             has_exit_code = route.has_exit_code or self.routes.has_exit_code
@@ -140,11 +141,10 @@ class RouteCall:
         self.handler = Handler.SKIPPED
         raise Skipped
 
-    async def _send_own(self, message: Message) -> None:
+    def _send_own(self, message: Message) -> Awaitable[None]:
         if self.handler is Handler.RUNS:
-            await self.state.relay(message, self._send)
-        elif self.handler is Handler.UNDECIDED:
-            await self._send(message)
+            return self.state.relay(message, self._send)
+        return self._send(message) if self.handler is Handler.UNDECIDED else discard(message)
 
     def _may_have_key(self, route: ProtectedRoute) -> bool:
         return self._read_request().may_have_key(route.current_settings())

@@ -1,6 +1,7 @@
 """Carries the handler's response to the client, and to its record."""
 
 import asyncio
+from collections.abc import Awaitable
 
 import anyio
 from starlette.types import Message, Send
@@ -23,6 +24,10 @@ async def send_response(response: Response, send: Send) -> None:
     await send({"type": "http.response.body", "body": body})
 
 
+async def discard(message: Message) -> None:
+    await anyio.lowlevel.checkpoint()
+
+
 class ResponseRelay:
     """Takes the place of `send` for one response, and keeps a copy of it. `start` is its first message."""
 
@@ -32,11 +37,14 @@ class ResponseRelay:
     has_commit_failed = False
     """Whether the client got another response instead. `send` has then raised `NotCommittedError`."""
 
-    def __init__(self, execution: Execution, start: Message, ending: Ending, *, stores_body: bool) -> None:
+    def __init__(
+        self, execution: Execution, start: Message, ending: Ending, *, stores_body: bool, is_generator: bool
+    ) -> None:
         headers = [(name.lower(), value) for name, value in start.get("headers", ())]
         self.response = Response(start["status"], headers, None)
         self.ending = ending
         self._execution = execution
+        self._is_generator = is_generator
         self._producer = asyncio.current_task()
         self._copy = BodyCopy(execution.settings.max_response_size) if stores_body and execution.has_claim else None
         self._held: list[Message] | None = [] if execution.settings.has_transaction else None
@@ -52,22 +60,28 @@ class ResponseRelay:
         if not self.is_complete and not self.stops_with_client():
             self.ending = Ending.INTERRUPTED
 
-    def is_event_stream(self) -> bool:
-        return dict(self.response.headers).get(b"content-type", b"").startswith(b"text/event-stream")
+    def may_raise_later(self) -> bool:
+        """If a generator of server-sent events fails, FastAPI ends the body as usual, and raises afterwards."""
+        media_type = dict(self.response.headers).get(b"content-type", b"")
+        return self._is_generator and media_type.startswith(b"text/event-stream")
 
-    async def send(self, message: Message, send: Send) -> None:
+    def send(self, message: Message, send: Send) -> Awaitable[None]:
         if message["type"] == "http.response.start":
             message = {**message, "headers": self._execution.client_headers(self.response.headers)}
         elif not self.is_complete:
             self._collect(message)
         if self._held is not None:
-            await self._send_after_commit(self._held, message, send)
-            return
-        if message["type"] == "http.response.start" and not self._execution.records_body(self.response, self.ending):
-            await self.record()
-        await send(message)
+            return self._send_after_commit(self._held, message, send)
+        return self._send_now(message, send)
 
-    async def record(self) -> None:
+    async def _send_now(self, message: Message, send: Send) -> None:
+        if message["type"] == "http.response.start" and not self._execution.records_body(self.response, self.ending):
+            await self._record()
+        await send(message)
+        if self.is_complete and self._execution.settings.commits_before_response and not self.may_raise_later():
+            await self._record()
+
+    async def _record(self) -> None:
         """Finishes the execution now, instead of when the application returns."""
         with anyio.CancelScope(shield=True):  # A disconnect cancels the task that sends a stream.
             await self._execution.finish(self.response, self.ending)

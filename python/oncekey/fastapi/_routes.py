@@ -71,6 +71,7 @@ class ProtectedRoute:
         self.is_generator = is_generator(route.endpoint)
         self.needs_admission = self.database.is_synchronous or route.uses_thread_before(self.protection)
         self._app = app
+        self._execution_class = _EXECUTIONS[self.settings.mode]
         self._parameters_before = route.parameters_before(self.protection, {})
         self._is_async = inspect.iscoroutinefunction(route.endpoint)
         self._check(explicit[:-1])
@@ -87,7 +88,7 @@ class ProtectedRoute:
         settings = self.current_settings()
         if settings.enabled:
             self.database.check()
-        return _EXECUTIONS[settings.mode](self.database.store(), settings, self.route.path, request)
+        return self._execution_class(self.database.store(), settings, self.route.path, request)
 
     def errors_before(self, request: HTTPConnection) -> list[Any]:
         """Returns the validation errors of the dependencies that precede oncekey's.

@@ -6,6 +6,7 @@ success of an ordinary route is recorded only when the whole application has ret
 
 import asyncio
 import time
+from collections.abc import Awaitable
 from contextlib import suppress
 from enum import Enum, auto
 from functools import partial
@@ -22,7 +23,7 @@ from oncekey._messages import Response, server_error
 from oncekey._operation import Slot
 from oncekey._outcome import Ending
 from oncekey.fastapi._internals import precedes_handler
-from oncekey.fastapi._response import NotCommittedError, ResponseRelay
+from oncekey.fastapi._response import NotCommittedError, ResponseRelay, discard
 
 _POLL_SECONDS = 0.05
 
@@ -102,7 +103,7 @@ class RequestState(Slot):
         """Whether the client got another response than the handler's, because the commit failed."""
         return self._relay is not None and self._relay.has_commit_failed
 
-    async def relay(self, message: Message, send: Send) -> None:
+    def relay(self, message: Message, send: Send) -> Awaitable[None]:
         """Takes the handler's response before middleware changes it."""
         assert self.execution is not None
         if self._relay is None and message["type"] == "http.response.start":
@@ -112,18 +113,10 @@ class RequestState(Slot):
             if is_invalid and precedes_handler(error):
                 ending = Ending.NOT_STARTED
             # The response to an invalid request echoes it, with any password.
-            self._relay = ResponseRelay(self.execution, message, ending, stores_body=not is_invalid)
-        relay = self._relay
-        if relay is None:
-            await send(message)
-            return
-        await relay.send(message, send)
-        if relay.is_complete and self.execution.settings.commits_before_response and not self._may_raise_later(relay):
-            await relay.record()
-
-    def _may_raise_later(self, relay: ResponseRelay) -> bool:
-        """If a generator of server-sent events fails, FastAPI ends the body as usual, and raises afterwards."""
-        return self._is_generator and relay.is_event_stream()
+            self._relay = ResponseRelay(
+                self.execution, message, ending, stores_body=not is_invalid, is_generator=self._is_generator
+            )
+        return send(message) if self._relay is None else self._relay.send(message, send)
 
     async def send(self, send: Send, message: Message) -> None:
         """Watches the response that the client gets."""
@@ -131,7 +124,7 @@ class RequestState(Slot):
             self._is_from_middleware = self.is_unanswered
             self._client_status = message["status"]
         if self._left_at is not None and self._hides_disconnect():
-            send = _discard
+            send = discard
         elif not self._is_http_1 and self._is_recording():
             send = partial(self._send_unless_client_leaves, send)
         try:
@@ -216,14 +209,10 @@ class RequestState(Slot):
             return response, Ending.NOT_STARTED
         if self._client_status is None or (self._client_status >= 400 and self._client_status != response.status):
             return response, Ending.REPLACED
-        if self._error is not None and self._may_raise_later(relay):
+        if self._error is not None and relay.may_raise_later():
             return response, Ending.INTERRUPTED
         if self._error is not None:
             # It may be a background task's, which does no harm unless it has passed through code that commits.
             return response, Ending.FAILED_LATER if self._has_exit_code else relay.ending
         # The route has not raised `error`, so middleware has, perhaps in its commit.
         return response, relay.ending if error is None else Ending.FAILED_LATER
-
-
-async def _discard(message: Message) -> None:
-    await anyio.lowlevel.checkpoint()
