@@ -118,6 +118,7 @@ class Execution(ABC):
 
         A duplicate waits for at most `duplicate_wait`, 10 seconds by default, and not for a claim older than that.
         A different request gets `key-reused` at once. Only an open transaction hides its request, so that it waits.
+        On a resumable route, an attempt that ends as unknown frees the key for its waiter.
         """
         assert self._refusal is not None
         try:

@@ -9,6 +9,8 @@ There are four outcomes. A response's status gives the first guess, which `decid
 | unknown   | 502, 504, and 503 without `Retry-After`      | is refused, or runs again if the route is resumable |
 | completed | all others, such as the 500 of an exception  | gets a replay                                       |
 
+`Mode.TRANSACTIONAL` is a route that asks for it. `Mode.ATOMIC_REQUESTS` is a view under `ONCEKEY["TRANSACTIONAL"]`.
+
 Nothing here does I/O or knows a framework. `tests/test_outcome.py` has the rules as a table.
 """
 
@@ -30,7 +32,8 @@ class Ending(Enum):
     """Under `Mode.ATOMIC_REQUESTS`, it means that Django would have committed.
 
     A stream must also have come to its end, with or without its client. That is not needed if the work is done before
-    the body: on a transactional route, for a file, and under `Oncekey-Outcome: completed`.
+    the body: on a transactional route, for a file, and under `Oncekey-Outcome: completed`. A body that is
+    incomplete when the record is written is left out.
     """
 
     RAISED = "the handler raised an exception"

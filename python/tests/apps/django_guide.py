@@ -3,6 +3,7 @@
 import sys
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import django
 from django.conf import settings
@@ -63,12 +64,13 @@ def save_order(request: Any) -> int:
 
 views: dict[str, Any] = {"ModelViewSet": ModelViewSet, "login_required": login_required, "__name__": __name__}
 views |= {"HttpResponse": HttpResponse, "JsonResponse": JsonResponse}
-views |= {"save_order": save_order, "send_receipt": send_receipt}
+views |= {"save_order": save_order, "send_receipt": send_receipt, "carrier": Mock()}
 exec("\n".join(view_samples).replace(": ...", ": return HttpResponse(status=201)"), views)
 urlpatterns = [
     path("api/groups", Plain.as_view({"post": "create"})),
     path("api/orders", views["OrderViewSet"].as_view({"post": "create"}, serializer_class=GroupSerializer)),
     path("orders/<order_id>/pay", views["pay"]),
+    path("shipments", views["ship"]),
     path("orders", views["create_order"]),
 ]
 
@@ -88,3 +90,11 @@ for target in ("/api/groups", "/api/orders", "/orders/1/pay", "/orders"):
         assert (response.status_code, response.get("Idempotent-Replayed")) == (201, replayed), response.content
 assert [job.args for job in ProcrastinateJob.objects.all()] == [{"order_id": Group.objects.get(name="/orders").pk}]
 views["test_retry_is_replayed"](SimpleNamespace(client=client))
+
+# The carrier's first answer is lost. The retry sends it the same order and key, and a third request is a replay.
+buy_label = views["carrier"].buy_label
+buy_label.side_effect = [TimeoutError, "label"]
+responses = [client.post("/shipments", {"name": "parcel"}, headers={"Idempotency-Key": "parcel"}) for _ in range(3)]
+assert [response.status_code for response in responses] == [500, 201, 201]
+assert buy_label.call_args_list == [buy_label.call_args] * 2
+assert responses[2].json() == {"order": Group.objects.get(name="parcel").pk, "label": "label"}
