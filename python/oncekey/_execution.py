@@ -79,6 +79,9 @@ class Execution(ABC):
     async def roll_back(self, error: BaseException | None = None) -> None:  # noqa: B027, because most modes have none
         """Rolls the mode's transaction back, if it is still open. `error` is what the handler raised."""
 
+    async def prepare_rendering(self) -> None:  # noqa: B027, because only a transaction can be in the way
+        """Called between a Django view and the rendering of its response, which may use the database."""
+
     async def abandon(self) -> None:
         """Frees the key, for a handler that has not begun and never will."""
         await self.finish(None, Ending.INTERRUPTED)

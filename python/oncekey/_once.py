@@ -214,7 +214,8 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
         if self._is_joined and not self._join:
             raise TransactionError(
                 "`once` commits when its block ends, but a transaction is already open. Commit that first, or pass "
-                "an engine, a sessionmaker or a pool. To commit only with the open transaction, pass join=True."
+                "an engine, a sessionmaker or a pool. To commit only with the open transaction, pass join=True. "
+                "In SQLAlchemy, reading an attribute such as `user.id` after a commit opens the next transaction."
             )
         stack.push_async_callback(connection.rollback)
         await connection.begin(nested=True)

@@ -1,7 +1,6 @@
 """Operations and their scopes, as the application sees them."""
 
 import json
-from contextlib import suppress
 from contextvars import ContextVar
 from datetime import timedelta
 from typing import Self
@@ -68,8 +67,10 @@ class Slot:
     def __exit__(self, *_: object) -> None:
         # Copies of the context can outlive the block. uvicorn may even start the next request in one.
         self.operation = None
-        with suppress(ValueError):  # FastAPI enters and exits a synchronous dependency in different contexts.
+        try:
             _slot.reset(self._token)
+        except ValueError:
+            return  # FastAPI enters and exits a synchronous dependency in different contexts.
 
 
 class GeneratorSlot:

@@ -77,6 +77,9 @@ class TransactionalExecution(Execution):
             self._is_open = False
             await self.store.run_on(self._connection, self._connection.rollback())
 
+    async def prepare_rendering(self) -> None:
+        await self._connection.restart_if_broken()
+
     def _report_invalid_header(self, error: ValueError) -> None:
         raise TransactionError(f"{self.route} sent an invalid header: {error}") from None
 

@@ -41,6 +41,13 @@ def route(request: pytest.FixtureRequest) -> Iterator[Route]:
         ("violate-orm, return 409", True),
         ("violate-orm, return 201", False),
         ("violate-orm, return 302", False),
+        ("unsendable, return 201", False),
+        ("discard, lazy 400", True),
+        ("writing-template 200", True),
+        ("discard, writing-template 200", True),
+        ("discard, writing-template 500", False),
+        ("violate-orm, writing-template 409", True),
+        ("sql SET TRANSACTION READ ONLY", True),
         ("handled 500", True),  # The project's exception handler does not call `set_rollback`.
         ("task, template", True),
         ("template SELECT 1 / 0", True),
@@ -58,6 +65,11 @@ def test_view_keeps_what_it_would_without_oncekey(
     assert route.database.entries(key) == route.database.entries(plain_key)
     assert route.database.record(key) == ("completed" if is_recorded else None)
     assert is_replay(route.post(key, steps)) == is_recorded
+
+
+def test_success_whose_writes_are_lost_is_logged(route: Route) -> None:
+    assert route.server.post("/listed/function", unique(), "violate-orm").status_code == 201
+    wait_until("the warning", lambda: "/listed/function reported success after a database error" in route.server.log())
 
 
 def test_claim_shares_the_transaction_of_the_view(route: Route) -> None:

@@ -38,6 +38,10 @@ def test_atomic_requests_keeps_what_it_would_without_oncekey(django_server: Serv
         "insert a, return 402",
         "insert a, violate, raise 409",
         "insert a, discard, return 409",
+        # These responses query the database while they are rendered.
+        "insert a, discard, lazy 200",
+        "insert a, violate, lazy 409",
+        "insert a, violate-orm, lazy 409",
         "insert a, task",
         *([f"insert a, {SEES_TENANT}"] if query == "?tenant" else []),
     ]:
@@ -72,6 +76,14 @@ def test_waiter_under_atomic_requests_writes_nothing(django_server: Server, mode
         wait_until("the waiter", lambda: django_server.metric("oncekey_waiters") == 1)
     assert (second.result().content, is_replay(second.result())) == (first.result().content, True)
     assert route.database.entries(key) == (["credit used", "a"] if query else ["a"])
+
+
+@pytest.mark.parametrize("path", ["/transactional", "/transactional/atomic"])
+@pytest.mark.parametrize("ending", ["return 201", "lazy 201"])
+def test_success_after_a_caught_error_of_the_orm_fails(django_server: Server, path: str, ending: str) -> None:
+    key = unique()
+    assert django_server.post(path, key, f"insert a, violate-orm, {ending}").status_code == 500
+    assert (django_server.database.entries(key), django_server.database.record(key)) == ([], None)
 
 
 def test_failed_commit_of_atomic_requests_is_never_a_success(django_server: Server, mode: str) -> None:

@@ -53,6 +53,9 @@ class Connection(ABC):
     async def prepare_commit(self) -> TransactionState:
         """Sends any pending changes. Raises `TransactionError` if the application has ended the transaction."""
 
+    async def restart_if_broken(self) -> None:  # noqa: B027, because only Django renders after its handler
+        """Replaces a transaction that can only roll back, and so refuses queries. `prepare_commit` reports that."""
+
     @abstractmethod
     async def commit(self) -> None: ...
 

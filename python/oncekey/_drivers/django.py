@@ -18,6 +18,8 @@ from oncekey._options import Settings
 _IN_ERROR = 3  # libpq's PQTRANS_INERROR
 _INVALID_TERMINATION = "2D000"  # The SQLSTATE of oncekey's check against an early commit.
 
+_STAYING_OPEN = nullcontext()
+
 # The atomic blocks that were open when the current request started. Only a test has any.
 _outer_depths: WeakKeyDictionary[BaseDatabaseWrapper, int] = WeakKeyDictionary()
 
@@ -46,7 +48,7 @@ def returning_to_pool(wrapper: BaseDatabaseWrapper) -> AbstractContextManager[No
     A connection that the request already had may have a role or a tenant, and stays open.
     """
     is_borrowed = wrapper.connection is None and pool_of(wrapper) is not None
-    return _closing(wrapper) if is_borrowed else nullcontext()
+    return _closing(wrapper) if is_borrowed else _STAYING_OPEN
 
 
 @contextmanager
@@ -89,6 +91,7 @@ class DjangoConnection(Connection):
 
     is_async = False
     _block: transaction.Atomic | None = None
+    _state = TransactionState.INTACT
     _last_cursor: Any = None
 
     def in_transaction(self) -> bool:
@@ -112,22 +115,32 @@ class DjangoConnection(Connection):
         block = transaction.atomic(using=self.native.alias, savepoint=has_savepoint)
         block.__enter__()
         self._block = block
+        self._state = TransactionState.INTACT
 
     async def prepare_commit(self) -> TransactionState:
-        if self.native.vendor == "postgresql":
-            if self.native.connection is None or self.native.connection.closed:
-                raise InterfaceError("the connection is closed")
-            if self.is_aborted():
-                return TransactionState.ABORTED
-        if self.native.get_rollback():
+        if self._is_closed():
+            raise InterfaceError("the connection is closed")
+        await self.restart_if_broken()
+        return self._state
+
+    async def restart_if_broken(self) -> None:
+        if self._block is None:
+            return
+        is_aborted = self.is_aborted()
+        if (is_aborted or self.native.get_rollback()) and not self._is_closed():
+            has_failed = is_aborted or self._state is TransactionState.ABORTED
             await self.rollback()
             await self.begin(nested=True)
-            return TransactionState.RESTARTED
-        return TransactionState.INTACT
+            self._state = TransactionState.ABORTED if has_failed else TransactionState.RESTARTED
+
+    def _is_closed(self) -> bool:
+        driver = self.native.connection
+        return self.native.vendor == "postgresql" and (driver is None or bool(driver.closed))
 
     def is_aborted(self) -> bool:
         """Returns whether a statement has failed, so that PostgreSQL accepts only a rollback."""
-        return self.native.connection is not None and self.native.connection.info.transaction_status == _IN_ERROR
+        driver = self.native.connection
+        return self.native.vendor == "postgresql" and driver is not None and driver.info.transaction_status == _IN_ERROR
 
     async def commit(self) -> None:
         self._exit_block(None)

@@ -34,10 +34,14 @@ class _Savepoint(Enum):
     RETRYING = auto()  # After a deadlock or a serialization failure, another transaction is open, without the claim.
 
 
+_UNDONE = (_Savepoint.ROLLED_BACK, _Savepoint.ABORTED)
+
+
 class AtomicRequestExecution(TransactionalExecution):
     _connection: DjangoConnection
     _savepoint = _Savepoint.AWAITED
     _savepoint_name = ""
+    _has_statement_failed = False  # Whether the latest one has. The driver refuses some without asking PostgreSQL.
     _watch: ExitStack | None = None
 
     async def _begin_and_claim(self) -> Found | None:
@@ -58,12 +62,15 @@ class AtomicRequestExecution(TransactionalExecution):
                 self._savepoint, self._savepoint_name = _Savepoint.OPEN, name
             elif self._savepoint is _Savepoint.OPEN and name == self._savepoint_name:
                 if verb == "RELEASE ":
-                    return self._release(execute, *arguments)
+                    return self._release(execute, sql, *arguments)
                 # The ORM asks for this rollback after any error, even one that the view has caught.
-                self._savepoint = _Savepoint.ABORTED if self._connection.is_aborted() else _Savepoint.ROLLED_BACK
+                has_failed = self._has_statement_failed or self._connection.is_aborted()
+                self._savepoint = _Savepoint.ABORTED if has_failed else _Savepoint.ROLLED_BACK
+        self._has_statement_failed = False
         try:
             return execute(sql, *arguments)
         except Exception as error:
+            self._has_statement_failed = True
             if sqlstate(error) != _ACTIVE_TRANSACTION or "transaction" not in str(sql).lower():
                 raise
             self._connection.misuse = TransactionError(
@@ -72,16 +79,21 @@ class AtomicRequestExecution(TransactionalExecution):
             )
             raise self._connection.misuse from error
 
-    def _release(self, execute: Callable[..., Any], *arguments: Any) -> Any:
+    def _release(self, execute: Callable[..., Any], sql: str, *arguments: Any) -> Any:
         if self._connection.is_aborted():
             # The view has caught a database error. Django's COMMIT would roll back without a word, and so does this.
             self._savepoint = _Savepoint.ABORTED
             return execute(f"ROLLBACK TO SAVEPOINT {self._savepoint_name}", *arguments)
+        execute(sql, *arguments)
         # Django would have committed by now, so a template whose query fails must not undo the view's writes.
-        # The commit releases both savepoints.
         result = execute("SAVEPOINT oncekey_view", *arguments)
         self._savepoint = _Savepoint.RELEASED
         return result
+
+    async def prepare_rendering(self) -> None:
+        """If nothing of the view will commit, its template runs outside a transaction, as it does without oncekey."""
+        if self._savepoint in _UNDONE:
+            await self.roll_back()
 
     async def roll_back(self, error: BaseException | None = None) -> None:
         """An exception after the view has returned, such as a template's, leaves the view's writes alone."""
@@ -98,9 +110,11 @@ class AtomicRequestExecution(TransactionalExecution):
     def declared_outcome(self, response: Response | None) -> Outcome | None:
         if self._savepoint is _Savepoint.RETRYING and response is not None and response.status >= 500:
             return "failed"  # Nobody has finished the operation. What the error handlers wrote still commits.
-        if self._savepoint is _Savepoint.ABORTED and response is not None and response.status < 400:
-            return "failed"  # The view's writes are lost, so a retry must not be told of a success.
-        return super().declared_outcome(response)
+        return "failed" if self._is_false_success(response) else super().declared_outcome(response)
+
+    def _is_false_success(self, response: Response | None) -> bool:
+        """If the view's writes are lost, a retry must not be told of a success."""
+        return self._savepoint is _Savepoint.ABORTED and response is not None and response.status < 400
 
     def _recover(self) -> None:
         native = self._connection.native
@@ -108,15 +122,25 @@ class AtomicRequestExecution(TransactionalExecution):
         if has_failed and self._savepoint is _Savepoint.RELEASED:
             run_sync(self._connection.execute("ROLLBACK TO SAVEPOINT oncekey_view"))
             native.set_rollback(False)
+            logger.error(
+                "a statement failed while the response of %s was rendered; the view's writes are kept, but any "
+                "made during rendering are undone, so move those into the view",
+                self.route,
+            )
 
     async def _settle(self, response: Response | None, ending: Ending) -> Response | None:
         if self._watch is None:
             return None
         self._watch.close()
+        if self._is_false_success(response):
+            logger.warning(
+                "%s reported success after a database error had undone its writes, so a retry runs it again; "
+                "run a statement that may fail in a nested atomic() block",
+                self.route,
+            )
         # If the savepoint was not seen to end, a response commits. That keeps only what Django has not undone.
         if ending is not Ending.INTERRUPTED and self._savepoint not in (_Savepoint.AWAITED, _Savepoint.OPEN):
-            is_undone = self._savepoint in (_Savepoint.ROLLED_BACK, _Savepoint.ABORTED)
-            ending = Ending.RAISED if is_undone else Ending.RETURNED
+            ending = Ending.RAISED if self._savepoint in _UNDONE else Ending.RETURNED
         return await super()._settle(response, ending)
 
     async def _commit(self, record: Response | None) -> Found | None:

@@ -181,8 +181,9 @@ def _session_middleware(paths: tuple[str, ...]) -> list[type[SessionMiddleware]]
 
 def update_headers(response: HttpResponseBase, before: Headers, after: Headers) -> None:
     """Applies oncekey's changes to the headers of the view's own response."""
-    for name in dict(before).keys() - dict(after).keys():
-        del response[name.decode()]
+    for line in before:
+        if line not in after:
+            del response[line[0].decode()]
     for line in after:
         if line not in before and line[0] != b"set-cookie":
             response[line[0].decode()] = line[1].decode("latin-1")

@@ -142,6 +142,12 @@ class IdempotencyMiddleware:
         if state is not None:
             state.note_exception(exception)
 
+    def process_template_response(self, request: HttpRequest, response: HttpResponse) -> HttpResponse:
+        state: RequestState | None = getattr(request, STATE, None)
+        if state is not None:
+            state.prepare_rendering()
+        return response
+
     def _finish(self, request: HttpRequest, state: RequestState, response: HttpResponseBase) -> HttpResponseBase:
         if state.is_bypassed and _is_listed_with_key(request):
             state.omission = _BYPASSED

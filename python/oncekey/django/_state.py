@@ -172,6 +172,10 @@ class RequestState(Slot):
             run_sync(self._execution.roll_back(error))
             self._is_rolled_back = self._execution.settings.mode is Mode.TRANSACTIONAL
 
+    def prepare_rendering(self) -> None:
+        if self._execution is not None:
+            run_sync(self._execution.prepare_rendering())
+
     def finish(self, response: HttpResponseBase) -> HttpResponseBase:
         """Records the rendered response. Returns it with oncekey's headers, or another one to send instead."""
         execution = self._execution
@@ -197,10 +201,11 @@ class RequestState(Slot):
 
     def _needs_session(self, execution: Execution) -> bool:
         """Whether the record depends on the session: for its cookie, or because a failed save undoes the success."""
-        if not execution.has_claim:
-            return False
-        is_modified = getattr(getattr(self._request, "session", None), "modified", False)
-        return execution.settings.store_set_cookie or (is_modified and not execution.settings.has_transaction)
+        if execution.settings.store_set_cookie:
+            return execution.has_claim
+        if execution.settings.has_transaction:
+            return False  # Locking the session's row in the transaction can deadlock two requests of one user.
+        return execution.has_claim and getattr(getattr(self._request, "session", None), "modified", False)
 
     def drain(self) -> None:
         """Runs a streamed response that Django will not send, because its client has left."""

@@ -170,7 +170,8 @@ class ProtectedRoute:
         if self._is_async:
             raise ConfigurationError(
                 f"{self.route.path} is transactional, and its session or the engine of `Idempotency` is synchronous; "
-                "declare its handler with `def` instead of `async def`, or make the route ordinary"
+                "declare its handler with `def` instead of `async def`, or if its session is asynchronous, "
+                "give `Idempotency` that session's engine"
             )
 
 

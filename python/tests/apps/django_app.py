@@ -19,7 +19,7 @@ from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.conf import settings
 from django.core.asgi import get_asgi_application
 from django.core.wsgi import get_wsgi_application
-from django.db import IntegrityError, OperationalError, connection, models, transaction
+from django.db import DataError, IntegrityError, OperationalError, connection, models, transaction
 from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
 from django.template.response import SimpleTemplateResponse
 from django.urls import path
@@ -161,6 +161,14 @@ class FailingTemplate:
             raise RuntimeError("template")
 
 
+class WritingTemplate:
+    def __init__(self, tag: str) -> None:
+        self.tag = tag
+
+    def render(self, *_: object) -> Any:
+        return execute(steps.INSERT.format(self.tag, "audit"))
+
+
 def fail_to_connect() -> None:
     raise ConnectionError
 
@@ -189,6 +197,13 @@ def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any], *
             case "violate-orm":
                 with suppress(IntegrityError):
                     Taken.objects.create(name="taken")
+            case "unsendable":
+                with suppress(DataError):
+                    Taken.objects.create(name="\0")
+            case "writing-template":
+                return SimpleTemplateResponse(WritingTemplate(tag), status=int(argument))
+            case "lazy":
+                return Response(Taken.objects.values("name"), int(argument))
             case "commit" if has_block:
                 return None
             case "rollback" if has_block:
