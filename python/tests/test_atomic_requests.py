@@ -67,6 +67,13 @@ def test_view_keeps_what_it_would_without_oncekey(
     assert is_replay(route.post(key, steps)) == is_recorded
 
 
+@pytest.mark.parametrize("failure", ["template", "template SELECT 1 / 0"])
+def test_failed_rendering_that_asks_for_a_retry_leaves_nothing_to_repeat(route: Route, failure: str) -> None:
+    key = unique()
+    assert route.post(key, f"insert a, task, {failure}", x_retry="later").status_code == 503
+    assert (route.database.entries(key), route.database.record(key)) == ([], None)
+
+
 def test_success_whose_writes_are_lost_is_logged(route: Route) -> None:
     assert route.server.post("/listed/function", unique(), "violate-orm").status_code == 201
     wait_until("the warning", lambda: "/listed/function reported success after a database error" in route.server.log())

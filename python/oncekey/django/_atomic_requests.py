@@ -15,7 +15,7 @@ from oncekey._coroutines import run_sync
 from oncekey._drivers.django import DjangoConnection
 from oncekey._errors import TransactionError, logger, sqlstate
 from oncekey._messages import Outcome, Response
-from oncekey._outcome import Ending
+from oncekey._outcome import Ending, decide
 from oncekey._sql import Found
 from oncekey._transactional import TransactionalExecution
 
@@ -42,6 +42,7 @@ class AtomicRequestExecution(TransactionalExecution):
     _savepoint = _Savepoint.AWAITED
     _savepoint_name = ""
     _has_statement_failed = False  # Whether the latest one has. The driver refuses some without asking PostgreSQL.
+    _has_rendering_failed = False
     _watch: ExitStack | None = None
 
     async def _begin_and_claim(self) -> Found | None:
@@ -98,6 +99,7 @@ class AtomicRequestExecution(TransactionalExecution):
     async def roll_back(self, error: BaseException | None = None) -> None:
         """An exception after the view has returned, such as a template's, leaves the view's writes alone."""
         if error is not None and self._savepoint is _Savepoint.RELEASED:
+            self._has_rendering_failed = True
             self._recover()
             return
         await super().roll_back(error)
@@ -140,8 +142,15 @@ class AtomicRequestExecution(TransactionalExecution):
             )
         # If the savepoint was not seen to end, a response commits. That keeps only what Django has not undone.
         if ending is not Ending.INTERRUPTED and self._savepoint not in (_Savepoint.AWAITED, _Savepoint.OPEN):
-            ending = Ending.RAISED if self._savepoint in _UNDONE else Ending.RETURNED
+            ending = Ending.RETURNED if self._keeps_writes(response) else Ending.RAISED
         return await super()._settle(response, ending)
+
+    def _keeps_writes(self, response: Response | None) -> bool:
+        if self._has_rendering_failed:
+            # Only the view can ask for a retry that repeats its writes. This response is an error handler's.
+            decision = decide(self.settings, response, self.declared_outcome(response), Ending.RETURNED)
+            return decision.outcome == "completed"
+        return self._savepoint not in _UNDONE
 
     async def _commit(self, record: Response | None) -> Found | None:
         self._recover()

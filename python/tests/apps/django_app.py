@@ -61,9 +61,14 @@ class CommentSql(MiddlewareMixin):
 
 
 class RetryDeadlocks(MiddlewareMixin):
-    """With `X-Retry: STEPS`, answers a deadlock by calling the view again with those steps."""
+    """With `X-Retry: STEPS`, answers a deadlock by calling the view again with those steps.
+
+    With `X-Retry: later`, asks the client to retry after any exception.
+    """
 
     def process_exception(self, request: Any, exception: Exception) -> Any:
+        if request.headers.get("X-Retry") == "later":
+            return HttpResponse(status=503, headers={"Retry-After": "1"})
         if "X-Retry" not in request.headers or not isinstance(exception, OperationalError):
             return None
         if request.headers["X-Retry"] == "give up":
