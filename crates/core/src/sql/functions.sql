@@ -349,8 +349,8 @@ BEGIN
     IF NOT FOUND AND current_setting('transaction_isolation') = 'read committed'
         AND concat_ws(E'\n', scope, key, namespace, recipe)
             ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3(?: (?:headers|ignore)=[!-~]+)*$'
-        AND greatest(octet_length(scope), octet_length(key)) <= 255 AND octet_length(namespace) <= 64
-        AND length(fingerprint) = 32 AND octet_length(route || method || path) <= 1024
+        AND greatest(length(scope), octet_length(key)) <= 255 AND octet_length(namespace) <= 64
+        AND length(fingerprint) = 32 AND length(route || method || path) <= 1024
         AND least(ttl, unknown_ttl, lease, idle_timeout) >= '1 millisecond'
         AND greatest(ttl, unknown_ttl) <= '100 years' AND greatest(lease, idle_timeout) <= '24 days'
     THEN
