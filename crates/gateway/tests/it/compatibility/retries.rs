@@ -108,6 +108,8 @@ async fn retries_until_the_answer_is_final(library: Library) {
     }
     for ((key, answers), result) in FINAL.iter().zip(stopped) {
         assert_eq!((result.is_err(), attempts[key].len()), (true, answers.len()), "{key}: {result:?}");
+        let is_pending = result.as_ref().is_err_and(|error| error.contains("Still pending"));
+        assert_eq!(is_pending, ["unknown", "past-the-deadline"].contains(key), "{key}: {result:?}");
     }
     // Timers may round down a little.
     assert!(attempts["longer-pause"][1] - attempts["longer-pause"][0] > Duration::from_millis(6900));
