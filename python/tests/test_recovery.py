@@ -66,12 +66,12 @@ class Clock:
         self._after_pause(seconds)
 
 
-def documented_client(clock: Clock) -> tuple[Callable[..., int], type[Exception]]:
+def documented_client(clock: Clock) -> tuple[Callable[..., int], Any]:
     section = (DOCS / "guides/clients.md").read_text().split("\n### requests\n")[1]
     names: dict[str, Any] = {}
     exec(re.findall(r"```python\n(.*?)```", section, flags=re.DOTALL)[0], names)
     names["time"] = clock
-    return names["create_order"], names["StillPending"]
+    return names["create_order"], names["Unconfirmed"]
 
 
 def documented_results(mode: str) -> dict[str, str]:
@@ -107,17 +107,14 @@ def place_order(server: Server, failure: str) -> Result:
         return database.count("failures WHERE key = %s", key) > 0
 
     clock = Clock(after_pause)
-    create_order, still_pending = documented_client(clock)
+    create_order, unconfirmed = documented_client(clock)
     arguments = {"timeout": 1} if failure == "client_timeout" and not IS_FULL else {}
     with database.connect() as gate:
         gate.execute("SELECT pg_advisory_lock(1)")
         try:
             order_id = create_order(str(server.client.base_url), "alice", key, 1200, **arguments)
-        except still_pending as error:
-            if "outcome-unknown" not in str(error):
-                raise
-            order_id, answer = None, "`outcome-unknown`"
-        except requests.HTTPError as error:
+        except unconfirmed as error:
+            assert error.response is not None, error
             order_id, answer = None, describe(error.response)
         else:
             answer = "Success"

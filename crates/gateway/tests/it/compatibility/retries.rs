@@ -53,6 +53,7 @@ const FINAL: &[(&str, &[Answer])] = &[
     ("recorded-error", &[Status(500, &[]), Status(500, &[REPLAYED])]),
     ("unknown", &[Status(504, &[UNKNOWN])]),
     ("reused", &[Status(409, &[("oncekey-problem", "key-reused")])]),
+    ("not-stored", &[Status(409, &[("oncekey-problem", "response-not-stored")])]),
     ("unreadable", &[Status(500, &[("oncekey-problem", "record-unreadable")])]),
     ("conflict", &[Status(409, &[])]),
     ("past-the-deadline", &[Status(202, &[IN_PROGRESS, ("retry-after", "3600")])]),
@@ -108,8 +109,9 @@ async fn retries_until_the_answer_is_final(library: Library) {
     }
     for ((key, answers), result) in FINAL.iter().zip(stopped) {
         assert_eq!((result.is_err(), attempts[key].len()), (true, answers.len()), "{key}: {result:?}");
-        let is_pending = result.as_ref().is_err_and(|error| error.contains("Still pending"));
-        assert_eq!(is_pending, ["unknown", "past-the-deadline"].contains(key), "{key}: {result:?}");
+        // Only the API's own refusal shows that there is no order.
+        let is_unconfirmed = result.as_ref().is_err_and(|error| error.contains("Unconfirmed ("));
+        assert_eq!(is_unconfirmed, *key != "conflict", "{key}: {result:?}");
     }
     // Timers may round down a little.
     assert!(attempts["longer-pause"][1] - attempts["longer-pause"][0] > Duration::from_millis(6900));
