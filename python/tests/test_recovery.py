@@ -114,7 +114,8 @@ def place_order(server: Server, failure: str) -> Result:
         try:
             order_id = create_order(str(server.client.base_url), "alice", key, 1200, **arguments)
         except unconfirmed as error:
-            assert error.response is not None, error
+            if error.response is None:
+                raise
             order_id, answer = None, describe(error.response)
         else:
             answer = "Success"

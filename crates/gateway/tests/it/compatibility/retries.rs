@@ -55,7 +55,10 @@ const FINAL: &[(&str, &[Answer])] = &[
     ("reused", &[Status(409, &[("oncekey-problem", "key-reused")])]),
     ("not-stored", &[Status(409, &[("oncekey-problem", "response-not-stored")])]),
     ("unreadable", &[Status(500, &[("oncekey-problem", "record-unreadable")])]),
-    ("conflict", &[Status(409, &[])]),
+    ("refused", &[Status(409, &[])]),
+    ("refused-earlier", &[Truncated, Status(422, &[REPLAYED])]),
+    ("expired-token", &[Truncated, Status(401, &[])]),
+    ("missing-receipt", &[Status(303, &[("location", "/missing")])]),
     ("past-the-deadline", &[Status(202, &[IN_PROGRESS, ("retry-after", "3600")])]),
 ];
 
@@ -111,7 +114,7 @@ async fn retries_until_the_answer_is_final(library: Library) {
         assert_eq!((result.is_err(), attempts[key].len()), (true, answers.len()), "{key}: {result:?}");
         // Only the API's own refusal shows that there is no order.
         let is_unconfirmed = result.as_ref().is_err_and(|error| error.contains("Unconfirmed ("));
-        assert_eq!(is_unconfirmed, *key != "conflict", "{key}: {result:?}");
+        assert_eq!(is_unconfirmed, !key.starts_with("refused"), "{key}: {result:?}");
     }
     // Timers may round down a little.
     assert!(attempts["longer-pause"][1] - attempts["longer-pause"][0] > Duration::from_millis(6900));
