@@ -21,7 +21,7 @@ _RESUMABLE_LEASE = timedelta(seconds=30)
 class Mode(Enum):
     """What happens after a failure. Only a handler's author knows what is safe, so it is not a shared option."""
 
-    ORDINARY = "ordinary"
+    AT_MOST_ONCE = "at-most-once"
     RESUMABLE = "resumable"
     TRANSACTIONAL = "transactional"
     ATOMIC_REQUESTS = "transactional under ATOMIC_REQUESTS"
@@ -143,7 +143,7 @@ class Settings:
     record_retry_timeout: timedelta = timedelta(minutes=10)
     sweep_interval: timedelta | None = timedelta(seconds=30)
 
-    mode: Mode = Mode.ORDINARY
+    mode: Mode = Mode.AT_MOST_ONCE
 
     def update(self, options: Mapping[str, Any], allowed: type = Options) -> Self:
         """Returns a copy with `options`, which must be among those of the class `allowed`."""

@@ -11,7 +11,7 @@ from uuid import UUID
 from oncekey._databases import call_sync, transaction_on
 from oncekey._drivers.base import Connection
 from oncekey._errors import describe, sqlstate
-from oncekey._sql import Functions
+from oncekey._store.functions import Functions
 
 _PAGE_SIZE = 1000
 

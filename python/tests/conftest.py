@@ -35,7 +35,7 @@ def server(request: pytest.FixtureRequest) -> Iterator[Server]:
         yield server
 
 
-@pytest.fixture(params=["ordinary", "transactional"])
+@pytest.fixture(params=["at-most-once", "transactional"])
 def mode(request: pytest.FixtureRequest) -> str:
     return request.param
 
@@ -47,8 +47,8 @@ def route(server: Server, mode: str) -> Route:
 
 
 @pytest.fixture
-def ordinary(server: Server) -> Route:
-    return Route(server, "/ordinary")
+def at_most_once(server: Server) -> Route:
+    return Route(server, "/at-most-once")
 
 
 @pytest.fixture

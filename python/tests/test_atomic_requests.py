@@ -105,7 +105,7 @@ def test_view_that_sets_its_isolation_level_is_told_to_be_marked(route: Route) -
 
 
 @pytest.mark.parametrize("path", ["/listed/non-atomic", "/listed/marked"])
-def test_non_atomic_or_marked_view_stays_ordinary(route: Route, path: str) -> None:
+def test_non_atomic_or_marked_view_stays_at_most_once(route: Route, path: str) -> None:
     key = unique()
     route.server.post(path, key, "return 502")
     assert problem(route.server.post(path, key, "return 502")) == (504, "outcome-unknown")

@@ -1,6 +1,6 @@
-"""A handler that is correct without oncekey stays correct on an ordinary route.
+"""A handler that is correct without oncekey stays correct on an at-most-once route.
 
-Most tests run twice, and expect the same of the unprotected route as of the ordinary one.
+Most tests run twice, and expect the same of the unprotected route as of the at-most-once one.
 """
 
 from collections.abc import Iterator
@@ -106,7 +106,7 @@ class Handlers:
         results(requests)
 
 
-@pytest.fixture(params=["plain", "ordinary"])
+@pytest.fixture(params=["plain", "at-most-once"])
 def handlers(request: pytest.FixtureRequest, framework: str) -> Handlers:
     return Handlers(request.getfixturevalue(f"{framework}_handlers"), request.param)
 
@@ -207,7 +207,7 @@ def test_search_path_from_a_checkout_listener_applies_to_every_transaction(handl
 def test_dependency_resets_its_setting_after_an_execution_and_after_a_replay(handlers: Handlers) -> None:
     for is_retry in (False, True):
         response = handlers.post("tenant", key=handlers.tag)
-        assert (result(response), is_replay(response)) == ("acme", is_retry and handlers.prefix == "ordinary")
+        assert (result(response), is_replay(response)) == ("acme", is_retry and handlers.prefix == "at-most-once")
         assert result(handlers.server.client.get("/tenant")) == ""
 
 
@@ -271,12 +271,12 @@ def test_success_is_replayed_once_middleware_has_committed(
 def test_success_is_never_replayed_if_middleware_fails_to_commit(
     committing_middleware: Server, commit: str, status: int
 ) -> None:
-    plain, ordinary = Handlers(committing_middleware, "plain"), Handlers(committing_middleware, "ordinary")
-    for handlers in (plain, ordinary):
+    plain, at_most_once = Handlers(committing_middleware, "plain"), Handlers(committing_middleware, "at-most-once")
+    for handlers in (plain, at_most_once):
         assert handlers.post("write", handlers.tag, commit=commit, parent="missing").status_code == status
-    retry = ordinary.post("write", ordinary.tag, commit=commit, parent="missing")
+    retry = at_most_once.post("write", at_most_once.tag, commit=commit, parent="missing")
     assert (retry.status_code, retry.headers.get("oncekey-problem")) == (504, "outcome-unknown")
-    assert plain.entries() == ordinary.entries() == []
+    assert plain.entries() == at_most_once.entries() == []
 
 
 @pytest.mark.parametrize("commit", ["before", "after"])
@@ -288,8 +288,8 @@ def test_failed_commit_of_a_middlewares_session_frees_a_transactional_key(
     assert (handlers.entries(), committing_middleware.database.record(handlers.tag)) == ([], None)
 
 
-def test_ordinary_route_inside_atomic_middleware_fails_and_names_the_fix(atomic_middleware: Server) -> None:
-    handlers = Handlers(atomic_middleware, "ordinary")
+def test_at_most_once_route_inside_atomic_middleware_fails_and_names_the_fix(atomic_middleware: Server) -> None:
+    handlers = Handlers(atomic_middleware, "at-most-once")
     assert handlers.post("write", handlers.tag, parent="taken").status_code == 500
     assert "Use ATOMIC_REQUESTS instead of middleware" in atomic_middleware.log()
     assert (handlers.entries(), atomic_middleware.database.record(handlers.tag)) == ([], None)

@@ -36,8 +36,8 @@ class Shop:
         return self.server.client.post(path, json=order, headers={"X-Account-Id": "alice", "Idempotency-Key": key})
 
     def place(self, key: str) -> httpx.Response:
-        """Retries as a client would. An ordinary route's 409 and 500 can last, so they are returned."""
-        temporary = (503,) if self.mode == "ordinary" else (409, 500, 503)
+        """Retries as a client would. An at-most-once route's 409 and 500 can last, so they are returned."""
+        temporary = (503,) if self.mode == "at-most-once" else (409, 500, 503)
         deadline = time.monotonic() + TIMEOUT
         while time.monotonic() < deadline:
             with suppress(httpx.TransportError):
@@ -120,8 +120,8 @@ def test_route_places_every_order_exactly_once(example: Server, mode: str) -> No
         assert orders[key] == [retry.json()["order_id"]]
 
 
-def test_ordinary_route_executes_every_order_at_most_once(example: Server) -> None:
-    shop = Shop(example, "ordinary")
+def test_at_most_once_route_executes_every_order_at_most_once(example: Server) -> None:
+    shop = Shop(example, "at-most-once")
     shop.place_orders_during_faults()
     # A claim whose request got 503 is abandoned, so its order may not have started yet.
     shop.retry_all()

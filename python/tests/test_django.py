@@ -59,7 +59,7 @@ def test_atomic_requests_keeps_what_it_would_without_oncekey(django_server: Serv
 def test_claim_is_committed_outside_the_transaction_of_atomic_requests(django_server: Server, query: str) -> None:
     database, key = django_server.database, unique()
     with database.gate() as wait_for_handler:
-        request = in_background(django_server.post, f"/ordinary/atomic{query}", key, "insert a, wait, crash")
+        request = in_background(django_server.post, f"/at-most-once/atomic{query}", key, "insert a, wait, crash")
         wait_for_handler()
         assert (database.record(key), database.entries(key)) == ("processing", [])
     assert request.result().status_code == 500
@@ -98,11 +98,11 @@ def test_only_a_transactional_function_rolls_back_after_an_error(django_server: 
     assert [is_replay(route.post(key, "insert a, derive charge")) for _ in range(2)] == [False, True]
     assert route.database.entries(key) == ["a"]
     assert [route.post(failed, "insert a, crash").status_code for _ in range(2)] == [500, 500]
-    assert route.database.entries(failed) == (["a"] if mode == "ordinary" else [])
+    assert route.database.entries(failed) == (["a"] if mode == "at-most-once" else [])
 
 
-def test_ordinary_view_can_close_its_connection(django_server: Server) -> None:
-    route, key = Route(django_server, "/ordinary/function"), unique()
+def test_at_most_once_view_can_close_its_connection(django_server: Server) -> None:
+    route, key = Route(django_server, "/at-most-once/function"), unique()
     assert [is_replay(route.post(key, "insert a, close, violate, insert b")) for _ in range(2)] == [False, True]
     assert route.database.entries(key) == ["a", "b"]
 
@@ -162,7 +162,10 @@ def test_forms_are_compared_by_their_fields(django_server: Server) -> None:
     headers = {"X-Account": "alice", "Idempotency-Key": unique()}
     first, retry, other = (
         django_server.client.post(
-            "/ordinary/function", headers=headers, data={"tag": tag, "steps": "insert a"}, files={"f": bytes(200_000)}
+            "/at-most-once/function",
+            headers=headers,
+            data={"tag": tag, "steps": "insert a"},
+            files={"f": bytes(200_000)},
         )
         for tag in "aab"
     )
@@ -176,9 +179,9 @@ def test_chunked_body_reaches_the_view_and_is_compared(django_server: Server) ->
 
     key = unique()
     assert upload("plain", key, 101_000).text == "101000"
-    first, retry, other = (upload("ordinary", key, size) for size in (10, 10, 11))
+    first, retry, other = (upload("at-most-once", key, size) for size in (10, 10, 11))
     assert (first.text, is_replay(retry), problem(other)) == ("10", True, (409, "key-reused"))
-    assert problem(upload("ordinary", unique(), 1001)) == (413, "body-too-large")
+    assert problem(upload("at-most-once", unique(), 1001)) == (413, "body-too-large")
 
 
 @pytest.mark.parametrize("django_server", ["gunicorn"], indirect=True)
@@ -186,10 +189,10 @@ def test_truncated_upload_leaves_the_key_free(django_server: Server) -> None:
     """Django does not keep the bytes of an upload this large."""
     headers = {"X-Account": "alice", "Idempotency-Key": unique(), "Accept-Encoding": "identity"}
     form = {"data": {"tag": "upload", "steps": "insert a"}, "files": {"f": bytes(200_000)}}
-    request = django_server.client.build_request("POST", "/ordinary/function", headers=headers, **form)
+    request = django_server.client.build_request("POST", "/at-most-once/function", headers=headers, **form)
     head = "".join(f"{name}: {value}\r\n" for name, value in request.headers.items())
     with socket.create_connection(django_server.address) as client:
-        client.sendall(f"POST /ordinary/function HTTP/1.1\r\n{head}\r\n".encode() + request.read()[:150_000])
+        client.sendall(f"POST /at-most-once/function HTTP/1.1\r\n{head}\r\n".encode() + request.read()[:150_000])
         client.shutdown(socket.SHUT_WR)
         assert b'"retry":"same-key"' in client.makefile("rb").read()
     assert django_server.client.send(request).status_code == 201

@@ -86,7 +86,7 @@ def engine(database: Database) -> Iterator[Engine]:
 
 
 def protect(
-    engine: object, handler: Callable[..., Any], mode: str = "ordinary", scope: Any = account, **options: Any
+    engine: object, handler: Callable[..., Any], mode: str = "at-most-once", scope: Any = account, **options: Any
 ) -> FastAPI:
     """Returns an application that has `handler` at `POST /`."""
     app, idempotency = FastAPI(), Idempotency(engine, scope=scope, **options)
@@ -99,7 +99,7 @@ def protect(
 def dependency(app: FastAPI, mode: str) -> Callable[..., Any]:
     if mode == "resumable":
         return app.state.idempotency.resumable()
-    return app.state.idempotency if mode == "ordinary" else app.state.idempotency.transactional(get_session)
+    return app.state.idempotency if mode == "at-most-once" else app.state.idempotency.transactional(get_session)
 
 
 def send_twice(app: FastAPI, **request: Any) -> list[Any]:
@@ -224,7 +224,7 @@ def test_generator_of_events_is_recorded_only_if_it_did_not_raise(
     assert database.record("key") == record
 
 
-@pytest.mark.parametrize("mode", ["ordinary", "resumable", "transactional"])
+@pytest.mark.parametrize("mode", ["at-most-once", "resumable", "transactional"])
 @pytest.mark.parametrize(("source", "record"), [("fastapi", None), ("dependency", None), ("handler", "completed")])
 def test_validation_error_is_never_stored(
     database: Database, engine: Engine, mode: str, source: str, record: str | None
@@ -381,7 +381,7 @@ def test_session_of_middleware_can_also_authenticate(database: Database, engine:
 
     app, idempotency = FastAPI(), Idempotency(engine, scope=account)
     idempotency.init_app(app)
-    protection = idempotency if mode == "ordinary" else idempotency.transactional(get_own_session)
+    protection = idempotency if mode == "at-most-once" else idempotency.transactional(get_own_session)
     app.post("/", dependencies=[Depends(protection)])(create)
 
     @app.middleware("http")
@@ -632,7 +632,7 @@ def test_openapi_has_the_key_and_the_problems(engine: Engine, mode: str) -> None
     headers = [(header["name"], header["required"]) for header in paths["/"]["post"]["parameters"]]
     assert headers == [("x-account", False), ("Idempotency-Key", True)]
     responses = paths["/"]["post"]["responses"]
-    assert responses.keys() == {"200", "400", "409", "413", "422", "503", *(["504"] if mode == "ordinary" else [])}
+    assert responses.keys() == {"200", "400", "409", "413", "422", "503", *(["504"] if mode == "at-most-once" else [])}
     assert responses["409"]["description"].count("key-reused") == 1
     assert "application/problem+json" in responses["409"]["content"]
     assert paths["/plain"]["post"]["responses"].keys() == {"200"}
@@ -790,7 +790,7 @@ def test_misuse_is_reported(engine: Engine) -> None:
         TestClient(app).post("/", headers=KEY)
 
 
-def test_engine_in_autocommit_mode_suits_only_an_ordinary_route(database: Database) -> None:
+def test_engine_in_autocommit_mode_suits_only_an_at_most_once_route(database: Database) -> None:
     engine = create_engine(database.url("postgresql+psycopg"), isolation_level="AUTOCOMMIT", poolclass=NullPool)
     with pytest.raises(oncekey.ConfigurationError, match="autocommit"):
         TestClient(protect(engine, create_order, "transactional")).post("/", headers=KEY)
@@ -834,7 +834,7 @@ def test_asyncpg_pool_can_be_bound_in_the_lifespan(database: Database) -> None:
 
 def test_more_requests_than_threads_do_not_deadlock_a_synchronous_pool(database: Database) -> None:
     with Server.start(database, "sqlalchemy+psycopg", store_timeout=60) as server:
-        paths = ["/ordinary", "/transactional"] * 50
+        paths = ["/at-most-once", "/transactional"] * 50
         requests = [in_background(server.post, path, unique(), "insert order") for path in paths]
         assert {request.result().status_code for request in requests} == {201}
 

@@ -12,7 +12,7 @@ import pytest
 from harness import Database, Route, Server, gunicorn, in_background, is_replay, problem, unique, wait_until
 from relay import relaying
 
-MODES = ["/ordinary", "/transactional"]
+MODES = ["/at-most-once", "/transactional"]
 PGBOUNCER_POOL_SIZE = 10
 BLOCKED = "pg_stat_activity WHERE datname = current_database() AND wait_event = 'advisory'"
 
@@ -49,10 +49,13 @@ def cut_blocked_connections(database: Database) -> None:
     database.execute(f"SELECT pg_terminate_backend(pid, 60000) FROM {BLOCKED}")
 
 
-def test_killed_worker_leaves_an_ordinary_key_unknown_and_a_transactional_one_free(
+def test_killed_worker_leaves_an_at_most_once_key_unknown_and_a_transactional_one_free(
     database: Database, kind: str
 ) -> None:
-    requests = {"/ordinary": ("held", "insert order, commit, wait"), "/transactional": ("free", "insert order, wait")}
+    requests = {
+        "/at-most-once": ("held", "insert order, commit, wait"),
+        "/transactional": ("free", "insert order, wait"),
+    }
     with Server.start(database, kind, fingerprint_ignore=["query:sent_at"]) as server:
         done = server.post("/transactional?sent_at=1", "done", "insert order")
         with database.gate():
@@ -70,10 +73,10 @@ def test_killed_worker_leaves_an_ordinary_key_unknown_and_a_transactional_one_fr
         retry = server.post("/transactional", *requests["/transactional"])
         assert (retry.status_code, is_replay(retry)) == (201, False)
 
-        assert problem(server.post("/ordinary", *requests["/ordinary"])) == (409, "in-progress")
+        assert problem(server.post("/at-most-once", *requests["/at-most-once"])) == (409, "in-progress")
         database.pass_time("held", "5 minutes")
         wait_until("the gauge", lambda: server.metric("oncekey_records", state="unknown") == 1)
-        assert problem(server.post("/ordinary", *requests["/ordinary"])) == (504, "outcome-unknown")
+        assert problem(server.post("/at-most-once", *requests["/at-most-once"])) == (504, "outcome-unknown")
     assert [database.entries(key) for key in ("done", "held", "free")] == [["order"]] * 3
 
 
@@ -104,7 +107,7 @@ def test_transactional_commit_precedes_the_response(tuned: Server) -> None:
 
 
 def test_record_is_written_again_after_a_lost_connection(tuned: Server) -> None:
-    route, database, key = Route(tuned, "/ordinary"), tuned.database, unique()
+    route, database, key = Route(tuned, "/at-most-once"), tuned.database, unique()
     with commits_wait(database, "oncekey.idempotency_keys", "UPDATE"), database.gate() as wait_for_commit:
         request = in_background(route.post, key, "insert order")
         wait_for_commit()
@@ -117,7 +120,7 @@ def test_record_is_written_again_after_a_lost_connection(tuned: Server) -> None:
 
 
 def test_client_gets_its_response_while_the_record_cannot_be_written(tuned: Server) -> None:
-    route, database, key = Route(tuned, "/ordinary"), tuned.database, unique()
+    route, database, key = Route(tuned, "/at-most-once"), tuned.database, unique()
     database.execute(
         f"ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT fault CHECK (idempotency_key <> '{key}' "
         "OR state = 'processing')"
@@ -133,20 +136,20 @@ def test_client_gets_its_response_while_the_record_cannot_be_written(tuned: Serv
 def test_record_is_given_up_after_record_retry_timeout(database: Database, kind: str) -> None:
     database.execute("ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT fault CHECK (state = 'processing')")
     with Server.start(database, kind, record_retry_timeout=0.5, sweep_interval=0.1) as server:
-        assert server.post("/ordinary", "key", "insert order").status_code == 201
+        assert server.post("/at-most-once", "key", "insert order").status_code == 201
         wait_until("the error", lambda: "record_retry_timeout has passed" in server.log())
         database.execute("ALTER TABLE oncekey.idempotency_keys DROP CONSTRAINT fault")
         # Waiting writes are tried before each sweep, so one that had been kept would complete the record.
         database.pass_time("key", "5 minutes")
         database.wait_for_record("key", "unknown")
-        assert problem(server.post("/ordinary", "key", "insert order")) == (504, "outcome-unknown")
+        assert problem(server.post("/at-most-once", "key", "insert order")) == (504, "outcome-unknown")
     assert database.entries("key") == ["order"]
 
 
 def test_record_that_a_shutdown_gives_up_is_logged(database: Database, kind: str) -> None:
     database.execute("ALTER TABLE oncekey.idempotency_keys ADD CONSTRAINT fault CHECK (state = 'processing')")
     with Server.start(database, kind) as server:
-        operation_id = server.post("/ordinary", "key", "insert order").headers["oncekey-operation-id"]
+        operation_id = server.post("/at-most-once", "key", "insert order").headers["oncekey-operation-id"]
         server.process.terminate()
         wait_until("the error", lambda: f"operation {operation_id} was not recorded" in server.log())
 
@@ -154,7 +157,7 @@ def test_record_that_a_shutdown_gives_up_is_logged(database: Database, kind: str
 @pytest.mark.parametrize("driver", ["sqlalchemy+asyncpg", "sqlalchemy+psycopg"])
 def test_slow_claim_gets_503_and_is_abandoned(database: Database, driver: str) -> None:
     with Server.start(database, driver, store_timeout=1) as server:
-        route = Route(server, "/ordinary")
+        route = Route(server, "/at-most-once")
         wait_until("a first success", lambda: route.post(unique(), "return 200").is_success)
         with commits_wait(database, "oncekey.idempotency_keys", "INSERT"), database.gate():
             assert problem(route.post("key", "insert order")) == (503, "store-unavailable")
@@ -165,7 +168,7 @@ def test_slow_claim_gets_503_and_is_abandoned(database: Database, driver: str) -
 
 def test_blocked_claim_in_django_gets_503(database: Database) -> None:
     """With `?charge`, the claim goes through a connection of oncekey's own."""
-    paths = ["/ordinary", "/ordinary/atomic", "/ordinary/atomic?charge"]
+    paths = ["/at-most-once", "/at-most-once/atomic", "/at-most-once/atomic?charge"]
     with Server.start(database, "gunicorn", store_timeout=1) as server:
         with database.connect() as connection, connection.transaction():
             connection.execute("LOCK oncekey.idempotency_keys")
@@ -178,7 +181,7 @@ def test_blocked_claim_in_django_gets_503(database: Database) -> None:
 
 def test_claim_is_made_again_after_a_lost_connection(tuned: Server) -> None:
     """Django never replaces the request's connection, so it leaves the retry to the client."""
-    route, database, key = Route(tuned, "/ordinary"), tuned.database, unique()
+    route, database, key = Route(tuned, "/at-most-once"), tuned.database, unique()
     with commits_wait(database, "oncekey.idempotency_keys", "INSERT"), database.gate() as wait_for_commit:
         request = in_background(route.post, key, "insert order")
         wait_for_commit()
@@ -194,11 +197,11 @@ def test_claim_is_made_again_after_a_lost_connection(tuned: Server) -> None:
 @pytest.mark.parametrize(
     ("server_kind", "path", "first_status"),
     [
-        ("sqlalchemy+asyncpg", "/ordinary", 201),
-        ("psycopg", "/ordinary", 201),
-        ("gunicorn", "/ordinary/atomic", 201),
+        ("sqlalchemy+asyncpg", "/at-most-once", 201),
+        ("psycopg", "/at-most-once", 201),
+        ("gunicorn", "/at-most-once/atomic", 201),
         # This claim uses the request's connection, which is never replaced. It is abandoned in the background.
-        ("gunicorn", "/ordinary", 503),
+        ("gunicorn", "/at-most-once", 503),
     ],
 )
 def test_handler_runs_once_after_the_acknowledgement_of_its_claim_is_lost(
@@ -281,7 +284,7 @@ def test_serializable_transactions_work_and_waiters_are_bounded(database: Databa
 
         def place(path: str, key: str) -> bytes:
             # A serialization failure is a 5xx, after which clients retry.
-            steps = "insert order, commit" if path == "/ordinary" else "insert order"
+            steps = "insert order, commit" if path == "/at-most-once" else "insert order"
             return wait_until("a success", lambda: (r := server.post(path, key, steps)).is_success and r.content)
 
         keys = {unique(): path for path in MODES * 2}
@@ -291,11 +294,11 @@ def test_serializable_transactions_work_and_waiters_are_bounded(database: Databa
             assert database.entries(key) == ["order"]
 
         with database.gate() as wait_for_handler:
-            in_background(server.post, "/ordinary", "key", "wait")
+            in_background(server.post, "/at-most-once", "key", "wait")
             wait_for_handler()
-            in_background(server.post, "/ordinary", "key", "wait")
+            in_background(server.post, "/at-most-once", "key", "wait")
             wait_until("the waiter", lambda: server.metric("oncekey_waiters") == 1)
-            assert problem(server.post("/ordinary", "key", "wait")) == (503, "overloaded")
+            assert problem(server.post("/at-most-once", "key", "wait")) == (503, "overloaded")
 
 
 @pytest.mark.parametrize("driver", ["sqlalchemy+psycopg2", "gunicorn"])
@@ -318,7 +321,7 @@ def test_claim_database_serves_a_request_that_has_the_last_connection_of_pgbounc
     with Server(pooled, gunicorn("django_app:wsgi"), environment) as server, ExitStack() as others:
         for _ in range(PGBOUNCER_POOL_SIZE - 1):
             others.enter_context(pooled.connect()).execute("BEGIN")
-        assert server.post("/ordinary/atomic", "key", "insert order").status_code == status
+        assert server.post("/at-most-once/atomic", "key", "insert order").status_code == status
     assert database.entries("key") == entries
 
 
@@ -350,10 +353,10 @@ def test_gateway_option_completes_the_gateways_claim(database: Database, kind: s
 def test_nobody_waits_for_an_old_claim(server: Server, age: str, retry_after: Sequence[int]) -> None:
     key, waits = unique(), server.metric("oncekey_wait_duration_seconds_count")
     with server.database.gate() as wait_for_handler:
-        first = in_background(server.post, "/ordinary", key, "wait")
+        first = in_background(server.post, "/at-most-once", key, "wait")
         wait_for_handler()
         server.database.pass_time(key, age)
-        response = server.post("/ordinary", key, "wait")
+        response = server.post("/at-most-once", key, "wait")
     assert (problem(response), first.result().status_code) == ((409, "in-progress"), 201)
     assert int(response.headers["retry-after"]) in retry_after
     assert server.metric("oncekey_wait_duration_seconds_count") == waits
@@ -378,12 +381,12 @@ def test_duplicate_stops_waiting_when_its_client_leaves(database: Database, serv
 def test_unknown_outcome_of_a_killed_worker_is_logged_once(database: Database, kind: str) -> None:
     """The other namespace sweeps the record first, and the processes that report it do not sweep at all."""
     with Server.start(database, kind) as server, database.gate() as wait_for_handler:
-        in_background(server.post, "/ordinary", "key", "wait")
+        in_background(server.post, "/at-most-once", "key", "wait")
         wait_for_handler()
         server.signal(signal.SIGKILL)
     database.pass_time("key", "5 minutes")
     ((operation_id,),) = database.execute("SELECT id FROM oncekey.idempotency_keys")
-    message = f"operation {operation_id} on /ordinary has an unknown outcome (owner lost)"
+    message = f"operation {operation_id} on /at-most-once has an unknown outcome (owner lost)"
     with Server.start(database, kind, namespace="other") as other:
         database.wait_for_record("key", "unknown")  # The first sweep does not wait for its interval.
         with Server.start(database, kind, sweep_interval=None, sentry=True) as first:

@@ -200,10 +200,10 @@ def test_handlers_and_a_webhook_share_one_block(database: Database, engine: Engi
     app, idempotency = FastAPI(), Idempotency(engine, scope=lambda: "billing")
     idempotency.init_app(app)
     app.post("/transactional", dependencies=[Depends(idempotency.transactional(get_db))])(checkout)
-    app.post("/ordinary", dependencies=[Depends(idempotency)])(checkout)
+    app.post("/at-most-once", dependencies=[Depends(idempotency)])(checkout)
     with TestClient(app) as client:
         first = client.post("/transactional", headers={"Idempotency-Key": key})
-        second = client.post("/ordinary", headers={"Idempotency-Key": unique()})
+        second = client.post("/at-most-once", headers={"Idempotency-Key": unique()})
     assert consume(engine, key) == (True, first.json()) == (True, second.json())
     assert database.entries(key) == ["invoice"]
 

@@ -121,7 +121,7 @@ def test_streamed_or_large_response_is_delivered_and_never_repeated(route: Route
     # Older versions of Django compress each piece of an asynchronous stream by itself, and httpx reads only the first.
     first, retry = route.post(key, steps, accept_encoding="identity"), route.post(key, steps)
     assert (first.status_code, len(first.content)) == (200, size)
-    if (route.path, step) == ("/ordinary", "stream"):
+    if (route.path, step) == ("/at-most-once", "stream"):
         assert (is_replay(retry), retry.content) == (True, first.content)
     else:
         assert (problem(retry), retry.json()["original_status"]) == ((409, "response-not-stored"), 200)

@@ -32,7 +32,7 @@ FATAL_TO_THE_WORKER = ("kill_before_commit", "kill_after_commit", "worker_timeou
 OUTAGE_SECONDS = 15
 
 COLUMNS = {
-    "ordinary": "Ordinary",
+    "at-most-once": "At-most-once",
     "resumable": "Resumable",
     "transactional": "Transactional",
     "atomic_requests": "Django's `TRANSACTIONAL`",
@@ -154,7 +154,7 @@ def run_failures(framework: str, mode: str) -> list[Result]:
 
 
 def keeps_promise(mode: str, result: Result) -> bool:
-    return result.orders <= 1 if mode == "ordinary" else result == Result("Success", 1)
+    return result.orders <= 1 if mode == "at-most-once" else result == Result("Success", 1)
 
 
 @pytest.fixture(autouse=True)

@@ -134,7 +134,7 @@ def test_waiter_goes_on_where_a_failed_attempt_stopped(route: Route) -> None:
     assert len(route.database.entries(key)) == 2
 
 
-def test_unknown_outcome_of_an_ordinary_attempt_is_not_resumed(route: Route) -> None:
+def test_unknown_outcome_of_an_at_most_once_attempt_is_not_resumed(route: Route) -> None:
     """The route has changed its mode since the first request, whose handler may not have been safe to repeat."""
     key = unique()
     route.post(key, "return 502")

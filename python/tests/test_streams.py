@@ -29,7 +29,7 @@ def leave_after_the_first_piece(route: Route, key: str, steps: str) -> None:
             received += piece
 
 
-@pytest.mark.parametrize("path", ["/ordinary", "/resumable"])
+@pytest.mark.parametrize("path", ["/at-most-once", "/resumable"])
 def test_stream_outlives_its_client_and_is_replayed(server: Server, path: str) -> None:
     route, key = Route(server, path), unique()
     with route.database.gate():
@@ -41,7 +41,7 @@ def test_stream_outlives_its_client_and_is_replayed(server: Server, path: str) -
 
 
 def test_stream_runs_if_its_client_left_before_the_response(server: Server) -> None:
-    route, key, steps = Route(server, "/ordinary"), unique(), "wait, stream save"
+    route, key, steps = Route(server, "/at-most-once"), unique(), "wait, stream save"
     with route.database.gate() as wait_for_handler:
         with route.send(key, steps):
             wait_for_handler()
@@ -58,12 +58,12 @@ def test_stream_of_a_transactional_route_has_its_operation(server: Server) -> No
 def test_stream_that_raises_is_unknown(server: Server) -> None:
     key = unique()
     with pytest.raises(httpx.TransportError):
-        server.post("/ordinary", key, "stream crash")
-    assert problem(server.post("/ordinary", key, "stream crash")) == (504, "outcome-unknown")
+        server.post("/at-most-once", key, "stream crash")
+    assert problem(server.post("/at-most-once", key, "stream crash")) == (504, "outcome-unknown")
 
 
 def test_feed_that_declares_its_outcome_stops_with_its_client(server: Server) -> None:
-    route, key, steps = Route(server, "/ordinary"), unique(), "header Oncekey-Outcome:completed, stream endless"
+    route, key, steps = Route(server, "/at-most-once"), unique(), "header Oncekey-Outcome:completed, stream endless"
     leave_after_the_first_piece(route, key, steps)
     assert problem(route.post(key, steps)) == (409, "response-not-stored")
 
@@ -73,7 +73,7 @@ def test_stream_that_goes_on_too_long_without_its_client_is_unknown(database: Da
     if kind == "uvicorn" and django.VERSION < (5, 0):
         pytest.skip("Django does not notice a disconnect yet")
     with Server.start(database, kind, stream_grace=0.2) as server:
-        leave_after_the_first_piece(Route(server, "/ordinary"), "key", "stream endless")
+        leave_after_the_first_piece(Route(server, "/at-most-once"), "key", "stream endless")
         database.wait_for_record("key", "unknown")
         wait_until("the end of the execution", lambda: server.metric("oncekey_executions_in_flight") == 0)
 
@@ -81,8 +81,8 @@ def test_stream_that_goes_on_too_long_without_its_client_is_unknown(database: Da
 @pytest.mark.parametrize("kind", ["gunicorn", "uvicorn"])
 def test_stream_that_middleware_drops_still_runs(database: Database, kind: str) -> None:
     with Server.start(database, kind, drop_responses=True) as server:
-        assert server.post("/ordinary", "key", "stream save", x_drop="yes").status_code == 500
-        assert server.post("/ordinary", "key", "stream save").content == b"a.....b"
+        assert server.post("/at-most-once", "key", "stream save", x_drop="yes").status_code == 500
+        assert server.post("/at-most-once", "key", "stream save").content == b"a.....b"
         assert len(database.entries("key")) == 1
 
 
@@ -90,14 +90,14 @@ def test_stream_runs_if_its_client_leaves_while_middleware_has_it(database: Data
     if django.VERSION < (5, 0):
         pytest.skip("Django does not notice a disconnect yet")
     with Server.start(database, "uvicorn") as server:
-        with Route(server, "/ordinary").send("key", "stream save", "X-Stall: 1\r\n"):
+        with Route(server, "/at-most-once").send("key", "stream save", "X-Stall: 1\r\n"):
             wait_until("the middleware", lambda: "stalled" in server.log())
         database.wait_for_record("key", "completed")
 
 
 def test_slow_success_is_recorded_however_long_ago_its_client_left(database: Database) -> None:
     with Server.start(database, "sqlalchemy+asyncpg", stream_grace=0) as server:
-        with Route(server, "/ordinary/outlive").send("key", ""):
+        with Route(server, "/at-most-once/outlive").send("key", ""):
             database.wait_for_record("key", "processing")
         database.wait_for_record("key", "completed")
 
@@ -109,8 +109,8 @@ def test_once_block_can_span_the_pieces_of_a_stream(database: Database) -> None:
 
 def test_stream_that_a_shutdown_ends_early_is_unknown(database: Database) -> None:
     with Server.start(database, "asyncpg") as server:
-        assert [is_replay(server.post("/ordinary/events", "whole", "")) for _ in range(2)] == [False, True]
-        with Route(server, "/ordinary/events").send("key", "endless") as client:
+        assert [is_replay(server.post("/at-most-once/events", "whole", "")) for _ in range(2)] == [False, True]
+        with Route(server, "/at-most-once/events").send("key", "endless") as client:
             assert client.recv(1)
             server.signal(signal.SIGTERM)
             database.wait_for_record("key", "unknown")
@@ -130,7 +130,7 @@ def test_response_is_recorded_if_its_http_2_connection_has_closed(
 
 def send_over_http_2(server: Server, steps: str) -> socket.socket:
     """Unlike httpx, this keeps the default window of 64 KiB, which a large response fills."""
-    head = {":method": "POST", ":scheme": "http", ":authority": "a", ":path": "/ordinary"}
+    head = {":method": "POST", ":scheme": "http", ":authority": "a", ":path": "/at-most-once"}
     head |= {"x-account": "alice", "idempotency-key": "key", "content-type": "application/json"}
     connection = H2Connection()
     connection.initiate_connection()

@@ -33,8 +33,8 @@ def test_response_decides_what_commits_and_what_is_recorded(transactional: Route
 @pytest.mark.parametrize(
     ("ending", "logged"),
     [
-        ("commit", "make the route ordinary"),
-        ("sql COMMIT", "make the route ordinary"),
+        ("commit", "make the route at-most-once"),
+        ("sql COMMIT", "make the route at-most-once"),
         ("violate", "in a nested block"),
         ("orphan", "children_parent_fkey"),
         ("header Oncekey-Outcome:unknown, return 200", "its outcome cannot be unknown"),
@@ -90,7 +90,7 @@ def test_concurrent_rejections_have_one_outcome(transactional: Route) -> None:
         assert sum(not is_replay(response) for response in responses) == 1
 
 
-def test_records_of_an_ordinary_route_are_honored(transactional: Route) -> None:
+def test_records_of_an_at_most_once_route_are_honored(transactional: Route) -> None:
     """The route has changed its mode since the first request, for which the test makes a record."""
     database, steps = transactional.database, "insert order"
     for state, expected in [

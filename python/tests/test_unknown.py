@@ -56,15 +56,20 @@ def test_retry_after_a_crash_follows_the_resolution(server: Server) -> None:
     keys = completed, failed = unique(), unique()
     with database.gate(), Server.start(database, server.kind) as doomed:
         for key in keys:
-            in_background(doomed.post, "/ordinary", key, steps)
+            in_background(doomed.post, "/at-most-once", key, steps)
             database.wait_for_record(key, "processing")
-    route = Route(server, "/ordinary")
+    route = Route(server, "/at-most-once")
     for key in keys:
         database.pass_time(key, "1 hour")
         assert problem(route.post(key, steps)) == (504, "outcome-unknown")
 
     first, second = oncekey.list_unknown(database.url())
-    assert (first.route, first.method, first.path, first.cause) == ("/ordinary", "POST", "/ordinary", "owner lost")
+    assert (first.route, first.method, first.path, first.cause) == (
+        "/at-most-once",
+        "POST",
+        "/at-most-once",
+        "owner lost",
+    )
     response = {"status": 201, "body": {"id": 7}, "headers": {"Location": "/orders/7"}}
     assert oncekey.resolve(database.url(), first, "completed", **response, reason="order 7 exists")
     assert oncekey.resolve(database.url(), second, "failed", reason="no such order")

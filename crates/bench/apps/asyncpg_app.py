@@ -48,7 +48,7 @@ async def own_transactional(order: NewOrder, account_id: Account, db: Db, reques
         return response
 
 
-async def own_ordinary(order: NewOrder, account_id: Account, db: Db, request: Request) -> Response:
+async def own_at_most_once(order: NewOrder, account_id: Account, db: Db, request: Request) -> Response:
     key, request_hash = await identify(request)
     if not await db.fetchval(CLAIM, account_id, key, request_hash):
         return replay(request_hash, await db.fetchrow(FIND, account_id, key))
@@ -61,6 +61,6 @@ endpoints = {
     "none": commit_order,
     "transactional": create_order,
     "own-transactional": own_transactional,
-    "own-ordinary": own_ordinary,
+    "own-at-most-once": own_at_most_once,
 }
 app = create_app(orders.DATABASE_URL, get_connection, endpoints, open_state)

@@ -22,7 +22,7 @@ settings.configure(
     ALLOWED_HOSTS=["*"],
     MIDDLEWARE=[
         "django.middleware.common.CommonMiddleware",
-        *(["oncekey.django.IdempotencyMiddleware"] if orders.KEYS in ("transactional", "ordinary") else []),
+        *(["oncekey.django.IdempotencyMiddleware"] if orders.KEYS in ("transactional", "at-most-once") else []),
     ],
     DATABASES={
         "default": {
@@ -87,8 +87,8 @@ commit_order = transaction.atomic(create_order)
 views = {
     "none": commit_order,
     "transactional": idempotent(scope=current_account, transactional=True)(create_order),
-    "ordinary": idempotent(scope=current_account)(commit_order),
+    "at-most-once": idempotent(scope=current_account)(commit_order),
     "own-transactional": transaction.atomic(with_own_keys(create_order)),
-    "own-ordinary": with_own_keys(commit_order),
+    "own-at-most-once": with_own_keys(commit_order),
 }
 urlpatterns = [path("orders", views[orders.KEYS]), path("pid", lambda request: HttpResponse(orders.prepare_count()))]

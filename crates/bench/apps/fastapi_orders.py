@@ -73,12 +73,14 @@ def create_app(database, get_db, endpoints, open_state) -> FastAPI:
     endpoint = endpoints.get(orders.KEYS, endpoints["none"])
     dependencies = []
     match orders.KEYS:
-        case "transactional" | "ordinary":
+        case "transactional" | "at-most-once":
             idempotency = Idempotency(
                 database, scope=current_account, sweep_interval=None, max_connections=min(POOL_SIZE, 5)
             )
             idempotency.init_app(app)
-            dependencies = [Depends(idempotency if orders.KEYS == "ordinary" else idempotency.transactional(get_db))]
+            dependencies = [
+                Depends(idempotency if orders.KEYS == "at-most-once" else idempotency.transactional(get_db))
+            ]
         case "fastapi-idempotency":
             from fastapi_idempotency import IdempotencyMiddleware
             from fastapi_idempotency.stores.tortoise import TortoiseStore

@@ -3,8 +3,8 @@
 Each one connects to `DATABASE_URL`. `KEYS` selects what protects its orders:
 
 - `none`;
-- `transactional` or `ordinary`, the modes of oncekey;
-- `own-transactional` or `own-ordinary`, the handwritten table `own_keys` with the same guarantee;
+- `transactional` or `at-most-once`, the modes of oncekey;
+- `own-transactional` or `own-at-most-once`, the handwritten table `own_keys` with the same guarantee;
 - for FastAPI, also `fastapi-idempotency` or `idemgate`.
 
 None of them sweeps, because no record expires during a run.

@@ -55,7 +55,7 @@ settings.configure(
         "django.contrib.auth.middleware.AuthenticationMiddleware",
         "django.contrib.messages.middleware.MessageMiddleware",
         "django.middleware.clickjacking.XFrameOptionsMiddleware",
-        *(["oncekey.django.IdempotencyMiddleware"] if orders.KEYS in ("transactional", "ordinary") else []),
+        *(["oncekey.django.IdempotencyMiddleware"] if orders.KEYS in ("transactional", "at-most-once") else []),
     ],
     DATABASES={
         "default": {
@@ -170,9 +170,9 @@ commit_order = transaction.atomic(create_order)
 protected_view = {
     "none": commit_order,
     "transactional": idempotent(scope=current_account, transactional=True)(create_order),
-    "ordinary": idempotent(scope=current_account)(commit_order),
+    "at-most-once": idempotent(scope=current_account)(commit_order),
     "own-transactional": transaction.atomic(with_own_keys(create_order)),
-    "own-ordinary": with_own_keys(commit_order),
+    "own-at-most-once": with_own_keys(commit_order),
 }[orders.KEYS]
 
 

@@ -65,7 +65,7 @@ async def with_own_keys(order: NewOrder, account_id: Account, db: Db, request: R
     identity = {"account": account_id, "key": key}
     if not await db.scalar(CLAIM, {**identity, "hash": request_hash}):
         return replay(request_hash, (await db.execute(FIND, identity)).one())
-    if orders.KEYS == "own-ordinary":
+    if orders.KEYS == "own-at-most-once":
         await db.commit()
         response = await commit_order(order, account_id, db)
     else:
@@ -79,6 +79,6 @@ endpoints = {
     "none": commit_order,
     "transactional": create_order,
     "own-transactional": with_own_keys,
-    "own-ordinary": with_own_keys,
+    "own-at-most-once": with_own_keys,
 }
 app = create_app(engine, get_session, endpoints, open_state)

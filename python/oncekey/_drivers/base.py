@@ -15,7 +15,7 @@ from oncekey._options import Settings
 
 COMMIT_ADVICE = (
     "oncekey commits this transaction together with its key, so a transactional route or a `once` block must not "
-    "end it. Remove the commit (to get generated IDs, flush instead) and any close, or make the route ordinary."
+    "end it. Remove the commit (to get generated IDs, flush instead) and any close, or make the route at-most-once."
 )
 
 

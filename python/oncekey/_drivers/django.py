@@ -194,7 +194,7 @@ class DjangoConnection(Connection):
         if sqlstate(error) == _INVALID_TERMINATION:
             error.add_note(
                 "check_constraints() and SET CONSTRAINTS ALL IMMEDIATE cause this too. Name your own constraints "
-                "instead of ALL, or make the view ordinary."
+                "instead of ALL, or make the view at-most-once."
             )
 
     def is_transient(self, error: BaseException) -> bool:

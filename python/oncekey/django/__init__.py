@@ -5,7 +5,7 @@ and run `migrate`. Then mark views with `idempotent` or `IdempotentMixin`, or li
 
 The setting `ONCEKEY` is a dictionary of `oncekey.Options` in upper case. It can also have:
 
-- `PATHS` and `EXEMPT_PATHS`: regular expressions for the starts of the paths to protect as ordinary routes.
+- `PATHS` and `EXEMPT_PATHS`: regular expressions for the starts of the paths to protect as at-most-once routes.
 - `TRANSACTIONAL`: whether those paths are transactional instead, in the transaction of `ATOMIC_REQUESTS`.
 - `SCOPE`: the scope function for those paths, and the default for views. It can be a dotted path.
 - `DATABASE`: the alias of the database to use.

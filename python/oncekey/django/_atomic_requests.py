@@ -15,9 +15,9 @@ from oncekey._coroutines import run_sync
 from oncekey._drivers.django import DjangoConnection
 from oncekey._errors import TransactionError, logger, sqlstate
 from oncekey._messages import Outcome, Response
-from oncekey._outcome import Ending, decide
-from oncekey._sql import Found
-from oncekey._transactional import TransactionalExecution
+from oncekey._modes.settle import Ending, settle
+from oncekey._modes.transactional import TransactionalExecution
+from oncekey._store.functions import Found
 
 _ACTIVE_TRANSACTION = "25001"
 
@@ -76,7 +76,7 @@ class AtomicRequestExecution(TransactionalExecution):
                 raise
             self._connection.misuse = TransactionError(
                 f'{self.route} sets its own isolation level, but under ONCEKEY["TRANSACTIONAL"] the claim comes first '
-                "in its transaction; mark the view with @idempotent() or IdempotentMixin to make it ordinary"
+                "in its transaction; mark the view with @idempotent() or IdempotentMixin to make it at-most-once"
             )
             raise self._connection.misuse from error
 
@@ -148,7 +148,7 @@ class AtomicRequestExecution(TransactionalExecution):
     def _keeps_writes(self, response: Response | None) -> bool:
         if self._has_rendering_failed:
             # Only the view can ask for a retry that repeats its writes. This response is an error handler's.
-            decision = decide(self.settings, response, self.declared_outcome(response), Ending.RETURNED)
+            decision = settle(self.settings, response, self.declared_outcome(response), Ending.RETURNED)
             return decision.outcome == "completed"
         return self._savepoint not in _UNDONE
 

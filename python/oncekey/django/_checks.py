@@ -46,10 +46,11 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
         hint = "Wrap the view in transaction.non_atomic_requests."
         messages.append(checks.Error(message, hint=hint, id="oncekey.E003"))
     shares_pool = config.claim_alias == config.alias and connections[config.alias].settings_dict["ATOMIC_REQUESTS"]
-    if atomic_views[Mode.ORDINARY] and shares_pool and config.settings.enabled:
+    if atomic_views[Mode.AT_MOST_ONCE] and shares_pool and config.settings.enabled:
+        names = ", ".join(sorted(atomic_views[Mode.AT_MOST_ONCE]))
         message = (
-            f"Under ATOMIC_REQUESTS, {', '.join(sorted(atomic_views[Mode.ORDINARY]))} must claim each key on a second "
-            "connection. Behind PgBouncer, requests can use up the pool while they wait for that, and get 503."
+            f"Under ATOMIC_REQUESTS, {names} must claim each key on a second connection. "
+            "Behind PgBouncer, requests can use up the pool while they wait for that, and get 503."
         )
         hint = (
             'Set ONCEKEY["CLAIM_DATABASE"] to an alias that bypasses the pool, or make these views transactional. '

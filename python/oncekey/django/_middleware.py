@@ -19,9 +19,9 @@ from oncekey._errors import logger
 from oncekey._operation import Slot, encode_scope, ensure_operation
 from oncekey._options import SAFE_METHODS
 from oncekey.django import _messages
+from oncekey.django._connections import note_request, start_serving
 from oncekey.django._settings import configuration
 from oncekey.django._state import STATE, RequestState, Skipped
-from oncekey.django._store import note_request, start_serving
 from oncekey.django._views import find_protection, is_atomic_request
 
 _NO_CALLER = 'ONCEKEY["SCOPE"] found no caller with an ID; make that function authenticate as the view does'

@@ -13,23 +13,24 @@ from django.http import FileResponse, HttpRequest, HttpResponse, HttpResponseBas
 from oncekey._coroutines import run_sync
 from oncekey._drivers.django import DjangoConnection, returning_to_pool
 from oncekey._errors import ConfigurationError
-from oncekey._execution import Execution
 from oncekey._messages import server_error
+from oncekey._modes.at_most_once import AtMostOnceExecution
+from oncekey._modes.base import Execution
+from oncekey._modes.resumable import ResumableExecution
+from oncekey._modes.settle import Ending
+from oncekey._modes.transactional import TransactionalExecution
 from oncekey._operation import Slot
 from oncekey._options import Mode, Settings
-from oncekey._ordinary import OrdinaryExecution, ResumableExecution
-from oncekey._outcome import Ending
-from oncekey._transactional import TransactionalExecution
 from oncekey.django import _messages
 from oncekey.django._atomic_requests import AtomicRequestExecution
+from oncekey.django._connections import get_store
 from oncekey.django._settings import configuration
-from oncekey.django._store import get_store
 from oncekey.django._streams import Stream
 
 STATE = "oncekey_state"  # The attribute of a request.
 
 _EXECUTIONS: dict[Mode, type[Execution]] = {
-    Mode.ORDINARY: OrdinaryExecution,
+    Mode.AT_MOST_ONCE: AtMostOnceExecution,
     Mode.RESUMABLE: ResumableExecution,
     Mode.TRANSACTIONAL: TransactionalExecution,
     Mode.ATOMIC_REQUESTS: AtomicRequestExecution,
@@ -130,7 +131,7 @@ class RequestState(Slot):
             )
         if self._connection.is_enclosed or not self._connection.native.settings_dict["ATOMIC_REQUESTS"]:
             raise ConfigurationError(
-                f"{route} is called inside a transaction, but an ordinary route commits its claim before the view "
+                f"{route} is called inside a transaction, but an at-most-once route commits its claim before the view "
                 "and its record after it. Use ATOMIC_REQUESTS instead of middleware that opens a transaction, put "
                 "@idempotent above @transaction.atomic, or make the route transactional."
             )

@@ -19,10 +19,10 @@ from django.http import StreamingHttpResponse
 from oncekey import _messages
 from oncekey._coroutines import run_sync
 from oncekey._errors import logger
-from oncekey._execution import Execution, State
 from oncekey._messages import BodyCopy, Response
+from oncekey._modes.base import Execution, State
+from oncekey._modes.settle import Ending
 from oncekey._operation import GeneratorSlot, Slot
-from oncekey._outcome import Ending
 
 # The event loop keeps only weak references to its tasks.
 _producers: set[asyncio.Task[None]] = set()

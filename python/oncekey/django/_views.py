@@ -53,7 +53,7 @@ def _route_settings(config: Configuration | None, options: _Options) -> Settings
             modes.append(mode)
     if len(modes) > 1:
         raise ConfigurationError("a view cannot be both resumable and transactional; keep one of them")
-    return (config.settings if config else Settings()).for_route(others, modes[0] if modes else Mode.ORDINARY)
+    return (config.settings if config else Settings()).for_route(others, modes[0] if modes else Mode.AT_MOST_ONCE)
 
 
 class Protection:

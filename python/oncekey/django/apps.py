@@ -10,6 +10,6 @@ class OncekeyConfig(AppConfig):
 
     def ready(self) -> None:
         import_module("oncekey.django._checks")
-        post_migrate.connect(import_module("oncekey.django._store").clear_test_records)
+        post_migrate.connect(import_module("oncekey.django._connections").clear_test_records)
         if apps.is_installed("drf_spectacular"):
             import_module("oncekey.django._spectacular")

@@ -27,10 +27,10 @@ from fastapi.routing import APIRoute
 
 from oncekey._errors import ConfigurationError, logger
 from oncekey._options import SAFE_METHODS, Mode, Options, RouteOptions, Settings
+from oncekey.fastapi._connections import Database
 from oncekey.fastapi._dependency import Dependency
 from oncekey.fastapi._internals import require_fastapi
 from oncekey.fastapi._middleware import install
-from oncekey.fastapi._store import Database
 
 __all__ = ["Idempotency"]
 
@@ -71,8 +71,8 @@ class Idempotency(Dependency):
     def with_options(
         self, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
     ) -> Callable[..., Any]:
-        """Returns a dependency for ordinary routes that need other options, or another scope."""
-        return self._derive(Mode.ORDINARY, scope, options)
+        """Returns a dependency for at-most-once routes that need other options, or another scope."""
+        return self._derive(Mode.AT_MOST_ONCE, scope, options)
 
     def resumable(
         self, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]

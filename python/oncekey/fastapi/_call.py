@@ -10,8 +10,8 @@ from starlette.requests import ClientDisconnect
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from oncekey._errors import logger
-from oncekey._execution import Execution
 from oncekey._messages import ProblemError, Request, Response, body_too_large
+from oncekey._modes.base import Execution
 from oncekey.fastapi._request import RequestBody, to_request
 from oncekey.fastapi._response import discard, send_response
 from oncekey.fastapi._routes import ProtectedRoute, RouteTable

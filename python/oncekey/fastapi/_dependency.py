@@ -12,8 +12,8 @@ from oncekey._errors import ConfigurationError
 from oncekey._operation import ensure_operation
 from oncekey._options import SAFE_METHODS, Settings
 from oncekey.fastapi._call import CALL, Handler, RouteCall
+from oncekey.fastapi._connections import Database
 from oncekey.fastapi._routes import Protection
-from oncekey.fastapi._store import Database
 
 
 class Dependency(Protection):

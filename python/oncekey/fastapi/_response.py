@@ -6,9 +6,9 @@ from collections.abc import Awaitable
 import anyio
 from starlette.types import Message, Send
 
-from oncekey._execution import Execution
 from oncekey._messages import BodyCopy, Response
-from oncekey._outcome import Ending
+from oncekey._modes.base import Execution
+from oncekey._modes.settle import Ending
 
 
 class NotCommittedError(Exception):

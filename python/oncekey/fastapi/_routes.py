@@ -13,16 +13,17 @@ from starlette.types import Scope
 from oncekey._drivers import adapt
 from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError, logger
-from oncekey._execution import Execution
 from oncekey._messages import Request
+from oncekey._modes.at_most_once import AtMostOnceExecution
+from oncekey._modes.base import Execution
+from oncekey._modes.resumable import ResumableExecution
+from oncekey._modes.transactional import TransactionalExecution
 from oncekey._options import SAFE_METHODS, Mode, Settings
-from oncekey._ordinary import OrdinaryExecution, ResumableExecution
-from oncekey._transactional import TransactionalExecution
+from oncekey.fastapi._connections import Database
 from oncekey.fastapi._internals import Route, find_routes, has_middleware_after_response, is_generator, validate
-from oncekey.fastapi._store import Database
 
 _EXECUTIONS: dict[Mode, type[Execution]] = {
-    Mode.ORDINARY: OrdinaryExecution,
+    Mode.AT_MOST_ONCE: AtMostOnceExecution,
     Mode.RESUMABLE: ResumableExecution,
     Mode.TRANSACTIONAL: TransactionalExecution,
 }
@@ -104,7 +105,7 @@ class ProtectedRoute:
         route = self.route
         self.settings.check_mode(route.path)
         for other in self.protections:
-            if other.settings.mode not in (Mode.ORDINARY, self.settings.mode):
+            if other.settings.mode not in (Mode.AT_MOST_ONCE, self.settings.mode):
                 modes = f"{other.settings.mode.value} and {self.settings.mode.value}"
                 raise ConfigurationError(f"{route.path} is both {modes}; keep one of them")
         # Without its router's scope or `ttl`, for example, the route could leak a response or repeat an operation.
@@ -124,7 +125,7 @@ class ProtectedRoute:
         if get_db is not None and is_generator(route.endpoint):
             raise ConfigurationError(
                 f"{route.path} is transactional, but its handler has `yield`, so it would run only after the commit; "
-                "do the writes first and return a StreamingResponse, or make the route ordinary"
+                "do the writes first and return a StreamingResponse, or make the route at-most-once"
             )
         if get_db is not None and not route.shares_result(get_db, self.protection):
             raise ConfigurationError(

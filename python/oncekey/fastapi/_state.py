@@ -1,7 +1,7 @@
 """Follows one request, and tells its `Execution` how the handler ended.
 
 In FastAPI, a response is not the end. A `yield` dependency or middleware may commit after it, or fail to. So the
-success of an ordinary route is recorded only when the whole application has returned.
+success of an at-most-once route is recorded only when the whole application has returned.
 """
 
 import asyncio
@@ -18,10 +18,10 @@ from starlette.types import Message, Receive, Scope, Send
 from oncekey import _messages
 from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError
-from oncekey._execution import Execution, State
 from oncekey._messages import Response, server_error
+from oncekey._modes.base import Execution, State
+from oncekey._modes.settle import Ending
 from oncekey._operation import Slot
-from oncekey._outcome import Ending
 from oncekey.fastapi._internals import precedes_handler
 from oncekey.fastapi._response import NotCommittedError, ResponseRelay, discard
 

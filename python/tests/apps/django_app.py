@@ -291,7 +291,7 @@ class Plain(Checked):
         return created(result)
 
 
-class Ordinary(IdempotentMixin, Plain):
+class AtMostOnce(IdempotentMixin, Plain):
     pass
 
 
@@ -307,7 +307,7 @@ class PlainViewSet(ViewSet, Checked):
         return run_without_blocks(request.data, created)
 
 
-class OrdinaryViewSet(IdempotentMixin, PlainViewSet):
+class AtMostOnceViewSet(IdempotentMixin, PlainViewSet):
     @method_decorator(idempotent(scope=lambda request: request.headers["X-User"]))
     def personal(self, request: Any) -> Any:
         return run_without_blocks(request.data)
@@ -348,23 +348,23 @@ non_atomic = transaction.non_atomic_requests
 urlpatterns = [
     path("plain", non_atomic(Plain.as_view())),
     path("plain/atomic", PlainViewSet.as_view(ACTIONS)),
-    path("ordinary", non_atomic(Ordinary.as_view())),
-    path("ordinary/atomic", OrdinaryViewSet.as_view(ACTIONS)),
+    path("at-most-once", non_atomic(AtMostOnce.as_view())),
+    path("at-most-once/atomic", AtMostOnceViewSet.as_view(ACTIONS)),
     path("resumable", non_atomic(Resumable.as_view())),
     path("transactional", non_atomic(TransactionalViewSet.as_view(ACTIONS))),
     path("transactional/atomic", TransactionalViewSet.as_view(ACTIONS)),
     path("listed/atomic", PlainViewSet.as_view(ACTIONS)),
     path("listed/function", function),
     path("listed/non-atomic", non_atomic(Plain.as_view())),
-    path("listed/marked", OrdinaryViewSet.as_view(ACTIONS)),
-    path("personal", OrdinaryViewSet.as_view({"post": "personal"})),
+    path("listed/marked", AtMostOnceViewSet.as_view(ACTIONS)),
+    path("personal", AtMostOnceViewSet.as_view({"post": "personal"})),
     path("plain/upload", count_bytes),
-    path("ordinary/upload", idempotent(scope=account, max_request_size=1000)(count_bytes)),
+    path("at-most-once/upload", idempotent(scope=account, max_request_size=1000)(count_bytes)),
     path("meet", non_atomic(idempotent(scope=lambda request: "alice")(meet))),
     path("meet/connected", non_atomic(idempotent(scope=query_account)(meet))),
     path("metrics", non_atomic(lambda request: HttpResponse(generate_latest()))),
 ]
-for mode in ("ordinary", "transactional"):
+for mode in ("at-most-once", "transactional"):
     protect = idempotent(scope=account, transactional=mode == "transactional")
     urlpatterns.append(path(f"{mode}/function", non_atomic(protect(function))))
     urlpatterns.append(path(f"{mode}/async", non_atomic(protect(asynchronous))))

@@ -1,6 +1,6 @@
 """The Django example for `gunicorn --preload`, with its view also in the other modes.
 
-The ordinary route prints a line for each execution.
+The at-most-once route prints a line for each execution.
 """
 
 import os
@@ -25,7 +25,7 @@ from shop.urls import urlpatterns
 from shop.views import OrderViewSet
 
 
-class OrdinaryOrderViewSet(OrderViewSet):
+class AtMostOnceOrderViewSet(OrderViewSet):
     idempotency_options = ViewOptions(duplicate_wait=timedelta(seconds=0.1))
 
     def create(self, request: Any) -> Any:
@@ -52,7 +52,7 @@ override_settings(
 urlpatterns += [
     path("atomic_requests/orders", UnmarkedOrderView.as_view()),
     path("resumable/orders", transaction.non_atomic_requests(ImpatientOrderViewSet.as_view({"post": "create"}))),
-    path("ordinary/orders", OrdinaryOrderViewSet.as_view({"post": "create"})),
+    path("at-most-once/orders", AtMostOnceOrderViewSet.as_view({"post": "create"})),
     path("pid", transaction.non_atomic_requests(lambda request: HttpResponse(str(os.getpid())))),
     path("metrics", transaction.non_atomic_requests(lambda request: HttpResponse())),
 ]

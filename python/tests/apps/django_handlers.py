@@ -1,4 +1,4 @@
-"""Views that are correct without oncekey. Each is served under `/plain`, `/ordinary` and `/transactional`.
+"""Views that are correct without oncekey. Each is served under `/plain`, `/at-most-once` and `/transactional`.
 
 If `ATOMIC_MIDDLEWARE` is set, middleware wraps every request in a transaction.
 """
@@ -148,7 +148,7 @@ for function in (spend, autocommit, provider, secret, hook, retry_loop, write):
     name, view = function.__name__.replace("_", "-"), as_view(function)
     urlpatterns += [
         path(f"plain/{name}", view),
-        path(f"ordinary/{name}", idempotent(scope=account)(view)),
+        path(f"at-most-once/{name}", idempotent(scope=account)(view)),
         path(f"transactional/{name}", idempotent(scope=account, transactional=True)(view)),
     ]
 

@@ -23,7 +23,7 @@ settings.configure(
     REST_FRAMEWORK={"UNAUTHENTICATED_USER": None, "DEFAULT_AUTHENTICATION_CLASSES": []},
     ONCEKEY={
         "SCOPE": lambda request: request.headers["Authorization"].removeprefix("Bearer "),
-        "PATHS": ["/orders"] if failures.MODE in ("ordinary", "atomic_requests") else [],
+        "PATHS": ["/orders"] if failures.MODE in ("at-most-once", "atomic_requests") else [],
         "TRANSACTIONAL": failures.MODE == "atomic_requests",
     },
     LOGGING_CONFIG=None,  # Python then prints errors to stderr.

@@ -126,7 +126,7 @@ class Asynchronous(ThirdParty):
         return await sync_to_async(super().dispatch)(*args, **kwargs)
 
 
-class Ordinary(IdempotentMixin, ThirdParty):
+class AtMostOnce(IdempotentMixin, ThirdParty):
     pass
 
 
@@ -200,7 +200,7 @@ def wrap_in_transaction(get_response: Any) -> Any:
 
 
 ninja = NinjaAPI()
-ninja.post("/ordinary")(idempotent()(create_entry))
+ninja.post("/at-most-once")(idempotent()(create_entry))
 ninja.post("/transactional")(idempotent(transactional=True)(create_entry))
 
 urlpatterns = [
@@ -209,11 +209,11 @@ urlpatterns = [
     path("api/exempt", ThirdParty.as_view()),
     path("api/function", lambda request: JsonResponse({"id": insert("a")})),
     path("api/transactional", Transactional.as_view()),
-    path("ordinary", Ordinary.as_view()),
+    path("at-most-once", AtMostOnce.as_view()),
     path("transactional", Transactional.as_view()),
     path("sign-up", sign_up),
     path("token/bodiless", idempotent(store_body=False, drop_headers=["X-Token"])(issue_token)),
-    path("token/ordinary", idempotent(drop_headers=["X-Token"])(issue_token)),
+    path("token/at-most-once", idempotent(drop_headers=["X-Token"])(issue_token)),
     path("token/transactional", idempotent(drop_headers=["X-Token"], transactional=True)(issue_token)),
     path("checkout", checkout),
     path("batch", batch),
@@ -256,8 +256,8 @@ class Requests(SignedIn):
         assert (retry.status_code, is_replay(retry), retry.content) == (status, True, first.content)
         assert entries() == expected
 
-    def test_ordinary_view_is_replayed(self) -> None:
-        self.check_retry("/ordinary", "a", 201, ["a"])
+    def test_at_most_once_view_is_replayed(self) -> None:
+        self.check_retry("/at-most-once", "a", 201, ["a"])
 
     def test_decorated_action_cannot_silently_drop_its_views_scope(self) -> None:
         with self.assertRaisesMessage(oncekey.ConfigurationError, "pass `scope` to the decorator"):
@@ -317,10 +317,10 @@ class Requests(SignedIn):
 
     def test_request_from_an_atomic_block_of_the_test_is_replayed(self) -> None:
         with transaction.atomic():
-            self.check_retry("/ordinary", "a", 201, ["a"])
+            self.check_retry("/at-most-once", "a", 201, ["a"])
 
-    def test_ordinary_record_survives_the_views_rollback(self) -> None:
-        self.check_retry("/ordinary", "declined", 400, [])
+    def test_at_most_once_record_survives_the_views_rollback(self) -> None:
+        self.check_retry("/at-most-once", "declined", 400, [])
 
     def test_transactional_record_survives_the_views_rollback(self) -> None:
         self.check_retry("/transactional", "declined", 400, [])
@@ -347,7 +347,7 @@ class Requests(SignedIn):
     def test_crash_rolls_back_only_the_request(self) -> None:
         insert("fixture")
         self.client.raise_request_exception = False
-        for url, is_recorded in [("/ordinary", True), ("/transactional", False), ("/api/entries", True)]:
+        for url, is_recorded in [("/at-most-once", True), ("/transactional", False), ("/api/entries", True)]:
             with self.assertLogs("django.request"):
                 first, retry = (self.post(url, "crash", key=url) for _ in range(2))
             assert (first.status_code, retry.status_code, is_replay(retry)) == (500, 500, is_recorded), url
@@ -385,7 +385,7 @@ class Requests(SignedIn):
 
     def test_key_for_an_unlisted_path_is_reported(self) -> None:
         with override_settings(ONCEKEY={**ONCEKEY, "PATHS": ["/v2/"]}), self.assertLogs("oncekey") as logs:
-            for url in ("/api/exempt", "/ninja/ordinary?name=a", "/api/entries"):
+            for url in ("/api/exempt", "/ninja/at-most-once?name=a", "/api/entries"):
                 self.post(url)
         (warning,) = logs.output
         assert "/api/entries ran unprotected" in warning
@@ -415,7 +415,7 @@ class Requests(SignedIn):
         assert is_replay(second)
         assert second.cookies["sessionid"].value == first.cookies["sessionid"].value
         assert second.cookies["sessionid"]["httponly"]
-        assert browser.get("/ordinary").wsgi_request.user.username == "carol"
+        assert browser.get("/at-most-once").wsgi_request.user.username == "carol"
         assert browser.post("/sign-up", {"username": "dave"})["Oncekey-Problem"] == "key-missing"
 
     def test_secrets_stay_out_of_records_and_statements(self) -> None:
@@ -425,15 +425,15 @@ class Requests(SignedIn):
         with connection.cursor() as cursor:
             cursor.execute("SELECT response_head, response_body FROM oncekey.idempotency_keys")
             assert "secret" not in str(cursor.fetchall())
-        for mode in ("ordinary", "transactional"):
+        for mode in ("at-most-once", "transactional"):
             with CaptureQueriesContext(connection) as queries:
                 first, retry = (self.post(f"/token/{mode}", key=f"secret-{mode}") for _ in range(2))
             assert (retry.content, retry["X-Kept"], retry.get("X-Token")) == (first.content, "kept", None)
             assert "secret" not in str(queries.captured_queries)
 
-    def test_ordinary_ninja_operation_with_postponed_annotations_is_replayed(self) -> None:
+    def test_at_most_once_ninja_operation_with_postponed_annotations_is_replayed(self) -> None:
         """R10."""
-        self.check_retry("/ninja/ordinary", "a", 200, ["a"])
+        self.check_retry("/ninja/at-most-once", "a", 200, ["a"])
 
     def test_transactional_ninja_operation_rolls_back_after_an_exception(self) -> None:
         self.check_retry("/ninja/transactional", "declined", 402, [])
@@ -459,19 +459,19 @@ class Requests(SignedIn):
         """P18."""
         self.check_retry("/transactional", "a", 201, ["a"])
         with self.assertRaisesMessage(oncekey.ConfigurationError, "ATOMIC_REQUESTS"), self.assertLogs("django.request"):
-            self.post("/ordinary", key="other")
+            self.post("/at-most-once", key="other")
 
 
 class InTestCase(Requests, TestCase):
     async def test_async_client_is_replayed(self) -> None:
         await sync_to_async(self.async_client.force_login)(self.user)
-        for url in ("/ordinary", "/transactional", "/api/entries"):
+        for url in ("/at-most-once", "/transactional", "/api/entries"):
             post = partial(self.async_client.post, url, {"name": "a"}, headers={"Idempotency-Key": url})
             first, retry = await post(), await post()
             assert (first.status_code, is_replay(retry), retry.content) == (201, True, first.content)
 
     def test_on_commit_callbacks_can_be_captured(self) -> None:
-        for url in ("/ordinary", "/transactional"):
+        for url in ("/at-most-once", "/transactional"):
             with self.captureOnCommitCallbacks() as callbacks:
                 for name in ("a", "a", "declined"):
                     self.post(url, name, key=url + name)
@@ -480,7 +480,7 @@ class InTestCase(Requests, TestCase):
     def test_openapi_has_the_key_and_not_our_docstring(self) -> None:
         """R10."""
         document = SchemaGenerator().get_schema(public=True)
-        for url in ("/ordinary", "/transactional", "/api/entries"):
+        for url in ("/at-most-once", "/transactional", "/api/entries"):
             operations = document["paths"][url]
             assert [parameter["name"] for parameter in operations["post"]["parameters"]] == ["Idempotency-Key"]
             assert "409" in operations["post"]["responses"]
@@ -530,7 +530,7 @@ class InTestCase(Requests, TestCase):
     def test_missing_middleware_is_reported(self) -> None:
         assert failed_checks() == ["oncekey.E002"]
         with self.assertRaisesMessage(oncekey.ConfigurationError, "to MIDDLEWARE"), self.assertLogs("django.request"):
-            self.post("/ordinary")
+            self.post("/at-most-once")
 
     def test_order_that_would_skip_protection_or_access_checks_is_refused(self) -> None:
         for bases in [(APIView, IdempotentMixin), (IdempotentMixin, View)]:
@@ -543,10 +543,10 @@ class InTestCase(Requests, TestCase):
 
 class OutsideTestCase(Requests, TransactionTestCase):
     def test_migrate_keeps_the_records_outside_tests(self) -> None:
-        self.post("/ordinary")
+        self.post("/at-most-once")
         with override_settings(ALLOWED_HOSTS=["*"]):
             call_command("migrate", verbosity=0)
-        assert is_replay(self.post("/ordinary"))
+        assert is_replay(self.post("/at-most-once"))
 
     def test_receiver_of_new_connections_leaks_none(self) -> None:
         """The receiver does what that of django.contrib.postgres does."""
@@ -558,7 +558,7 @@ class OutsideTestCase(Requests, TransactionTestCase):
 
         connection_created.connect(use_the_threads_connection)
         with override_settings(ONCEKEY={**ONCEKEY, "SWEEP_INTERVAL": None}):  # This starts a new store.
-            self.post("/ordinary")
+            self.post("/at-most-once")
         connection_created.disconnect(use_the_threads_connection)
         assert opened
         assert all(wrapper.connection is None for wrapper in opened)
@@ -580,7 +580,7 @@ class OnSqlite(SignedIn, TestCase):
 
     def test_disabled_views_run_every_time_and_keep_their_transactions(self) -> None:
         with self.assertLogs("oncekey"):
-            for url in ("/ordinary", "/transactional", "/api/entries"):
+            for url in ("/at-most-once", "/transactional", "/api/entries"):
                 assert [self.post(url, key=key).status_code for key in (None, "key", "key")] == [201] * 3
         assert self.post("/ninja/transactional", "declined").status_code == 402
         assert entries() == ["a"] * 9

@@ -249,19 +249,23 @@ def run_in_thread(script: Script, db: Db, response: Response, background: Backgr
 
 
 transactional = idempotency.transactional(get_native, gateway=is_behind_gateway)
-protections = {"/ordinary": [idempotency], "/resumable": [idempotency.resumable()], "/transactional": [transactional]}
+protections = {
+    "/at-most-once": [idempotency],
+    "/resumable": [idempotency.resumable()],
+    "/transactional": [transactional],
+}
 for path, protection in {"/plain": [], **protections}.items():
     handler = run_in_thread if path == "/transactional" and not IS_ASYNC else run
     dependencies = [Depends(dependency) for dependency in (authorize, *protection)]
     app.post(path, dependencies=dependencies, status_code=201, response_model=Result)(handler)
 
 
-@app.post("/ordinary/outlive", dependencies=[Depends(idempotency)])
+@app.post("/at-most-once/outlive", dependencies=[Depends(idempotency)])
 async def outlive_the_client(script: Script, request: Request) -> None:
     await request.receive()  # The body has been read, so this is the disconnect.
 
 
-@app.post("/ordinary/events", dependencies=[Depends(idempotency)])
+@app.post("/at-most-once/events", dependencies=[Depends(idempotency)])
 async def send_events(script: Script) -> Response:
     async def events() -> AsyncIterator[str]:
         yield "a"

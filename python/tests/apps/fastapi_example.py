@@ -1,6 +1,6 @@
-"""The FastAPI example for `gunicorn --preload`, with its handler also on an ordinary and a resumable route.
+"""The FastAPI example for `gunicorn --preload`, with its handler also on an at-most-once and a resumable route.
 
-The ordinary route prints a line for each execution.
+The at-most-once route prints a line for each execution.
 """
 
 import os
@@ -20,7 +20,7 @@ until_success = idempotency.resumable(duplicate_wait=timedelta(seconds=0.1), lea
 app.post("/resumable/orders", dependencies=[Depends(until_success)])(resumable_fastapi_app.place_order)
 
 
-@app.post("/ordinary/orders", dependencies=[Depends(at_most_once)])
+@app.post("/at-most-once/orders", dependencies=[Depends(at_most_once)])
 async def place_order(request: Request, account_id: Account, db: Db) -> Response:
     os.write(1, f"executing {request.headers['Idempotency-Key']}\n".encode())
     response = await main.place_order(request, account_id, db)

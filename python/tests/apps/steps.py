@@ -1,6 +1,6 @@
 """What the test applications have in common.
 
-A request is `{"tag": TAG, "steps": "STEP, STEP"}`. `/ordinary`, `/resumable` and `/transactional` are protected,
+A request is `{"tag": TAG, "steps": "STEP, STEP"}`. `/at-most-once`, `/resumable` and `/transactional` are protected,
 and `/plain` runs the same steps without oncekey.
 The steps run in a transaction, which a successful request commits in the end:
 

@@ -76,10 +76,10 @@ pub(super) const PROTECTIONS: [Protection; 7] = [
     Protection { name: "None", keys: "none", baseline: None },
     Protection { name: "Own table, transactional", keys: "own-transactional", baseline: None },
     Protection { name: "**oncekey, transactional**", keys: "transactional", baseline: Some("own-transactional") },
-    Protection { name: "Own table, ordinary", keys: "own-ordinary", baseline: None },
-    Protection { name: "**oncekey, ordinary**", keys: "ordinary", baseline: Some("own-ordinary") },
-    Protection { name: "fastapi-idempotency", keys: "fastapi-idempotency", baseline: Some("own-ordinary") },
-    Protection { name: "idemgate", keys: "idemgate", baseline: Some("own-ordinary") },
+    Protection { name: "Own table, at-most-once", keys: "own-at-most-once", baseline: None },
+    Protection { name: "**oncekey, at-most-once**", keys: "at-most-once", baseline: Some("own-at-most-once") },
+    Protection { name: "fastapi-idempotency", keys: "fastapi-idempotency", baseline: Some("own-at-most-once") },
+    Protection { name: "idemgate", keys: "idemgate", baseline: Some("own-at-most-once") },
 ];
 
 pub(crate) async fn run(config: Config) -> Result<Report> {

@@ -506,7 +506,7 @@ BEGIN
         RAISE invalid_transaction_termination
             USING MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
             HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete. '
-                'On a transactional route, remove the commit from the handler, or make the route ordinary.';
+                'On a transactional route, remove the commit from the handler, or make the route at-most-once.';
     END IF;
     RETURN NULL;
 END

@@ -175,8 +175,8 @@ topologies! {
     transactional: exactly_once(Service::TransactionalRoute);
     fastapi: exactly_once(Service::Instances(Example::FastApiInWorker));
     django: exactly_once(Service::Instances(Example::Django));
-    fastapi_ordinary: at_most_once(Service::Instances(Example::OrdinaryFastApi));
-    django_ordinary: at_most_once(Service::Instances(Example::OrdinaryDjango));
+    fastapi_at_most_once: at_most_once(Service::Instances(Example::AtMostOnceFastApi));
+    django_at_most_once: at_most_once(Service::Instances(Example::AtMostOnceDjango));
     fastapi_resumable: exactly_once(Service::Instances(Example::ResumableFastApi));
     django_resumable: exactly_once(Service::Instances(Example::ResumableDjango));
     django_atomic_requests: exactly_once(Service::Instances(Example::AtomicRequestsDjango));

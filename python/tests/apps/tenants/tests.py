@@ -27,7 +27,7 @@ def create_group(request: Any) -> JsonResponse:
 
 urlpatterns = [
     path("api/<name>", lambda request, name: create_group(request)),
-    path("ordinary", idempotent()(create_group)),
+    path("at-most-once", idempotent()(create_group)),
     path("transactional", idempotent(transactional=True)(create_group)),
 ]
 
@@ -61,7 +61,7 @@ class Tenants(TestCase):
 
     def test_users_with_the_same_id_get_their_own_responses(self) -> None:
         assert run_checks() == []
-        for url in ("/api/groups", "/ordinary", "/transactional"):
+        for url in ("/api/groups", "/at-most-once", "/transactional"):
             for replayed in (None, "true"):
                 for tenant in TENANTS:
                     response = post(tenant, url)

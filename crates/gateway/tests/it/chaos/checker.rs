@@ -65,9 +65,9 @@ pub(super) fn check(
             (check, events.iter().fold(heading, |text, event| format!("{text}\n  {event}")))
         }));
     }
-    // A gateway that never executed anything would pass the other checks. On an ordinary application, every
+    // A gateway that never executed anything would pass the other checks. On an at-most-once application, every
     // fault of the store also interrupts the handlers, so more keys end without an order.
-    let max_percent = if topology.service.is_ordinary_application() { 80 } else { 50 };
+    let max_percent = if topology.service.is_at_most_once_application() { 80 } else { 50 };
     if unknown + errors > log.keys.len() * max_percent / 100 {
         violations.push((Check::NoKeyIsBlocked, "most outcomes are unknown or errors".to_owned()));
     }
@@ -89,9 +89,9 @@ struct Operation<'a> {
     level: GuaranteeLevel,
     /// Whether a failover may have lost one of the operation's writes.
     met_failover: bool,
-    /// On an ordinary route of the Python package, a fault can make the handler fail, and its 500 is recorded.
+    /// On an at-most-once route of the Python package, a fault can make the handler fail, and its 500 is recorded.
     /// A response is also sent before its outcome is known to be recorded.
-    is_on_ordinary_application: bool,
+    is_on_at_most_once_application: bool,
     /// Several attempts of a resumable route may succeed. Each sends the same order, but not as a replay.
     is_resumable: bool,
 }
@@ -109,7 +109,7 @@ impl<'a> Operation<'a> {
             events,
             level: levels.fold(topology.promise, Ord::max),
             met_failover,
-            is_on_ordinary_application: topology.service.is_ordinary_application(),
+            is_on_at_most_once_application: topology.service.is_at_most_once_application(),
             is_resumable: topology.service.is_resumable_application(),
         }
     }
@@ -120,7 +120,7 @@ impl<'a> Operation<'a> {
         let was_lost = saw(|seen| matches!(seen, Seen::Polled(status) if status == "missing" || status == "failed"));
         let is_wrongly_unknown = self.level == ExactlyOnce && saw(|seen| *seen == Seen::Unknown);
         let is_unexpected = saw(|seen| matches!(seen, Seen::Unexpected(_)))
-            || (!self.is_on_ordinary_application && saw(|seen| *seen == Seen::RecordedError));
+            || (!self.is_on_at_most_once_application && saw(|seen| *seen == Seen::RecordedError));
         let is_answered = has_ended && !is_wrongly_unknown && !is_unexpected;
         let passed = BTreeMap::from([
             (Check::OneExecution, executions.len() <= 1),
@@ -141,7 +141,7 @@ impl<'a> Operation<'a> {
         // An outcome is recorded before its response is sent, unless that takes too long. It is not
         // replicated first.
         let may_be_unrecorded = self.met_failover
-            || self.is_on_ordinary_application
+            || self.is_on_at_most_once_application
             || originals.iter().any(|(event, _, _)| event.time.end >= event.time.start + RECORD_TIMEOUT);
         let became_unknown =
             self.events.iter().any(|event| event.seen == Seen::Unknown && event.time.start > first.time.end);

@@ -51,9 +51,9 @@ pub(super) enum Service {
 }
 
 impl Service {
-    /// Returns whether the clients call an ordinary route of the Python package.
-    pub(super) fn is_ordinary_application(self) -> bool {
-        matches!(self, Self::Instances(example) if example.is_ordinary())
+    /// Returns whether the clients call an at-most-once route of the Python package.
+    pub(super) fn is_at_most_once_application(self) -> bool {
+        matches!(self, Self::Instances(example) if example.is_at_most_once())
     }
 
     /// Returns whether the clients call a resumable route of the Python package.

@@ -26,14 +26,14 @@ pub(crate) enum Example {
     FastApiInWorker,
     /// Like `FastApiInWorker`, without oncekey.
     UnprotectedFastApi,
-    /// Like `FastApiInWorker`, with an ordinary route. `LEASE_SECONDS` sets its lease.
-    OrdinaryFastApi,
-    /// Like `OrdinaryFastApi`, with a resumable route.
+    /// Like `FastApiInWorker`, with an at-most-once route. `LEASE_SECONDS` sets its lease.
+    AtMostOnceFastApi,
+    /// Like `AtMostOnceFastApi`, with a resumable route.
     ResumableFastApi,
     Django,
-    /// Like `Django`, with an ordinary route. `LEASE_SECONDS` sets its lease.
-    OrdinaryDjango,
-    /// Like `OrdinaryDjango`, with a resumable route.
+    /// Like `Django`, with an at-most-once route. `LEASE_SECONDS` sets its lease.
+    AtMostOnceDjango,
+    /// Like `AtMostOnceDjango`, with a resumable route.
     ResumableDjango,
     /// Like `Django`, with a view that only `ONCEKEY["TRANSACTIONAL"]` protects.
     AtomicRequestsDjango,
@@ -51,12 +51,12 @@ impl Example {
     }
 
     fn is_django(self) -> bool {
-        matches!(self, Self::Django | Self::OrdinaryDjango | Self::ResumableDjango | Self::AtomicRequestsDjango)
+        matches!(self, Self::Django | Self::AtMostOnceDjango | Self::ResumableDjango | Self::AtomicRequestsDjango)
     }
 
-    /// Returns whether the Python package protects the orders with an ordinary route.
-    pub(crate) fn is_ordinary(self) -> bool {
-        matches!(self, Self::OrdinaryFastApi | Self::OrdinaryDjango)
+    /// Returns whether the Python package protects the orders with an at-most-once route.
+    pub(crate) fn is_at_most_once(self) -> bool {
+        matches!(self, Self::AtMostOnceFastApi | Self::AtMostOnceDjango)
     }
 
     /// Returns whether a retry runs the handler again, whose `once` block then replays the order.
@@ -103,10 +103,10 @@ impl Example {
             Self::FastApi => python("main.py"),
             Self::FastApiInWorker => test_app(UVICORN_WORKER, "preloaded_app"),
             Self::UnprotectedFastApi => test_app(UVICORN_WORKER, "unprotected_app"),
-            Self::OrdinaryFastApi => test_app(UVICORN_WORKER, "ordinary_fastapi_app"),
+            Self::AtMostOnceFastApi => test_app(UVICORN_WORKER, "at_most_once_fastapi_app"),
             Self::ResumableFastApi => test_app(UVICORN_WORKER, "resumable_fastapi_app"),
             Self::Django => python(&format!("{GUNICORN} {THREADED_WORKER} --bind {address} shop.wsgi")),
-            Self::OrdinaryDjango => test_app(THREADED_WORKER, "ordinary_django_app"),
+            Self::AtMostOnceDjango => test_app(THREADED_WORKER, "at_most_once_django_app"),
             Self::ResumableDjango => test_app(THREADED_WORKER, "resumable_django_app"),
             Self::AtomicRequestsDjango => test_app(THREADED_WORKER, "atomic_requests_django_app"),
             Self::Express => {

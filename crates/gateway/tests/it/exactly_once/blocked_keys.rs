@@ -16,7 +16,7 @@ async fn keys_blocked_by_a_crash() {
     for (setup, example, variables, settings) in [
         ("Gateway, no shared transaction", Example::UnprotectedFastApi, &[][..], Some("")),
         ("Gateway, shared transaction", Example::FastApi, &behind_gateway, Some("defaults.transactional = true")),
-        ("Python package, ordinary route", Example::OrdinaryFastApi, &[], None),
+        ("Python package, at-most-once route", Example::AtMostOnceFastApi, &[], None),
         ("Python package, transactional route", Example::FastApi, &[], None),
     ] {
         let (database, address) = (postgres_url().await, free_address().unwrap());
@@ -38,7 +38,7 @@ async fn keys_blocked_by_a_crash() {
         };
         tokio::join!(join_all((0..ORDERS).map(&place)), crash);
         sql.execute("COMMIT").await;
-        if example.is_ordinary() {
+        if example.is_at_most_once() {
             // Ends the leases, which would take five minutes.
             sql.execute("UPDATE oncekey.idempotency_keys SET deadline = now()").await;
         }

@@ -146,13 +146,13 @@ async fn django_passes_verify() {
 }
 
 #[tokio::test]
-async fn ordinary_fastapi_route_passes_verify() {
-    assert_passes_verify(Example::OrdinaryFastApi).await;
+async fn at_most_once_fastapi_route_passes_verify() {
+    assert_passes_verify(Example::AtMostOnceFastApi).await;
 }
 
 #[tokio::test]
-async fn ordinary_django_route_passes_verify() {
-    assert_passes_verify(Example::OrdinaryDjango).await;
+async fn at_most_once_django_route_passes_verify() {
+    assert_passes_verify(Example::AtMostOnceDjango).await;
 }
 
 #[tokio::test]

@@ -81,7 +81,7 @@ async fn gateways_serve_during_and_after_an_upgrade() {
 
 #[tokio::test]
 async fn python_workers_serve_during_and_after_an_upgrade() {
-    for example in [Example::FastApi, Example::OrdinaryDjango] {
+    for example in [Example::FastApi, Example::AtMostOnceDjango] {
         let database = postgres_url().await;
         example.migrate(&database).await;
         let running = example.start(&database).await;

@@ -32,7 +32,7 @@ async fn every_attempt_learns_the_series_of_the_first() {
 }
 
 #[tokio::test]
-async fn ordinary_operation_is_never_resumed() {
+async fn at_most_once_operation_is_never_resumed() {
     let shop = Shop::open(Target::Postgres15).await;
     let db = shop.connect().await;
     db.assert(&format!("series IS NULL FROM {}", lease_call("k", "order", FIRST))).await;
@@ -75,7 +75,7 @@ async fn late_success_never_changes_a_later_use_of_the_key() {
     let shop = Shop::open(Target::Postgres15).await;
     let db = shop.connect().await;
     for ending in ["failed", "released", "expired"] {
-        for (kind, series) in [("resumable", SECOND), ("ordinary", "NULL")] {
+        for (kind, series) in [("resumable", SECOND), ("at-most-once", "NULL")] {
             let key = format!("{ending}-{kind}");
             let claim = db.lose_resumable(&key).await;
             if ending == "expired" {

@@ -7,7 +7,7 @@ from typing import Any
 from oncekey import _metrics
 from oncekey._drivers.base import Connection
 from oncekey._errors import describe, logger, sqlstate
-from oncekey._sql import Functions, Stats
+from oncekey._store.functions import Functions, Stats
 
 _BATCH_SIZE = 1000
 _MAX_BATCHES = 100

@@ -1,4 +1,4 @@
-"""The FastAPI example's `POST /orders` as an ordinary route, whose handler commits."""
+"""The FastAPI example's `POST /orders` as an at-most-once route, whose handler commits."""
 
 import os
 from datetime import timedelta

@@ -14,11 +14,11 @@ from oncekey import _metrics
 from oncekey._coroutines import T
 from oncekey._drivers.base import Connection, TransactionState, ended_by_application
 from oncekey._errors import ConfigurationError, TransactionError, describe, sqlstate
-from oncekey._execution import Execution
 from oncekey._messages import Outcome, ProblemError, Response
+from oncekey._modes.base import Execution
+from oncekey._modes.settle import Ending, settle
 from oncekey._operation import Operation, encode_scope
-from oncekey._outcome import Ending, decide
-from oncekey._sql import Found
+from oncekey._store.functions import Found
 
 _UNCONFIRMED = "The result of this request could not be confirmed; retry shortly with the same key."
 _IN_FAILED_TRANSACTION = "25P02"
@@ -107,7 +107,7 @@ class TransactionalExecution(Execution):
             raise self._connection.misuse
         declared = self.declared_outcome(response)
         self._check(declared)
-        decision = decide(self.settings, response, declared, ending)
+        decision = settle(self.settings, response, declared, ending)
         if decision.commits and response is not None:
             record = response if decision.outcome == "completed" else None
             try:
@@ -118,7 +118,7 @@ class TransactionalExecution(Execution):
                         f"{self.route} caught a database error and then reported success, but its writes are lost; "
                         "run a statement that may fail in a nested block (a savepoint)"
                     ) from None
-                decision = decide(self.settings, response, declared, Ending.RAISED)
+                decision = settle(self.settings, response, declared, Ending.RAISED)
             else:
                 if found is None:
                     self._count_execution("failed" if record is None else "executed")

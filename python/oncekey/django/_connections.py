@@ -20,7 +20,7 @@ from oncekey import _core
 from oncekey._coroutines import T, run_sync
 from oncekey._drivers.base import Connection, OwnPool, transaction
 from oncekey._drivers.django import DjangoConnection, forget_outer_blocks, note_outer_blocks, pool_of, returning_to_pool
-from oncekey._store import IDLE_SECONDS, Store, Work, Write
+from oncekey._store.base import IDLE_SECONDS, Store, Work, Write
 from oncekey.django._settings import Configuration, configuration
 
 # A server that loads the application before it forks has done so by then.

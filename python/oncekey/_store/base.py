@@ -16,9 +16,9 @@ from oncekey._coroutines import T
 from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError, describe, is_transient, logger, sqlstate
 from oncekey._options import Settings
-from oncekey._sql import Functions
-from oncekey._sweep import report_unknown, sweep
-from oncekey._watchdog import Watchdog
+from oncekey._store.functions import Functions
+from oncekey._store.sweep import report_unknown, sweep
+from oncekey._store.watchdog import Watchdog
 
 Work = Callable[[Connection], Coroutine[Any, Any, T]]
 

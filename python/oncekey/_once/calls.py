@@ -13,17 +13,18 @@ from types import TracebackType
 from typing import Any, TypedDict, Unpack
 from uuid import uuid4
 
-from oncekey import _core, _metrics, _values
+from oncekey import _core, _metrics
 from oncekey._coroutines import T, run_sync
 from oncekey._drivers import adapt
 from oncekey._drivers.base import Connection, Pool, TransactionState, borrow, ended_by_application, transaction
 from oncekey._errors import ConfigurationError, InProgressError, KeyReusedError, OncekeyError, TransactionError
 from oncekey._messages import Response
+from oncekey._modes.waiters import TooManyWaitersError, Wait
+from oncekey._once import values
 from oncekey._operation import Operation, Scope, ScopePart, current_slot, encode_scope, to_text
 from oncekey._options import Settings
-from oncekey._sql import Found, Functions, Identity
-from oncekey._sweep import sweep
-from oncekey._waiters import TooManyWaitersError, Wait
+from oncekey._store.functions import Found, Functions, Identity
+from oncekey._store.sweep import sweep
 
 _ROUTE = "once"
 
@@ -79,7 +80,7 @@ class Job(Operation):
         super().__init__(identity.operation_id, identity.scope)
         self.is_replay = replay is not None
         self.db = db
-        self._result = _values.decode_result(replay.body) if replay and replay.body else None
+        self._result = values.decode_result(replay.body) if replay and replay.body else None
 
     @property
     def result(self) -> Any:
@@ -93,7 +94,7 @@ class Job(Operation):
     @result.setter
     def result(self, value: object) -> None:
         if not self.is_replay:
-            _values.encode_result(value)  # Fails where the mistake is.
+            values.encode_result(value)  # Fails where the mistake is.
             self._result = value
 
 
@@ -232,8 +233,8 @@ class once:  # noqa: N801, because it is used like a function, as `contextlib.su
     async def _commit(self, connection: Connection, job: Job) -> None:
         if connection.misuse is not None:
             raise connection.misuse
-        body = _values.encode_result(job.result)
-        job.result = _values.decode_result(body)
+        body = values.encode_result(job.result)
+        job.result = values.decode_result(body)
         if len(body) > self._settings.max_response_size:
             raise ValueError(f"the result exceeds max_response_size ({self._settings.max_response_size} bytes)")
         if await connection.prepare_commit() is not TransactionState.INTACT:
@@ -309,7 +310,7 @@ def _as_request(payload: object) -> _core.Request:
     if isinstance(payload, bytes | bytearray | memoryview):
         body = bytes(payload)
         return _core.Request("POST", "", "", [], body, len(body))
-    body = _values.encode_payload(payload)
+    body = values.encode_payload(payload)
     return _core.Request("POST", "", "", [(b"content-type", b"application/json")], body, len(body))
 
 

@@ -1,31 +1,30 @@
-"""Ordinary and resumable routes, whose claim is committed before the handler runs.
+"""At-most-once routes, whose claim is committed before the handler runs.
 
     claim, COMMIT │ the handler, untouched │ complete, COMMIT
 
 The claim and the outcome are one statement each, which commits by itself. If the process dies between them, the
-lease passes and the outcome is unknown. An ordinary route then holds the key, and a resumable one runs again.
+lease passes and the outcome is unknown. The key is then blocked until someone resolves it.
 """
 
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable
 from dataclasses import dataclass
 
 from oncekey import _metrics
 from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError, logger
-from oncekey._execution import Execution
 from oncekey._messages import Response
-from oncekey._operation import Slot
-from oncekey._outcome import Attempt, Decision, Ending, decide
-from oncekey._sql import Found, Identity
-from oncekey._store import Write
+from oncekey._modes.base import Execution
+from oncekey._modes.settle import Attempt, Decision, Ending, settle
+from oncekey._store.base import Write
+from oncekey._store.functions import Found, Identity
 
 # The outcomes under their names in `oncekey_requests_total`.
 _METRIC_OUTCOMES = {"completed": "executed", "failed": "failed", "released": "failed", "unknown": "unknown"}
 
 
 @dataclass
-class _Claim:
+class Claim:
     """One try to get a claim. A thread may go on with it after the request has given up."""
 
     identity: Identity
@@ -41,14 +40,14 @@ class _Claim:
         return self.series is not None and self.series.replace("-", "") != self.token
 
 
-class OrdinaryExecution(Execution):
-    _held: _Claim | None = None
+class AtMostOnceExecution(Execution):
+    _held: Claim | None = None
 
     async def _claim(self, scope: object, connection: Connection | None) -> Found | None:
         identity = self._identify(scope)
         if identity is None:
             return None
-        claim = _Claim(identity, token=os.urandom(16).hex())
+        claim = Claim(identity, token=os.urandom(16).hex())
         try:
             found = await self._call_store("claim", lambda own: self._try_claim(own, claim))
             if found.result != "claimed":
@@ -63,7 +62,7 @@ class OrdinaryExecution(Execution):
                 if claim.unanswered or claim.is_granted:
                     self.store.write_later(self._abandonment(claim))
 
-    async def _try_claim(self, connection: Connection, claim: _Claim) -> Found:
+    async def _try_claim(self, connection: Connection, claim: Claim) -> Found:
         """If it is repeated after a lost acknowledgement, the token identifies the claim as ours."""
         # This may run in a thread. It counts first, so that the request either sees the call or prevents it.
         claim.unanswered += 1
@@ -78,10 +77,10 @@ class OrdinaryExecution(Execution):
         claim.unanswered -= 1
         return found
 
-    def _send_claim(self, connection: Connection, claim: _Claim) -> Awaitable[Found]:
+    def _send_claim(self, connection: Connection, claim: Claim) -> Awaitable[Found]:
         return self.store.functions.claim(connection, claim.identity, self.settings, claim.token)
 
-    def _abandonment(self, claim: _Claim) -> Write:
+    def _abandonment(self, claim: Claim) -> Write:
         operation_id = claim.identity.operation_id
         functions = self.store.functions
         return Write(operation_id, lambda connection: functions.abandon(connection, operation_id, claim.token))
@@ -104,7 +103,7 @@ class OrdinaryExecution(Execution):
             attempt = Attempt.FIRST_WITH_STEPS
         else:
             attempt = Attempt.FIRST
-        return decide(self.settings, response, self.declared_outcome(response), ending, attempt)
+        return settle(self.settings, response, self.declared_outcome(response), ending, attempt)
 
     async def _settle(self, response: Response | None, ending: Ending) -> None:
         """Never raises a database error, because the client should get the response in any case."""
@@ -126,7 +125,7 @@ class OrdinaryExecution(Execution):
     def _log_unknown(self, operation_id: str, reason: str) -> None:
         logger.warning("the outcome of operation %s on %s is unknown: %s", operation_id, self.route, reason)
 
-    def _record(self, claim: _Claim, decision: Decision, response: Response | None) -> Write:
+    def _record(self, claim: Claim, decision: Decision, response: Response | None) -> Write:
         # The write may wait in memory for a long time, so it keeps only what it needs.
         operation_id, token, series = claim.identity.operation_id, claim.token, claim.series
         functions, settings = self.store.functions, self.settings
@@ -145,24 +144,3 @@ class OrdinaryExecution(Execution):
             return True
 
         return Write(operation_id, write, size=len(response.body or b"") if response else 0)
-
-
-class ResumableExecution(OrdinaryExecution):
-    async def _send_claim(self, connection: Connection, claim: _Claim) -> Found:
-        found = await super()._send_claim(connection, claim)
-        if found.result == "unknown":
-            found = await self.store.functions.resume(connection, claim.identity, self.settings, claim.token)
-        claim.series = found.series
-        return found
-
-    def fill(self, slot: Slot) -> None:
-        super().fill(slot)
-        slot.least_ttl = self.settings.retry_window
-
-    async def _wait_for_outcome(self, found: Found, has_client_left: Callable[[], bool]) -> Found:
-        """A waiter is a retry, so it goes on where the other attempt stopped."""
-        found = await super()._wait_for_outcome(found, has_client_left)
-        return Found("free") if found.result == "unknown" else found
-
-    def _log_unknown(self, operation_id: str, reason: str) -> None:
-        logger.info("operation %s on %s is left open for a retry: %s", operation_id, self.route, reason)

@@ -1,6 +1,6 @@
 """Decides an operation's outcome from what happened. It is the counterpart of the gateway's `settle`.
 
-There are four outcomes. A response's status gives the first guess, which `decide` then corrects by the mode:
+There are four outcomes. A response's status gives the first guess, which `settle` then corrects by the mode:
 
 | Outcome   | The default statuses                         | A retry                                             |
 |-----------|----------------------------------------------|-----------------------------------------------------|
@@ -11,7 +11,7 @@ There are four outcomes. A response's status gives the first guess, which `decid
 
 `Mode.TRANSACTIONAL` is a route that asks for it. `Mode.ATOMIC_REQUESTS` is a view under `ONCEKEY["TRANSACTIONAL"]`.
 
-Nothing here does I/O or knows a framework. `tests/test_outcome.py` has the rules as a table.
+Nothing here does I/O or knows a framework. `tests/test_settle.py` has the rules as a table.
 """
 
 from enum import Enum, auto
@@ -25,7 +25,7 @@ class Ending(Enum):
     """How the handler ended. The values explain an unknown outcome in the log.
 
     Django and transactional routes decide before other middleware sees the response. So `REPLACED` and `FAILED_LATER`
-    arise only on FastAPI's ordinary and resumable routes, and not under `commits_before_response`.
+    arise only on FastAPI's at-most-once and resumable routes, and not under `commits_before_response`.
     """
 
     RETURNED = "the handler's response says so"
@@ -79,7 +79,7 @@ class Decision(NamedTuple):
 _HANDLER_FAILED = Decision("unknown", cause="handler failed")
 
 
-def decide(
+def settle(
     settings: Settings,
     response: Response | None,
     declared: Outcome | None,

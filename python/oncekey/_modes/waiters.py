@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 from oncekey import _metrics
 from oncekey._options import Settings
-from oncekey._sql import Found, Identity
+from oncekey._store.functions import Found, Identity
 
 _FIRST_DELAY_SECONDS = 0.005
 _LONGEST_DELAY_SECONDS = 0.5

@@ -19,12 +19,12 @@ from oncekey._coroutines import T
 from oncekey._drivers.base import Connection
 from oncekey._errors import logger
 from oncekey._messages import Headers, Outcome, ProblemError, Request, Response, body_too_large
+from oncekey._modes.settle import Ending
+from oncekey._modes.waiters import TooManyWaitersError, Wait, retry_after
 from oncekey._operation import Operation, Slot, encode_scope, unrecorded_operation
 from oncekey._options import Settings
-from oncekey._outcome import Ending
-from oncekey._sql import Found, Identity
-from oncekey._store import Store, StoreError, Work
-from oncekey._waiters import TooManyWaitersError, Wait, retry_after
+from oncekey._store.base import Store, StoreError, Work
+from oncekey._store.functions import Found, Identity
 
 # The outcome that a problem counts as in `oncekey_requests_total`. All others count as `rejected`.
 _PROBLEM_OUTCOMES = {
@@ -70,7 +70,7 @@ class Execution(ABC):
 
     @abstractmethod
     async def _settle(self, response: Response | None, ending: Ending) -> Response | None:
-        """Has `decide` choose the outcome, and writes it. Returns what `finish` returns."""
+        """Has `settle` choose the outcome, and writes it. Returns what `finish` returns."""
 
     def records_body(self, response: Response, ending: Ending) -> bool:
         """Returns whether `finish` should wait until the response's body has been sent."""

@@ -1,4 +1,4 @@
-"""The Django example's `POST /orders` as an ordinary route."""
+"""The Django example's `POST /orders` as an at-most-once route."""
 
 import os
 from datetime import timedelta
@@ -15,9 +15,9 @@ from shop.views import OrderViewSet
 LEASE = timedelta(seconds=int(os.environ.get("LEASE_SECONDS", "300")))
 
 
-class OrdinaryOrderViewSet(OrderViewSet):
+class AtMostOnceOrderViewSet(OrderViewSet):
     idempotency_options = ViewOptions(lease=LEASE)
 
 
 settings.ROOT_URLCONF = __name__
-urlpatterns = [path("orders", OrdinaryOrderViewSet.as_view({"post": "create"}))]
+urlpatterns = [path("orders", AtMostOnceOrderViewSet.as_view({"post": "create"}))]

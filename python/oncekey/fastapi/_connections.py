@@ -14,7 +14,7 @@ from oncekey._drivers import adapt, pool_for_url
 from oncekey._drivers.base import Connection, Pool
 from oncekey._errors import ConfigurationError
 from oncekey._options import Settings
-from oncekey._store import IDLE_SECONDS, Store, Work
+from oncekey._store.base import IDLE_SECONDS, Store, Work
 
 # oncekey does not use FastAPI's threads. A commit must not queue behind handlers that wait for its connection.
 _MAX_THREADS = 1000

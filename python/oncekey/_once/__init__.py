@@ -1,0 +1,1 @@
+"""Functions whose writes commit once, outside the HTTP protocol."""
