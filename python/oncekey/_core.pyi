@@ -5,6 +5,7 @@ from typing import Literal, TypeAlias
 
 _Headers: TypeAlias = Sequence[tuple[bytes, bytes]]
 _Outcome: TypeAlias = Literal["completed", "failed", "released", "unknown"]
+_StatusList: TypeAlias = tuple[Sequence[int], bool]  # The codes, and whether the route has set them.
 
 VERSION: str
 SCHEMA_VERSION: int
@@ -26,9 +27,9 @@ class Recording:
 
     def __init__(
         self,
-        release_status: Sequence[int] | None,
-        retry_status: Sequence[int] | None,
-        unknown_status: Sequence[int] | None,
+        release_status: _StatusList | None,
+        retry_status: _StatusList | None,
+        unknown_status: _StatusList | None,
         store_set_cookie: bool,
         drop_headers: Sequence[str],
         key_header: str,

@@ -144,6 +144,7 @@ class Settings:
     sweep_interval: timedelta | None = timedelta(seconds=30)
 
     mode: Mode = Mode.AT_MOST_ONCE
+    route_options: frozenset[str] = frozenset()  # The names of the options that the route has set.
 
     def update(self, options: Mapping[str, Any], allowed: type = Options) -> Self:
         """Returns a copy with `options`, which must be among those of the class `allowed`."""
@@ -172,7 +173,7 @@ class Settings:
             if options.get("require_key") is False:
                 raise ConfigurationError("a resumable route needs a key to find its steps; remove require_key=False")
             options = {"lease": _RESUMABLE_LEASE, **options}
-        return replace(self.update(options, RouteOptions), mode=mode)
+        return replace(self.update(options, RouteOptions), mode=mode, route_options=frozenset(options))
 
     def check_mode(self, route: str) -> None:
         if self.gateway and self.mode is not Mode.TRANSACTIONAL:
@@ -190,13 +191,17 @@ class Settings:
     @cached_property
     def recording(self) -> _core.Recording:
         return _core.Recording(
-            _status_codes(self.release_status),
-            _status_codes(self.retry_status),
-            _status_codes(self.unknown_status),
+            self._status_list("release_status"),
+            self._status_list("retry_status"),
+            self._status_list("unknown_status"),
             self.store_set_cookie,
             list(self.drop_headers),
             self.key_header,
         )
+
+    def _status_list(self, name: str) -> tuple[list[int], bool] | None:
+        statuses = getattr(self, name)
+        return None if statuses is None else (_status_codes(statuses), name in self.route_options)
 
     @cached_property
     def key_locations(self) -> list[str]:
@@ -272,9 +277,7 @@ def _refuse(name: str, value: object, expected: str) -> NoReturn:
     raise ConfigurationError(f"{name} must be {expected}, not {value!r}")
 
 
-def _status_codes(statuses: StatusList | None) -> list[int] | None:
-    if statuses is None:
-        return None
+def _status_codes(statuses: StatusList) -> list[int]:
     codes: list[int] = []
     for status in map(str, statuses):
         first = int(status.replace("xx", "00"))

@@ -11,7 +11,7 @@ mod _core {
 
     use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
     use oncekey_core::fingerprint::{Body, RequestParts};
-    use oncekey_core::policy::{RecordingPolicy, ResponseClass, StatusSet};
+    use oncekey_core::policy::{RecordingPolicy, ResponseClass, Specificity, StatusSet, merge_status_lists};
     use oncekey_core::problem::{Code, ProblemFormat, Profile};
     use oncekey_core::response::{RecordedBody, strip_reserved};
     use oncekey_core::sql::{self, Schema};
@@ -122,6 +122,15 @@ mod _core {
         }
     }
 
+    /// The codes, and whether the route has set them instead of its application.
+    type StatusList = (Vec<u16>, bool);
+
+    fn replace_list(list: &mut StatusSet, given: Option<StatusList>) -> (&mut StatusSet, Specificity) {
+        let Some((codes, is_from_route)) = given else { return (list, Specificity::BuiltIn) };
+        *list = StatusSet::new(&codes);
+        (list, if is_from_route { Specificity::Route } else { Specificity::Defaults })
+    }
+
     #[pyclass(frozen)]
     struct Recording {
         policy: RecordingPolicy,
@@ -132,9 +141,9 @@ mod _core {
     impl Recording {
         #[new]
         fn new(
-            release_status: Option<Vec<u16>>,
-            retry_status: Option<Vec<u16>>,
-            unknown_status: Option<Vec<u16>>,
+            release_status: Option<StatusList>,
+            retry_status: Option<StatusList>,
+            unknown_status: Option<StatusList>,
             store_set_cookie: bool,
             drop_headers: Vec<String>,
             key_header: &str,
@@ -142,20 +151,11 @@ mod _core {
             let drop_headers = parse_all("drop_headers", &drop_headers)?;
             let mut policy =
                 RecordingPolicy { store_set_cookie, drop_headers, trust_outcome: true, ..RecordingPolicy::default() };
-            // A client must not get the same 401 again after it has fixed its credentials (protocol rule E8).
-            if release_status.is_some() {
-                policy.retry_status.insert(401);
-                policy.retry_status.insert(403);
-            }
-            let given = [release_status, retry_status, unknown_status];
-            let listed = StatusSet::new(&given.iter().flatten().flatten().copied().collect::<Vec<_>>());
-            let lists = [&mut policy.release_status, &mut policy.retry_status, &mut policy.unknown_status];
-            for (list, codes) in lists.into_iter().zip(given) {
-                match codes {
-                    Some(codes) => *list = StatusSet::new(&codes),
-                    None => list.subtract(&listed),
-                }
-            }
+            merge_status_lists(
+                replace_list(&mut policy.unknown_status, unknown_status),
+                replace_list(&mut policy.retry_status, retry_status),
+                replace_list(&mut policy.release_status, release_status),
+            );
             let key_header =
                 key_header.parse().map_err(|_| invalid(format!("key_header {key_header:?} is not a header name")))?;
             Ok(Self { policy, key_header })

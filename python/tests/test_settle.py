@@ -66,3 +66,18 @@ def test_outcome_follows_from_the_mode_the_response_and_the_ending(row: list[str
 def test_steps_keep_a_resumable_key_for_their_request(mode: Mode, declared: str | None, outcome: str) -> None:
     settings, response = replace(Settings(), mode=mode), Response(403, [], b"")
     assert settle(settings, response, declared, Ending.RETURNED, Attempt.FIRST_WITH_STEPS).outcome == outcome
+
+
+@pytest.mark.parametrize(
+    ("application", "route", "outcome"),
+    [
+        ({"unknown_status": [500]}, {"retry_status": [500]}, "failed"),
+        ({"retry_status": ["5xx"]}, {"release_status": [500]}, "released"),
+        ({"release_status": [500]}, {"unknown_status": [500]}, "unknown"),
+        ({"unknown_status": [500]}, {"retry_status": [429]}, "unknown"),
+        ({}, {"unknown_status": [500], "retry_status": [500]}, "unknown"),
+    ],
+)
+def test_routes_status_list_wins_over_the_applications(application: dict, route: dict, outcome: str) -> None:
+    settings = Settings().update(application).for_route(route, Mode.AT_MOST_ONCE)
+    assert settle(settings, Response(500, [], b""), None, Ending.RETURNED).outcome == outcome

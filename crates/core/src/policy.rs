@@ -193,6 +193,40 @@ impl StatusSet {
     }
 }
 
+/// Where a setting comes from, ordered from least to most specific.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Specificity {
+    /// Nobody has set it.
+    BuiltIn,
+    /// It is set for all routes.
+    Defaults,
+    /// The route sets it.
+    Route,
+}
+
+/// Resolves overlaps between a route's status lists. A status stays in the list that was set most specifically.
+pub fn merge_status_lists(
+    unknown: (&mut StatusSet, Specificity),
+    retry: (&mut StatusSet, Specificity),
+    release: (&mut StatusSet, Specificity),
+) {
+    // A status in no list is recorded and replayed. By default, 401 and 403 are in `release_status`, so replacing
+    // that list could make a client get the same 401 after fixing its credentials (protocol rule E8).
+    if release.1 != Specificity::BuiltIn && retry.1 == Specificity::BuiltIn {
+        retry.0.insert(401);
+        retry.0.insert(403);
+    }
+    let lists = [unknown, retry, release];
+    let originals = lists.each_ref().map(|(list, specificity)| (StatusSet::clone(list), *specificity));
+    for (list, specificity) in lists {
+        for (other_list, other_specificity) in &originals {
+            if *other_specificity > specificity {
+                list.subtract(other_list);
+            }
+        }
+    }
+}
+
 /// The effect of a complete upstream response on its record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ResponseClass {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
-use oncekey_core::policy::StatusSet;
+use oncekey_core::policy::{Specificity, merge_status_lists};
 use serde::de::DeserializeOwned;
 use toml::{Table, Value};
 
@@ -179,14 +179,6 @@ pub(crate) struct RouteSection {
     pub(crate) overrides: Layer,
 }
 
-/// Where a route's setting comes from, ordered from least to most specific.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Specificity {
-    BuiltIn,
-    Defaults,
-    Route,
-}
-
 impl Layers {
     pub(crate) fn built_in() -> Self {
         let route = RouteSection { source: ConfigSource::Default, overrides: Layer::default() };
@@ -225,36 +217,14 @@ impl Layers {
             layer.entries.remove("key_from");
         }
         layer.entries.extend(route.overrides.entries.clone());
-        let mut settings = layer.deserialize();
-        self.separate_status_lists(route, &mut settings);
-        settings
-    }
-
-    /// Resolves overlaps between the status lists. A status stays in the list that was set most
-    /// specifically.
-    fn separate_status_lists(&self, route: &RouteSection, settings: &mut RouteSettings) {
+        let mut settings: RouteSettings = layer.deserialize();
         let [unknown, retry, release] = STATUS_LISTS.map(|name| self.specificity(route, name));
-        // A status in no list is recorded and replayed. By default, 401 and 403 are in
-        // `release_status`, so replacing that list could make a client get the same 401 after fixing
-        // its credentials. Add both to `retry_status`, unless the user has set that list too.
-        if release != Specificity::BuiltIn && retry == Specificity::BuiltIn {
-            settings.retry_status.insert(401);
-            settings.retry_status.insert(403);
-        }
-        let lists = [
+        merge_status_lists(
             (&mut settings.unknown_status, unknown),
             (&mut settings.retry_status, retry),
             (&mut settings.release_status, release),
-        ];
-        let originals: Vec<_> =
-            lists.iter().map(|(list, specificity)| (StatusSet::clone(list), *specificity)).collect();
-        for (list, specificity) in lists {
-            for (other_list, other_specificity) in &originals {
-                if *other_specificity > specificity {
-                    list.subtract(other_list);
-                }
-            }
-        }
+        );
+        settings
     }
 
     fn specificity(&self, route: &RouteSection, name: &str) -> Specificity {
