@@ -597,6 +597,50 @@ BEGIN
 END
 $$;
 
+-- Has sweeps delete the record `step_id` once that of `operation_id` is gone. If this database does not show the
+-- operation, the step is kept for `fallback_ttl` first. Returns false unless the transaction has claimed the step.
+CREATE FUNCTION oncekey.bind_step(step_id uuid, operation_id uuid, fallback_ttl interval) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    ttl interval := (SELECT k.ttl_micros * interval '1 microsecond' FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id);
+BEGIN
+    IF step_id IS NULL THEN
+        PERFORM oncekey._reject('step_id', 'the operation ID from oncekey.claim');
+    ELSIF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (fallback_ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
+        PERFORM oncekey._reject('fallback_ttl', 'between 1 millisecond and 100 years');
+    END IF;
+    PERFORM FROM oncekey.idempotency_keys AS k
+    WHERE k.id = step_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE;
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+    INSERT INTO oncekey.idempotency_steps VALUES (step_id, operation_id, clock_timestamp() + coalesce(ttl, fallback_ttl))
+    ON CONFLICT (id) DO UPDATE SET check_at = excluded.check_at;
+    RETURN true;
+END
+$$;
+
+-- Deletes up to `batch_size` steps whose operation is gone, and returns how many. The others are checked again later.
+CREATE FUNCTION oncekey._sweep_steps(batch_size integer, at timestamptz) RETURNS integer LANGUAGE plpgsql AS $$
+DECLARE
+    due uuid[] := ARRAY(SELECT id FROM oncekey.idempotency_steps WHERE check_at <= at
+        ORDER BY check_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
+    orphans uuid[];
+BEGIN
+    -- An operation that is still open can complete now, and then expires one `ttl` later.
+    UPDATE oncekey.idempotency_steps AS s SET check_at = least(k.expires_at, at + k.ttl_micros * interval '1 microsecond')
+    FROM oncekey.idempotency_keys AS k WHERE s.id = ANY (due) AND k.id = s.operation_id;
+    orphans := ARRAY(SELECT s.id FROM oncekey.idempotency_steps AS s
+        WHERE s.id = ANY (due) AND NOT EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = s.operation_id));
+    DELETE FROM oncekey.idempotency_steps WHERE id = ANY (orphans);
+    DELETE FROM oncekey.idempotency_keys WHERE id = ANY (orphans);
+    RETURN cardinality(orphans);
+END
+$$;
+
 -- Records the response for a gateway's claim, whose route decides what is kept. Returns false if the claim
 -- is no longer current.
 CREATE FUNCTION oncekey._complete_for_gateway(id uuid, claim text, status integer, headers jsonb, body bytea)
@@ -780,7 +824,7 @@ BEGIN
         ORDER BY expires_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
     DELETE FROM oncekey.idempotency_queue WHERE id = ANY (expired);
     DELETE FROM oncekey.idempotency_keys WHERE id = ANY (expired);
-    RETURN cardinality(expired);
+    RETURN cardinality(expired) + oncekey._sweep_steps(batch_size - cardinality(expired), started);
 END
 $$;
 
@@ -984,6 +1028,7 @@ REVOKE ALL ON FUNCTION
     oncekey._limit_idle_time, oncekey._commit_durably, oncekey._state, oncekey._result, oncekey._insert_claim,
     oncekey._is_abandoned, oncekey._require_outcome, oncekey._claimed_id, oncekey._claimed_token,
     oncekey._complete_for_gateway, oncekey._complete, oncekey._cause, oncekey._needs_attention, oncekey._is_leased,
+    oncekey._sweep_steps, oncekey.bind_step,
     oncekey.claim, oncekey.claim_new, oncekey.lookup, oncekey.resume, oncekey.abandon, oncekey.complete,
     oncekey.complete_text, oncekey.complete_raw, oncekey.finish, oncekey.release, oncekey.confirm, oncekey.sweep,
     oncekey.complete_series, oncekey.list_unknown, oncekey.resolve, oncekey.report_unknown,

@@ -76,7 +76,7 @@ FOR revocation IN
     SELECT format('REVOKE TRIGGER ON %s FROM %s', c.oid::regclass, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace, aclexplode(relacl)
     WHERE nspname = '{NAME}' AND privilege_type = 'TRIGGER' AND grantee <> relowner
-        AND relname ~ '^(oncekey_schema|idempotency_(keys|nodes|abandoned|audit|queue))$'
+        AND relname ~ '^(oncekey_schema|idempotency_(keys|nodes|abandoned|steps|audit|queue))$'
 LOOP
     EXECUTE revocation;
 END LOOP;

@@ -118,6 +118,17 @@ CREATE TABLE oncekey.idempotency_abandoned (
 
 CREATE INDEX idempotency_abandoned_expiry ON oncekey.idempotency_abandoned (expires_at);
 
+-- The records that are steps of a resumable operation. Resolutions and retries can prolong that operation without
+-- limit, so a step does not expire by itself. A sweep deletes it once the operation's record is gone.
+CREATE TABLE oncekey.idempotency_steps (
+    id UUID NOT NULL PRIMARY KEY,
+    operation_id UUID NOT NULL,
+    -- When a sweep next looks for the operation's record.
+    check_at TIMESTAMPTZ NOT NULL
+);
+
+CREATE INDEX idempotency_steps_due ON oncekey.idempotency_steps (check_at);
+
 -- The audit log. Each entry is written by the statement that makes the change. It copies the
 -- record's identity because the record may be deleted.
 CREATE TABLE oncekey.idempotency_audit (

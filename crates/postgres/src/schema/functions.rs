@@ -11,7 +11,7 @@ use crate::connection::{Server, Session};
 use crate::error::PgError;
 
 /// The public functions.
-const FUNCTIONS: [&str; 20] = [
+const FUNCTIONS: [&str; 21] = [
     "claim",
     "claim_new",
     "lookup",
@@ -21,6 +21,7 @@ const FUNCTIONS: [&str; 20] = [
     "complete_text",
     "complete_raw",
     "complete_series",
+    "bind_step",
     "finish",
     "release",
     "confirm",

@@ -148,6 +148,8 @@ async fn invalid_argument_of_a_lease_is_named() {
     let arguments: &Arguments<'_> =
         &[operation_id, series, ("status", "200", &["199"]), ("header_lines", "''", &["'a:b'"])];
     assert_rejections_with(&db, "complete_series", "body => NULL, ", arguments).await;
+    let step_id = ("step_id", "gen_random_uuid()", &[][..]);
+    assert_rejections(&db, "bind_step", &[step_id, operation_id, ("fallback_ttl", "'1 day'", &["'0'"])]).await;
     let claim = ("claim", "'lease:' || gen_random_uuid() || ':' || gen_random_uuid()", &["'lease:a:b'"][..]);
     let outcome = ("outcome", "'unknown'", &["'processing'"][..]);
     assert_rejections(&db, "finish", &[claim, outcome, ("cause", "'timeout'", &["repeat('a', 256)"])]).await;

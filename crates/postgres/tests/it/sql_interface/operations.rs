@@ -40,6 +40,7 @@ async fn role_needs_only_the_documented_grant() {
         db.assert(&format!("oncekey.finish(next.claim, 'released') FROM {call}")).await;
         db.assert("result = 'free' FROM oncekey.lookup(gen_random_uuid(), sha256(''))").await;
         db.assert("NOT oncekey.complete_series(gen_random_uuid(), gen_random_uuid(), 200, '', '')").await;
+        db.assert("NOT oncekey.bind_step(gen_random_uuid(), gen_random_uuid(), '1 day')").await;
         db.assert("NOT oncekey.resolve(gen_random_uuid(), 1, 'failed', 'no order', 'ada')").await;
         db.assert("count(*) = 0 FROM oncekey.list_unknown(), oncekey.report_unknown('default')").await;
         db.assert("oncekey.abandon(gen_random_uuid(), gen_random_uuid())").await;
