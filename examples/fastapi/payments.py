@@ -38,13 +38,9 @@ class NewPayment(BaseModel):
 @router.post("/payments", status_code=201, dependencies=[Depends(idempotency.resumable())])
 async def pay(payment: NewPayment, account_id: Account, db: Db, response: Response) -> dict[str, Any]:
     operation = oncekey.current_operation()
-    await db.commit()  # Authentication may have begun a transaction, and `once` needs to begin its own.
 
     # 1. Save the payment. A retry gets the same ID, so Stripe sees the same parameters.
-    async with oncekey.once(db, scope=account_id, key=operation.derive_key("save"), payload=payment) as save:
-        if not save.is_replay:
-            save.result = await save_payment(db, payment, account_id, operation.id)
-    payment_id = save.result
+    payment_id = await operation.astep("save", db, save_payment, payment, account_id)
 
     # 2. Charge it, unless the webhook has reported that an earlier attempt succeeded.
     if await read_status(db, payment_id) != "paid":
@@ -110,10 +106,7 @@ async def receive_event(request: Request, stripe_signature: Annotated[str, Heade
 
 async def place_order(db: Db, payment_id: UUID) -> str:
     # The record must outlast Stripe's events, which can be resent for 30 days.
-    async with oncekey.once(db, scope="paid", key=payment_id, ttl=timedelta(days=60)) as job:
-        if not job.is_replay:
-            job.result = await save_order(db, payment_id)
-    return job.result
+    return await oncekey.aonce(db, save_order, payment_id, scope="paid", key=payment_id, ttl=timedelta(days=60))
 
 
 async def mark_declined(db: Db, payment_id: UUID) -> None:
@@ -142,14 +135,14 @@ async def read_status(db: Db, payment_id: UUID) -> str | None:
         return await db.scalar(select(PaymentRow.status).filter_by(payment_id=payment_id))
 
 
-async def save_payment(db: Db, payment: NewPayment, account_id: str, operation_id: UUID) -> UUID:
+async def save_payment(db: Db, payment: NewPayment, account_id: str) -> UUID:
     # The ID is random, because another application on the same Stripe account may have a payment 7 too.
     payment_id = uuid4()
     db.add(
         PaymentRow(
             payment_id=payment_id,
             account_id=account_id,
-            operation_id=str(operation_id),
+            operation_id=str(oncekey.current_operation().id),
             sku=payment.sku,
             cents=payment.cents,
         )

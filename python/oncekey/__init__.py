@@ -5,7 +5,7 @@ else, such as in a queue consumer.
 """
 
 from oncekey._errors import ConfigurationError, InProgressError, KeyReusedError, OncekeyError, TransactionError
-from oncekey._once.calls import Job, OnceOptions, once
+from oncekey._once.api import OnceOptions, aonce, once
 from oncekey._operation import Operation, Scope, current_operation
 from oncekey._options import Options, RouteOptions
 from oncekey._store.install import ainstall_schema, install_schema
@@ -14,7 +14,6 @@ from oncekey._unknown import UnknownOperation, alist_unknown, aresolve, list_unk
 __all__ = [
     "ConfigurationError",
     "InProgressError",
-    "Job",
     "KeyReusedError",
     "OnceOptions",
     "OncekeyError",
@@ -26,6 +25,7 @@ __all__ = [
     "UnknownOperation",
     "ainstall_schema",
     "alist_unknown",
+    "aonce",
     "aresolve",
     "current_operation",
     "install_schema",

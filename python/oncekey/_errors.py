@@ -10,11 +10,11 @@ class OncekeyError(Exception):
 
 
 class ConfigurationError(OncekeyError):
-    """The options, the database or the schema are unusable. The handler or block did not run."""
+    """The options, the database or the schema are unusable. The handler or function did not run."""
 
 
 class TransactionError(OncekeyError):
-    """A transactional route or a `once` block misused its transaction. oncekey committed none of it."""
+    """A transactional route, `once` or a step misused its transaction. oncekey committed none of it."""
 
 
 class InProgressError(OncekeyError):

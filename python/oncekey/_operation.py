@@ -1,13 +1,17 @@
 """Operations and their scopes, as the application sees them."""
 
 import json
+from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from datetime import timedelta
-from typing import Self
+from typing import Any, Concatenate, ParamSpec, Self, cast
 from uuid import UUID, uuid4
 
 from oncekey import _core
+from oncekey._coroutines import T, run_sync
 from oncekey._errors import OncekeyError
+from oncekey._once.steps import Attempt
+
+P = ParamSpec("P")
 
 ScopePart = str | int | UUID
 
@@ -18,11 +22,10 @@ Scope = ScopePart | tuple[ScopePart, ...]
 class Operation:
     """One operation, which a scope and a key identify."""
 
-    _has_steps = False  # Whether this attempt has derived a key or entered a `once` block.
-
-    def __init__(self, operation_id: str, scope: str) -> None:
+    def __init__(self, operation_id: str, scope: str, attempt: Attempt | None = None) -> None:
         self._id = operation_id
         self._scope = scope
+        self._attempt = attempt  # None outside a resumable route.
 
     @property
     def id(self) -> UUID:
@@ -30,35 +33,89 @@ class Operation:
         return UUID(self._id)
 
     def derive_key(self, name: str) -> str:
-        """Returns an idempotency key for one step of the operation, such as a call to a payment provider.
+        """Returns an idempotency key for a call to another service, such as a payment provider.
 
         The key is a UUID. It is the same for every attempt of the operation, and differs for each `name`.
         """
-        self._has_steps = True
+        if self._attempt is not None:
+            self._attempt.has_progress = True
         return _core.derive_key(self._id, f"{self._scope}\n{name}")
 
+    def step(
+        self,
+        name: str,
+        database: object,
+        function: Callable[Concatenate[Any, P], T],
+        /,
+        *args: P.args,
+        **kwargs: P.kwargs,
+    ) -> T:
+        """In a resumable route, commits `function(db, *args, **kwargs)` once. Later attempts get its result instead.
 
-def unrecorded_operation() -> Operation:
+        ```python
+        operation = oncekey.current_operation()
+        payment_id = operation.step("save", db, save_payment, payment)
+        charge_id = provider.charge(payment_id, idempotency_key=operation.derive_key("charge"))
+        order_id = operation.step("order", db, save_order, payment_id, charge_id)
+        ```
+
+        `database`, the function and its result are as for `once`. Pass the handler's own session or connection,
+        because requests that each wait for a second one can use up the pool. The arguments are not compared. Only
+        `name` identifies the step, so keep it when you change the code.
+
+        A check belongs in the step whose write changes its answer. If you checked a balance before the step that
+        debits it, a retry would see its own debit.
+
+        Once a step has committed or a key has been derived, an error no longer ends the operation, because it could
+        hide a charge. Give a final error, such as a declined card, the header `Oncekey-Outcome: completed`.
+
+        With `enabled=False`, it only runs the function in a transaction.
+
+        Raises `OncekeyError` outside a resumable route, and if this attempt has already run a step with that name.
+        Raises `TransactionError` if a transaction is open, unless it is one that a SQLAlchemy session began by
+        itself and has only read in. The other errors are those of `once`.
+        """
+        return cast(T, run_sync(self._resumable().run_step("step", name, database, function, *args, **kwargs)))
+
+    async def astep(
+        self,
+        name: str,
+        database: object,
+        function: Callable[Concatenate[Any, P], Awaitable[T]],
+        /,
+        *args: P.args,
+        **kwargs: P.kwargs,
+    ) -> T:
+        """Like `step`, for an `async def` function and an asynchronous database. It is cancelled like `aonce`."""
+        return cast(T, await self._resumable().run_step("astep", name, database, function, *args, **kwargs))
+
+    def _resumable(self) -> Attempt:
+        if self._attempt is None:
+            raise OncekeyError(
+                "a step needs a write request to a resumable route; use `idempotency.resumable()` in FastAPI, "
+                "`@idempotent(resumable=True)` in Django, or `oncekey.once` anywhere else"
+            )
+        return self._attempt
+
+
+def unrecorded_operation(attempt: Attempt | None = None) -> Operation:
     """Returns the operation of a request that has no key. No retry shares it."""
-    return Operation(str(uuid4()), "")
+    return Operation(str(uuid4()), "", attempt)
 
 
 class Slot:
-    """Holds the running operation. A request or a `once` block enters an empty slot of its own.
+    """Holds the running operation. A request or a call of `once` enters an empty slot of its own.
 
     Threads and tasks get a copy of the context, but share its slot.
     """
 
     operation: Operation | None = None
 
-    least_ttl = timedelta(0)
-    """How long the `once` blocks inside the operation must be kept, so that its retries find them."""
-
-    def copy(self) -> "Slot":
-        """Returns another slot with this operation, for code that runs after this one has been left."""
-        slot = Slot()
-        slot.operation, slot.least_ttl = self.operation, self.least_ttl
-        return slot
+    @property
+    def attempt(self) -> Attempt | None:
+        """The attempt of the resumable route that the operation is, or is part of."""
+        operation = self.operation
+        return None if operation is None else operation._attempt  # noqa: SLF001, because only users must not see it
 
     def __enter__(self) -> Self:
         self._token = _slot.set(self)
@@ -73,19 +130,11 @@ class Slot:
             return  # FastAPI enters and exits a synchronous dependency in different contexts.
 
 
-class GeneratorSlot:
-    """Surrounds each step of a generator, which goes on in the slot where it stopped, such as a `once` block's."""
-
-    def __init__(self, slot: Slot) -> None:
-        self._current: Slot | None = slot
-
-    def __enter__(self) -> None:
-        self._outer = _slot.get()
-        _slot.set(self._current)
+class GeneratorSlot(Slot):
+    """Is entered for each piece of a generator, and keeps its operation in between, for the generator's tasks."""
 
     def __exit__(self, *_: object) -> None:
-        self._current = _slot.get()
-        _slot.set(self._outer)
+        _slot.reset(self._token)
 
 
 _slot: ContextVar[Slot | None] = ContextVar("oncekey_slot", default=None)
@@ -102,14 +151,14 @@ def ensure_operation() -> None:
 
 
 def current_operation() -> Operation:
-    """Returns the operation of the innermost protected handler or `once` block.
+    """Returns the operation of the innermost protected handler or function of `once`. A step has its route's.
 
     Without a key, or with `enabled=False`, each request has an operation with a random ID. Raises `OncekeyError`
-    outside a protected route or a block.
+    anywhere else.
     """
     operation = current_slot().operation
     if operation is None:
-        raise OncekeyError("no operation is running; call it in a protected route or a `once` block")
+        raise OncekeyError("no operation is running; call it in a protected route, or in a function that `once` calls")
     return operation
 
 

@@ -229,9 +229,9 @@ _CHOICES = {
     "profile": ("default", "ietf"),
 }
 
-# The longest durations that the SQL functions accept, in days.
-_MAX_DAYS = 24
-_MAX_DAYS_OF_RETENTION = 36000
+# The longest durations that the SQL functions accept.
+_LONGEST_TIMEOUT = timedelta(days=24)
+LONGEST_RETENTION = timedelta(days=36000)
 
 
 def _check(name: str, value: object) -> None:
@@ -263,9 +263,9 @@ def _check_duration(name: str, value: object) -> None:
     if name == "sweep_interval" and value is None:
         return
     least = timedelta(0) if name == "duplicate_wait" else timedelta(milliseconds=1)
-    days = _MAX_DAYS_OF_RETENTION if name in ("ttl", "unknown_ttl", "retry_window") else _MAX_DAYS
-    if not isinstance(value, timedelta) or not least <= value <= timedelta(days=days):
-        _refuse(name, value, f"a positive datetime.timedelta of at most {days} days")
+    most = LONGEST_RETENTION if name in ("ttl", "unknown_ttl", "retry_window") else _LONGEST_TIMEOUT
+    if not isinstance(value, timedelta) or not least <= value <= most:
+        _refuse(name, value, f"a positive datetime.timedelta of at most {most.days} days")
 
 
 def _is_list(value: object, kind: Any) -> TypeGuard[Collection[object]]:

@@ -59,8 +59,8 @@ class Worker:
     def cut_connection(self) -> None:
         cut_connections(self.database)
 
-    def interrupt_block(self, fault: str) -> str:
-        """Bills order 7, and causes the fault while the block writes. Returns the task's ID."""
+    def interrupt_write(self, fault: str) -> str:
+        """Bills order 7, and causes the fault while the task writes. Returns the task's ID."""
         with holding(self.database, "LOCK TABLE invoices IN SHARE MODE") as wait_for_statement:
             task = self.bill(7)
             wait_for_statement()
@@ -114,8 +114,8 @@ def test_duplicate_message_gets_the_first_invoice(worker: Worker) -> None:
 
 
 @pytest.mark.parametrize("fault", ["kill_child", "cut_connection"])
-def test_fault_inside_the_block_leaves_one_invoice(worker: Worker, fault: str) -> None:
-    invoice = worker.result(worker.interrupt_block(fault))
+def test_fault_inside_the_transaction_leaves_one_invoice(worker: Worker, fault: str) -> None:
+    invoice = worker.result(worker.interrupt_write(fault))
     assert worker.invoices() == [(invoice, 7)]
 
 
@@ -131,7 +131,7 @@ def test_invoice_is_lost_without_an_option(
     database: Database, tmp_path: Path, option: str, fault: str, error: str
 ) -> None:
     with start_worker(database, tmp_path, without=option) as worker:
-        worker.interrupt_block(fault)
+        worker.interrupt_write(fault)
         worker.wait_for_log(error)
         # A redelivered message would be ahead of this one.
         invoice = worker.result(worker.bill(8))
@@ -164,8 +164,12 @@ def test_connection_that_ends_after_the_last_write_raises_what_the_task_retries(
     database: Database, driver: str
 ) -> None:
     engine = create_engine(database.url(f"postgresql+{driver}"), poolclass=NullPool)
-    with pytest.raises(OperationalError), oncekey.once(engine, scope="billing", key=7) as job:
-        database.execute("SELECT pg_terminate_backend(%s, 60000)", job.db.scalar(text("SELECT pg_backend_pid()")))
+
+    def end_connection(db: Any) -> None:
+        database.execute("SELECT pg_terminate_backend(%s, 60000)", db.scalar(text("SELECT pg_backend_pid()")))
+
+    with pytest.raises(OperationalError):
+        oncekey.once(engine, end_connection, scope="billing", key=7)
 
 
 def test_task_outlasts_an_outage_of_the_database(worker: Worker) -> None:
@@ -177,7 +181,7 @@ def test_task_outlasts_an_outage_of_the_database(worker: Worker) -> None:
     assert (worker.result(task), worker.invoices()) == (1, [(1, 7)])
 
 
-def test_mail_after_an_empty_block_is_sent_at_most_once(database: Database) -> None:
+def test_mail_after_the_commit_is_sent_at_most_once(database: Database) -> None:
     sent = []
 
     def send_reminder(invoice_id: int) -> None:
@@ -187,7 +191,7 @@ def test_mail_after_an_empty_block_is_sent_at_most_once(database: Database) -> N
 
     engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
     names: dict[str, Any] = {"oncekey": oncekey, "engine": engine, "send_reminder": send_reminder}
-    exec(samples(CONSUMERS, "Sending mail")[0], names)
+    exec(samples(CONSUMERS, "Sending email")[0], names)
     for invoice_id in (7, 7, 8, 8):
         with suppress(TimeoutError):
             names["remind"](invoice_id)

@@ -277,8 +277,7 @@ def test_invalid_retry_does_not_release_an_open_operation(database: Database, en
 
 def test_resumable_route_has_its_own_rules(database: Database, engine: Engine) -> None:
     def pay() -> None:
-        with oncekey.once(engine, scope="payments", key="step", ttl=timedelta(seconds=1)):
-            pass
+        oncekey.once(engine, lambda _: None, scope="payments", key="step", ttl=timedelta(seconds=1))
 
     app = protect(engine, pay, "resumable", require_key=False, lease=timedelta(hours=1))
     app.delete("/", dependencies=[Depends(dependency(app, "resumable"))])(pay)

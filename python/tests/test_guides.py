@@ -70,7 +70,7 @@ def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     pages.remove(ROOT / "docs/reference/python.md")  # It has signatures, which come from the package.
     found = [sample for page in pages if page.parent.name != "tutorials" for sample in samples(page)]
     found = [sample for sample in found if sample not in PAYMENT_SAMPLES]
-    control = "oncekey.once(engine, account='a', key='b')"
+    control = "oncekey.once(engine, lambda db, cents: cents, scope='a', key='b')"
     for number, sample in enumerate([control, *found]):
         names = [f"{name}: {kind}\n" for name, kind in NAMES.items() if f"def {name}(" not in sample]
         (tmp_path / f"sample_{number}.py").write_text(f"{CONTEXT}{''.join(names)}{sample}")

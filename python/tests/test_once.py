@@ -68,11 +68,22 @@ def execute(db: Any, statement: str) -> Any:
 
 
 def consume(source: Any, key: str, *, then: Any = lambda db: None, **options: Any) -> tuple[bool, Any]:
-    with oncekey.once(source, scope="billing", key=key, **options) as job:
-        if not job.is_replay:
-            job.result = {"id": execute(job.db, INSERT.format(key, "invoice")).fetchone()[0]}
-            then(job.db)
-    return job.is_replay, job.result
+    """Returns whether it was a replay, and the result."""
+    calls = []
+
+    def save_invoice(db: Any, name: str) -> Any:
+        calls.append(name)
+        result = {"id": execute(db, INSERT.format(key, name)).fetchone()[0]}
+        then(db)
+        return result
+
+    result = oncekey.once(source, save_invoice, "invoice", scope="billing", key=key, **options)
+    return not calls, result
+
+
+def is_replay(source: Any, **arguments: Any) -> bool:
+    mark = unique()
+    return oncekey.once(source, lambda _: mark, **arguments) != mark
 
 
 def fail(db: Any) -> None:
@@ -80,11 +91,11 @@ def fail(db: Any) -> None:
 
 
 @pytest.mark.parametrize("source", CONNECTIONS + POOLS, indirect=True)
-def test_block_commits_once_and_an_exception_frees_the_key(database: Database, source: Any, key: str) -> None:
+def test_function_commits_once_and_an_exception_frees_the_key(database: Database, source: Any, key: str) -> None:
     with pytest.raises(LookupError):
         consume(source, key, then=fail)
-    is_replay, result = consume(source, key)
-    assert (is_replay, database.entries(key)) == (False, ["invoice"])
+    was_replayed, result = consume(source, key)
+    assert (was_replayed, database.entries(key)) == (False, ["invoice"])
     assert consume(source, key) == (True, result)
     assert database.open_transactions() == 0
 
@@ -92,7 +103,7 @@ def test_block_commits_once_and_an_exception_frees_the_key(database: Database, s
 @pytest.mark.parametrize(
     "kind", [*CONNECTIONS, *POOLS, "asyncpg connection", "asyncpg pool"], ids=lambda kind: f"async {kind}"
 )
-def test_asynchronous_block_commits_once(database: Database, kind: str, key: str) -> None:
+def test_asynchronous_function_commits_once(database: Database, kind: str, key: str) -> None:
     url, engine = database.url(), create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool)
 
     async def open_source(stack: AsyncExitStack) -> Any:
@@ -110,19 +121,20 @@ def test_asynchronous_block_commits_once(database: Database, kind: str, key: str
         }[kind]
         return await stack.enter_async_context(create())
 
+    async def save(db: Any, name: str) -> str:
+        await execute(db, INSERT.format(key, name))
+        if name == "failed":
+            raise LookupError
+        return name
+
     async def main() -> None:
         async with AsyncExitStack() as stack:
             source = await open_source(stack)
             await oncekey.ainstall_schema(source, schema="keys")
-            replays = []
-            for name in ("failed", "invoice", "replay"):
-                with suppress(LookupError):
-                    async with oncekey.once(source, scope="billing", key=key, schema="keys") as job:
-                        await execute(job.db, INSERT.format(key, name))
-                        if name == "failed":
-                            raise LookupError
-                replays.append(job.is_replay)
-            assert (replays, database.entries(key)) == ([False, False, True], ["invoice"])
+            call = partial(oncekey.aonce, source, save, scope="billing", key=key, schema="keys")
+            with pytest.raises(LookupError):
+                await call("failed")
+            assert [await call("invoice"), await call("replay")] == database.entries(key) * 2 == ["invoice"] * 2
 
     asyncio.run(main())
     assert database.count("keys.idempotency_keys WHERE idempotency_key = %s", key) == 1
@@ -139,16 +151,20 @@ def test_concurrent_deliveries_get_the_first_result(database: Database, engine: 
 
 
 def test_duplicate_waits_and_then_gives_up(engine: Engine, key: str) -> None:
-    with oncekey.once(engine, scope="billing", key=key):
+    waiters = []
+
+    def start_duplicates(db: Any) -> None:
         impatient = in_background(consume, engine, key, duplicate_wait=timedelta(milliseconds=50))
         assert isinstance(impatient.exception(), oncekey.InProgressError)
-        patient = in_background(consume, engine, key, duplicate_wait=timedelta(minutes=1))
+        waiters.append(in_background(consume, engine, key, duplicate_wait=timedelta(minutes=1)))
         wait_until("the waiter", lambda: REGISTRY.get_sample_value("oncekey_waiters") == 1)
-    assert patient.result() == (True, None)
+
+    oncekey.once(engine, start_duplicates, scope="billing", key=key)
+    assert waiters[0].result() == (True, None)
 
 
 @pytest.mark.parametrize("source", CONNECTIONS, indirect=True)
-def test_open_transaction_is_refused_unless_the_block_joins_it(database: Database, source: Any, key: str) -> None:
+def test_open_transaction_is_refused_unless_the_call_joins_it(database: Database, source: Any, key: str) -> None:
     execute(source, INSERT.format(key, "rolled back"))
     with pytest.raises(oncekey.TransactionError, match="join=True"):
         consume(source, key)
@@ -166,7 +182,7 @@ def test_open_transaction_is_refused_unless_the_block_joins_it(database: Databas
 
 @pytest.mark.parametrize("source", POOLS, indirect=True)
 @pytest.mark.parametrize("ending", ["commit", "COMMIT", "rollback", "caught error"])
-def test_block_that_ends_its_transaction_commits_nothing(
+def test_function_that_ends_its_transaction_commits_nothing(
     database: Database, source: Any, key: str, ending: str
 ) -> None:
     def end(db: Any) -> None:
@@ -184,8 +200,8 @@ def test_block_that_ends_its_transaction_commits_nothing(
     assert consume(source, key)[0] is False
 
 
-def test_handlers_and_a_webhook_share_one_block(database: Database, engine: Engine, key: str) -> None:
-    """The requests use the block's scope and key as their own, and still do not collide with it (R3)."""
+def test_handlers_and_a_webhook_share_one_key(database: Database, engine: Engine, key: str) -> None:
+    """The requests use the call's scope and key as their own, and still do not collide with it (R3)."""
 
     def get_db() -> Iterator[Session]:
         with Session(engine) as session:
@@ -212,21 +228,73 @@ def test_payload_and_result_can_have_values_that_json_lacks(engine: Engine, key:
     """R12."""
     value = {"id": uuid4(), "on": date(2030, 1, 2), "at": datetime.now(UTC), "sum": Decimal("1.50"), "$type": {1: 2}}
     value["by_day"] = {date(2030, 1, 2): {uuid4(): 1}}
-    for payload, is_replay in [(value, False), ({**value, "id": str(value["id"]), "sum": Decimal("1.5")}, True)]:
-        with oncekey.once(engine, scope="billing", key=key, payload=payload) as job:
-            job.result = None if is_replay else value
-        assert (job.is_replay, job.result) == (is_replay, value)
-    with oncekey.once(engine, scope="billing", key=unique()) as job, pytest.raises(TypeError, match="contain a set"):
-        job.result = {1}
+    value["pairs"] = {(1, "a"): (2, [3])}
+    assert oncekey.once(engine, lambda _: value, scope="billing", key=key, payload={**value, "pairs": 0}) == value
+    same = {**value, "id": str(value["id"]), "sum": Decimal("1.5"), "pairs": 0}
+    assert oncekey.once(engine, fail, scope="billing", key=key, payload=same) == value
+
+
+async def save_later(db: Any, key: str) -> None:
+    execute(db, INSERT.format(key, "late"))
+
+
+def save_and_yield(db: Any, key: str) -> Iterator[None]:
+    execute(db, INSERT.format(key, "late"))
+    yield
+
+
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize(
+    ("function", "message"),
+    [
+        (save_later, "`aonce`"),
+        (lambda db, key: save_later(db, key), "`aonce`"),
+        (save_and_yield, "`yield`"),
+        (lambda db, key: save_and_yield(db, key), "`yield`"),
+        (lambda db, key: execute(db, INSERT.format(key, "row")).fetchone(), "contain a Row"),
+        (7, "without calling it"),
+    ],
+)
+def test_wrong_function_or_result_records_nothing(
+    database: Database, engine: Engine, key: str, function: Any, message: str
+) -> None:
+    with pytest.raises(TypeError, match=message):
+        oncekey.once(engine, function, key, scope="billing", key=key)
+    assert (database.entries(key), database.record(key)) == ([], None)
+
+
+def test_wrong_asynchronous_function_records_nothing(database: Database, key: str) -> None:
+    engine = create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool)
+
+    async def forget_to_await(db: Any, key: str) -> Any:
+        return save_later(db, key)
+
+    async def generate(db: Any, key: str) -> Any:
+        yield
+
+    for function in (lambda db, key: 1, forget_to_await, generate):
+        with pytest.raises(TypeError, match="`aonce`"):
+            asyncio.run(oncekey.aonce(engine, function, key, scope="billing", key=key))
+    assert database.record(key) is None
+
+
+def test_function_has_its_own_operation(engine: Engine, key: str) -> None:
+    derived = []
+
+    def send_mail(db: Any) -> None:
+        derived.append(oncekey.current_operation().derive_key("mail"))
+        raise LookupError
+
+    for each in (key, key, unique()):
+        with pytest.raises(LookupError):
+            oncekey.once(engine, send_mail, scope="billing", key=each)
+    assert derived[0] == derived[1] != derived[2]
 
 
 def test_different_tuple_scopes_never_collide(engine: Engine, key: str) -> None:
-    def is_replay(scope: Any) -> bool:
-        with oncekey.once(engine, scope=scope, key=key) as job:
-            return job.is_replay
-
-    assert not any(map(is_replay, [("a", 1), ("a1",), ("a,1",), ("a", "1", ""), ("", "a1"), '["a","1"]', (1, "a")]))
-    assert all(map(is_replay, [("a", "1"), "a1"]))
+    scopes = [("a", 1), ("a1",), ("a,1",), ("a", "1", ""), ("", "a1"), '["a","1"]', (1, "a")]
+    assert not any(is_replay(engine, scope=scope, key=key) for scope in scopes)
+    assert all(is_replay(engine, scope=scope, key=key) for scope in [("a", "1"), "a1"])
 
 
 def test_options_apply_and_can_change_between_deliveries(engine: Engine, key: str) -> None:
@@ -246,7 +314,7 @@ def test_durations_are_limited_to_what_works(engine: Engine, key: str, option: s
     assert consume(engine, key, schema="limits", **{option: longest})[0] is False
 
 
-def test_disabled_block_needs_no_postgresql() -> None:
+def test_disabled_function_needs_no_postgresql() -> None:
     engine = create_engine("sqlite://")
     with engine.begin() as connection:
         execute(connection, "CREATE TABLE entries (id integer PRIMARY KEY, tag, name)")
@@ -260,28 +328,25 @@ def test_any_key_works_and_different_keys_never_collide(engine: Engine, key: str
     text = "ACME Ltd/2026-12"
     stored = f"sha256:text:{hashlib.sha256(text.encode()).hexdigest()}"
     keys = [text, text.encode(), stored, "ACME%20Ltd/2026-12", "\u00ff", b"\xff", "\ud800", "\0", "k" * 256, "k" * 257]
-    for is_replay in (False, True):
-        for number, each in enumerate(keys):
-            with oncekey.once(engine, scope=key, key=each) as job:
-                job.result = number
-            assert (job.is_replay, job.result) == (is_replay, number), each
+    assert not any(is_replay(engine, scope=key, key=each) for each in keys)
+    assert all(is_replay(engine, scope=key, key=each) for each in keys)
 
 
 def test_misuse_is_reported(database: Database, engine: Engine, key: str) -> None:
     with pytest.raises(oncekey.ConfigurationError, match=r"not builtins\.str"):
         consume(database.url(), key)
-    with pytest.raises(oncekey.ConfigurationError, match="use `async with"):
+    with pytest.raises(oncekey.ConfigurationError, match="use `await aonce"):
         consume(create_async_engine(database.url("postgresql+asyncpg")), key)
     with pytest.raises(oncekey.ConfigurationError, match="autocommit"):
         consume(engine.execution_options(isolation_level="AUTOCOMMIT"), key)
     with pytest.raises(ValueError, match="must not be empty"):
-        oncekey.once(engine, scope="billing", key="")
+        oncekey.once(engine, fail, scope="billing", key="")
     with pytest.raises(oncekey.ConfigurationError, match="`once` has no option 'lease'"):
-        oncekey.once(engine, scope="billing", key=key, lease=timedelta(seconds=1))
+        oncekey.once(engine, fail, scope="billing", key=key, lease=timedelta(seconds=1))
     with pytest.raises(ValueError, match="contain None"):
-        oncekey.once(engine, scope=("billing", None), key=key)
+        oncekey.once(engine, fail, scope=("billing", None), key=key)
     with pytest.raises(TypeError, match="the key must be"):
-        oncekey.once(engine, scope="billing", key=None)
+        oncekey.once(engine, fail, scope="billing", key=None)
     with pytest.raises(oncekey.OncekeyError, match="no operation is running"):
         oncekey.current_operation()
     assert database.entries(key) == []
@@ -293,13 +358,13 @@ def test_model_is_compared_by_what_its_sender_chose(database: Database) -> None:
         items: list[str] = pydantic.Field(default_factory=list)
         code: pydantic.SecretStr = pydantic.SecretStr("a")
 
-    def is_replay(cart: Cart) -> bool:
-        with database.connect() as connection, oncekey.once(connection, scope="carts", key=1, payload=cart) as job:
-            return job.is_replay
+    def is_same(cart: Cart) -> bool:
+        with database.connect() as connection:
+            return is_replay(connection, scope="carts", key=1, payload=cart)
 
-    assert [is_replay(Cart()) for _ in range(2)] == [False, True]
+    assert [is_same(Cart()) for _ in range(2)] == [False, True]
     filled = Cart()
     filled.items.append("tea")
     for other in (filled, Cart(code="b"), Cart(request_id=uuid.uuid4())):
         with pytest.raises(oncekey.KeyReusedError):
-            is_replay(other)
+            is_same(other)

@@ -71,6 +71,17 @@ def test_rejection_of_a_first_attempt_is_final(route: Route) -> None:
     assert [is_replay(route.post(key, "raise 402")) for _ in range(2)] == [False, True]
 
 
+def test_rejection_after_a_derived_key_is_final_only_if_it_says_so(route: Route) -> None:
+    key = unique()
+    responses = [route.post(key, "derive charge, raise 404") for _ in range(2)]
+    assert [(response.status_code, is_replay(response)) for response in responses] == [(404, False)] * 2
+    operation_id = responses[0].headers["oncekey-operation-id"]
+    lines = route.server.log().splitlines()
+    assert any(operation_id in line and "Oncekey-Outcome: completed" in line for line in lines)
+    key, steps = unique(), "derive charge, header Oncekey-Outcome:completed, return 404"
+    assert [is_replay(route.post(key, steps)) for _ in range(2)] == [False, True]
+
+
 @pytest.mark.parametrize(("steps", "other"), [("", (201, None)), ("derive charge, ", (409, "key-reused"))])
 def test_refusal_frees_the_key_for_another_request_only_before_a_step(route: Route, steps: str, other: object) -> None:
     key = unique()

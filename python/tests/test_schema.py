@@ -66,13 +66,12 @@ def test_later_schema_is_refused_only_if_it_says_so() -> None:
         )
 
     oncekey.install_schema(engine, schema="later")
-    with oncekey.once(engine, scope="a", key="b", schema="later") as job:
-        assert not job.is_replay
+    assert oncekey.once(engine, lambda _: 1, scope="a", key="b", schema="later") == 1
     refusal = pytest.raises(oncekey.ConfigurationError, match="no longer supports")
     with refusal:
         oncekey.install_schema(engine, schema="much_later")
-    with refusal, oncekey.once(engine, scope="a", key="b", schema="much_later"):
-        pass
+    with refusal:
+        oncekey.once(engine, lambda _: 1, scope="a", key="b", schema="much_later")
 
 
 def test_schema_of_another_role_is_refused() -> None:
@@ -86,11 +85,10 @@ def test_role_needs_only_the_documented_grant(database: Database) -> None:
     role = f"{database.name}_shop"
     database.execute(f"CREATE ROLE {role} LOGIN")
     engine = create_engine(database.url("postgresql+psycopg").replace("postgres@", f"{role}@"), poolclass=NullPool)
-    with pytest.raises(oncekey.ConfigurationError, match="GRANT USAGE"), oncekey.once(engine, scope="a", key="b"):
-        pass
+    with pytest.raises(oncekey.ConfigurationError, match="GRANT USAGE"):
+        oncekey.once(engine, lambda _: 1, scope="a", key="b")
     database.execute(
         f"GRANT USAGE ON SCHEMA oncekey TO {role}; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}"
     )
     oncekey.install_schema(engine)
-    with oncekey.once(engine, scope="a", key="b"):
-        pass
+    assert oncekey.once(engine, lambda _: 1, scope="a", key="b") == 1

@@ -5,14 +5,14 @@ from dataclasses import replace
 import pytest
 
 from oncekey._messages import Response
-from oncekey._modes.settle import Attempt, Ending, settle
+from oncekey._modes.settle import Ending, settle
 from oncekey._options import Mode, Settings
 
 # A cell is an outcome. With "+", a transaction commits the handler's writes. With "!", the response ends the
-# operation whichever attempt it comes from. "again" is a later attempt of a resumable operation, and "atomic" is
-# Django's setting `TRANSACTIONAL`.
+# operation whichever attempt it comes from. "progress" is a resumable operation that may have committed a step
+# or derived a key, and "atomic" is Django's setting `TRANSACTIONAL`.
 TABLE = """
-ending        status  declared   at-most-once resumable   again       transactional  atomic
+ending        status  declared   at-most-once resumable   progress    transactional  atomic
 RETURNED      201     -          completed!  completed!  completed!  completed+     completed+
 RETURNED      303     -          completed!  completed!  completed!  completed+     completed+
 RETURNED      307     -          completed   completed   unknown     completed+     completed+
@@ -50,22 +50,8 @@ def test_outcome_follows_from_the_mode_the_response_and_the_ending(row: list[str
         if expected != "-":
             header = None if declared == "-" else declared
             settings = replace(Settings(), mode=mode)
-            attempt = Attempt.LATER if column == "again" else Attempt.FIRST
-            decision = settle(settings, response, header, Ending[ending], attempt)
+            decision = settle(settings, response, header, Ending[ending], has_progress=column == "progress")
             assert decision.outcome + "+" * decision.commits + "!" * decision.is_conclusive == expected, column
-
-
-@pytest.mark.parametrize(
-    ("mode", "declared", "outcome"),
-    [
-        (Mode.RESUMABLE, None, "unknown"),
-        (Mode.RESUMABLE, "released", "released"),
-        (Mode.AT_MOST_ONCE, None, "released"),
-    ],
-)
-def test_steps_keep_a_resumable_key_for_their_request(mode: Mode, declared: str | None, outcome: str) -> None:
-    settings, response = replace(Settings(), mode=mode), Response(403, [], b"")
-    assert settle(settings, response, declared, Ending.RETURNED, Attempt.FIRST_WITH_STEPS).outcome == outcome
 
 
 @pytest.mark.parametrize(

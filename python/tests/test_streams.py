@@ -102,9 +102,10 @@ def test_slow_success_is_recorded_however_long_ago_its_client_left(database: Dat
         database.wait_for_record("key", "completed")
 
 
-def test_once_block_can_span_the_pieces_of_a_stream(database: Database) -> None:
+def test_stream_can_have_a_step(database: Database) -> None:
     with Server.start(database, "gunicorn") as server:
-        assert server.post("/resumable", "key", "stream once").content == b"a.b"
+        assert server.post("/resumable", "key", "stream step").content == b"ab"
+    assert database.entries("key") == ["a"]
 
 
 def test_stream_that_a_shutdown_ends_early_is_unknown(database: Database) -> None:

@@ -1,4 +1,4 @@
-"""The Django example's `POST /orders` as a resumable route, whose one step is a `once` block."""
+"""The Django example's `POST /orders` as a resumable route, which has one step."""
 
 import os
 from datetime import timedelta
@@ -22,10 +22,8 @@ class ResumableOrderViewSet(OrderViewSet):
     idempotency_options = ViewOptions(resumable=True, lease=LEASE)
 
     def create(self, request):
-        with oncekey.once(connection, scope=request.user.id, key=oncekey.current_operation().id) as job:
-            if not job.is_replay:
-                job.result = super().create(request).data
-        return Response(job.result, 201)
+        create = super().create
+        return Response(oncekey.current_operation().step("order", connection, lambda _: create(request).data), 201)
 
 
 place_order = transaction.non_atomic_requests(ResumableOrderViewSet.as_view({"post": "create"}))

@@ -1,4 +1,4 @@
-"""The FastAPI example's `POST /orders` as a resumable route, whose one step is a `once` block."""
+"""The FastAPI example's `POST /orders` as a resumable route, which has one step."""
 
 import os
 from datetime import timedelta
@@ -19,8 +19,10 @@ idempotency.init_app(app)
 
 @app.post("/orders", dependencies=[Depends(idempotency.resumable(lease=LEASE))])
 async def place_order(request: Request, account_id: Account, db: Db) -> Response:
-    async with oncekey.once(db, scope=account_id, key=oncekey.current_operation().id) as job:
-        if not job.is_replay:
-            response = await main.place_order(request, account_id, db)
-            job.result = response.body.decode()
-    return Response(job.result, 201, media_type="application/json")
+    body = await oncekey.current_operation().astep("order", db, save_order, request, account_id)
+    return Response(body, 201, media_type="application/json")
+
+
+async def save_order(db: Db, request: Request, account_id: str) -> str:
+    response = await main.place_order(request, account_id, db)
+    return response.body.decode()

@@ -1,6 +1,7 @@
 """Adapts the application's database objects. A driver's module is imported only when it is used."""
 
 import re
+import sys
 from functools import lru_cache
 from importlib import import_module
 from importlib.util import find_spec
@@ -35,6 +36,12 @@ def adapt(source: object) -> Connection | Pool:
 def _adapters_of(classes: tuple[type, ...]) -> list[ModuleType]:
     packages = [cls.__module__.partition(".")[0] for cls in classes]
     return [import_module(f"{__name__}.{_ADAPTERS[package]}") for package in packages if package in _ADAPTERS]
+
+
+def watch_sessions() -> None:
+    """Starts to note what SQLAlchemy's sessions do, which oncekey must know from the start of a transaction."""
+    if "sqlalchemy" in sys.modules:
+        import_module(f"{__name__}.sqlalchemy")
 
 
 def pool_for_url(url: str) -> Pool:

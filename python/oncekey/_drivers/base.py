@@ -14,7 +14,7 @@ from oncekey._errors import TransactionError, is_transient
 from oncekey._options import Settings
 
 COMMIT_ADVICE = (
-    "oncekey commits this transaction together with its key, so a transactional route or a `once` block must not "
+    "oncekey commits this transaction together with its key, so a transactional route, `once` or a step must not "
     "end it. Remove the commit (to get generated IDs, flush instead) and any close, or make the route at-most-once."
 )
 
@@ -48,6 +48,16 @@ class Connection(ABC):
     @abstractmethod
     async def begin(self, *, nested: bool = False) -> None:
         """Begins a transaction. If one is open, takes charge of it, or with `nested` sets a savepoint in it."""
+
+    async def has_only_read(self) -> bool:
+        """Returns whether the open transaction began without being asked for, and has nothing to commit."""
+        return False
+
+    def guard_writes(self) -> None:  # noqa: B027, because only a session can have several connections
+        """Until the transaction ends, raises `TransactionError` for a write that would not commit with it."""
+
+    def keep_loaded_objects(self) -> None:  # noqa: B027, because only a session has objects
+        """Keeps the objects that are loaded now readable after `rollback`."""
 
     @abstractmethod
     async def prepare_commit(self) -> TransactionState:

@@ -2,12 +2,16 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import nullcontext, suppress
-from typing import Any
+from copy import deepcopy
+from datetime import date
+from decimal import Decimal
+from typing import Any, NoReturn
+from uuid import UUID
 
 import sqlalchemy
 from sqlalchemy import Engine, event
 from sqlalchemy.exc import InvalidRequestError
-from sqlalchemy.orm import Session, SessionTransaction, sessionmaker
+from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin, sessionmaker
 from sqlalchemy.orm.attributes import set_committed_value
 
 from oncekey._coroutines import T, resolve
@@ -21,12 +25,15 @@ from oncekey._drivers.base import (
     ended_by_application,
     number_placeholders,
 )
-from oncekey._errors import TransactionError
+from oncekey._drivers.sqlalchemy_binds import WriteGuard, connections_of, has_written
+from oncekey._errors import TransactionError, sqlstate
 
 # The key in `Session.info` of the `OrmSession`s whose transactions are open.
 _WATCHERS = "oncekey"
 # The key of a mark that the session's open transaction has written objects.
 _HAS_FLUSHED = "oncekey.has_flushed"
+
+_READ_ONLY_TRANSACTION = "25006"
 
 
 def adapt(source: Any) -> Connection | Pool | None:
@@ -116,29 +123,42 @@ class OrmSession(_SqlalchemyConnection):
     # The transaction that holds the claim: the session's own, or a savepoint in it.
     _transaction: SessionTransaction | None = None
     _was_rolled_back = False
+    _guard: WriteGuard | None = None
+    _loaded: "_LoadedAttributes | None" = None
     _is_unused = False  # Whether oncekey has begun the transaction, and has not yet sent a statement.
 
     def __init__(self, native: Any) -> None:
         super().__init__(native)
         self._session: Session = native.sync_session if self.is_async else native
-        self._loaded: list[tuple[object, str, object]] = []
 
     def _connection(self) -> sqlalchemy.Connection:
         if self._is_unused:
             self._is_unused = False
             self._session.connection = self._refuse_isolation_level  # type: ignore[method-assign]
-        return type(self._session).connection(self._session)
+        return type(self._session).connection(self._session, {"bind": self._guard.bind} if self._guard else None)
+
+    async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
+        try:
+            return await super().fetch_row(statement, *parameters)
+        except Exception as error:
+            if self._guard is not None and sqlstate(error) == _READ_ONLY_TRANSACTION:
+                self._guard.check_read_only_bind()
+            raise
+
+    def _refuse(self, error: TransactionError) -> NoReturn:
+        self.misuse = error
+        raise error from None
 
     def _refuse_isolation_level(self, bind_arguments: Any = None, execution_options: Any = None) -> Any:
         """After the claim, SQLAlchemy would ignore the level that the application relies on. It has no event for it."""
         connection = type(self._session).connection(self._session, bind_arguments, execution_options)
         level = (execution_options or {}).get("isolation_level")
         if level is not None and level.replace("_", " ").upper() != connection.get_isolation_level():
-            self.misuse = TransactionError(
+            message = (
                 "oncekey has begun this transaction, so its isolation level cannot change; set the level where the "
                 "session is created, such as in get_db"
             )
-            raise self.misuse
+            self._refuse(TransactionError(message))
         return connection
 
     async def begin(self, *, nested: bool = False) -> None:
@@ -148,14 +168,33 @@ class OrmSession(_SqlalchemyConnection):
         else:
             self._transaction = self._session.get_transaction() or self._session.begin()
         self._was_rolled_back = False
-        self._loaded = _loaded_attributes(self._session)
         self._session.info.setdefault(_WATCHERS, []).append(self)
+
+    def guard_writes(self) -> None:
+        self._guard = WriteGuard(self._session, self._refuse)
+
+    def keep_loaded_objects(self) -> None:
+        session = self._session
+        # Otherwise a commit would expire them too, or the rollback undoes values that they have.
+        if not session.expire_on_commit and session.identity_map and not session.info.get(_HAS_FLUSHED):
+            self._loaded = _LoadedAttributes(session)
+
+    async def has_only_read(self) -> bool:
+        session, transaction = self._session, self._session.get_transaction()
+        if transaction is None or transaction.origin is not SessionTransactionOrigin.AUTOBEGIN:
+            return False
+        if session.in_nested_transaction() or session.info.get(_WATCHERS) or session.info.get(_HAS_FLUSHED):
+            return False
+        if session.new or session.deleted or any(map(session.is_modified, session.dirty)):
+            return False
+        if isinstance(session.bind, sqlalchemy.Connection):
+            return True  # As in a test, the connection's transaction is not the session's, and has its own writes.
+        return not await self._call(lambda: any(map(has_written, connections_of(session))))
 
     def on_commit(self) -> None:
         """Refuses the application's commit, unless it only releases a savepoint of its own."""
         if self._session.get_nested_transaction() in (None, self._transaction):
-            self.misuse = TransactionError(COMMIT_ADVICE)
-            raise self.misuse
+            self._refuse(TransactionError(COMMIT_ADVICE))
 
     def on_rollback(self, transaction: SessionTransaction) -> None:
         if transaction is self._transaction:
@@ -169,6 +208,8 @@ class OrmSession(_SqlalchemyConnection):
             raise ended_by_application()
         if self._session.new or self._session.dirty or self._session.deleted:
             await self._call(self._session.flush)
+        if self._guard is not None and self._guard.has_other_connections:
+            await self._call(self._guard.check_other_connections)
         return TransactionState.RESTARTED if self._was_rolled_back else TransactionState.INTACT
 
     async def commit(self) -> None:
@@ -179,41 +220,63 @@ class OrmSession(_SqlalchemyConnection):
 
     async def rollback(self) -> None:
         self._stop_watching()
-        transaction = self._transaction
-        self._transaction = None
+        transaction, loaded = self._transaction, self._loaded
+        self._transaction = self._loaded = None
         if transaction is not None:
             with suppress(Exception):
+                kept = loaded.unchanged() if loaded else []
                 await self._call(transaction.rollback if transaction.nested else self._session.rollback)
-                # A rollback expires every object. The application may still read those that it had loaded
-                # before, such as the user, after the session has closed or where it cannot await.
-                for instance, name, value in self._loaded:
+                for instance, name, value in kept:
                     set_committed_value(instance, name, value)
 
     def _stop_watching(self) -> None:
         watchers = self._session.info.get(_WATCHERS, [])
         if self in watchers:
             watchers.remove(self)
+        if self._guard is not None:
+            self._guard.close()
+            self._guard = None
         self._is_unused = False
         if vars(self._session).get("connection") == self._refuse_isolation_level:
             del self._session.connection
 
 
-def _loaded_attributes(session: Session) -> list[tuple[object, str, object]]:
-    """Returns the attributes that a commit would keep, and whose values a rollback cannot change."""
-    if session.expire_on_commit or not session.identity_map or session.info.get(_HAS_FLUSHED):
-        return []
-    loaded: list[tuple[object, str, object]] = []
-    for instance in session.identity_map.values():
-        state: Any = sqlalchemy.inspect(instance)
-        if state.modified:
-            continue
-        for name in state.mapper.column_attrs.keys():  # noqa: SIM118, because iterating gives the values
-            if name in state.dict:
-                loaded.append((instance, name, state.dict[name]))
-        for name, relationship in state.mapper.relationships.items():
-            if name in state.dict and not isinstance(state.dict[name], dict):
-                loaded.append((instance, name, list(state.dict[name]) if relationship.uselist else state.dict[name]))
-    return loaded
+class _LoadedAttributes:
+    """The attributes of a session's objects, such as the user, before a transactional route's handler runs.
+
+    oncekey's rollback expires them. Without oncekey there would be none, so middleware may expect to read them after
+    the session has closed, or where it cannot await.
+    """
+
+    _IMMUTABLE = (str, int, float, bytes, Decimal, UUID, date, type(None))
+
+    def __init__(self, session: Session) -> None:
+        self._values: list[tuple[object, str, object]] = []
+        self._mutable_values: list[tuple[object, str, object, object]] = []  # Each with a copy.
+        for instance in session.identity_map.values():
+            state: Any = sqlalchemy.inspect(instance)
+            if state.modified:
+                continue
+            for name in state.dict.keys() & state.mapper.column_attrs.keys():
+                value = state.dict[name]
+                if isinstance(value, self._IMMUTABLE):
+                    self._values.append((instance, name, value))
+                    continue
+                with suppress(Exception):  # A value that cannot be copied stays expired.
+                    self._mutable_values.append((instance, name, value, deepcopy(value)))
+            for name, relationship in state.mapper.relationships.items():
+                value = state.dict.get(name)
+                if name in state.dict and not isinstance(value, dict):
+                    self._values.append((instance, name, list(value) if relationship.uselist else value))
+
+    def unchanged(self) -> list[tuple[object, str, object]]:
+        """Leaves out what was changed in place, and what is already expired, as by a flush that had a conflict."""
+        values = list(self._values)
+        for instance, name, value, copy in self._mutable_values:
+            with suppress(Exception):
+                if value == copy:
+                    values.append((instance, name, value))
+        return [(instance, name, value) for instance, name, value in values if name in vars(instance)]
 
 
 @event.listens_for(Session, "after_flush")
@@ -250,6 +313,14 @@ class CoreConnection(_SqlalchemyConnection):
     def driver_connection(self) -> Any:
         connection: Any = self._connection()
         return connection.dialect.get_driver_connection(connection.connection.dbapi_connection)
+
+    async def detach_with_autocommit(self) -> None:
+        """Lets oncekey's limits apply to the connection, instead of those that the application chose for its pool."""
+        connection: Any = self._connection()
+        connection.detach()
+        # `execution_options` would leave a callback in the pool, which a detached connection never runs.
+        driver = connection.connection.dbapi_connection
+        await self._call(lambda: connection.dialect.set_isolation_level(driver, "AUTOCOMMIT"))
 
     async def begin(self, *, nested: bool = False) -> None:
         connection = self._connection()
@@ -324,10 +395,8 @@ class EnginePool(Pool):
 
         async def connect() -> Connection:
             connection = await resolve(engine.connect())
-            await resolve(connection.execution_options(isolation_level="AUTOCOMMIT"))
-            # oncekey's limits apply to the connection, instead of those that the application chose for its pool.
-            (connection.sync_connection if self.is_async else connection).detach()
             own = CoreConnection(connection)
+            await own.detach_with_autocommit()
             if engine.dialect.driver != "asyncpg":
                 return own
             from oncekey._drivers.asyncpg import is_behind_pooler

@@ -15,7 +15,7 @@ from oncekey._drivers.base import Connection
 from oncekey._errors import ConfigurationError, logger
 from oncekey._messages import Response
 from oncekey._modes.base import Execution
-from oncekey._modes.settle import Attempt, Decision, Ending, settle
+from oncekey._modes.settle import Decision, Ending, settle
 from oncekey._store.base import Write
 from oncekey._store.functions import Found, Identity
 
@@ -96,14 +96,8 @@ class AtMostOnceExecution(Execution):
 
     def _decide(self, response: Response | None, ending: Ending) -> Decision:
         assert self._held is not None
-        assert self._operation is not None
-        if self._held.is_takeover:
-            attempt = Attempt.LATER
-        elif self._operation._has_steps:  # noqa: SLF001, because only applications must not use it
-            attempt = Attempt.FIRST_WITH_STEPS
-        else:
-            attempt = Attempt.FIRST
-        return settle(self.settings, response, self.declared_outcome(response), ending, attempt)
+        has_progress = self._held.is_takeover or (self.attempt is not None and self.attempt.has_progress)
+        return settle(self.settings, response, self.declared_outcome(response), ending, has_progress=has_progress)
 
     async def _settle(self, response: Response | None, ending: Ending) -> None:
         """Never raises a database error, because the client should get the response in any case."""
@@ -115,14 +109,14 @@ class AtMostOnceExecution(Execution):
             await self._call_store("claim", lambda own: self._try_claim(own, claim))
         decision = self._decide(response, ending)
         if decision.outcome == "unknown":
-            self._log_unknown(claim.identity.operation_id, f"{decision.cause}; {ending.value}")
+            self._log_unknown(claim.identity.operation_id, f"{decision.cause}; {ending.value}", response)
         self._count(_METRIC_OUTCOMES[decision.outcome])
         await self.store.write(self._record(claim, decision, response))
         if claim.unanswered and decision.outcome in ("failed", "released"):
             # The key is free again, so a call on a lost connection could still claim it.
             self.store.write_later(self._abandonment(claim))
 
-    def _log_unknown(self, operation_id: str, reason: str) -> None:
+    def _log_unknown(self, operation_id: str, reason: str, response: Response | None) -> None:
         logger.warning("the outcome of operation %s on %s is unknown: %s", operation_id, self.route, reason)
 
     def _record(self, claim: Claim, decision: Decision, response: Response | None) -> Write:

@@ -21,8 +21,9 @@ from oncekey._errors import logger
 from oncekey._messages import Headers, Outcome, ProblemError, Request, Response, body_too_large
 from oncekey._modes.settle import Ending
 from oncekey._modes.waiters import TooManyWaitersError, Wait, retry_after
-from oncekey._operation import Operation, Slot, encode_scope, unrecorded_operation
-from oncekey._options import Settings
+from oncekey._once.steps import Attempt
+from oncekey._operation import Operation, encode_scope, unrecorded_operation
+from oncekey._options import Mode, Settings
 from oncekey._store.base import Store, StoreError, Work
 from oncekey._store.functions import Found, Identity
 
@@ -50,6 +51,7 @@ class Execution(ABC):
     """One request to a protected route, from its claim to its record. Each mode has a subclass."""
 
     state = State.UNCLAIMED
+    attempt: Attempt | None = None  # Only a running resumable route has one.
 
     _identity: Identity | None = None  # None if the request has no key.
     _operation: Operation | None = None  # None unless this request or a gateway has the claim.
@@ -104,17 +106,19 @@ class Execution(ABC):
         if self._refusal is not None:
             return False
         self.state = State.RUNNING
+        if self.settings.mode is Mode.RESUMABLE:
+            self.attempt = Attempt(self.settings, self._identity)
         self._claimed_at = time.perf_counter()
         self._claim_seconds = self._claimed_at - started
         if self._identity is not None:
-            self._operation = Operation(self._identity.operation_id, self._identity.scope)
+            self._operation = Operation(self._identity.operation_id, self._identity.scope, self.attempt)
         if self._operation is not None:
             _metrics.executions_in_flight.inc()
         return True
 
-    def fill(self, slot: Slot) -> None:
-        """Makes this the operation that `current_operation` returns."""
-        slot.operation = self._operation or unrecorded_operation()
+    def operation(self) -> Operation:
+        """Returns what `current_operation` should return to the handler."""
+        return self._operation or unrecorded_operation(self.attempt)
 
     async def answer(self, has_client_left: Callable[[], bool] = lambda: False) -> Response | None:
         """Returns the response for a request that must not run, or None if its key has become free.

@@ -4,8 +4,8 @@ from collections.abc import Callable
 
 from oncekey._drivers.base import Connection
 from oncekey._errors import logger
+from oncekey._messages import Response
 from oncekey._modes.at_most_once import AtMostOnceExecution, Claim
-from oncekey._operation import Slot
 from oncekey._store.functions import Found
 
 
@@ -17,14 +17,19 @@ class ResumableExecution(AtMostOnceExecution):
         claim.series = found.series
         return found
 
-    def fill(self, slot: Slot) -> None:
-        super().fill(slot)
-        slot.least_ttl = self.settings.retry_window
-
     async def _wait_for_outcome(self, found: Found, has_client_left: Callable[[], bool]) -> Found:
         """A waiter is a retry, so it goes on where the other attempt stopped."""
         found = await super()._wait_for_outcome(found, has_client_left)
         return Found("free") if found.result == "unknown" else found
 
-    def _log_unknown(self, operation_id: str, reason: str) -> None:
-        logger.info("operation %s on %s is left open for a retry: %s", operation_id, self.route, reason)
+    def _log_unknown(self, operation_id: str, reason: str, response: Response | None) -> None:
+        if response is None or not 300 <= response.status < 500 or self.declared_outcome(response) is not None:
+            logger.info("operation %s on %s is left open for a retry: %s", operation_id, self.route, reason)
+            return
+        logger.warning(
+            "operation %s on %s is left open for a retry, because the status %d does not prove that it had no "
+            "effect; if that response is final, give it the header `Oncekey-Outcome: completed`",
+            operation_id,
+            self.route,
+            response.status,
+        )

@@ -14,7 +14,7 @@ There are four outcomes. A response's status gives the first guess, which `settl
 Nothing here does I/O or knows a framework. `tests/test_settle.py` has the rules as a table.
 """
 
-from enum import Enum, auto
+from enum import Enum
 from typing import NamedTuple
 
 from oncekey._messages import Outcome, Response
@@ -55,14 +55,6 @@ class Ending(Enum):
     )
 
 
-class Attempt(Enum):
-    """What an operation with a lease may have done, whatever its response says."""
-
-    FIRST = auto()
-    FIRST_WITH_STEPS = auto()  # It has derived a key or entered a `once` block, which another request must not inherit.
-    LATER = auto()  # An earlier attempt may have taken effect.
-
-
 class Decision(NamedTuple):
     outcome: Outcome
 
@@ -84,9 +76,13 @@ def settle(
     response: Response | None,
     declared: Outcome | None,
     ending: Ending,
-    attempt: Attempt = Attempt.FIRST,
+    *,
+    has_progress: bool = False,
 ) -> Decision:
-    """Needs only the response's status and headers. `declared` is its `Oncekey-Outcome` (rules Q10 and Q11)."""
+    """Needs only the response's status and headers. `declared` is its `Oncekey-Outcome` (rules Q10 and Q11).
+
+    A resumable operation `has_progress` if it may have committed a step or derived a key, in any attempt.
+    """
     if response is None or ending is Ending.INTERRUPTED:
         return Decision("released") if settings.has_transaction else _HANDLER_FAILED
     if declared is not None:
@@ -97,7 +93,7 @@ def settle(
         outcome = settings.recording.classify(response.status, response.headers)
     if settings.has_transaction:
         return _decide_transaction(settings.mode, response.status, outcome, declared, ending)
-    return _decide_lease(settings.mode, response.status, outcome, declared, ending, attempt)
+    return _decide_lease(settings.mode, response.status, outcome, declared, ending, has_progress)
 
 
 def _decide_transaction(
@@ -117,19 +113,18 @@ def _decide_transaction(
 
 
 def _decide_lease(
-    mode: Mode, status: int, outcome: Outcome, declared: Outcome | None, ending: Ending, attempt: Attempt
+    mode: Mode, status: int, outcome: Outcome, declared: Outcome | None, ending: Ending, has_progress: bool
 ) -> Decision:
     says_saved = status < 400 if declared is None else declared == "completed"
     if says_saved and ending in (Ending.REPLACED, Ending.FAILED_LATER):
         return _HANDLER_FAILED
     is_success = 200 <= status < 300 or status in (302, 303)
     is_conclusive = outcome == "completed" and (is_success or declared is not None)
-    if declared is None:
-        has_left_steps = outcome == "released" and attempt is Attempt.FIRST_WITH_STEPS
-        if mode is Mode.RESUMABLE and (status >= 500 or outcome == "failed" or has_left_steps):
-            outcome = "unknown"  # Some steps may be done, so the operation stays open for a retry.
-        elif attempt is Attempt.LATER and not is_conclusive:
-            outcome = "unknown"  # The failure of this attempt does not disprove the effect of an earlier one.
+    if mode is Mode.RESUMABLE and declared is None:
+        if status >= 500 or outcome == "failed":
+            outcome = "unknown"  # The operation stays open for a retry.
+        elif has_progress and not is_conclusive:
+            outcome = "unknown"  # A replayed error could hide a charge, and send the client to a new key.
     if outcome == "unknown":
         return Decision("unknown", cause=f"upstream status {status}" if status >= 400 else "reported by upstream")
     return Decision(outcome, is_conclusive=is_conclusive)

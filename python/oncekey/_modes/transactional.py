@@ -57,6 +57,9 @@ class TransactionalExecution(Execution):
     async def _begin_and_claim(self) -> Found | None:
         await self._connection.begin(nested=self._connection.is_enclosed)
         self._is_open = True
+        self._connection.keep_loaded_objects()
+        if self._identity is not None or self._gateway_claim is not None:
+            self._connection.guard_writes()
         found = await self._claim_key()
         if found is not None:
             self._is_open = False

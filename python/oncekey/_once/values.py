@@ -1,7 +1,9 @@
-"""Encodes the payloads and results of `once` as JSON."""
+"""Encodes the keys, payloads and results of `once` and steps."""
 
 import dataclasses
+import hashlib
 import json
+import re
 from collections.abc import Callable
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
@@ -9,6 +11,9 @@ from enum import Enum
 from ipaddress import IPv4Address, IPv6Address
 from typing import Any
 from uuid import UUID
+
+# A key that the table cannot store is replaced by its hash. So is one that looks like such a hash.
+_PLAIN_KEY = re.compile(r"(?!sha256:)[!-~]{1,255}")
 
 # A result marks the values that JSON has no type for: {"$type": "uuid", "value": "..."}.
 _TYPE = "$type"
@@ -21,6 +26,16 @@ _TYPES: dict[str, tuple[type, Callable[[str], object]]] = {
     "date": (date, date.fromisoformat),
     "time": (time, time.fromisoformat),
 }
+
+
+def encode_key(key: str | bytes) -> str:
+    if not key:
+        raise ValueError("the key must not be empty")
+    if not isinstance(key, str):
+        return f"sha256:bytes:{hashlib.sha256(key).hexdigest()}"
+    if _PLAIN_KEY.fullmatch(key):
+        return key
+    return f"sha256:text:{hashlib.sha256(key.encode(errors='surrogatepass')).hexdigest()}"
 
 
 def encode_payload(payload: object) -> bytes:
@@ -87,18 +102,20 @@ def encode_result(result: object) -> bytes:
 def _tag(value: object) -> object:
     if value is None or isinstance(value, str | int | float):
         return value
-    if isinstance(value, list | tuple):
+    if isinstance(value, list):
         return [_tag(item) for item in value]
+    if isinstance(value, tuple):
+        return {_TYPE: "tuple", "value": [_tag(item) for item in value]}
     if isinstance(value, dict):
         if _TYPE not in value and all(isinstance(key, str) for key in value):
             return {key: _tag(item) for key, item in value.items()}
-        if not any(isinstance(key, tuple) for key in value):
-            return {_TYPE: "dict", "value": [[_tag(key), _tag(item)] for key, item in value.items()]}
+        return {_TYPE: "dict", "value": [[_tag(key), _tag(item)] for key, item in value.items()]}
     for name, (cls, _) in _TYPES.items():
         if isinstance(value, cls):
             return {_TYPE: name, "value": str(value)}
     raise TypeError(
-        f"a result cannot contain a {type(value).__name__}; use JSON values, UUIDs, decimals, dates and times"
+        f"a result cannot contain a {type(value).__name__}, so nothing was committed; "
+        "return JSON values, UUIDs, decimals, dates and times, such as the ID of a row"
     )
 
 
@@ -112,5 +129,7 @@ def _untag(members: dict[str, Any]) -> object:
         return members
     if name == "dict":
         return dict(members["value"])
+    if name == "tuple":
+        return tuple(members["value"])
     _, parse = _TYPES[name]
     return parse(members["value"])

@@ -59,7 +59,7 @@ _CONFIGURATION_ERRORS = {
     "3F000": _NOT_INSTALLED,  # invalid_schema_name
     "42883": _NOT_INSTALLED,  # undefined_function
     "42501": _NOT_GRANTED,  # insufficient_privilege
-    "2D000": "the connection is in autocommit mode, but a transactional route or a `once` block needs a transaction",
+    "2D000": "the connection is in autocommit mode, but oncekey must commit the key and the writes in one transaction",
 }
 
 _qualify = cache(_core.qualify)
@@ -197,6 +197,12 @@ class Functions:
         lines, body = _recorded_parts(response, settings)
         row = await self._call(connection, _COMPLETE_SERIES, operation_id, series, response.status, lines, body)
         return bool(row[0])
+
+    async def bind_step(self, connection: Connection, step_id: str, operation_id: str, fallback_ttl: timedelta) -> bool:
+        """Keeps a step for as long as its operation. Returns False unless the transaction has claimed the step."""
+        statement = "SELECT oncekey.bind_step(%s::text::uuid, %s::text::uuid, %s::interval)"
+        (is_current,) = await self._call(connection, statement, step_id, operation_id, fallback_ttl)
+        return bool(is_current)
 
     async def complete_for_gateway(
         self, connection: Connection, claim: str, response: Response, settings: Settings

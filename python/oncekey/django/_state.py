@@ -114,7 +114,7 @@ class RequestState(Slot):
         self._execution = execution
         self._scope = scope
         self._is_from_settings = view_request is None
-        execution.fill(self)
+        self.operation = execution.operation()
         return None
 
     def _claim(self, execution: Execution, scope: object) -> bool:
@@ -156,6 +156,8 @@ class RequestState(Slot):
             yield  # The handler decides what an exception means in a view that it calls.
             return
         self._is_in_handler = True
+        if self._ending is Ending.RAISED and self.attempt is not None:
+            self.attempt.restart()
         self._ending = Ending.RETURNED  # A decorator may be calling the handler again.
         try:
             yield

@@ -22,7 +22,7 @@ from oncekey._errors import logger
 from oncekey._messages import BodyCopy, Response
 from oncekey._modes.base import Execution, State
 from oncekey._modes.settle import Ending
-from oncekey._operation import GeneratorSlot, Slot
+from oncekey._operation import GeneratorSlot
 
 # The event loop keeps only weak references to its tasks.
 _producers: set[asyncio.Task[None]] = set()
@@ -38,9 +38,8 @@ class Stream:
         self._execution = execution
         self._record = record
         self._copy = BodyCopy(execution.settings.max_response_size)
-        slot = Slot()
-        execution.fill(slot)
-        self._slot = GeneratorSlot(slot)
+        self._slot = GeneratorSlot()
+        self._slot.operation = execution.operation()
         self._is_async = response.is_async
         self._pieces: Any = response.streaming_content
         self._is_being_produced = False

@@ -11,6 +11,7 @@ from django.db import connections, transaction
 from django.views import View
 
 from oncekey._errors import ConfigurationError
+from oncekey._once.steps import Attempt
 from oncekey._operation import Slot, current_slot, unrecorded_operation
 from oncekey._options import SAFE_METHODS, Mode, RouteOptions, Settings
 from oncekey.django._settings import Configuration, ScopeFunction, configuration, refuse_fastapi_options
@@ -86,12 +87,13 @@ class Protection:
             with state.watch_for_exception():
                 return view(request, *args, **kwargs)
         is_atomic = self.settings.has_transaction and request.method not in SAFE_METHODS
-        with _random_operation(), transaction.atomic(using=configuration().alias) if is_atomic else nullcontext():
+        block = transaction.atomic(using=configuration().alias) if is_atomic else nullcontext()
+        with self._random_operation(request), block:
             return view(request, *args, **kwargs)
 
     async def acall(self, view: Callable[..., Any], request: Any, /, *args: Any, **kwargs: Any) -> Any:
         state = await sync_to_async(self._start)(request)
-        with _random_operation() if state is None else state.watch_for_exception():
+        with self._random_operation(request) if state is None else state.watch_for_exception():
             return await view(request, *args, **kwargs)
 
     def _start(self, request: Any) -> RequestState | None:
@@ -113,11 +115,15 @@ class Protection:
             raise Skipped(reply)
         return state
 
-
-def _random_operation() -> Slot:
-    slot = current_slot().copy()
-    slot.operation = slot.operation or unrecorded_operation()
-    return slot
+    def _random_operation(self, request: Any) -> Slot:
+        """A view that another protected one calls is part of that one's operation."""
+        settings = self.settings
+        has_steps = settings.mode is Mode.RESUMABLE and request.method not in SAFE_METHODS
+        slot = Slot()
+        slot.operation = current_slot().operation or unrecorded_operation(
+            Attempt(settings, None) if has_steps else None
+        )
+        return slot
 
 
 def idempotent(*, scope: ScopeFunction | None = None, **options: Unpack[ViewOptions]) -> Callable[[ViewT], ViewT]:
@@ -130,9 +136,9 @@ def idempotent(*, scope: ScopeFunction | None = None, **options: Unpack[ViewOpti
     rendered response. That does not suit a view that releases a lock or calls a provider after its writes.
 
     With `resumable=True`, a retry runs the view again after a crash, an unhandled exception, a 5xx or a status in
-    `retry_status`, until it returns a 2xx, a 302, a 303 or `Oncekey-Outcome`. Every step must be safe to repeat,
-    even while an attempt that has outlived its `lease` of 30 seconds is still running. Under `ATOMIC_REQUESTS`,
-    such a view needs `transaction.non_atomic_requests`.
+    `retry_status`, until it returns a 2xx, a 302, a 303 or `Oncekey-Outcome`. Make its writes with `Operation.step`,
+    and give providers a key from `Operation.derive_key`. After a crash, retries get `in-progress` until the `lease`
+    of 30 seconds has passed. Under `ATOMIC_REQUESTS`, such a view needs `transaction.non_atomic_requests`.
 
     Put this decorator below those that check access, such as `login_required` and `api_view`, so that they also
     run before a replay. Apply it to a method with Django's `method_decorator`.

@@ -25,6 +25,7 @@ from typing import Any, Unpack
 from fastapi import Depends, FastAPI, params
 from fastapi.routing import APIRoute
 
+from oncekey._drivers import watch_sessions
 from oncekey._errors import ConfigurationError, logger
 from oncekey._options import SAFE_METHODS, Mode, Options, RouteOptions, Settings
 from oncekey.fastapi._connections import Database
@@ -82,10 +83,11 @@ class Idempotency(Dependency):
         A crash, an unhandled exception, a 5xx and a status in `retry_status` leave the operation open. After that,
         only a 2xx, a 302, a 303 or the header `Oncekey-Outcome` ends it. Retries run for `retry_window`.
 
-        Every step of the handler must be safe to repeat, even while an attempt that has outlived its `lease` of
-        30 seconds is still running. Give providers a key from `current_operation().derive_key`, and put writes in
-        `oncekey.once` blocks.
+        Make the handler's writes with `Operation.step` or `Operation.astep`, and give providers a key from
+        `Operation.derive_key`. All else runs again, even while an attempt that has outlived its `lease` of
+        30 seconds is still running. After a crash, retries get `in-progress` until that lease has passed.
         """
+        watch_sessions()
         return self._derive(Mode.RESUMABLE, scope, options)
 
     def transactional(
@@ -101,6 +103,7 @@ class Idempotency(Dependency):
         """
         if not callable(get_db):
             raise ConfigurationError(f"transactional needs the dependency that yields the session, not {get_db!r}")
+        watch_sessions()
         return self._derive(Mode.TRANSACTIONAL, scope, options, get_db)
 
     def _derive(

@@ -73,7 +73,9 @@ class RequestState(Slot):
             if not await execution.start(scope, connection):
                 return False
             self.execution = execution
-            execution.fill(self)
+            self.operation = execution.operation()
+        elif self.execution.attempt is not None:
+            self.execution.attempt.restart()
         self.phase = Phase.IN_ROUTE
         self._scope = scope
         self._has_exit_code, self._is_generator = has_exit_code, is_generator

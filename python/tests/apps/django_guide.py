@@ -1,6 +1,7 @@
 """Builds a project from the guides' Django samples, which are its arguments after the database's URL."""
 
 import sys
+from functools import partial
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock
@@ -58,13 +59,14 @@ class Plain(ModelViewSet):
 def send_receipt(order_id: int) -> None: ...
 
 
-def save_order(request: Any) -> int:
+def save_order(db: Any, request: Any) -> int:
     return Group.objects.create(name=request.POST["name"]).pk
 
 
 views: dict[str, Any] = {"ModelViewSet": ModelViewSet, "login_required": login_required, "__name__": __name__}
 views |= {"HttpResponse": HttpResponse, "JsonResponse": JsonResponse}
-views |= {"save_order": save_order, "send_receipt": send_receipt, "carrier": Mock()}
+views |= {"save_order": save_order, "place_order": partial(save_order, connection)}
+views |= {"send_receipt": send_receipt, "carrier": Mock()}
 exec("\n".join(view_samples).replace(": ...", ": return HttpResponse(status=201)"), views)
 urlpatterns = [
     path("api/groups", Plain.as_view({"post": "create"})),

@@ -52,10 +52,7 @@ def insert(request: Any) -> Response:
 
 
 def insert_once(request: Any) -> Response:
-    with oncekey.once(connection, scope="orders", key=oncekey.current_operation().id) as job:
-        if not job.is_replay:
-            job.result = insert(request).data
-    return Response(job.result, 201)
+    return Response(oncekey.current_operation().step("order", connection, lambda _: insert(request).data), 201)
 
 
 post = api_view(["POST"])

@@ -145,10 +145,7 @@ def issue_token(request: Any) -> Any:
 
 
 def fulfill(checkout_id: str, *, join: bool = False) -> int:
-    with oncekey.once(connection, scope="checkouts", key=checkout_id, join=join) as job:
-        if not job.is_replay:
-            job.result = insert("order")
-    return job.result
+    return oncekey.once(connection, lambda _: insert("order"), scope="checkouts", key=checkout_id, join=join)
 
 
 @transaction.non_atomic_requests
@@ -438,7 +435,7 @@ class Requests(SignedIn):
     def test_transactional_ninja_operation_rolls_back_after_an_exception(self) -> None:
         self.check_retry("/ninja/transactional", "declined", 402, [])
 
-    def test_view_and_webhook_share_one_block(self) -> None:
+    def test_view_and_webhook_share_one_key(self) -> None:
         """R3."""
         assert self.post("/checkout").json() == {"order": fulfill("checkout")}
         assert entries() == ["order"]
@@ -565,14 +562,18 @@ class OutsideTestCase(Requests, TransactionTestCase):
 
     def test_once_runs_hooks_after_its_commit(self) -> None:
         calls = []
-        for fails in (True, False, False):
-            with suppress(LookupError), oncekey.once(connection, scope="billing", key="a") as job:
-                insert("invoice")
-                transaction.on_commit(lambda: calls.append(connection.connection.info.transaction_status.name))
-                job.result = len(calls) + 10
-                if fails:
-                    raise LookupError
-        assert (entries(), calls, job.is_replay, job.result) == (["invoice"], ["IDLE"], True, 10)
+
+        def bill(_: object, fails: bool) -> int:
+            insert("invoice")
+            transaction.on_commit(lambda: calls.append(connection.connection.info.transaction_status.name))
+            if fails:
+                raise LookupError("no such order")
+            return len(calls) + 10
+
+        with self.assertRaisesMessage(LookupError, "no such order"):
+            oncekey.once(connection, bill, True, scope="billing", key="a")
+        results = [oncekey.once(connection, bill, False, scope="billing", key="a") for _ in range(2)]
+        assert (entries(), calls, results) == (["invoice"], ["IDLE"], [10, 10])
 
 
 class OnSqlite(SignedIn, TestCase):

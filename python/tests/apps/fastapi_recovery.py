@@ -45,10 +45,7 @@ async def insert_and_commit(key: Key, db: Db) -> dict[str, int]:
 
 
 async def insert_once(key: Key, db: Db) -> dict[str, int]:
-    async with oncekey.once(db, scope="orders", key=oncekey.current_operation().id) as job:
-        if not job.is_replay:
-            job.result = await insert(key, db)
-    return job.result
+    return await oncekey.current_operation().astep("order", db, lambda db: insert(key, db))
 
 
 handler, dependencies = {

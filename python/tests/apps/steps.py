@@ -75,7 +75,7 @@ def task(tag: str) -> None:
 def stream(tag: str, how: str) -> Iterator[bytes]:
     """After the first piece, `save` waits at the gate, goes on and adds a row. `crash` raises. `endless` never ends.
 
-    `once` sends a piece from inside a block.
+    `step` adds a row in a step.
     """
     yield b"a"
     if how == "crash":
@@ -87,12 +87,11 @@ def stream(tag: str, how: str) -> Iterator[bytes]:
                 time.sleep(0.02)  # A server learns of a disconnect only from a later write.
                 yield b"."
             connection.execute(INSERT.format(tag, oncekey.current_operation().id))
-    if how == "once":
-        request = oncekey.current_operation()
-        with psycopg.connect(DATABASE_URL) as connection, oncekey.once(connection, scope="step", key=tag) as job:
-            yield b"."
-            assert oncekey.current_operation() is job
-        assert oncekey.current_operation() is request
+    if how == "step":
+        with psycopg.connect(DATABASE_URL) as connection:
+            oncekey.current_operation().step(
+                "save", connection, lambda db: db.execute(INSERT.format(tag, "a")).rowcount
+            )
     while how == "endless":
         time.sleep(0.02)
         yield b"."

@@ -59,7 +59,7 @@ impl Example {
         matches!(self, Self::AtMostOnceFastApi | Self::AtMostOnceDjango)
     }
 
-    /// Returns whether a retry runs the handler again, whose `once` block then replays the order.
+    /// Returns whether a retry runs the handler again, whose step then replays the order.
     pub(crate) fn is_resumable(self) -> bool {
         matches!(self, Self::ResumableFastApi | Self::ResumableDjango)
     }

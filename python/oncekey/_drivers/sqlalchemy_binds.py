@@ -1,0 +1,110 @@
+"""Keeps the writes of a SQLAlchemy session on the connection that has the key.
+
+With `binds` or `get_bind`, a session can use several connections, and commits them one after the other. A crash in
+between would leave rows without their key, or a key without its rows. Reads may use any connection.
+"""
+
+import re
+from collections.abc import Callable
+from typing import Any, NoReturn
+
+from sqlalchemy import Connection, event
+from sqlalchemy.orm import Session, SessionTransaction
+
+from oncekey._errors import TransactionError
+
+# Keys of `Session.info`: the connections of the open transaction, and the `WriteGuard`s that watch it.
+_CONNECTIONS = "oncekey.connections"
+_GUARDS = "oncekey.guards"
+
+_HARMLESS_COMMAND = re.compile(
+    r"(?:\s|\(|--.*\n|/\*(?s:.*?)\*/)*+(?:SELECT|WITH|VALUES|TABLE|SHOW|SET|SAVEPOINT|RELEASE|ROLLBACK)\b",
+    re.IGNORECASE,
+)
+# A write inside a `WITH`, or after a semicolon.
+_NESTED_WRITE = re.compile(r"[();]\s*(?:INSERT\s+INTO|MERGE\s+INTO|DELETE\s+FROM|UPDATE\s)", re.IGNORECASE)
+
+_ADVICE = (
+    "oncekey keeps the key on the bind that `session.get_bind()` returns without arguments. Make that the engine "
+    "to which the session writes, with autocommit off, and send only SELECT statements to other binds"
+)
+
+
+class WriteGuard:
+    """Watches one transaction of a session until `close`. `refuse` raises the error that it is given."""
+
+    def __init__(self, session: Session, refuse: Callable[[TransactionError], NoReturn]) -> None:
+        self.bind = session.get_bind()
+        self._session = session
+        self._refuse = refuse
+        self._others: list[Connection] = []  # The connections whose writes would commit without the key.
+        session.info.setdefault(_GUARDS, []).append(self)
+        for connection in session.info.get(_CONNECTIONS, ()):
+            self.watch(connection)
+
+    def watch(self, connection: Connection) -> None:
+        is_own = self.bind is connection.engine or self.bind is connection
+        if (not is_own or _is_autocommit(connection)) and connection not in self._others:
+            self._others.append(connection)
+            event.listen(connection, "before_cursor_execute", self._check_statement)
+
+    def _check_statement(self, connection: Connection, _cursor: object, statement: str, *_: object) -> None:
+        """With autocommit, a write cannot be taken back, so it must be refused before it is sent."""
+        if not _HARMLESS_COMMAND.match(statement) or _NESTED_WRITE.search(statement):
+            self._refuse_write(connection)
+
+    @property
+    def has_other_connections(self) -> bool:
+        return bool(self._others)
+
+    def check_other_connections(self) -> None:
+        """Finds the writes that a statement's text does not show, and those that came before the guard."""
+        for connection in self._others:
+            if not connection.closed and has_written(connection):
+                self._refuse_write(connection)
+
+    def _refuse_write(self, connection: Connection) -> NoReturn:
+        url = connection.engine.url
+        message = f"the session writes on a connection to {url} that would not commit together with the key"
+        self._refuse(TransactionError(f"{message}. {_ADVICE}"))
+
+    def check_read_only_bind(self) -> None:
+        """Called if the key's bind is read-only. With a single bind, that is a failover, which a retry overcomes."""
+        session = self._session
+        if type(session).get_bind is not Session.get_bind or getattr(session, "binds", None) or self._others:
+            self._refuse(TransactionError(f"the key cannot be written, because its bind is read-only. {_ADVICE}"))
+
+    def close(self) -> None:
+        self._session.info[_GUARDS].remove(self)
+        for connection in self._others:
+            event.remove(connection, "before_cursor_execute", self._check_statement)
+
+
+def connections_of(session: Session) -> list[Connection]:
+    """Returns the connections that the session's open transaction has used."""
+    return list(session.info.get(_CONNECTIONS, ()))
+
+
+def has_written(connection: Connection) -> bool:
+    """Returns whether PostgreSQL says that the connection's transaction has changed or locked a row."""
+    if connection.dialect.name != "postgresql":
+        return False
+    return bool(connection.exec_driver_sql("SELECT pg_current_xact_id_if_assigned() IS NOT NULL").scalar())
+
+
+def _is_autocommit(connection: Any) -> bool:
+    return getattr(connection.connection.dbapi_connection, "autocommit", False) is True
+
+
+@event.listens_for(Session, "after_begin", insert=True)
+def _after_begin(session: Session, transaction: SessionTransaction, connection: Connection) -> None:
+    if transaction.parent is None:
+        session.info.setdefault(_CONNECTIONS, []).append(connection)
+        for guard in session.info.get(_GUARDS, ()):
+            guard.watch(connection)
+
+
+@event.listens_for(Session, "after_transaction_end")
+def _after_transaction(session: Session, transaction: SessionTransaction) -> None:
+    if transaction.parent is None:
+        session.info.pop(_CONNECTIONS, None)

@@ -1,0 +1,228 @@
+"""`once` and `aonce`, for consumers, jobs and webhooks."""
+
+import time
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import replace
+from datetime import timedelta
+from functools import partial
+from typing import Any, TypedDict, TypeVarTuple, Unpack, cast
+from uuid import uuid4
+
+from oncekey import _core
+from oncekey._coroutines import T, run_sync
+from oncekey._drivers import adapt
+from oncekey._drivers.base import Connection, Pool, transaction
+from oncekey._errors import ConfigurationError, TransactionError
+from oncekey._once import values
+from oncekey._once.call import Call
+from oncekey._operation import Operation, Scope, ScopePart, Slot, current_slot, encode_scope, to_text
+from oncekey._options import Settings
+from oncekey._store.functions import Identity
+from oncekey._store.sweep import sweep
+
+Args = TypeVarTuple("Args")
+
+_ROUTE = "once"
+
+# No request has a scope that starts like this, because one that starts with a bracket is a JSON array.
+_SCOPE_PREFIX = "[once] "
+
+# When this process may next sweep each schema, by `time.monotonic()`.
+_next_sweep: dict[str, float] = {}
+
+
+class OnceOptions(TypedDict, total=False):
+    """The `oncekey.Options` that apply to `once` and `aonce`."""
+
+    enabled: bool
+    """With False, no key is recorded, so the function runs every time."""
+    ttl: timedelta
+    """How long the key and the result are kept. After that, the function runs again. The default is 48 hours."""
+    duplicate_wait: timedelta
+    """How long to wait for a call that holds the key, before `InProgressError`. The default is 10 seconds."""
+    idle_timeout: timedelta
+    """How long the transaction may idle before PostgreSQL ends it. The default is 10 minutes."""
+    fingerprint_ignore: Sequence[str]
+    """JSON pointers to values in the payload that may differ in a redelivery, such as `/sent_at`."""
+    max_response_size: int
+    """The largest result, in bytes. A larger one raises `ValueError`. The default is 1 MiB."""
+    namespace: str
+    """Separates the keys of services that share a database. The default is `default`."""
+    schema: str
+    """The PostgreSQL schema of oncekey's objects. The default is `oncekey`."""
+    max_waiters_per_key: int
+    """The most calls that may wait for one key in a process. The default is 64."""
+    max_waiters_total: int
+    """The most duplicates that may wait in a process. The default is 256."""
+    sweep_interval: timedelta | None
+    """How often a finished call also deletes expired records. The default is 30 seconds. None means never."""
+
+
+def once(
+    database: object,
+    function: Callable[[Any, *Args], T],
+    /,
+    *args: *Args,
+    scope: Scope,
+    key: ScopePart | bytes,
+    payload: object = b"",
+    join: bool = False,
+    **options: Unpack[OnceOptions],
+) -> T:
+    """Calls `function(db, *args)` in a transaction and returns its result, unless the key already has a result.
+
+    ```python
+    def save_invoice(db: Connection, order_id: int, cents: int) -> int: ...
+
+
+    invoice_id = oncekey.once(engine, save_invoice, 7, 1200, scope="billing", key=7, payload=1200)
+    ```
+
+    `database` is an engine, a sessionmaker or a pool, from which the function gets `db`. It can also be `db` itself:
+    a session or a connection of SQLAlchemy or psycopg 3, or `django.db.connection`. Only the writes on `db` are
+    covered. They commit together with the key and the result, so the function must not commit. An exception rolls
+    them back and frees the key. Something must then call `once` again, such as a queue that redelivers its message
+    after an error or a crash.
+
+    `scope` is the kind of work, or the account that owns the key. `key` is an ID, or any text or bytes that are not
+    empty. It is kept for `ttl`, which must outlast the last redelivery. Inside a resumable route, it is kept for at
+    least that route's `retry_window`.
+
+    `payload` is what a duplicate must repeat, because `args` are not compared. It is bytes, text, or a value made of
+    JSON types, UUIDs, decimals, dates, dataclasses and Pydantic models.
+
+    The result can contain JSON values, tuples, UUIDs, decimals, dates and times, so return a row's ID instead of
+    the row. Every call gets an equal copy of it.
+
+    With `join=True`, the function runs in a transaction that is already open, and commits only when that does.
+    In Django, the `ONCEKEY` setting supplies the defaults of the options.
+
+    Raises:
+
+    - `KeyReusedError` if the key was used with another payload.
+    - `InProgressError` if another call still holds the key after `duplicate_wait`.
+    - `TransactionError` if a transaction is already open, if the function ends its own, or if a SQLAlchemy session
+      writes on a second connection.
+    - `TypeError` if the function is asynchronous or a generator, or if its result cannot be stored.
+    - `ValueError` for an empty scope or key, or a result that is too large.
+    - The function's and the driver's own errors. Calling `once` again is safe after any of them.
+    """
+    call = _OnceCall("once", adapt(database), scope, key, payload, join, options)
+    return cast(T, run_sync(call.run(function, *args)))
+
+
+async def aonce(
+    database: object,
+    function: Callable[[Any, *Args], Awaitable[T]],
+    /,
+    *args: *Args,
+    scope: Scope,
+    key: ScopePart | bytes,
+    payload: object = b"",
+    join: bool = False,
+    **options: Unpack[OnceOptions],
+) -> T:
+    """Like `once`, for an `async def` function and an asynchronous database of SQLAlchemy, asyncpg or psycopg 3.
+
+    A cancellation rolls back, unless it comes during the commit. Calling `aonce` again is safe in both cases.
+    """
+    call = _OnceCall("aonce", adapt(database), scope, key, payload, join, options)
+    return cast(T, await call.run(function, *args))
+
+
+class _OnceCall(Call):
+    _is_joined = False
+
+    def __init__(
+        self,
+        name: str,
+        source: Connection | Pool,
+        scope: Scope,
+        key: ScopePart | bytes,
+        payload: object,
+        join: bool,
+        options: OnceOptions,
+    ) -> None:
+        for option in options.keys() - OnceOptions.__annotations__.keys():
+            raise ConfigurationError(
+                f"`{name}` has no option {option!r}; use {', '.join(OnceOptions.__annotations__)}, "
+                "and pass the function's own arguments by position"
+            )
+        self._outer = current_slot().operation
+        self._attempt = current_slot().attempt
+        settings = _default_settings(source).update({**options, "store_body": True})
+        if self._attempt is not None and self._attempt.settings.retry_window > settings.ttl:
+            settings = replace(settings, ttl=self._attempt.settings.retry_window)
+        super().__init__(name, source, settings, _identify(scope, key, payload, settings))
+        self._join = join
+
+    async def run(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        try:
+            with Slot() as slot:
+                slot.operation = Operation(self._identity.operation_id, self._identity.scope, self._attempt)
+                result = await super().run(function, *args)
+        finally:
+            if self._attempt is not None and self.may_have_committed:
+                self._attempt.has_progress = True
+        if self._settings.enabled and self._outer is None and not self.is_replay and not self._is_joined:
+            await self._sweep_if_due()
+        return result
+
+    async def _begin(self, connection: Connection) -> None:
+        self._is_joined = connection.in_transaction()
+        if self._is_joined and not self._join:
+            raise TransactionError(
+                f"`{self._name}` commits its own transaction, but one is already open. Commit that first, or pass "
+                "an engine, a sessionmaker or a pool. To commit only with the open transaction, pass join=True. "
+                "In SQLAlchemy, reading an attribute such as `user.id` after a commit opens the next transaction."
+            )
+        await connection.begin(nested=True)
+
+    async def _sweep_if_due(self) -> None:
+        """A consumer has no lifecycle to which a timer could be tied, so its own calls sweep from time to time."""
+        interval = self._settings.sweep_interval
+        now = time.monotonic()
+        if interval and now >= _next_sweep.get(self._settings.schema, now):
+            _next_sweep[self._settings.schema] = now + interval.total_seconds()
+            await sweep(self._transact, self._functions, self._settings.namespace)
+
+    async def _transact(self, work: Callable[[Connection], Awaitable[T]]) -> T:
+        async with transaction(self._source) as connection:
+            return await work(connection)
+
+
+def _default_settings(source: Connection | Pool) -> Settings:
+    return source.default_settings() if isinstance(source, Connection) else Settings()
+
+
+def _identify(scope: Scope, key: ScopePart | bytes, payload: object, settings: Settings) -> Identity:
+    scope_text = encode_scope(scope)
+    if scope_text is None:
+        raise ValueError(f"the scope must not be empty or contain None, but it is {scope!r}")
+    scope_text = _SCOPE_PREFIX + scope_text
+    key_text = values.encode_key(key if isinstance(key, bytes | bytearray | memoryview) else to_text("key", key))
+    operation_id = _core.operation_id(settings.namespace, scope_text, key_text)
+    fingerprint_with = partial(_fingerprint, _as_request(payload))
+    return Identity(
+        operation_id=operation_id if settings.enabled else str(uuid4()),
+        scope=scope_text,
+        key=key_text,
+        recipe=settings.recipe,
+        fingerprint=fingerprint_with(settings.recipe),
+        fingerprint_with=fingerprint_with,
+        route=_ROUTE,
+    )
+
+
+def _as_request(payload: object) -> _core.Request:
+    if isinstance(payload, bytes | bytearray | memoryview):
+        body = bytes(payload)
+        return _core.Request("POST", "", "", [], body, len(body))
+    body = values.encode_payload(payload)
+    return _core.Request("POST", "", "", [(b"content-type", b"application/json")], body, len(body))
+
+
+def _fingerprint(request: _core.Request, recipe: str) -> bytes:
+    fingerprint = request.fingerprint(recipe)
+    assert fingerprint is not None, "the body is not compressed"
+    return fingerprint

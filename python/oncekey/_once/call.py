@@ -1,0 +1,178 @@
+"""One call of a function whose writes commit together with a key. `once` and steps both make such calls.
+
+BEGIN, claim, the function, complete, COMMIT
+"""
+
+import asyncio
+import inspect
+import time
+from collections.abc import Callable
+from contextlib import AsyncExitStack, suppress
+from functools import cache
+from typing import Any
+
+from oncekey import _metrics
+from oncekey._drivers.base import Connection, Pool, TransactionState, borrow, ended_by_application
+from oncekey._errors import ConfigurationError, InProgressError, KeyReusedError, OncekeyError, TransactionError
+from oncekey._messages import Response
+from oncekey._modes.waiters import TooManyWaitersError, Wait
+from oncekey._once import values
+from oncekey._options import Settings
+from oncekey._store.functions import Found, Functions, Identity
+
+_functions = cache(Functions)
+
+
+class Call:
+    """`name` is that of the public function, such as `once` or `astep`. Only the `a` forms are asynchronous."""
+
+    may_have_committed = False
+    """Whether this call or another one may have committed the function's writes."""
+
+    is_replay = False
+
+    def __init__(self, name: str, source: Connection | Pool, settings: Settings, identity: Identity) -> None:
+        self._name = name
+        self._is_async = name.startswith("a")
+        self._other_name = name.removeprefix("a") if self._is_async else f"a{name}"
+        self._source = source
+        self._settings = settings
+        self._identity = identity
+        self._functions = _functions(settings.schema)
+
+    async def _begin(self, connection: Connection) -> None:
+        """Begins the call's transaction. Raises `TransactionError` if one that is open is in the way."""
+        raise NotImplementedError
+
+    async def _record(self, connection: Connection, result: Response) -> None:
+        if not await self._functions.complete(connection, self._identity.operation_id, result, self._settings):
+            raise ended_by_application()
+
+    async def run(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+        """Returns the recorded result, or calls the function with a session or a connection and the arguments."""
+        self._check_kinds(function)
+        async with AsyncExitStack() as stack:
+            connection, found = await self._claim_or_wait(stack)
+            if found.response is not None:
+                self.is_replay = True
+                self._count("replayed")
+                return values.decode_result(found.response.body or b"null")
+            try:
+                result = await self._await_if_needed(function, function(connection.native, *args, **kwargs))
+                result = await self._commit(connection, result)
+            except BaseException as error:
+                connection.explain(error)
+                self._count("failed")
+                raise
+        self._count("executed")
+        return result
+
+    def _check_kinds(self, function: object) -> None:
+        if self._source.is_async and not self._is_async:
+            raise ConfigurationError(f"this database is asynchronous; use `await {self._other_name}(...)`")
+        if self._is_async and not self._source.is_async:
+            raise ConfigurationError(f"this database is synchronous; use `{self._other_name}(...)`, in a thread")
+        if not callable(function):
+            _discard(function)
+            raise TypeError(
+                f"`{self._name}` needs a function, not a {type(function).__name__}; pass it without calling it"
+            )
+        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+            raise self._runs_too_late(function)
+        if inspect.iscoroutinefunction(function) and not self._is_async:
+            raise self._runs_too_late(function)
+
+    async def _await_if_needed(self, function: object, result: Any) -> Any:
+        if self._is_async:
+            if not inspect.isawaitable(result):
+                raise TypeError(f"`{self._name}` needs an `async def` function, but {_name_of(function)} is not one")
+            result = await result
+        if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
+            _discard(result)
+            raise self._runs_too_late(function)
+        return result
+
+    def _runs_too_late(self, function: object) -> TypeError:
+        fix = "await its work" if self._is_async else f"pass an `async def` function to `{self._other_name}` instead"
+        return TypeError(
+            f"{_name_of(function)} returns a coroutine or a generator, whose work would run only after "
+            f"`{self._name}` has committed; remove any `yield`, and {fix}"
+        )
+
+    async def _claim_or_wait(self, stack: AsyncExitStack) -> tuple[Connection, Found]:
+        """Returns the recorded result, or a connection whose transaction has the claim. `stack` rolls that back."""
+        connection, found = await self._claim(stack)
+        if found.result == "in_progress":
+            wait = Wait(self._settings)
+            with suppress(TooManyWaitersError), wait.take_place(self._identity):
+                while found.result == "in_progress" and wait.seconds_left(found) > 0:
+                    await stack.aclose()
+                    await self._sleep(wait.next_delay(found))
+                    connection, found = await self._claim(stack)
+        self.may_have_committed = found.result in ("completed", "in_progress")
+        if found.result in ("claimed", "completed"):
+            return connection, found
+        self._count(found.result)
+        operation = f"operation {self._identity.operation_id}"
+        if found.result == "key_reused":
+            raise KeyReusedError(f"the key of {operation} was used with another payload")
+        if found.result == "in_progress":
+            raise InProgressError(f"{operation} is still running; try again later")
+        raise OncekeyError(f"the outcome of {operation} is unknown; an operator must resolve it")
+
+    async def _claim(self, stack: AsyncExitStack) -> tuple[Connection, Found]:
+        connection = await stack.enter_async_context(borrow(self._source))
+        await self._begin(connection)
+        stack.push_async_callback(connection.rollback)
+        if not self._settings.enabled:
+            return connection, Found("claimed")
+        connection.guard_writes()
+        found = await self._functions.claim(connection, self._identity, self._settings)
+        if found.is_unconfirmed:
+            # A failover could still undo the first execution. The commit then waits for the standbys.
+            await self._functions.confirm(connection)
+        if found.result != "claimed":
+            # Nothing was written. Unlike a rollback, this leaves a session's objects as the first call did.
+            await connection.commit()
+        return connection, found
+
+    async def _commit(self, connection: Connection, result: object) -> Any:
+        """Returns the result as a replay will."""
+        if connection.misuse is not None:
+            raise connection.misuse
+        body = values.encode_result(result)
+        if len(body) > self._settings.max_response_size:
+            raise ValueError(f"the result exceeds max_response_size ({self._settings.max_response_size} bytes)")
+        decoded = values.decode_result(body)
+        if await connection.prepare_commit() is not TransactionState.INTACT:
+            raise TransactionError(
+                f"the function of `{self._name}` rolled back, or caught a database error, so nothing was committed; "
+                "run a statement that may fail in a nested block (a savepoint)"
+            )
+        if self._settings.enabled:
+            await self._record(connection, Response(200, [(b"content-type", b"application/json")], body))
+        self.may_have_committed = True
+        await connection.commit()
+        return decoded
+
+    async def _sleep(self, seconds: float) -> None:
+        if self._is_async:
+            await asyncio.sleep(seconds)
+        else:
+            time.sleep(seconds)  # noqa: ASYNC251, because there is no event loop
+
+    def _count(self, outcome: str) -> None:
+        if self._settings.enabled:
+            _metrics.counter(_metrics.requests, self._identity.route, outcome).inc()
+
+
+def _name_of(function: object) -> str:
+    return getattr(function, "__name__", "the function")
+
+
+def _discard(work: object) -> None:
+    """Python would warn that a coroutine was never awaited, which says less than oncekey's error."""
+    if inspect.iscoroutine(work):
+        work.close()
+    elif isinstance(work, asyncio.Future):
+        work.cancel()

@@ -1,0 +1,103 @@
+"""The steps of a resumable operation.
+
+Each step is a record of its own. Its scope has the operation's ID and fingerprint, so a different request that gets
+the key later has other steps. It does not expire by itself: a sweep deletes it after the operation's record.
+"""
+
+import hashlib
+import threading
+from collections.abc import Callable
+from typing import Any
+
+from oncekey import _core
+from oncekey._drivers import adapt
+from oncekey._drivers.base import Connection, Pool, ended_by_application
+from oncekey._errors import OncekeyError, TransactionError
+from oncekey._messages import Response
+from oncekey._once import values
+from oncekey._once.call import Call
+from oncekey._options import LONGEST_RETENTION, Settings
+from oncekey._store.functions import Identity
+
+# Steps have no payload to compare.
+_FINGERPRINT = hashlib.sha256().digest()
+
+
+class Attempt:
+    """One run of a resumable route's handler. `identity` is None if oncekey is disabled."""
+
+    has_progress = False
+    """Whether it may have committed a step or derived a key."""
+
+    def __init__(self, settings: Settings, identity: Identity | None) -> None:
+        self.settings = settings
+        self._identity = identity
+        self._names: set[str] = set()  # Of the steps that are running or have returned.
+        self._lock = threading.Lock()
+
+    def restart(self) -> None:
+        """Called when middleware runs the handler again after an exception. It then passes its steps again."""
+        self._names.clear()
+
+    async def run_step(
+        self, method: str, name: str, database: object, function: Callable[..., Any], /, *args: Any, **kwargs: Any
+    ) -> Any:
+        if not isinstance(name, str) or not name:
+            raise TypeError(f'the first argument of `{method}` must be a name, such as "save", not {name!r}')
+        call = _StepCall(method, adapt(database), self.settings, self._identity, name)
+        with self._lock:
+            if name in self._names:
+                raise OncekeyError(
+                    f"this request has already run a step named {name!r}, whose result this one would get; "
+                    f'give each step its own name, in a loop such as f"{name}:{{item.id}}"'
+                )
+            self._names.add(name)
+        try:
+            return await call.run(function, *args, **kwargs)
+        except BaseException:
+            self._names.discard(name)
+            raise
+        finally:
+            if call.may_have_committed:
+                self.has_progress = True
+
+
+class _StepCall(Call):
+    def __init__(
+        self, method: str, source: Connection | Pool, route: Settings, operation: Identity | None, name: str
+    ) -> None:
+        settings = Settings(
+            enabled=operation is not None,
+            namespace=route.namespace,
+            schema=route.schema,
+            ttl=LONGEST_RETENTION,
+            duplicate_wait=route.duplicate_wait,
+            idle_timeout=route.idle_timeout,
+            max_response_size=max(route.max_response_size, Settings.max_response_size),
+        )
+        # No request has a scope that starts like this, because one that starts with a bracket is a JSON array.
+        scope = f"[step] {operation.operation_id} {operation.fingerprint.hex()}" if operation else "[step]"
+        key = values.encode_key(name)
+        step_id = _core.operation_id(settings.namespace, scope, key)
+        identity = Identity(step_id, scope, key, settings.recipe, _FINGERPRINT, lambda _: _FINGERPRINT, route="step")
+        super().__init__(method, source, settings, identity)
+        self._operation = operation
+        # An operation can be resumed, stay unknown, be resolved as failed, and then wait for a retry.
+        self._fallback_ttl = min(route.retry_window + route.lease + route.unknown_ttl + route.ttl, LONGEST_RETENTION)
+
+    async def _begin(self, connection: Connection) -> None:
+        # In a request, authentication or a look at an attribute has usually begun a session's transaction.
+        is_open = connection.in_transaction()
+        if is_open and not await connection.has_only_read():
+            raise TransactionError(
+                "a step commits its own transaction, but one is already open. Move that transaction's writes into "
+                "a step, because they would repeat with each attempt, or end it first."
+            )
+        await connection.begin(nested=not is_open)
+
+    async def _record(self, connection: Connection, result: Response) -> None:
+        assert self._operation is not None
+        step_id, operation_id = self._identity.operation_id, self._operation.operation_id
+        if not await self._functions.bind_step(connection, step_id, operation_id, self._fallback_ttl):
+            raise ended_by_application()
+        await super()._record(connection, result)
