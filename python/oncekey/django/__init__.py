@@ -13,7 +13,16 @@ The setting `ONCEKEY` is a dictionary of `oncekey.Options` in upper case. It can
 """
 
 from oncekey.django._middleware import IdempotencyMiddleware
-from oncekey.django._scopes import authenticated_user
+from oncekey.django._scopes import authenticated_user, visitor
 from oncekey.django._views import IdempotentMixin, ViewOptions, idempotent
+from oncekey.django._visitors import VisitorMiddleware
 
-__all__ = ["IdempotencyMiddleware", "IdempotentMixin", "ViewOptions", "authenticated_user", "idempotent"]
+__all__ = [
+    "IdempotencyMiddleware",
+    "IdempotentMixin",
+    "ViewOptions",
+    "VisitorMiddleware",
+    "authenticated_user",
+    "idempotent",
+    "visitor",
+]

@@ -12,11 +12,12 @@ from django.urls import URLResolver, get_resolver
 from oncekey._drivers.django import check_database
 from oncekey._errors import ConfigurationError
 from oncekey._options import Mode, Settings
-from oncekey.django._scopes import authenticated_user
+from oncekey.django._scopes import authenticated_user, visitor
 from oncekey.django._settings import configuration
 from oncekey.django._views import Protection, find_protection, is_atomic_request
 
 _MIDDLEWARE = "oncekey.django.IdempotencyMiddleware"
+_VISITOR_MIDDLEWARE = "oncekey.django.VisitorMiddleware"
 
 
 @checks.register()
@@ -41,6 +42,9 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
     if scopes and _MIDDLEWARE not in django_settings.MIDDLEWARE:
         message = f"{_MIDDLEWARE} is not in MIDDLEWARE, so no view is protected."
         messages.append(checks.Error(message, hint="Add it at the end.", id="oncekey.E002"))
+    if visitor in scopes and _VISITOR_MIDDLEWARE not in django_settings.MIDDLEWARE:
+        message = f"{_VISITOR_MIDDLEWARE} is not in MIDDLEWARE, so guests get no cookie for the scope `visitor`."
+        messages.append(checks.Error(message, hint=f"Add it before {_MIDDLEWARE}.", id="oncekey.E004"))
     for name in sorted(atomic_views[Mode.RESUMABLE]):
         message = f"{name} is resumable, but ATOMIC_REQUESTS would roll its finished steps back after a failure."
         hint = "Wrap the view in transaction.non_atomic_requests."
@@ -60,7 +64,7 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
     if _MIDDLEWARE in django_settings.MIDDLEWARE[:-1]:
         message = f"{_MIDDLEWARE} is not last in MIDDLEWARE, so replays skip the middleware after it."
         messages.append(checks.Warning(message, hint="Move it to the end.", id="oncekey.W001"))
-    if apps.is_installed("django_tenants") and scopes - {authenticated_user}:
+    if apps.is_installed("django_tenants") and scopes - {authenticated_user, visitor}:
         message = "All tenants share oncekey's records, and users of different tenants can have the same ID."
         hint = "Return (connection.schema_name, request.user.pk) from each scope function, then silence this check."
         messages.append(checks.Warning(message, hint=hint, id="oncekey.W002"))

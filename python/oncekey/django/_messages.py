@@ -9,13 +9,10 @@ from io import BytesIO
 from types import SimpleNamespace
 from typing import Any
 
-from django.conf import settings as django_settings
-from django.contrib.sessions.middleware import SessionMiddleware
 from django.core.exceptions import RequestDataTooBig
 from django.http import HttpRequest, HttpResponse, HttpResponseBase, RawPostDataException
 from django.http.request import HttpHeaders
 from django.utils.encoding import escape_uri_path
-from django.utils.module_loading import import_string
 
 from oncekey._messages import Headers, Request, Response
 from oncekey._options import Settings
@@ -164,19 +161,6 @@ def to_response(response: HttpResponseBase, settings: Settings) -> Response:
     if settings.store_set_cookie:
         headers += [(b"set-cookie", cookie.OutputString().encode()) for cookie in response.cookies.values()]
     return Response(response.status_code, headers, body)
-
-
-def save_session(request: HttpRequest, response: Any) -> None:
-    """Saves the session and sets its cookie. Its middleware would do so only after the response is recorded."""
-    if hasattr(request, "session"):
-        for cls in _session_middleware(tuple(django_settings.MIDDLEWARE)):
-            cls(lambda _: response).process_response(request, response)
-
-
-@cache
-def _session_middleware(paths: tuple[str, ...]) -> list[type[SessionMiddleware]]:
-    classes = map(import_string, paths)
-    return [cls for cls in classes if isinstance(cls, type) and issubclass(cls, SessionMiddleware)]
 
 
 def update_headers(response: HttpResponseBase, before: Headers, after: Headers) -> None:

@@ -1,12 +1,13 @@
-"""A scope function for Django's and REST Framework's users."""
+"""Scope functions for Django's and REST Framework's users, and for guests."""
 
+import hashlib
 from contextlib import ExitStack
 from inspect import isawaitable
 from typing import Any
 
 from asgiref.sync import async_to_sync
 from django.apps import apps
-from django.contrib.auth import get_user_model
+from django.contrib.auth import SESSION_KEY, get_user_model
 from django.core.exceptions import PermissionDenied
 from django.db import connections, transaction
 from django.db.models import Model
@@ -17,6 +18,7 @@ from oncekey._operation import Scope, ScopePart
 from oncekey.django._messages import keep_body
 from oncekey.django._settings import configuration
 from oncekey.django._state import Skipped
+from oncekey.django._visitors import read_visitor_cookie
 
 
 def authenticated_user(request: Any) -> Scope | None:
@@ -33,10 +35,27 @@ def authenticated_user(request: Any) -> Scope | None:
     if not apps.is_installed("django.contrib.auth") or not isinstance(user, get_user_model()):
         # Another kind of caller, such as an API key, can have the same ID as a user.
         parts.insert(0, _kind_of(user))
+    return _in_tenant(*parts)
+
+
+def visitor(request: Any) -> Scope | None:
+    """Returns the ID of the browser, for views that guests use too. It needs `VisitorMiddleware`.
+
+    Unlike the user or the session, it stays the same if the view signs the caller in or out, so a retry still
+    finds its operation. A caller with a token, or without the cookie, gets the scope of `authenticated_user`.
+    """
+    user = authenticated_user(request)
+    cookie = read_visitor_cookie(request)
+    has_token = user is not None and SESSION_KEY not in getattr(request, "session", {})
+    if cookie is None or has_token:
+        return user
+    # Operators can see a scope, and the cookie would let them ask for replays.
+    return _in_tenant("[visitor]", hashlib.sha256(cookie.encode()).hexdigest())
+
+
+def _in_tenant(*parts: ScopePart) -> Scope:
     schema = getattr(connections[configuration().alias], "schema_name", None)
-    if schema is not None:
-        parts.insert(0, schema)
-    return tuple(parts)
+    return parts if schema is None else (schema, *parts)
 
 
 def _kind_of(caller: Any) -> str:

@@ -21,7 +21,7 @@ from oncekey._modes.settle import Ending
 from oncekey._modes.transactional import TransactionalExecution
 from oncekey._operation import Slot
 from oncekey._options import Mode, Settings
-from oncekey.django import _messages
+from oncekey.django import _messages, _sessions
 from oncekey.django._atomic_requests import AtomicRequestExecution
 from oncekey.django._connections import get_store
 from oncekey.django._settings import configuration
@@ -90,6 +90,7 @@ class RequestState(Slot):
         `view_request` is the request as the view gets it. It is None if `ONCEKEY["PATHS"]` protects the view.
         """
         self.omission, self.is_bypassed = None, False
+        scope = _sessions.hide_session_key(self._request, scope)
         if self._execution is not None and self._is_rolled_back and settings.mode is Mode.TRANSACTIONAL:
             # Middleware calls the view again after its exception, which has freed the key.
             run_sync(self._execution.abandon())
@@ -188,7 +189,7 @@ class RequestState(Slot):
             self._ending = Ending.RAISED  # REST Framework has handled one from outside the protected function.
         if response.status_code < 400 and self._needs_session(execution):
             # A cookie that is not recorded is left to the session's middleware, which may choose another lifetime.
-            _messages.save_session(self._request, response if execution.settings.store_set_cookie else HttpResponse())
+            _sessions.save_session(self._request, response if execution.settings.store_set_cookie else HttpResponse())
         record = _messages.to_response(response, execution.settings)
         is_stream = response.streaming and not isinstance(response, FileResponse)
         # A stream that declares its outcome, such as an endless feed, has done its work.

@@ -9,6 +9,7 @@ import os
 import sys
 import uuid
 from contextlib import suppress
+from copy import deepcopy
 from functools import partial
 from types import SimpleNamespace
 from typing import Any
@@ -86,7 +87,7 @@ from rest_framework.generics import ListCreateAPIView
 from rest_framework.views import APIView
 
 import oncekey
-from oncekey.django import IdempotentMixin, authenticated_user, idempotent
+from oncekey.django import IdempotentMixin, authenticated_user, idempotent, visitor
 
 
 def entries() -> list[str]:
@@ -138,6 +139,17 @@ class Transactional(IdempotentMixin, ThirdParty):
 def sign_up(request: Any) -> Any:
     login(request, User.objects.create(username=request.POST["username"]))
     return HttpResponseRedirect("/welcome")
+
+
+def check_out_as_guest(request: Any) -> Any:
+    order = insert("order")
+    request.session.flush()
+    login(request, User.objects.create(username=f"customer {order}"))
+    return JsonResponse({"order": order})
+
+
+def user_or_session(request: Any) -> Any:
+    return authenticated_user(request) or request.session.session_key
 
 
 def issue_token(request: Any) -> Any:
@@ -214,6 +226,7 @@ urlpatterns = [
     path("token/transactional", idempotent(drop_headers=["X-Token"], transactional=True)(issue_token)),
     path("checkout", checkout),
     path("batch", batch),
+    path("api/guest", check_out_as_guest),
     path("api/cart", fill_cart),
     path("api/role", strip_role),
     path("ninja/", ninja.urls),
@@ -222,6 +235,12 @@ urlpatterns = [
 
 def is_replay(response: Any) -> bool:
     return response.get("Idempotent-Replayed") == "true"
+
+
+def stored_records() -> str:
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT * FROM oncekey.idempotency_keys")
+        return str(cursor.fetchall())
 
 
 def failed_checks(**options: Any) -> list[str]:
@@ -415,13 +434,50 @@ class Requests(SignedIn):
         assert browser.get("/at-most-once").wsgi_request.user.username == "carol"
         assert browser.post("/sign-up", {"username": "dave"})["Oncekey-Problem"] == "key-missing"
 
+    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
+    def test_guest_who_is_signed_in_by_the_checkout_orders_once(self) -> None:
+        assert failed_checks() == ["oncekey.E004"]
+        with modify_settings(MIDDLEWARE={"prepend": "oncekey.django.VisitorMiddleware"}):
+            guest, unlucky_guest, stranger = Client(), Client(), Client()
+            page = guest.get("/api/cart")
+            assert (page["Cache-Control"], page.cookies["oncekey_visitor"]["httponly"]) == ("private", True)
+            assert "oncekey_visitor" not in guest.get("/api/cart").cookies
+            unlucky_guest.cookies = deepcopy(guest.cookies)  # The same browser, if the response is lost.
+            stranger.get("/api/cart")
+            clients = [guest, guest, unlucky_guest, stranger]
+            responses = [client.post("/api/guest", headers={"Idempotency-Key": "key"}) for client in clients]
+        assert [is_replay(response) for response in responses] == [False, True, True, False]
+        assert entries() == ["order", "order"]
+        assert guest.cookies["oncekey_visitor"].value not in stored_records()
+
+    def test_guest_cannot_choose_the_scope_of_a_user(self) -> None:
+        token = Token.objects.create(user=User.objects.create(pk=12345678, username="bob"))
+        for scope in (visitor, user_or_session):
+            with override_settings(ONCEKEY={**ONCEKEY, "SCOPE": scope, "SWEEP_INTERVAL": None}):
+                assert self.post("/api/entries", token=token).status_code == 201
+                self.client = Client()
+                self.client.cookies.load("sessionid=12345678; oncekey_visitor=12345678")
+                assert self.post("/api/entries").status_code == 401
+
+    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": user_or_session, "SWEEP_INTERVAL": None})
+    def test_session_key_is_not_stored_as_a_scope(self) -> None:
+        self.client = Client()
+        self.client.get("/api/cart")
+        self.check_retry("/api/function", "a", 200, ["a"])
+        assert self.client.session.session_key not in stored_records()
+
+    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
+    def test_visitor_with_a_token_keeps_its_scope_without_the_cookie(self) -> None:
+        self.client = Client(headers={"Authorization": f"Token {self.token.key}"})
+        self.client.cookies["oncekey_visitor"] = uuid.uuid4().hex
+        assert self.post("/api/entries").status_code == 201
+        assert is_replay(self.post("/api/entries", token=self.token))
+
     def test_secrets_stay_out_of_records_and_statements(self) -> None:
         """R7."""
         first, retry = self.post("/token/bodiless"), self.post("/token/bodiless")
         assert (first["X-Token"], retry["Oncekey-Problem"]) == ("secret-header", "response-not-stored")
-        with connection.cursor() as cursor:
-            cursor.execute("SELECT response_head, response_body FROM oncekey.idempotency_keys")
-            assert "secret" not in str(cursor.fetchall())
+        assert "secret" not in stored_records()
         for mode in ("at-most-once", "transactional"):
             with CaptureQueriesContext(connection) as queries:
                 first, retry = (self.post(f"/token/{mode}", key=f"secret-{mode}") for _ in range(2))

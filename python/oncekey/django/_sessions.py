@@ -1,0 +1,48 @@
+"""What a protected request does with Django's session."""
+
+import hashlib
+from functools import cache
+from typing import Any
+
+from django.conf import settings as django_settings
+from django.contrib.sessions.middleware import SessionMiddleware
+from django.http import HttpRequest
+from django.utils.module_loading import import_string
+
+from oncekey._errors import logger
+
+
+def hide_session_key(request: HttpRequest, scope: object) -> object:
+    """Replaces a session key in a scope with its hash.
+
+    Django takes any cookie for a session key, so a stranger could otherwise choose a user's ID. A real one is a
+    credential, which operators must not see.
+    """
+    session_key = request.COOKIES.get(django_settings.SESSION_COOKIE_NAME)
+    parts = scope if isinstance(scope, tuple) else (scope,)
+    if not session_key or session_key not in parts:
+        return scope
+    _report_session_scope()
+    digest = hashlib.sha256(session_key.encode()).hexdigest()
+    return tuple(f"[session] {digest}" if part == session_key else part for part in parts)
+
+
+@cache
+def _report_session_scope() -> None:
+    logger.error(
+        "a scope contains the session key, which changes when a view signs its caller in or out, so a retry would "
+        "execute again; use the scope oncekey.django.visitor for guests"
+    )
+
+
+def save_session(request: HttpRequest, response: Any) -> None:
+    """Saves the session and sets its cookie. Its middleware would do so only after the response is recorded."""
+    if hasattr(request, "session"):
+        for cls in _session_middleware(tuple(django_settings.MIDDLEWARE)):
+            cls(lambda _: response).process_response(request, response)
+
+
+@cache
+def _session_middleware(paths: tuple[str, ...]) -> list[type[SessionMiddleware]]:
+    classes = map(import_string, paths)
+    return [cls for cls in classes if isinstance(cls, type) and issubclass(cls, SessionMiddleware)]
