@@ -5,6 +5,7 @@ from functools import cache
 from typing import Any
 
 from django.conf import settings as django_settings
+from django.contrib.sessions.backends.base import SessionBase
 from django.contrib.sessions.middleware import SessionMiddleware
 from django.http import HttpRequest
 from django.utils.module_loading import import_string
@@ -46,3 +47,40 @@ def save_session(request: HttpRequest, response: Any) -> None:
 def _session_middleware(paths: tuple[str, ...]) -> list[type[SessionMiddleware]]:
     classes = map(import_string, paths)
     return [cls for cls in classes if isinstance(cls, type) and issubclass(cls, SessionMiddleware)]
+
+
+def discard_session(request: Any) -> None:
+    """Keeps the session's middleware from saving the session or changing its cookie.
+
+    A duplicate has loaded its session before the first request changed it. Under `SESSION_SAVE_EVERY_REQUEST`, it
+    would put back a cart that has been ordered.
+    """
+    if isinstance(getattr(request, "session", None), SessionBase):
+        request.session = _UnsavedSession(request.session)
+        # The middleware deletes the cookie of an empty session.
+        request.COOKIES = {**request.COOKIES}
+        request.COOKIES.pop(django_settings.SESSION_COOKIE_NAME, None)
+
+
+class _UnsavedSession(SessionBase):
+    """A copy that other middleware can still read and change."""
+
+    def __init__(self, original: SessionBase) -> None:
+        super().__init__(original.session_key)
+        self.accessed = original.accessed
+        self._original = original
+
+    def load(self) -> dict[str, Any]:
+        return dict(self._original.items())
+
+    def is_empty(self) -> bool:
+        return True  # The middleware saves no empty session.
+
+    def exists(self, session_key: str) -> bool:
+        return False
+
+    def create(self) -> None: ...
+
+    def save(self, must_create: bool = False) -> None: ...
+
+    def delete(self, session_key: str | None = None) -> None: ...

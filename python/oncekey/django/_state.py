@@ -13,7 +13,7 @@ from django.http import FileResponse, HttpRequest, HttpResponse, HttpResponseBas
 from oncekey._coroutines import run_sync
 from oncekey._drivers.django import DjangoConnection, returning_to_pool
 from oncekey._errors import ConfigurationError
-from oncekey._messages import server_error
+from oncekey._messages import Response, server_error
 from oncekey._modes.at_most_once import AtMostOnceExecution
 from oncekey._modes.base import Execution
 from oncekey._modes.resumable import ResumableExecution
@@ -111,12 +111,16 @@ class RequestState(Slot):
         while not self._claim(execution, scope):
             reply = run_sync(execution.answer(lambda: self._has_client_left))
             if reply is not None:
-                return _messages.from_response(reply)
+                return self._answer_instead(reply)
         self._execution = execution
         self._scope = scope
         self._is_from_settings = view_request is None
         self.operation = execution.operation()
         return None
+
+    def _answer_instead(self, reply: Response) -> HttpResponse:
+        _sessions.discard_session(self._request)
+        return _messages.from_response(reply)
 
     def _claim(self, execution: Execution, scope: object) -> bool:
         with returning_to_pool(self._connection.native):
@@ -197,7 +201,7 @@ class RequestState(Slot):
         if not (is_working and execution.records_body(record, self._ending)):
             replacement = run_sync(execution.finish(record, self._ending))
             if replacement is not None:
-                return _messages.from_response(replacement)
+                return self._answer_instead(replacement)
         if is_stream and isinstance(response, StreamingHttpResponse):
             self._stream = Stream(response, execution, record)
         _messages.update_headers(response, record.headers, execution.client_headers(record.headers))

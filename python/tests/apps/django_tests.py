@@ -595,6 +595,29 @@ class InTestCase(Requests, TestCase):
 
 
 class OutsideTestCase(Requests, TransactionTestCase):
+    @override_settings(SESSION_SAVE_EVERY_REQUEST=True)
+    def test_duplicate_does_not_save_the_cart_that_the_first_request_empties(self) -> None:
+        self.client.get("/api/cart")
+        duplicate = Client()
+        duplicate.cookies = deepcopy(self.client.cookies)
+        first_responses = []
+
+        def let_the_first_request_finish(request: Any) -> Any:
+            scope = authenticated_user(request)  # This loads the session.
+            if "X-Duplicate" in request.headers:
+                first_responses.append(self.client.post("/", headers={"Idempotency-Key": "key"}))
+            return scope
+
+        def check_out(request: Any) -> Any:
+            return JsonResponse({"ordered": request.session.pop("cart")})
+
+        view = transaction.non_atomic_requests(idempotent(scope=let_the_first_request_finish)(check_out))
+        with override_settings(ROOT_URLCONF=(path("", view),)):
+            replay = duplicate.post("/", headers={"Idempotency-Key": "key", "X-Duplicate": "1"})
+        assert (is_replay(replay), replay.content) == (True, first_responses[0].content)
+        assert (list(replay.cookies), replay.wsgi_request.session["cart"]) == ([], 1)
+        assert "cart" not in self.client.session
+
     def test_migrate_keeps_the_records_outside_tests(self) -> None:
         self.post("/at-most-once")
         with override_settings(ALLOWED_HOSTS=["*"]):
