@@ -67,6 +67,26 @@ def test_view_keeps_what_it_would_without_oncekey(
     assert is_replay(route.post(key, steps)) == is_recorded
 
 
+@pytest.mark.parametrize(
+    ("steps", "is_recorded"),
+    [
+        ("return 503", False),
+        ("sql SELECT FROM taken FOR UPDATE, return 503", False),
+        ("insert a, return 503", True),
+        ("sql CREATE TEMPORARY TABLE scratch () ON COMMIT DROP, return 503", True),
+        ("task, return 503", True),
+        ("writing-template 503", True),
+        ("header Oncekey-Outcome:completed, return 503", True),
+        ("return 502", True),
+        ("return 504", True),
+    ],
+)
+def test_returned_503_frees_the_key_only_if_the_view_wrote_nothing(route: Route, steps: str, is_recorded: bool) -> None:
+    key = unique()
+    assert route.post(key, steps).status_code > 500
+    assert route.database.record(key) == ("completed" if is_recorded else None)
+
+
 @pytest.mark.parametrize("failure", ["template", "template SELECT 1 / 0"])
 def test_failed_rendering_that_asks_for_a_retry_leaves_nothing_to_repeat(route: Route, failure: str) -> None:
     key = unique()

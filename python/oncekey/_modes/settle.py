@@ -26,6 +26,7 @@ class Ending(Enum):
 
     Django and transactional routes decide before other middleware sees the response. So `REPLACED` and `FAILED_LATER`
     arise only on FastAPI's at-most-once and resumable routes, and not under `commits_before_response`.
+    `READ_ONLY`, `CONFLICTED` and `RENDERING_FAILED` arise only under `Mode.ATOMIC_REQUESTS`.
     """
 
     RETURNED = "the handler's response says so"
@@ -38,6 +39,18 @@ class Ending(Enum):
 
     RAISED = "the handler raised an exception"
     """The response was made from an exception. Under `Mode.ATOMIC_REQUESTS`, it means that Django has rolled back."""
+
+    READ_ONLY = "the view returned without writing anything"
+    """It has no `on_commit` hooks either. Finding that out takes a query, so only a 503 is checked."""
+
+    ABORTED = "a database error undid the handler's writes"
+    """The handler may have caught the error, and may not know that its writes are lost."""
+
+    CONFLICTED = "the view had a deadlock or a serialization failure"
+    """The response is from middleware, which may have called the view again in a new transaction."""
+
+    RENDERING_FAILED = "the view returned, but its response could not be rendered"
+    """Django would have committed the view's writes. The response is an error handler's."""
 
     NOT_STARTED = "the request was invalid, and an earlier attempt may have taken effect"
     """FastAPI's validation refused the request, and the handler provably never started."""
@@ -91,18 +104,29 @@ def settle(
         outcome = "released"
     else:
         outcome = settings.recording.classify(response.status, response.headers)
+    if settings.mode is Mode.ATOMIC_REQUESTS and ending not in (Ending.RAISED, Ending.ABORTED):
+        return _settle_atomic_request(response.status, outcome, declared, ending)
     if settings.has_transaction:
-        return _decide_transaction(settings.mode, response.status, outcome, declared, ending)
-    return _decide_lease(settings.mode, response.status, outcome, declared, ending, has_progress)
+        return _settle_transaction(response.status, outcome, declared, ending)
+    return _settle_lease(settings.mode, response.status, outcome, declared, ending, has_progress)
 
 
-def _decide_transaction(
-    mode: Mode, status: int, outcome: Outcome, declared: Outcome | None, ending: Ending
-) -> Decision:
+def _settle_atomic_request(status: int, outcome: Outcome, declared: Outcome | None, ending: Ending) -> Decision:
+    """Django would commit whatever the status is. So only a status that asks for a retry may execute again."""
+    if ending is Ending.READ_ONLY and status == 503 and declared is None:
+        return Decision("released", commits=True)  # After a 502 or 504, a provider may have acted.
+    if ending is Ending.CONFLICTED and status >= 500:
+        return Decision("released", commits=True)  # Nobody has finished the operation. An error log still commits.
+    if outcome in ("failed", "released"):
+        # Only the view itself can ask for a retry that repeats its writes.
+        return Decision("released", commits=ending is not Ending.RENDERING_FAILED)
+    return Decision("completed", commits=True)
+
+
+def _settle_transaction(status: int, outcome: Outcome, declared: Outcome | None, ending: Ending) -> Decision:
     has_returned = ending is Ending.RETURNED
-    if mode is Mode.ATOMIC_REQUESTS and has_returned:
-        # Django would commit whatever the status is. So only a status that asks for a retry may execute again.
-        return Decision("released" if outcome in ("failed", "released") else "completed", commits=True)
+    if ending is Ending.ABORTED and status < 400:
+        return Decision("released")  # A retry must not be told of a success whose writes are lost.
     if declared is None and status >= 500:
         return Decision("released")
     if outcome == "completed":
@@ -112,7 +136,7 @@ def _decide_transaction(
     return Decision("released")
 
 
-def _decide_lease(
+def _settle_lease(
     mode: Mode, status: int, outcome: Outcome, declared: Outcome | None, ending: Ending, has_progress: bool
 ) -> Decision:
     says_saved = status < 400 if declared is None else declared == "completed"

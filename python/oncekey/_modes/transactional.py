@@ -121,7 +121,7 @@ class TransactionalExecution(Execution):
                         f"{self.route} caught a database error and then reported success, but its writes are lost; "
                         "run a statement that may fail in a nested block (a savepoint)"
                     ) from None
-                decision = settle(self.settings, response, declared, Ending.RAISED)
+                decision = settle(self.settings, response, declared, Ending.ABORTED)
             else:
                 if found is None:
                     self._count_execution("failed" if record is None else "executed")

@@ -7,15 +7,17 @@ oncekey begins first, so Django's own block becomes a savepoint. The writes comm
 
 import re
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from enum import Enum, auto
 from typing import Any
+
+from django.db import DatabaseError, connections, transaction
 
 from oncekey._coroutines import run_sync
 from oncekey._drivers.django import DjangoConnection
 from oncekey._errors import TransactionError, logger, sqlstate
 from oncekey._messages import Outcome, Response
-from oncekey._modes.settle import Ending, settle
+from oncekey._modes.settle import Ending
 from oncekey._modes.transactional import TransactionalExecution
 from oncekey._store.functions import Found
 
@@ -23,6 +25,16 @@ _ACTIVE_TRANSACTION = "25001"
 
 # Django's own statements. The application's wrappers may have put comments around them.
 _SAVEPOINT_STATEMENT = re.compile(r'(ROLLBACK TO |RELEASE |)SAVEPOINT ("s\d+_x\d+")')
+
+_HAS_WRITE_LOCKS = """
+SELECT EXISTS (
+    SELECT FROM pg_catalog.pg_locks l
+    LEFT JOIN pg_catalog.pg_class c ON c.oid = l.relation
+    LEFT JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+    WHERE l.pid = pg_backend_pid() AND l.locktype = 'relation' AND n.nspname IS DISTINCT FROM %s
+        AND l.mode NOT IN ('AccessShareLock', 'RowShareLock', 'SIReadLock')
+)
+"""
 
 
 class _Savepoint(Enum):
@@ -34,15 +46,13 @@ class _Savepoint(Enum):
     RETRYING = auto()  # After a deadlock or a serialization failure, another transaction is open, without the claim.
 
 
-_UNDONE = (_Savepoint.ROLLED_BACK, _Savepoint.ABORTED)
-
-
 class AtomicRequestExecution(TransactionalExecution):
     _connection: DjangoConnection
     _savepoint = _Savepoint.AWAITED
     _savepoint_name = ""
     _has_statement_failed = False  # Whether the latest one has. The driver refuses some without asking PostgreSQL.
     _has_rendering_failed = False
+    _earlier_hooks = 0  # The `on_commit` hooks of an enclosing transaction.
     _watch: ExitStack | None = None
 
     async def _begin_and_claim(self) -> Found | None:
@@ -50,6 +60,7 @@ class AtomicRequestExecution(TransactionalExecution):
             return None  # The view runs as it does without oncekey.
         found = await super()._begin_and_claim()
         if found is None:
+            self._earlier_hooks = len(self._connection.native.run_on_commit)
             # Django forgets `set_rollback` when the view returns, so only its statements tell what it decided.
             self._watch = ExitStack()
             self._watch.enter_context(self._connection.native.execute_wrapper(self._execute))
@@ -93,7 +104,7 @@ class AtomicRequestExecution(TransactionalExecution):
 
     async def prepare_rendering(self) -> None:
         """If nothing of the view will commit, its template runs outside a transaction, as it does without oncekey."""
-        if self._savepoint in _UNDONE:
+        if self._savepoint in (_Savepoint.ROLLED_BACK, _Savepoint.ABORTED):
             await self.roll_back()
 
     async def roll_back(self, error: BaseException | None = None) -> None:
@@ -108,15 +119,6 @@ class AtomicRequestExecution(TransactionalExecution):
             await self._connection.begin(nested=self._connection.is_enclosed)
             self._is_open = True
             self._savepoint = _Savepoint.RETRYING
-
-    def declared_outcome(self, response: Response | None) -> Outcome | None:
-        if self._savepoint is _Savepoint.RETRYING and response is not None and response.status >= 500:
-            return "failed"  # Nobody has finished the operation. What the error handlers wrote still commits.
-        return "failed" if self._is_false_success(response) else super().declared_outcome(response)
-
-    def _is_false_success(self, response: Response | None) -> bool:
-        """If the view's writes are lost, a retry must not be told of a success."""
-        return self._savepoint is _Savepoint.ABORTED and response is not None and response.status < 400
 
     def _recover(self) -> None:
         native = self._connection.native
@@ -134,23 +136,43 @@ class AtomicRequestExecution(TransactionalExecution):
         if self._watch is None:
             return None
         self._watch.close()
-        if self._is_false_success(response):
-            logger.warning(
-                "%s reported success after a database error had undone its writes, so a retry runs it again; "
-                "run a statement that may fail in a nested atomic() block",
-                self.route,
-            )
-        # If the savepoint was not seen to end, a response commits. That keeps only what Django has not undone.
-        if ending is not Ending.INTERRUPTED and self._savepoint not in (_Savepoint.AWAITED, _Savepoint.OPEN):
-            ending = Ending.RETURNED if self._keeps_writes(response) else Ending.RAISED
+        if response is not None and ending is not Ending.INTERRUPTED:
+            ending = self._find_ending(response.status, ending)
+            if ending is Ending.ABORTED and response.status < 400:
+                logger.warning(
+                    "%s reported success after a database error had undone its writes, so a retry runs it again; "
+                    "run a statement that may fail in a nested atomic() block",
+                    self.route,
+                )
         return await super()._settle(response, ending)
 
-    def _keeps_writes(self, response: Response | None) -> bool:
-        if self._has_rendering_failed:
-            # Only the view can ask for a retry that repeats its writes. This response is an error handler's.
-            decision = settle(self.settings, response, self.declared_outcome(response), Ending.RETURNED)
-            return decision.outcome == "completed"
-        return self._savepoint not in _UNDONE
+    def _find_ending(self, status: int, apparent: Ending) -> Ending:
+        match self._savepoint:
+            case _Savepoint.RELEASED if self._has_rendering_failed:
+                return Ending.RENDERING_FAILED
+            case _Savepoint.RELEASED:
+                return Ending.READ_ONLY if status == 503 and self._has_only_read() else Ending.RETURNED
+            case _Savepoint.ROLLED_BACK:
+                return Ending.RAISED
+            case _Savepoint.ABORTED:
+                return Ending.ABORTED
+            case _Savepoint.RETRYING:
+                return Ending.CONFLICTED
+        # If the savepoint was not seen to end, a response commits. That keeps only what Django has not undone.
+        return apparent
+
+    def _has_only_read(self) -> bool:
+        """Returns False if in doubt. A transaction keeps the lock of each table that it has written to."""
+        native = self._connection.native
+        others = [other for other in connections.all(initialized_only=True) if other is not native]
+        if len(native.run_on_commit) > self._earlier_hooks or any(other.connection is not None for other in others):
+            return False
+        if self._connection.is_aborted() or native.get_rollback():
+            return False
+        with suppress(DatabaseError), transaction.atomic(using=native.alias):
+            (has_locks,) = run_sync(self._connection.fetch_row(_HAS_WRITE_LOCKS, self.settings.schema))
+            return not has_locks
+        return False
 
     async def _commit(self, record: Response | None) -> Found | None:
         self._recover()
