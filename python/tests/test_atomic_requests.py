@@ -115,17 +115,17 @@ def test_claim_shares_the_transaction_of_the_view(route: Route) -> None:
     assert route.database.entries(key) == ["a"]
 
 
-def test_view_that_sets_its_isolation_level_is_told_to_be_marked(route: Route) -> None:
+def test_view_that_sets_its_isolation_level_is_told_to_be_at_most_once(route: Route) -> None:
     key, steps = unique(), "sql SET TRANSACTION ISOLATION LEVEL SERIALIZABLE"
     assert route.server.post("/listed/function", key, steps).status_code == 500
-    wait_until("the error", lambda: "mark the view with @idempotent" in route.server.log())
+    wait_until("the error", lambda: "@idempotent(transactional=False)" in route.server.log())
     # A request without a key or a caller does not get oncekey's transaction.
     for headers in ({"idempotency_key": None}, {"x_account": None}):
         assert route.server.post("/listed/function", key, f"{steps}, derive a", **headers).status_code == 201
 
 
-@pytest.mark.parametrize("path", ["/listed/non-atomic", "/listed/marked"])
-def test_non_atomic_or_marked_view_stays_at_most_once(route: Route, path: str) -> None:
+@pytest.mark.parametrize("path", ["/listed/non-atomic", "/listed/decorated"])
+def test_non_atomic_or_decorated_view_stays_at_most_once(route: Route, path: str) -> None:
     key = unique()
     route.server.post(path, key, "return 502")
     assert problem(route.server.post(path, key, "return 502")) == (504, "outcome-unknown")

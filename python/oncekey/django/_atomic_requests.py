@@ -87,7 +87,7 @@ class AtomicRequestExecution(TransactionalExecution):
                 raise
             self._connection.misuse = TransactionError(
                 f'{self.route} sets its own isolation level, but under ONCEKEY["TRANSACTIONAL"] the claim comes first '
-                "in its transaction; mark the view with @idempotent() or IdempotentMixin to make it at-most-once"
+                "in its transaction; make the view at-most-once with @idempotent(transactional=False)"
             )
             raise self._connection.misuse from error
 

@@ -1,12 +1,13 @@
 """System checks, which report a bad configuration before the first request."""
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import Any
 
 from django.apps import apps
 from django.conf import settings as django_settings
 from django.core import checks
-from django.db import connections
+from django.db import connections, router
 from django.urls import URLResolver, get_resolver
 
 from oncekey._drivers.django import check_database
@@ -14,6 +15,7 @@ from oncekey._errors import ConfigurationError
 from oncekey._options import Mode, Settings
 from oncekey.django._scopes import authenticated_user, visitor
 from oncekey.django._settings import configuration
+from oncekey.django._state import NON_ATOMIC_ADVICE
 from oncekey.django._views import Protection, find_protection, is_atomic_request
 
 _MIDDLEWARE = "oncekey.django.IdempotencyMiddleware"
@@ -29,11 +31,14 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
         scopes = {config.scope} if config.paths else set()
         largest_request = config.settings.max_request_size
         atomic_views: dict[Mode, set[str]] = {mode: set() for mode in Mode}
+        has_transactions = config.transactional_settings is not None
         for name, view, protection in _protected_views():
             if is_atomic_request(view):
                 atomic_views[protection.settings.mode].add(name)
             largest_request = max(largest_request, protection.settings.max_request_size)
             protection.settings.check_mode(name)
+            protection.check_mode(name)
+            has_transactions |= protection.settings.mode is not Mode.AT_MOST_ONCE
             scopes.add(protection.find_scope(name))
     except ConfigurationError as error:
         return [checks.Error(str(error), id="oncekey.E001")]
@@ -47,8 +52,7 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
         messages.append(checks.Error(message, hint=f"Add it before {_MIDDLEWARE}.", id="oncekey.E004"))
     for name in sorted(atomic_views[Mode.RESUMABLE]):
         message = f"{name} is resumable, but ATOMIC_REQUESTS would roll its finished steps back after a failure."
-        hint = "Wrap the view in transaction.non_atomic_requests."
-        messages.append(checks.Error(message, hint=hint, id="oncekey.E003"))
+        messages.append(checks.Error(message, hint=NON_ATOMIC_ADVICE, id="oncekey.E003"))
     shares_pool = config.claim_alias == config.alias and connections[config.alias].settings_dict["ATOMIC_REQUESTS"]
     if atomic_views[Mode.AT_MOST_ONCE] and shares_pool and config.settings.enabled:
         names = ", ".join(sorted(atomic_views[Mode.AT_MOST_ONCE]))
@@ -61,6 +65,13 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
             "Without PgBouncer, silence this check."
         )
         messages.append(checks.Warning(message, hint=hint, id="oncekey.W005"))
+    if has_transactions and (models := _models_written_elsewhere(config.alias)):
+        message = (
+            f"oncekey's keys commit in the database {config.alias!r}, but {', '.join(models[:3])}"
+            f"{' and others' if models[3:] else ''} are written to another one, where a retry can repeat a write."
+        )
+        hint = 'Set ONCEKEY["DATABASE"] to the database of the writes that must happen once, then silence this check.'
+        messages.append(checks.Warning(message, hint=hint, id="oncekey.W006"))
     if _MIDDLEWARE in django_settings.MIDDLEWARE[:-1]:
         message = f"{_MIDDLEWARE} is not last in MIDDLEWARE, so replays skip the middleware after it."
         messages.append(checks.Warning(message, hint="Move it to the end.", id="oncekey.W001"))
@@ -87,6 +98,15 @@ def check_deployment(**_: object) -> list[checks.CheckMessage]:
     return [checks.Warning(message, hint="Use that setting only for development and tests.", id="oncekey.W003")]
 
 
+def _models_written_elsewhere(alias: str) -> list[str]:
+    labels = []
+    for model in apps.get_models():
+        with suppress(Exception):  # A router may need a request or an instance.
+            if router.db_for_write(model) != alias:
+                labels.append(model._meta.label)  # noqa: SLF001, because Django documents it
+    return labels
+
+
 def _protected_views() -> Iterator[tuple[str, Any, Protection]]:
     if not getattr(django_settings, "ROOT_URLCONF", None):
         return
@@ -94,7 +114,8 @@ def _protected_views() -> Iterator[tuple[str, Any, Protection]]:
         for method in ("POST", "PUT", "PATCH", "DELETE"):
             protection = find_protection(view, method)
             if protection is not None:
-                yield getattr(getattr(view, "cls", view), "__name__", repr(view)), view, protection
+                named = getattr(view, "cls", None) or getattr(view, "view_class", view)
+                yield getattr(named, "__name__", repr(view)), view, protection
 
 
 def _views(patterns: Sequence[Any]) -> Iterator[Any]:

@@ -29,6 +29,12 @@ from oncekey.django._streams import Stream
 
 STATE = "oncekey_state"  # The attribute of a request.
 
+NON_ATOMIC_ADVICE = (
+    "Exempt it from ATOMIC_REQUESTS: put @transaction.non_atomic_requests above a function's other decorators, or "
+    '@method_decorator(transaction.non_atomic_requests, name="dispatch") on a class. A single method, action or '
+    "django-ninja operation cannot be exempted, so give it a view of its own."
+)
+
 _EXECUTIONS: dict[Mode, type[Execution]] = {
     Mode.AT_MOST_ONCE: AtMostOnceExecution,
     Mode.RESUMABLE: ResumableExecution,
@@ -131,8 +137,8 @@ class RequestState(Slot):
             return
         if mode is Mode.RESUMABLE:
             raise ConfigurationError(
-                f"{route} is resumable, so each step must commit by itself, but it is called inside a transaction; "
-                "under ATOMIC_REQUESTS, add @transaction.non_atomic_requests"
+                f"{route} is resumable, so each step must commit by itself, but it is called inside a transaction. "
+                + NON_ATOMIC_ADVICE
             )
         if self._connection.is_enclosed or not self._connection.native.settings_dict["ATOMIC_REQUESTS"]:
             raise ConfigurationError(

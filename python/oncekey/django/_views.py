@@ -22,12 +22,17 @@ ViewT = TypeVar("ViewT", bound=Callable[..., Any])
 # The attribute of a decorated function that holds its `Protection`. Other decorators copy it with `wraps`.
 _PROTECTION = "oncekey_protection"
 
+_NAME_A_MODE = "give it the option transactional=True or resumable=True, or transactional=False for at most once"
+
 
 class ViewOptions(RouteOptions, total=False):
     """The options of one view."""
 
     transactional: bool
-    """Whether the view runs in one transaction, which commits together with its response. The default is False."""
+    """Whether the view runs in one transaction, which commits together with its response.
+
+    The default is False. Under `ONCEKEY["TRANSACTIONAL"]` there is none, so pass False for an at-most-once view.
+    """
 
     resumable: bool
     """Whether a retry runs the view again after a crash, an exception or a 5xx. The default is False."""
@@ -72,6 +77,15 @@ class Protection:
     def settings(self) -> Settings:
         return _route_settings(configuration(), self._options)
 
+    @property
+    def names_mode(self) -> bool:
+        return "transactional" in self._options or self._options.get("resumable", False)
+
+    def check_mode(self, view_name: str) -> None:
+        """Otherwise adding the decorator or the mixin to a view would silently weaken its guarantee."""
+        if not self.names_mode and configuration().transactional_settings is not None:
+            raise ConfigurationError(f'{view_name} must name its mode under ONCEKEY["TRANSACTIONAL"]; {_NAME_A_MODE}')
+
     def find_scope(self, view_name: str) -> ScopeFunction:
         scope = self.scope or configuration().scope
         if scope is None:
@@ -110,6 +124,7 @@ class Protection:
                     'use a client instead, or set ONCEKEY = {"ENABLED": False}'
                 )
             return None
+        self.check_mode(request.path)
         reply = state.start(settings, self.find_scope(request.path)(request), request)
         if reply is not None:
             raise Skipped(reply)
@@ -230,16 +245,19 @@ IdempotentMixin.__doc__ = None
 
 def _check_decorated_actions(view_class: type[IdempotentMixin]) -> None:
     """Without its view's scope or `ttl`, for example, an action could leak a response or repeat an operation."""
-    needed = view_class.idempotency_options.keys() - {"resumable", "transactional"}
+    options = view_class.idempotency_options
+    needed = options.keys() - {"resumable", "transactional"}
     if hasattr(view_class, "get_idempotency_scope"):
         needed.add("scope")
     for name, member in inspect.getmembers_static(view_class, inspect.isfunction):
         protection = getattr(member, _PROTECTION, None)
-        if protection is not None and (lost := needed - protection.argument_names):
-            raise ConfigurationError(
-                f"@idempotent on {view_class.__name__}.{name} replaces the protection of its view; "
-                f"pass `{'` and `'.join(sorted(lost))}` to the decorator"
-            )
+        if protection is None:
+            continue
+        problem = f"@idempotent on {view_class.__name__}.{name} replaces the protection of its view"
+        if lost := needed - protection.argument_names:
+            raise ConfigurationError(f"{problem}; pass `{'` and `'.join(sorted(lost))}` to the decorator")
+        if options.get("transactional") and not protection.names_mode:
+            raise ConfigurationError(f"{problem}, which is transactional; {_NAME_A_MODE}")
 
 
 def is_atomic_request(view: Callable[..., Any]) -> bool:

@@ -308,6 +308,8 @@ class PlainViewSet(ViewSet, Checked):
 
 
 class AtMostOnceViewSet(IdempotentMixin, PlainViewSet):
+    idempotency_options = {"transactional": False}  # noqa: RUF012
+
     @method_decorator(idempotent(scope=lambda request: request.headers["X-User"]))
     def personal(self, request: Any) -> Any:
         return run_without_blocks(request.data)
@@ -356,7 +358,7 @@ urlpatterns = [
     path("listed/atomic", PlainViewSet.as_view(ACTIONS)),
     path("listed/function", function),
     path("listed/non-atomic", non_atomic(Plain.as_view())),
-    path("listed/marked", AtMostOnceViewSet.as_view(ACTIONS)),
+    path("listed/decorated", AtMostOnceViewSet.as_view(ACTIONS)),
     path("personal", AtMostOnceViewSet.as_view({"post": "personal"})),
     path("plain/upload", count_bytes),
     path("at-most-once/upload", idempotent(scope=account, max_request_size=1000)(count_bytes)),

@@ -6,6 +6,7 @@ The runner creates the database with oncekey's migration. If `DATABASE_URL` is e
 from __future__ import annotations
 
 import os
+import re
 import sys
 import uuid
 from contextlib import suppress
@@ -302,6 +303,43 @@ class Requests(SignedIn):
                 assert [is_replay(self.post("/api/entries", name, key=name)) for _ in range(2)] == [False, is_recorded]
         assert entries() == ["a"]
 
+    @override_settings(ONCEKEY={**ONCEKEY, "TRANSACTIONAL": True, "SWEEP_INTERVAL": None})
+    def test_decorated_view_must_name_its_mode_if_the_api_is_transactional(self) -> None:
+        for view in (AtMostOnce.as_view(), idempotent(resumable=False)(issue_token)):
+            with override_settings(ROOT_URLCONF=(path("", view),)), self.assertLogs("django.request"):
+                assert failed_checks() == ["oncekey.E001"]
+                with self.assertRaisesMessage(oncekey.ConfigurationError, "transactional=False for at most once"):
+                    self.post("/")
+        with override_settings(ROOT_URLCONF=(path("", idempotent(transactional=False)(issue_token)),)):
+            assert failed_checks() == []
+            self.check_retry("/", "a", 200, [])
+        with self.assertRaisesMessage(oncekey.ConfigurationError, "which is transactional"):
+
+            class Weakened(Transactional):
+                @method_decorator(idempotent())
+                def post(self, request: Any) -> Any: ...
+
+    def test_advice_for_a_resumable_class_works(self) -> None:
+        class Plain(View):
+            @method_decorator(idempotent(resumable=True))
+            def post(self, request: Any) -> Any:
+                return issue_token(request)
+
+        class Api(IdempotentMixin, APIView):
+            idempotency_options = {"resumable": True}  # noqa: RUF012
+
+            def post(self, request: Any) -> Any:
+                return issue_token(request)
+
+        for view_class in (Plain, Api):
+            with override_settings(ROOT_URLCONF=(path("", view_class.as_view()),)):
+                (error,) = [message for message in run_checks() if not message.is_silenced()]
+            assert error.msg.startswith(f"{view_class.__name__} is resumable")
+            decorator = eval(re.findall(r"@(method_decorator\(.*?\))", error.hint)[0])
+            with override_settings(ROOT_URLCONF=(path("", decorator(view_class).as_view()),)):
+                assert failed_checks() == []
+                assert [is_replay(self.post("/", key=view_class.__name__)) for _ in range(2)] == [False, True]
+
     def test_resumable_view_is_refused_in_a_transaction(self) -> None:
         with self.assertRaisesMessage(oncekey.ConfigurationError, "both resumable and transactional"):
             idempotent(resumable=True, transactional=True)
@@ -563,6 +601,9 @@ class InTestCase(Requests, TestCase):
             assert failed_checks() == ["oncekey.W004"]
         with override_settings(SILENCED_SYSTEM_CHECKS=[]):
             assert failed_checks() == ["oncekey.W005"]
+        router = SimpleNamespace(db_for_write=lambda model, **_: "archive" if model is Group else None)
+        with override_settings(DATABASE_ROUTERS=[router]):
+            assert failed_checks() == ["oncekey.W006"]
         for databases in ({"default": {}}, {"default": {"ATOMIC_REQUESTS": True}, "other": {"ATOMIC_REQUESTS": True}}):
             with (
                 override_settings(ONCEKEY={**ONCEKEY, "TRANSACTIONAL": True}),
