@@ -4,12 +4,14 @@ import asyncio
 import logging
 import sys
 from collections.abc import Callable
+from contextlib import ExitStack, suppress
 from contextvars import Context, copy_context
 from typing import Any
 
 from asgiref.sync import iscoroutinefunction, markcoroutinefunction, sync_to_async
+from django.conf import settings as django_settings
 from django.core.signals import request_started
-from django.db import connections
+from django.db import OperationalError, connections, transaction
 from django.db.transaction import TransactionManagementError
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 
@@ -120,13 +122,7 @@ class IdempotencyMiddleware:
         # The scope does not matter for a request that needs no key, or that is too large. It may be in the body.
         if message.body is None or (not has_key and not config.settings.requires_key(method)):
             return state.start(config.settings, None)
-        assert config.scope is not None
-        try:
-            with returning_to_pool(connections[config.alias]):
-                scope = config.scope(request)
-        except (AttributeError, TransactionManagementError) as error:
-            error.add_note('ONCEKEY["SCOPE"] runs before the view. If it cannot, mark the view or write your own.')
-            raise
+        scope = _find_scope(request, view)
         if encode_scope(scope) is None:
             # The view knows how to refuse a caller who is not signed in, and some views need no caller.
             if has_key:
@@ -164,6 +160,26 @@ class IdempotencyMiddleware:
             level = logging.ERROR if omission in (_NO_CALLER, _BYPASSED) else logging.WARNING
             message = '%s ran unprotected, because %s, or add the path to ONCEKEY["EXEMPT_PATHS"]'
             logger.log(level, message, route, omission)
+
+
+def _find_scope(request: HttpRequest, view: Callable[..., Any]) -> object:
+    """Authenticates in a transaction if the view may do so, because a router may otherwise choose a lagging replica."""
+    config = configuration()
+    assert config.scope is not None
+    with returning_to_pool(connections[config.alias]), ExitStack() as blocks:
+        if django_settings.DATABASE_ROUTERS or is_atomic_request(view):
+            atomic_aliases = [alias for alias, options in connections.settings.items() if options["ATOMIC_REQUESTS"]]
+            for alias in dict.fromkeys([config.alias, *atomic_aliases]):
+                with suppress(OperationalError):  # The scope may need no database. The claim then reports the outage.
+                    blocks.enter_context(transaction.atomic(using=alias))
+        try:
+            return config.scope(request)
+        except Skipped:
+            blocks.close()  # Authentication may have counted the failure.
+            raise
+        except (AttributeError, TransactionManagementError) as error:
+            error.add_note('ONCEKEY["SCOPE"] runs before the view. If it cannot, decorate the view or write your own.')
+            raise
 
 
 def _is_listed_with_key(request: HttpRequest) -> bool:

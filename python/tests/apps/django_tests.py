@@ -659,6 +659,26 @@ class OutsideTestCase(Requests, TransactionTestCase):
         assert (list(replay.cookies), replay.wsgi_request.session["cart"]) == ([], 1)
         assert "cart" not in self.client.session
 
+    def test_scope_reads_from_the_database_that_the_view_would_use(self) -> None:
+        def db_for_read(model: Any, **_: object) -> str:
+            assert connection.in_atomic_block, "a replica may not have the token yet"
+            return "default"
+
+        with override_settings(DATABASE_ROUTERS=[SimpleNamespace(db_for_read=db_for_read)]):
+            responses = [self.post("/api/entries", token=self.token) for _ in range(2)]
+        assert [(r.status_code, is_replay(r)) for r in responses] == [(201, False), (201, True)]
+
+    def test_failure_that_authentication_counts_is_kept(self) -> None:
+        def refuse(*_: object) -> None:
+            insert("failed login")
+            raise AuthenticationFailed
+
+        with mock.patch.object(TokenAuthentication, "authenticate", refuse):
+            assert self.post("/api/async", token=self.token).status_code == 401
+            with override_settings(DATABASE_ROUTERS=[object()]):
+                assert self.post("/api/async", token=self.token).status_code == 401
+        assert entries() == ["failed login"] * 2
+
     def test_migrate_keeps_the_records_outside_tests(self) -> None:
         self.post("/at-most-once")
         with override_settings(ALLOWED_HOSTS=["*"]):
