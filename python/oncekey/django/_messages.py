@@ -64,13 +64,18 @@ def to_request(request: HttpRequest, settings: Settings, parsed: Any = None) -> 
     """`parsed` is the request that the view gets, which may be REST Framework's."""
     # `request.headers` is cached, so reading it would hide later changes to `META` from the view.
     lines = zip(map(_header_name, request.META), request.META.values(), strict=True)
-    headers = [(name, value.encode("latin-1", "replace")) for name, value in lines if name is not None]
+    headers = [(name, _to_bytes(value)) for name, value in lines if name is not None and value is not None]
     query = request.META.get("QUERY_STRING", "")
     result = Request(request.method or "", escape_uri_path(request.path), query, headers)
     if result.may_have_key(settings):
         result.body = _read_body(request, parsed or request, settings.max_request_size)
         result.is_truncated = _INPUT in request.META and request.META[_INPUT].is_truncated
     return result
+
+
+def _to_bytes(value: object) -> bytes:
+    """Django's test client passes any object on as a header's value, such as a UUID."""
+    return value if isinstance(value, bytes) else str(value).encode("latin-1", "replace")
 
 
 @lru_cache(maxsize=1024)
@@ -80,7 +85,7 @@ def _header_name(variable: str) -> bytes | None:
 
 
 def has_key_header(request: HttpRequest, settings: Settings) -> bool:
-    return _variable_name(settings.key_header) in request.META
+    return request.META.get(_variable_name(settings.key_header)) is not None
 
 
 def keep_body(request: HttpRequest, limit: int) -> bool:

@@ -394,6 +394,12 @@ class Requests(SignedIn):
         self.client.logout()
         assert self.post("/api/function", "a" * 2**20)["Oncekey-Problem"] == "body-too-large"
 
+    def test_header_of_the_test_client_need_not_be_text(self) -> None:
+        for value in (uuid.uuid4(), 7, b"bytes"):
+            headers = {"Idempotency-Key": value, "X-Trace": None}
+            assert [is_replay(self.client.post("/api/function", headers=headers)) for _ in range(2)] == [False, True]
+        assert self.client.post("/api/function", headers={"Idempotency-Key": None})["Oncekey-Problem"] == "key-missing"
+
     def test_header_can_still_be_removed_after_the_claim(self) -> None:
         response = self.client.post("/api/role", headers={"Idempotency-Key": "key", "X-Role": "admin"})
         assert response.json() == {"role": None}
@@ -726,6 +732,7 @@ class OnSqlite(SignedIn, TestCase):
         assert self.post("/ninja/transactional", "declined").status_code == 402
         assert entries() == ["a"] * 9
         assert fulfill("key") != fulfill("key")
+        assert self.client.post("/api/function", headers={"Idempotency-Key": uuid.uuid4()}).status_code == 200
 
     def test_checks_name_the_setting_and_warn_about_deploying_it(self) -> None:
         assert (failed_checks(), failed_checks(include_deployment_checks=True)) == ([], ["oncekey.W003"])
