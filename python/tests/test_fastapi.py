@@ -1,10 +1,12 @@
 """What is particular to FastAPI and its drivers."""
 
 import asyncio
+import gc
 import inspect
 import logging
+import weakref
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from datetime import timedelta
 from typing import Annotated, Any
 
@@ -34,6 +36,7 @@ from harness import Database, Server, in_background, is_replay, problem, unique,
 from sqlalchemy import Engine, NullPool, create_engine, text
 from sqlalchemy.ext.asyncio import create_async_engine
 from sqlmodel import Field, Session, SQLModel
+from starlette.background import BackgroundTask
 
 import oncekey
 from oncekey.fastapi import Idempotency
@@ -187,6 +190,60 @@ def test_failed_background_task_is_unknown_only_if_a_dependency_may_roll_back(
     responses = send_twice(protect(engine, with_session), headers={"Idempotency-Key": "other"})
     assert [problem(response) for response in responses] == [(200, None), (504, "outcome-unknown")]
     assert "if nothing commits after the response, set commits_before_response=True" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("mode", "commits_before_response", "warns"),
+    [
+        ("at-most-once", False, True),
+        ("resumable", False, True),
+        ("resumable", True, False),
+        ("transactional", False, False),
+    ],
+)
+def test_tasks_that_delay_the_record_are_reported_at_startup(
+    engine: Engine, caplog: pytest.LogCaptureFixture, mode: str, commits_before_response: bool, warns: bool
+) -> None:
+    def create(tasks: BackgroundTasks, session: Db) -> None: ...
+
+    with TestClient(protect(engine, create, mode, commits_before_response=commits_before_response)):
+        assert ("have BackgroundTasks: /. " in caplog.text and "commits_before_response=True" in caplog.text) == warns
+
+
+def test_slow_task_of_a_response_is_reported(engine: Engine, caplog: pytest.LogCaptureFixture) -> None:
+    def create() -> JSONResponse:
+        task = BackgroundTask(wait_until, "the warning", lambda: "/slow goes on working after its" in caplog.text)
+        return JSONResponse({}, 202, background=task)
+
+    app = protect(engine, create)
+    app.post("/slow", dependencies=[Depends(app.state.idempotency)])(create)
+    assert TestClient(app).post("/slow", headers=KEY).status_code == 202
+
+
+@pytest.mark.parametrize("method", ["resumable", "transactional", "with_options"])
+def test_method_without_parentheses_is_refused(engine: Engine, method: str) -> None:
+    app = protect(engine, create_order)
+    with pytest.raises(oncekey.ConfigurationError, match=rf"Depends\(idempotency.{method}\("):
+        app.post("/uncalled", dependencies=[Depends(getattr(app.state.idempotency, method))])(create_order)
+
+
+def test_request_does_not_keep_the_task_of_a_stream_that_raised(engine: Engine) -> None:
+    """Granian keeps a request's scope for as long as its task, so neither would ever be freed."""
+    scopes, tasks = [], weakref.WeakSet()
+
+    async def pieces() -> AsyncIterator[bytes]:
+        tasks.add(asyncio.current_task())
+        yield b"first"
+        raise LookupError
+
+    def create(request: Request) -> StreamingResponse:
+        scopes.append(request.scope["oncekey.state"])
+        return StreamingResponse(pieces())
+
+    with TestClient(protect(engine, create), raise_server_exceptions=False) as client, suppress(LookupError):
+        client.post("/", headers=KEY)
+    gc.collect()
+    assert (len(scopes), len(tasks)) == (1, 0)
 
 
 def test_response_that_follows_the_commit_is_recorded_before_background_tasks(

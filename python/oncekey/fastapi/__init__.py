@@ -20,7 +20,7 @@ async def create_payment(payment: NewPayment) -> Payment: ...
 
 from collections.abc import Callable, Sequence
 from functools import cached_property
-from typing import Any, Unpack
+from typing import Annotated, Any, Unpack
 
 from fastapi import Depends, FastAPI, params
 from fastapi.routing import APIRoute
@@ -34,6 +34,19 @@ from oncekey.fastapi._internals import require_fastapi
 from oncekey.fastapi._middleware import install
 
 __all__ = ["Idempotency"]
+
+
+class _MethodParameter:
+    """FastAPI asks Pydantic about a method's parameters only if the method itself was given to `Depends`."""
+
+    def __get_pydantic_core_schema__(self, *_: object) -> Any:
+        raise ConfigurationError(
+            "call oncekey's method inside `Depends`, as in `Depends(idempotency.resumable())`, "
+            "`Depends(idempotency.transactional(get_db))` or `Depends(idempotency.with_options(ttl=...))`"
+        )
+
+
+ScopeDependency = Annotated[Callable[..., Any], _MethodParameter()]
 
 
 class Idempotency(Dependency):
@@ -70,14 +83,12 @@ class Idempotency(Dependency):
         install(app)
 
     def with_options(
-        self, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
+        self, *, scope: ScopeDependency | None = None, **options: Unpack[RouteOptions]
     ) -> Callable[..., Any]:
         """Returns a dependency for at-most-once routes that need other options, or another scope."""
         return self._derive(Mode.AT_MOST_ONCE, scope, options)
 
-    def resumable(
-        self, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
-    ) -> Callable[..., Any]:
+    def resumable(self, *, scope: ScopeDependency | None = None, **options: Unpack[RouteOptions]) -> Callable[..., Any]:
         """Returns a dependency for a route that a retry runs again, until it has succeeded.
 
         A crash, an unhandled exception, a 5xx and a status in `retry_status` leave the operation open. After that,
@@ -91,7 +102,7 @@ class Idempotency(Dependency):
         return self._derive(Mode.RESUMABLE, scope, options)
 
     def transactional(
-        self, get_db: Callable[..., Any], /, *, scope: Callable[..., Any] | None = None, **options: Unpack[RouteOptions]
+        self, get_db: Callable[..., Any], /, *, scope: ScopeDependency | None = None, **options: Unpack[RouteOptions]
     ) -> Callable[..., Any]:
         """Returns a dependency that makes a route execute each operation exactly once.
 

@@ -83,6 +83,9 @@ class Route:
         earlier = takewhile(lambda call: call is not dependency, self.dependencies)
         return not all(_is_any(call, inspect.iscoroutinefunction, inspect.isasyncgenfunction) for call in earlier)
 
+    def has_background_tasks(self) -> bool:
+        return any(dependant.background_tasks_param_name for dependant in [self._root, *self._solved])
+
     def listed_after(self, dependency: object) -> list[Any]:
         """Returns the entries of `dependencies=[...]` that FastAPI first calls after `dependency`."""
         earlier = list(takewhile(lambda call: call is not dependency, self.dependencies))

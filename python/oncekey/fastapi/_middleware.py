@@ -22,6 +22,7 @@ from oncekey._operation import Slot, ensure_operation
 from oncekey._options import SAFE_METHODS
 from oncekey.fastapi import _internals
 from oncekey.fastapi._call import CALL, RouteCall
+from oncekey.fastapi._response import BACKGROUND_ADVICE
 from oncekey.fastapi._routes import ProtectedRoute, RouteTable
 from oncekey.fastapi._state import Phase, RequestState
 
@@ -174,6 +175,9 @@ def _warn_of_mistakes(table: RouteTable, protected: list[ProtectedRoute]) -> Non
             "or add `Depends(idempotency.exempt)`",
             ", ".join(unprotected),
         )
+    with_tasks = sorted({route.route.path for route in protected if route.records_after_tasks()})
+    if with_tasks and table.parent is None:
+        logger.warning("these routes have BackgroundTasks: %s. %s", ", ".join(with_tasks), BACKGROUND_ADVICE)
     unchecked = sorted({route.route.path for route in protected if route.skips_listed_dependency()})
     if unchecked and table.parent is None:
         logger.warning(

@@ -2,13 +2,24 @@
 
 import asyncio
 from collections.abc import Awaitable
+from contextvars import Context
+from functools import cache
 
 import anyio
 from starlette.types import Message, Send
 
+from oncekey._errors import logger
 from oncekey._messages import BodyCopy, Response
 from oncekey._modes.base import Execution
 from oncekey._modes.settle import Ending
+
+BACKGROUND_ADVICE = (
+    "The response is recorded only when that work ends. Until then retries get `in-progress`, and after the route's "
+    "`lease` they get `outcome-unknown`, or run a resumable route and its tasks again. If the handler commits before "
+    "it returns, set commits_before_response=True. Give long work to a queue: docs/guides/long-operations.md"
+)
+
+_LATE_SECONDS = 2
 
 
 class NotCommittedError(Exception):
@@ -26,6 +37,11 @@ async def send_response(response: Response, send: Send) -> None:
 
 async def discard(message: Message) -> None:
     await anyio.lowlevel.checkpoint()
+
+
+@cache
+def _warn_of_late_record(route: str) -> None:
+    logger.warning("%s goes on working after its response, as in a background task. %s", route, BACKGROUND_ADVICE)
 
 
 class ResponseRelay:
@@ -47,6 +63,7 @@ class ResponseRelay:
         self._is_generator = is_generator
         self._producer = asyncio.current_task()
         self._copy = BodyCopy(execution.settings.max_response_size) if stores_body and execution.has_claim else None
+        self._warning: asyncio.TimerHandle | None = None
         self._held: list[Message] | None = [] if execution.settings.has_transaction else None
 
     def stops_with_client(self) -> bool:
@@ -78,8 +95,19 @@ class ResponseRelay:
         if message["type"] == "http.response.start" and not self._execution.records_body(self.response, self.ending):
             await self._record()
         await send(message)
-        if self.is_complete and self._execution.settings.commits_before_response and not self.may_raise_later():
+        if not self.is_complete or not self._execution.has_claim:
+            return
+        if self._execution.settings.commits_before_response and not self.may_raise_later():
             await self._record()
+        elif self._warning is None:
+            loop, route = asyncio.get_running_loop(), self._execution.route
+            self._warning = loop.call_later(_LATE_SECONDS, _warn_of_late_record, route, context=Context())
+
+    def close(self) -> None:
+        """Called when the application has returned."""
+        self._producer = None  # Its context refers to this object, in a cycle that Granian hides from the collector.
+        if self._warning is not None:
+            self._warning.cancel()
 
     async def _record(self) -> None:
         """Finishes the execution now, instead of when the application returns."""
@@ -90,8 +118,6 @@ class ResponseRelay:
         if self._producer is not None and self._producer.cancelled():
             self.interrupt()  # At a shutdown, sse-starlette cancels its streams, and then ends them as usual.
         self.is_complete = not message.get("more_body", False)
-        if self.is_complete:
-            self._producer = None  # Its context refers to this object.
         if message["type"] != "http.response.body":
             self._copy = None  # The server sends a file by itself.
         if self._copy is not None:

@@ -150,6 +150,11 @@ class ProtectedRoute:
                 getattr(get_db, "__name__", get_db),
             )
 
+    def records_after_tasks(self) -> bool:
+        settings = self.settings
+        is_late = settings.enabled and not settings.has_transaction and not settings.commits_before_response
+        return is_late and self.route.has_background_tasks()
+
     def skips_listed_dependency(self) -> bool:
         """Returns whether the route lists a dependency that a replay would not reach, which may be an access check."""
         later = self.route.listed_after(self.protection)

@@ -193,6 +193,8 @@ class RequestState(Slot):
     async def finish(self, error: BaseException | None = None) -> None:
         """Called when the application has returned, or has raised `error`."""
         execution = self.execution
+        if self._relay is not None:
+            self._relay.close()
         if execution is not None and execution.state is State.RUNNING:
             if execution.settings.has_transaction and self.phase is Phase.IN_ROUTE:
                 return  # Middleware has stopped waiting for the handler, which still ends its own transaction.
