@@ -62,8 +62,14 @@ groups:
 
   - name: oncekey_key_reused
     rules:
+      # `increase` ignores a series's first value. So a series that is younger than its node counts in full.
       - record: oncekey:key_reused:increase1h
-        expr: sum by (job, route) (increase(oncekey_problems_total{code="key-reused"}[1h]))
+        expr: >-
+          sum by (job, route) (
+            oncekey_problems_total{code="key-reused"} and (
+              count_over_time(oncekey_problems_total{code="key-reused"}[1h])
+              < on (job, instance) group_left sum by (job, instance) (count_over_time(oncekey_build_info[1h])))
+            or increase(oncekey_problems_total{code="key-reused"}[1h]))
       # The average of the same hour yesterday and a week ago, ignoring missing data.
       - record: oncekey:key_reused:base1h
         expr: >-

@@ -10,6 +10,7 @@ import prometheus_client
 import uvicorn
 from fastapi import Depends, FastAPI, Request, Response
 from fastapi.responses import JSONResponse
+from prometheus_client.multiprocess import MultiProcessCollector
 from sqlalchemy import or_, select
 
 import oncekey
@@ -72,8 +73,13 @@ async def find_order(order_id: str, request: Request, account_id: Account, db: D
 
 
 @app.get("/metrics", include_in_schema=False)
-async def metrics() -> Response:
-    return Response(prometheus_client.generate_latest(), media_type=prometheus_client.CONTENT_TYPE_LATEST)
+def metrics() -> Response:
+    """With several workers, set `PROMETHEUS_MULTIPROC_DIR` to an empty directory, or a scrape sees only one of them."""
+    registry = prometheus_client.REGISTRY
+    if "PROMETHEUS_MULTIPROC_DIR" in os.environ:
+        registry = prometheus_client.CollectorRegistry()
+        MultiProcessCollector(registry)
+    return Response(prometheus_client.generate_latest(registry), media_type=prometheus_client.CONTENT_TYPE_LATEST)
 
 
 @app.exception_handler(InvalidOrderError)

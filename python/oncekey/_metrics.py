@@ -1,8 +1,11 @@
 """Prometheus metrics, with the gateway's names, labels and buckets. They are in the default registry."""
 
+import os
+from contextlib import suppress
 from functools import cache
+from pathlib import Path
 
-from prometheus_client import Counter, Gauge, Histogram
+from prometheus_client import Counter, Gauge, Histogram, multiprocess
 
 from oncekey._core import VERSION
 
@@ -31,6 +34,29 @@ Gauge("oncekey_build_info", "Always 1.", ["version"], multiprocess_mode="livemax
 def store_gauge(name: str, description: str, *labels: str) -> Gauge:
     """Creates a gauge of the whole database on first use. `oncekey_store_up` would report an outage until then."""
     return Gauge(name, description, labels, multiprocess_mode="mostrecent")
+
+
+@cache
+def declare_route(route: str) -> None:
+    """Starts the counters that alerts use at zero. Prometheus sees no increase in a series's first value."""
+    for code in ("key-reused", "in-progress"):
+        problems.labels(route, code)
+
+
+def forget_dead_workers() -> None:
+    """In multiprocess mode, a killed worker's gauges count until someone reports it. uvicorn has no hook for that."""
+    directory = os.environ.get("PROMETHEUS_MULTIPROC_DIR")
+    if not directory or os.name != "posix":
+        return
+    pids = {path.stem.rpartition("_")[2] for path in Path(directory).glob("gauge_livesum_*.db")}
+    if str(os.getpid()) not in pids:
+        return  # The application identifies its workers in another way.
+    for pid in filter(str.isdecimal, pids):
+        with suppress(OSError, OverflowError):
+            try:
+                os.kill(int(pid), 0)
+            except ProcessLookupError:
+                multiprocess.mark_process_dead(int(pid), directory)  # type: ignore[no-untyped-call]
 
 
 # Like `metric.labels(...)`, but several times faster.

@@ -109,16 +109,18 @@ def test_later_attempt_is_final_only_if_it_succeeds_or_says_so(route: Route, end
 
 @pytest.mark.parametrize(("winner", "loser"), [(1, 2), (2, 1)])
 def test_first_success_of_any_attempt_is_the_response(route: Route, winner: int, loser: int) -> None:
-    takeovers = route.server.metric("oncekey_takeovers_total")
+    takeovers, rejected = (route.server.metric(f"oncekey_{name}_total") for name in ("takeovers", "fenced_writes"))
     with Attempts(route, "return 201") as attempts:
         attempts.start()
         attempts.start_after_the_lease()
         success = attempts.end(winner)
         route.database.wait_for_record(attempts.key, "completed")
-        attempts.end_too_late(loser)
+        finished = route.server.metric("oncekey_overhead_duration_seconds_count")
         assert attempts.end(loser).json()["provider_key"] == success.json()["provider_key"]
+        wait_until("the write", lambda: route.server.metric("oncekey_overhead_duration_seconds_count") > finished)
     assert route.post(attempts.key, attempts.steps).content == success.content
     assert route.server.metric("oncekey_takeovers_total") == takeovers + 1
+    assert route.server.metric("oncekey_fenced_writes_total") == rejected
 
 
 @pytest.mark.parametrize("is_used_again", [False, True])

@@ -121,20 +121,23 @@ class AtMostOnceExecution(Execution):
 
     def _record(self, claim: Claim, decision: Decision, response: Response | None) -> Write:
         # The write may wait in memory for a long time, so it keeps only what it needs.
-        operation_id, token, series = claim.identity.operation_id, claim.token, claim.series
+        operation_id, token = claim.identity.operation_id, claim.token
         functions, settings = self.store.functions, self.settings
+        # A resumable attempt that fails may well have been overtaken by the next one.
+        must_be_current = decision.outcome != "released" and claim.series is None
 
         async def write(connection: Connection) -> bool:
             if response is None or decision.outcome != "completed":
                 is_current = await functions.finish(connection, operation_id, decision.outcome, token, decision.cause)
-            elif series is not None and decision.is_conclusive:
-                # Otherwise a slow handler with an impatient client would never finish.
-                is_current = await functions.complete_series(connection, operation_id, response, settings, series)
             else:
                 is_current = await functions.complete_lease(connection, operation_id, response, settings, token)
-            if not is_current and decision.outcome != "released":
-                _metrics.fenced_writes.inc()
-                logger.warning("outcome rejected: the claim of operation %s was replaced or purged", operation_id)
+            if must_be_current and not is_current:
+                report_rejection(operation_id)
             return True
 
         return Write(operation_id, write, size=len(response.body or b"") if response else 0)
+
+
+def report_rejection(operation_id: str) -> None:
+    _metrics.fenced_writes.inc()
+    logger.warning("outcome rejected: the claim of operation %s was replaced or purged", operation_id)

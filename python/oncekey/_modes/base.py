@@ -65,6 +65,7 @@ class Execution(ABC):
         self.settings = settings
         self.route = route
         self.request = request
+        _metrics.declare_route(route)
 
     @abstractmethod
     async def _claim(self, scope: object, connection: Connection | None) -> Found | None:

@@ -1,11 +1,14 @@
 """Resumable routes. They claim and record like at-most-once routes, but a retry takes an unknown operation over."""
 
 from collections.abc import Callable
+from dataclasses import replace
 
 from oncekey._drivers.base import Connection
 from oncekey._errors import logger
 from oncekey._messages import Response
-from oncekey._modes.at_most_once import AtMostOnceExecution, Claim
+from oncekey._modes.at_most_once import AtMostOnceExecution, Claim, report_rejection
+from oncekey._modes.settle import Decision
+from oncekey._store.base import Write
 from oncekey._store.functions import Found
 
 
@@ -21,6 +24,24 @@ class ResumableExecution(AtMostOnceExecution):
         """A waiter is a retry, so it goes on where the other attempt stopped."""
         found = await super()._wait_for_outcome(found, has_client_left)
         return Found("free") if found.result == "unknown" else found
+
+    def _record(self, claim: Claim, decision: Decision, response: Response | None) -> Write:
+        """Any attempt's success counts. Otherwise a slow handler with an impatient client would never finish."""
+        if response is None or claim.series is None or not decision.is_conclusive:
+            return super()._record(claim, decision, response)
+        series, fingerprint = claim.series, claim.identity.fingerprint
+        identity = replace(claim.identity, fingerprint_with=lambda _: fingerprint)  # The write must not keep the body.
+        functions, settings = self.store.functions, self.settings
+
+        async def write(connection: Connection) -> bool:
+            if not await functions.complete_series(connection, identity.operation_id, response, settings, series):
+                # It is normal for an overlapping attempt to have come to the same result first.
+                recorded = (await functions.lookup(connection, identity)).response
+                if recorded is None or (recorded.status < 400) != (response.status < 400):
+                    report_rejection(identity.operation_id)
+            return True
+
+        return Write(identity.operation_id, write, size=len(response.body or b""))
 
     def _log_unknown(self, operation_id: str, reason: str, response: Response | None) -> None:
         if response is None or not 300 <= response.status < 500 or self.declared_outcome(response) is not None:

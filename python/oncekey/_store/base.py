@@ -180,6 +180,7 @@ class Store(ABC):
                 await sweep(transact, self.functions, self.settings.namespace)
             if now >= next_report:
                 next_report = now + min(interval, _REPORT_SECONDS)
+                _metrics.forget_dead_workers()
                 await report_unknown(transact, self.functions, self.settings.namespace)
             await self._close_idle_connections()
 

@@ -15,7 +15,7 @@ from starlette.requests import Request
 from starlette.responses import PlainTextResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from oncekey import _openapi
+from oncekey import _metrics, _openapi
 from oncekey._coroutines import resolve
 from oncekey._errors import ConfigurationError, logger
 from oncekey._operation import Slot, ensure_operation
@@ -139,6 +139,8 @@ class OuterMiddleware:
             if not self._is_prepared:
                 self._prepare()
             routes = [route for route in _check_routes(self._routes) if not route.is_turned_off()]
+            for route in routes:
+                _metrics.declare_route(route.route.path)
             for database in {route.database for route in routes}:
                 await database.start()
         await send(message)
