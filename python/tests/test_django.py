@@ -198,6 +198,24 @@ def test_truncated_upload_leaves_the_key_free(django_server: Server) -> None:
     assert django_server.client.send(request).status_code == 201
 
 
+def test_pending_write_is_made_when_the_process_exits(database: Database) -> None:
+    script = """
+import django_app
+from oncekey._store.base import Write
+from oncekey.django._connections import DjangoStore, get_store
+
+async def insert(connection):
+    await connection.execute("INSERT INTO entries (tag, name) VALUES ('exit', 'written')")
+    return True
+
+DjangoStore._maintain = lambda _: None  # Otherwise it could make the write first.
+get_store(is_in_test_case=False).write_later(Write("operation", insert))
+"""
+    environment = {**os.environ, "PYTHONPATH": str(PACKAGE), "DATABASE_URL": database.url(), "OPTIONS": "{}"}
+    subprocess.run([sys.executable, "-c", script], cwd=APPS, env=environment, check=True)
+    assert database.entries("exit") == ["written"]
+
+
 @pytest.mark.parametrize("vendor", ["postgresql", "sqlite"])
 def test_project_passes_under_djangos_test_runner(vendor: str) -> None:
     environment = {**os.environ, "PYTHONPATH": str(PACKAGE)}

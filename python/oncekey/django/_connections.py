@@ -106,6 +106,8 @@ class DjangoStore(Store):
     So does that of a request that has not connected, which would keep a new connection until its end.
     """
 
+    _exiting_thread: threading.Thread | None = None
+
     def __init__(self, config: Configuration) -> None:
         super().__init__(config.settings)
         self._config = config
@@ -116,7 +118,11 @@ class DjangoStore(Store):
     def start(self) -> None:
         if self.settings.enabled:
             self._maintenance.start()
-            atexit.register(lambda: run_sync(self.shut_down()))
+            atexit.register(self._exit)
+
+    def _exit(self) -> None:
+        self._exiting_thread = threading.current_thread()
+        run_sync(self.shut_down())
 
     def close(self) -> None:
         """Ends a store that was never started."""
@@ -143,6 +149,8 @@ class DjangoStore(Store):
         return _TimedConnection(wrapper, timeout)
 
     async def _run(self, op: str, work: Work[T], timeout: float) -> T:  # noqa: ASYNC109
+        if threading.current_thread() is self._exiting_thread:
+            return await self._watchdog.run(self._pool, work)  # Python has already closed the pool of threads.
         if op != "check" and threading.current_thread() is not self._maintenance:
             connection = _TimedConnection(connections[self._config.alias], self.settings.store_timeout)
             is_available = connection.native.connection is not None or pool_of(connection.native) is not None
