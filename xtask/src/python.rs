@@ -9,7 +9,8 @@ use crate::workspace::{cargo, root, run};
 use crate::{Result, tools};
 
 /// The code that ruff checks, relative to the package's directory.
-const SOURCES: [&str; 4] = [".", "../examples/django", "../examples/fastapi", "../crates/bench/apps"];
+const SOURCES: [&str; 5] =
+    [".", "../examples/django", "../examples/fastapi", "../examples/long-operations", "../crates/bench/apps"];
 
 /// Further environments for the tests, as names and the packages that replace the pinned ones.
 const OTHER_VERSIONS: [(&str, &[&str]); 3] = [

@@ -1,0 +1,31 @@
+import os
+
+from psycopg.conninfo import conninfo_to_dict
+
+ALLOWED_HOSTS = ["127.0.0.1", "localhost"]
+ROOT_URLCONF = "reports.urls"
+LOGGING_CONFIG = None  # Python then prints errors to stderr.
+
+INSTALLED_APPS = ["oncekey.django", "procrastinate.contrib.django", "reports"]
+MIDDLEWARE = [
+    "django.middleware.common.CommonMiddleware",
+    "oncekey.django.IdempotencyMiddleware",
+]
+
+_connection = conninfo_to_dict(os.environ["DATABASE_URL"])
+DATABASES = {
+    "default": {
+        "ENGINE": "django.db.backends.postgresql",
+        "NAME": _connection.pop("dbname"),
+        "OPTIONS": _connection,
+        "CONN_MAX_AGE": 60,
+        "CONN_HEALTH_CHECKS": True,
+    }
+}
+
+REST_FRAMEWORK = {
+    "DEFAULT_AUTHENTICATION_CLASSES": ["reports.authentication.AccountAuthentication"],
+    "DEFAULT_PERMISSION_CLASSES": ["rest_framework.permissions.IsAuthenticated"],
+    "DEFAULT_RENDERER_CLASSES": ["rest_framework.renderers.JSONRenderer"],
+    "UNAUTHENTICATED_USER": None,
+}
