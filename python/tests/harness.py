@@ -33,8 +33,8 @@ def unique() -> str:
     return uuid.uuid4().hex
 
 
-def wait_until(what: str, condition: Callable[[], Any]) -> Any:
-    deadline = time.monotonic() + TIMEOUT
+def wait_until(what: str, condition: Callable[[], Any], timeout: float = TIMEOUT) -> Any:
+    deadline = time.monotonic() + timeout
     while not (result := condition()):
         assert time.monotonic() < deadline, f"timed out waiting for {what}"
         time.sleep(0.01)

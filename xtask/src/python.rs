@@ -94,7 +94,7 @@ pub(crate) fn test_latest_releases() -> Result {
 pub(crate) fn test_crashes() -> Result {
     let programs = tools::install_python_apps()?.join("bin");
     let run_long = |arguments: &[&str]| run(pytest(&programs)?.args(arguments).env("ONCEKEYTEST_TIER", "full"));
-    run_long(&["tests/test_recovery.py"])?;
+    run_long(&["tests/test_recovery.py", "tests/test_long_operations.py"])?;
     // These crash the shared PostgreSQL server, so they run one at a time.
     run_long(&["--numprocesses=0", "tests/test_crashes.py", "tests/test_payments.py"])
 }
