@@ -18,7 +18,7 @@ from oncekey._operation import Scope, ScopePart
 from oncekey.django._messages import keep_body
 from oncekey.django._settings import configuration
 from oncekey.django._state import Skipped
-from oncekey.django._visitors import read_visitor_cookie
+from oncekey.django._visitors import visitor_id
 
 
 def authenticated_user(request: Any) -> Scope | None:
@@ -42,15 +42,20 @@ def visitor(request: Any) -> Scope | None:
     """Returns the ID of the browser, for views that guests use too. It needs `VisitorMiddleware`.
 
     Unlike the user or the session, it stays the same if the view signs the caller in or out, so a retry still
-    finds its operation. A caller with a token, or without the cookie, gets the scope of `authenticated_user`.
+    finds its operation. Users who share a browser therefore share a scope. A caller with a token gets the scope of
+    `authenticated_user` instead.
     """
     user = authenticated_user(request)
-    cookie = read_visitor_cookie(request)
-    has_token = user is not None and SESSION_KEY not in getattr(request, "session", {})
-    if cookie is None or has_token:
+    browser = visitor_id(request)
+    if browser is None or (isinstance(user, tuple) and _has_token(request, user_id=user[-1])):
         return user
     # Operators can see a scope, and the cookie would let them ask for replays.
-    return _in_tenant("[visitor]", hashlib.sha256(cookie.encode()).hexdigest())
+    return _in_tenant("[visitor]", hashlib.sha256(browser.encode()).hexdigest())
+
+
+def _has_token(request: Any, user_id: ScopePart) -> bool:
+    """A caller with a token may have a session too, which can begin or end between two attempts."""
+    return "HTTP_AUTHORIZATION" in request.META or getattr(request, "session", {}).get(SESSION_KEY) != str(user_id)
 
 
 def _in_tenant(*parts: ScopePart) -> Scope:

@@ -1,36 +1,49 @@
 """A cookie that identifies a browser, whether or not its user is signed in."""
 
+import hashlib
 import re
 import secrets
 from datetime import timedelta
 from typing import Any
 
 from django.conf import settings
-from django.http import HttpRequest, HttpResponseBase
+from django.http import HttpResponseBase
 from django.utils.cache import patch_cache_control, patch_vary_headers
 from django.utils.deprecation import MiddlewareMixin
 
 _COOKIE = "oncekey_visitor"
-_VALUE = re.compile("[0-9a-f]{32}")
+_ID_LENGTH = 32
+_ID = re.compile(f"[0-9a-f]{{{_ID_LENGTH}}}")
 
 
-def read_visitor_cookie(request: Any) -> str | None:
-    value: str = request.COOKIES.get(_COOKIE, "")
-    return value if _VALUE.fullmatch(value) else None
+def visitor_id(request: Any) -> str | None:
+    """A browser that has only a session gets an ID from that. So its ID stays the same when the cookie arrives."""
+    cookie: str = request.COOKIES.get(_COOKIE, "")
+    if _ID.fullmatch(cookie):
+        return cookie
+    session_cookie = request.COOKIES.get(settings.SESSION_COOKIE_NAME, "")
+    if len(session_cookie) < _ID_LENGTH:
+        return None  # Many browsers could have the same one.
+    return hashlib.sha256(f"{_COOKIE} {session_cookie}".encode()).hexdigest()[:_ID_LENGTH]
 
 
 class VisitorMiddleware(MiddlewareMixin):
-    """Gives each browser the random cookie `oncekey_visitor`, which the scope `visitor` reads.
+    """Gives each browser the cookie `oncekey_visitor`, which the scope `visitor` reads.
 
     The cookie lasts for a year, and has the domain, the path and the flags of the session cookie.
     """
 
-    def process_response(self, request: HttpRequest, response: HttpResponseBase) -> HttpResponseBase:
-        # If a write's response set the cookie, that write's duplicate could have another scope.
-        if request.method == "GET" and read_visitor_cookie(request) is None:
+    def process_request(self, request: Any) -> None:
+        request.oncekey_visitor_id = visitor_id(request)  # A replay removes the session's cookie from the request.
+
+    def process_response(self, request: Any, response: HttpResponseBase) -> HttpResponseBase:
+        value = request.oncekey_visitor_id
+        if value is None and request.method == "GET":
+            value = secrets.token_hex(_ID_LENGTH // 2)  # After a write, a new ID would give its retry another scope.
+        if value is not None and value != request.COOKIES.get(_COOKIE):
             response.set_cookie(
                 _COOKIE,
-                secrets.token_hex(16),
+                value,
                 max_age=timedelta(days=365),
                 domain=settings.SESSION_COOKIE_DOMAIN,
                 path=settings.SESSION_COOKIE_PATH,

@@ -511,11 +511,26 @@ class Requests(SignedIn):
         assert self.client.session.session_key not in stored_records()
 
     @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
-    def test_visitor_with_a_token_keeps_its_scope_without_the_cookie(self) -> None:
-        self.client = Client(headers={"Authorization": f"Token {self.token.key}"})
+    def test_visitor_with_a_token_keeps_its_scope_whatever_its_cookies_are(self) -> None:
+        other = Token.objects.create(user=User.objects.create(username="bob"))
         self.client.cookies["oncekey_visitor"] = uuid.uuid4().hex
-        assert self.post("/api/entries").status_code == 201
-        assert is_replay(self.post("/api/entries", token=self.token))
+        for token in (self.token, other):
+            self.client.defaults["HTTP_AUTHORIZATION"] = f"Token {token.key}"
+            assert not is_replay(self.post("/api/entries"))
+            assert is_replay(self.post("/api/entries", token=token))
+
+    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
+    @modify_settings(MIDDLEWARE={"prepend": "oncekey.django.VisitorMiddleware"})
+    def test_session_that_is_older_than_the_cookie_keeps_its_scope(self) -> None:
+        before = deepcopy(self.client.cookies)
+        assert not is_replay(self.post("/api/guest"))
+        assert is_replay(self.post("/api/guest"))
+        for loads_a_page in (False, True):
+            self.client.cookies = deepcopy(before)  # The response was lost.
+            if loads_a_page:
+                self.client.get("/api/cart")
+            assert [is_replay(self.post("/api/guest")) for _ in range(2)] == [True, True]
+        assert entries() == ["order"]
 
     def test_secrets_stay_out_of_records_and_statements(self) -> None:
         """R7."""
