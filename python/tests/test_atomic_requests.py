@@ -72,6 +72,9 @@ def test_view_keeps_what_it_would_without_oncekey(
     [
         ("return 503", False),
         ("sql SELECT FROM taken FOR UPDATE, return 503", False),
+        ("nested a, return 503", False),
+        ("elsewhere SELECT 1, return 503", False),
+        ("elsewhere DELETE FROM children, return 503", True),
         ("insert a, return 503", True),
         ("sql CREATE TEMPORARY TABLE scratch () ON COMMIT DROP, return 503", True),
         ("task, return 503", True),

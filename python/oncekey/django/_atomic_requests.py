@@ -26,12 +26,15 @@ _ACTIVE_TRANSACTION = "25001"
 # Django's own statements. The application's wrappers may have put comments around them.
 _SAVEPOINT_STATEMENT = re.compile(r'(ROLLBACK TO |RELEASE |)SAVEPOINT ("s\d+_x\d+")')
 
+_QUERY = re.compile(r"[\s(]*SELECT\b", re.IGNORECASE)
+
 _HAS_WRITE_LOCKS = """
 SELECT EXISTS (
     SELECT FROM pg_catalog.pg_locks l
     LEFT JOIN pg_catalog.pg_class c ON c.oid = l.relation
     LEFT JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
     WHERE l.pid = pg_backend_pid() AND l.locktype = 'relation' AND n.nspname IS DISTINCT FROM %s
+        AND c.relkind IS DISTINCT FROM 'S' -- A sequence stays locked after its insert has been rolled back.
         AND l.mode NOT IN ('AccessShareLock', 'RowShareLock', 'SIReadLock')
 )
 """
@@ -52,6 +55,7 @@ class AtomicRequestExecution(TransactionalExecution):
     _savepoint_name = ""
     _has_statement_failed = False  # Whether the latest one has. The driver refuses some without asking PostgreSQL.
     _has_rendering_failed = False
+    _may_have_written_elsewhere = False  # To another database, whose locks are gone by the time of the response.
     _earlier_hooks = 0  # The `on_commit` hooks of an enclosing transaction.
     _watch: ExitStack | None = None
 
@@ -63,8 +67,14 @@ class AtomicRequestExecution(TransactionalExecution):
             self._earlier_hooks = len(self._connection.native.run_on_commit)
             # Django forgets `set_rollback` when the view returns, so only its statements tell what it decided.
             self._watch = ExitStack()
-            self._watch.enter_context(self._connection.native.execute_wrapper(self._execute))
+            for database in connections.all():
+                wrapper = self._execute if database is self._connection.native else self._execute_elsewhere
+                self._watch.enter_context(database.execute_wrapper(wrapper))
         return found
+
+    def _execute_elsewhere(self, execute: Callable[..., Any], sql: Any, *arguments: Any) -> Any:
+        self._may_have_written_elsewhere |= not (isinstance(sql, str) and _QUERY.match(sql))
+        return execute(sql, *arguments)
 
     def _execute(self, execute: Callable[..., Any], sql: Any, *arguments: Any) -> Any:
         statement = _SAVEPOINT_STATEMENT.search(sql) if isinstance(sql, str) and "SAVEPOINT" in sql else None
@@ -164,8 +174,7 @@ class AtomicRequestExecution(TransactionalExecution):
     def _has_only_read(self) -> bool:
         """Returns False if in doubt. A transaction keeps the lock of each table that it has written to."""
         native = self._connection.native
-        others = [other for other in connections.all(initialized_only=True) if other is not native]
-        if len(native.run_on_commit) > self._earlier_hooks or any(other.connection is not None for other in others):
+        if self._may_have_written_elsewhere or len(native.run_on_commit) > self._earlier_hooks:
             return False
         if self._connection.is_aborted() or native.get_rollback():
             return False

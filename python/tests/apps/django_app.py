@@ -19,7 +19,7 @@ from asgiref.sync import iscoroutinefunction, sync_to_async
 from django.conf import settings
 from django.core.asgi import get_asgi_application
 from django.core.wsgi import get_wsgi_application
-from django.db import DataError, IntegrityError, OperationalError, connection, models, transaction
+from django.db import DataError, IntegrityError, OperationalError, connection, connections, models, transaction
 from django.http import HttpResponse, JsonResponse, StreamingHttpResponse
 from django.template.response import SimpleTemplateResponse
 from django.urls import path
@@ -84,6 +84,7 @@ def database_settings(url: str) -> dict[str, Any]:
 
 
 databases = {"default": {**database_settings(steps.DATABASE_URL), "ATOMIC_REQUESTS": True}}
+databases["other"] = database_settings(steps.DATABASE_URL)
 options = steps.options()
 if "POOL_SIZE" in os.environ:
     databases["default"]["OPTIONS"]["pool"] = {"min_size": 1, "max_size": int(os.environ["POOL_SIZE"]), "timeout": 60}
@@ -196,6 +197,9 @@ def run_steps(tag: str, script: list[tuple[str, str]], result: dict[str, Any], *
                 with suppress(Rollback), transaction.atomic():
                     execute(steps.INSERT.format(tag, argument))
                     raise Rollback
+            case "elsewhere":
+                with connections["other"].cursor() as cursor:
+                    cursor.execute(argument)
             case "violate":
                 with suppress(IntegrityError):
                     execute(steps.VIOLATE)
