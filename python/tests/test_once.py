@@ -363,8 +363,14 @@ def test_model_is_compared_by_what_its_sender_chose(database: Database) -> None:
             return is_replay(connection, scope="carts", key=1, payload=cart)
 
     assert [is_same(Cart()) for _ in range(2)] == [False, True]
+
+    class NextCart(Cart):
+        note: str | None = None
+        coupons: list[str] = pydantic.Field(default_factory=list)
+
+    assert is_same(NextCart())
     filled = Cart()
     filled.items.append("tea")
-    for other in (filled, Cart(code="b"), Cart(request_id=uuid.uuid4())):
+    for other in (filled, Cart(code="b"), NextCart(note="gift"), Cart(request_id=uuid.uuid4())):
         with pytest.raises(oncekey.KeyReusedError):
             is_same(other)

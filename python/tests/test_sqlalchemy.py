@@ -141,6 +141,11 @@ def test_write_on_a_second_connection_commits_nothing(
     assert (database.entries("key"), database.record("key")) == ([], None)
 
 
+def test_session_without_a_default_bind_is_told_to_get_one(database: Database, protect: Any) -> None:
+    with pytest.raises(oncekey.TransactionError, match="bind=engine"):
+        protect(partial(Session, binds={Entry: connect(database)}), WRITES["pending"])
+
+
 def test_write_inside_a_function_on_a_second_connection_commits_nothing(database: Database, protect: Any) -> None:
     create_session = partial(Session, connect(database), binds={Entry: connect(database)})
     with pytest.raises(oncekey.TransactionError, match="would not commit together"):

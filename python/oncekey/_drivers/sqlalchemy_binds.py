@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import Any, NoReturn
 
 from sqlalchemy import Connection, event
+from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.orm import Session, SessionTransaction
 
 from oncekey._errors import TransactionError
@@ -34,7 +35,10 @@ class WriteGuard:
     """Watches one transaction of a session until `close`. `refuse` raises the error that it is given."""
 
     def __init__(self, session: Session, refuse: Callable[[TransactionError], NoReturn]) -> None:
-        self.bind = session.get_bind()
+        try:
+            self.bind = session.get_bind()
+        except UnboundExecutionError:
+            refuse(TransactionError(f"the session has no default bind; give it `bind=engine`. {_ADVICE}"))
         self._session = session
         self._refuse = refuse
         self._others: list[Connection] = []  # The connections whose writes would commit without the key.

@@ -85,8 +85,9 @@ def once(
     after an error or a crash.
 
     `scope` is the kind of work, or the account that owns the key. `key` is an ID, or any text or bytes that are not
-    empty. It is kept for `ttl`, which must outlast the last redelivery. Inside a resumable route, it is kept for at
-    least that route's `retry_window`.
+    empty. The function is not part of it, so two functions with one scope and key exclude each other. A key is kept
+    for `ttl`, which must outlast the last redelivery. Inside a resumable route, it is kept for at least that route's
+    `retry_window`.
 
     `payload` is what a duplicate must repeat, because `args` are not compared. It is bytes, text, or a value made of
     JSON types, UUIDs, decimals, dates, dataclasses and Pydantic models.

@@ -83,11 +83,14 @@ def _payload_value(value: Any) -> object:
 
 
 def _model_fields(model: Any) -> dict[str, object]:
-    """Leaves out generated defaults, such as the current time, because they would differ in a retry."""
+    """Leaves out defaults. A deploy may add a field, and a generated value, such as the time, differs in a retry."""
     values = dict(getattr(model, "model_extra", None) or {})
     is_stored = hasattr(model, "__table__")  # The values of a SQLModel row come from the database.
     for name, field in type(model).model_fields.items():
         value = getattr(model, name)
+        default = field.default_factory() if field.default_factory in (list, dict, set) else field.default
+        if type(value) is type(default) and value == default:
+            continue
         is_default = field.default_factory is not None and name not in model.model_fields_set
         # A list may have been filled in place, which does not count as setting it.
         if is_stored or not is_default or not isinstance(value, str | int | float | UUID | date | time):
