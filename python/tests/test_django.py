@@ -232,4 +232,4 @@ def test_tenants_of_django_tenants_do_not_share_responses() -> None:
     command = [sys.executable, "-m", "django", "test", "--settings", "tenants.settings", "tenants.tests"]
     result = subprocess.run(command, cwd=APPS, env=environment, capture_output=True, text=True)
     assert result.returncode == 0, result.stderr
-    assert "Ran 2 tests" in result.stderr
+    assert "Ran 3 tests" in result.stderr

@@ -98,6 +98,10 @@ class Connection(ABC):
         """Returns whether an error of the claim or the commit is the database's, and a retry may overcome it."""
         return is_transient(error)
 
+    def tenant(self) -> str | None:
+        """Returns the schema that django-tenants has selected. All tenants share oncekey's records."""
+        return None
+
     def default_settings(self) -> Settings:
         """Returns the settings that the connection's framework has for oncekey."""
         return Settings()

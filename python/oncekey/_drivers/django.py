@@ -200,6 +200,9 @@ class DjangoConnection(Connection):
     def is_transient(self, error: BaseException) -> bool:
         return isinstance(error, Error) and not _is_from_hook(error) and super().is_transient(error)
 
+    def tenant(self) -> str | None:
+        return getattr(self.native, "schema_name", None)
+
     def default_settings(self) -> Settings:
         from oncekey.django._settings import configuration  # That package imports this module.
 

@@ -96,7 +96,8 @@ def once(
     the row. Every call gets an equal copy of it.
 
     With `join=True`, the function runs in a transaction that is already open, and commits only when that does.
-    In Django, the `ONCEKEY` setting supplies the defaults of the options.
+    In Django, the `ONCEKEY` setting supplies the defaults of the options. With django-tenants, each tenant has its
+    own keys.
 
     Raises:
 
@@ -154,6 +155,8 @@ class _OnceCall(Call):
         settings = _default_settings(source).update({**options, "store_body": True})
         if self._attempt is not None and self._attempt.settings.retry_window > settings.ttl:
             settings = replace(settings, ttl=self._attempt.settings.retry_window)
+        if isinstance(source, Connection) and (tenant := source.tenant()) is not None:
+            scope = (tenant, *scope) if isinstance(scope, tuple) else (tenant, scope)
         super().__init__(name, source, settings, _identify(scope, key, payload, settings))
         self._join = join
 

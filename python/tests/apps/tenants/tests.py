@@ -14,6 +14,7 @@ from django.test import Client, override_settings
 from django.urls import path
 from django_tenants.utils import schema_context
 
+import oncekey
 from oncekey.django import idempotent
 from tenants.models import Domain, Tenant
 
@@ -68,6 +69,11 @@ class Tenants(TestCase):
                     assert response.json() == {"tenant": tenant, "user": 1}, url
                     assert response.get("Idempotent-Replayed") == replayed, url
             assert [executions(tenant, url) for tenant in TENANTS] == [1, 1], url
+
+    def test_once_runs_for_each_tenant(self) -> None:
+        for tenant in TENANTS * 2:
+            with schema_context(tenant):
+                assert oncekey.once(connection, lambda db: db.schema_name, scope="billing", key=1) == tenant
 
     def test_scope_without_the_tenant_leaks_a_response_and_gets_a_warning(self) -> None:
         with override_settings(ONCEKEY={**settings.ONCEKEY, "SCOPE": lambda request: request.user.pk}):
