@@ -41,7 +41,7 @@ CONFLICTED        500     -          -             -           -           -    
 RENDERING_FAILED  500     -          -             -           -           -              completed+
 RENDERING_FAILED  403     -          -             -           -           -              released
 NOT_STARTED       422     -          released      released    unknown     released       -
-NOT_STARTED       200     -          released      released    unknown     released       -
+NOT_STARTED       302     -          released      released    unknown     released       released+
 INTERRUPTED       200     -          unknown       unknown     unknown     released       released
 INTERRUPTED       -       -          unknown       unknown     unknown     released       released
 REPLACED          201     -          unknown       unknown     unknown     -              -

@@ -52,8 +52,8 @@ class Ending(Enum):
     RENDERING_FAILED = "the view returned, but its response could not be rendered"
     """Django would have committed the view's writes. The response is an error handler's."""
 
-    NOT_STARTED = "the request was invalid, and an earlier attempt may have taken effect"
-    """FastAPI's validation refused the request, and the handler provably never started."""
+    NOT_STARTED = "the request was refused before its handler, and an earlier attempt may have taken effect"
+    """FastAPI's validation refused the request, or Django's `login_required` did under `ONCEKEY["PATHS"]`."""
 
     INTERRUPTED = "the handler was cancelled, or its response did not come to an end"
     """There is no response. Or a stream raised, or was still running a minute after its client had left."""

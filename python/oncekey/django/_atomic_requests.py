@@ -160,6 +160,8 @@ class AtomicRequestExecution(TransactionalExecution):
         match self._savepoint:
             case _Savepoint.RELEASED if self._has_rendering_failed:
                 return Ending.RENDERING_FAILED
+            case _Savepoint.RELEASED if apparent is Ending.NOT_STARTED:
+                return apparent
             case _Savepoint.RELEASED:
                 return Ending.READ_ONLY if status == 503 and self._has_only_read() else Ending.RETURNED
             case _Savepoint.ROLLED_BACK:

@@ -8,10 +8,14 @@ from http.cookies import CookieError, SimpleCookie
 from io import BytesIO
 from types import SimpleNamespace
 from typing import Any
+from urllib.parse import urlsplit
 
+from django.conf import settings as django_settings
 from django.core.exceptions import RequestDataTooBig
-from django.http import HttpRequest, HttpResponse, HttpResponseBase, RawPostDataException
+from django.http import HttpRequest, HttpResponse, HttpResponseBase, QueryDict, RawPostDataException
 from django.http.request import HttpHeaders
+from django.shortcuts import resolve_url
+from django.urls import NoReverseMatch
 from django.utils.encoding import escape_uri_path
 
 from oncekey._messages import Headers, Request, Response
@@ -166,6 +170,18 @@ def to_response(response: HttpResponseBase, settings: Settings) -> Response:
     if settings.store_set_cookie:
         headers += [(b"set-cookie", cookie.OutputString().encode()) for cookie in response.cookies.values()]
     return Response(response.status_code, headers, body)
+
+
+def is_login_redirect(request: HttpRequest, response: HttpResponseBase) -> bool:
+    """Recognizes the refusal of `login_required`. A sign-up's redirect to the login page has no way back to itself."""
+    if response.status_code != 302:
+        return False
+    location = urlsplit(response.get("Location", ""))
+    if not {request.get_full_path(), request.build_absolute_uri()} & {*QueryDict(location.query).values()}:
+        return False
+    with suppress(NoReverseMatch):
+        return bool(location.path == urlsplit(resolve_url(django_settings.LOGIN_URL)).path)
+    return False
 
 
 def update_headers(response: HttpResponseBase, before: Headers, after: Headers) -> None:

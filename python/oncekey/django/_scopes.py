@@ -55,7 +55,9 @@ def visitor(request: Any) -> Scope | None:
 
 def _has_token(request: Any, user_id: ScopePart) -> bool:
     """A caller with a token may have a session too, which can begin or end between two attempts."""
-    return "HTTP_AUTHORIZATION" in request.META or getattr(request, "session", {}).get(SESSION_KEY) != str(user_id)
+    scheme = str(request.META.get("HTTP_AUTHORIZATION") or "").partition(" ")[0].lower()
+    # Browsers send Basic credentials by themselves, as to a proxy that guards the whole site.
+    return scheme not in ("", "basic") or getattr(request, "session", {}).get(SESSION_KEY) != str(user_id)
 
 
 def _in_tenant(*parts: ScopePart) -> Scope:

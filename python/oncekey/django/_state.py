@@ -197,6 +197,8 @@ class RequestState(Slot):
             return response
         if getattr(response, "exception", False) is True:
             self._ending = Ending.RAISED  # REST Framework has handled one from outside the protected function.
+        if self._is_from_settings and _messages.is_login_redirect(self._request, response):
+            self._ending = Ending.NOT_STARTED
         if response.status_code < 400 and self._needs_session(execution):
             # A cookie that is not recorded is left to the session's middleware, which may choose another lifetime.
             _sessions.save_session(self._request, response if execution.settings.store_set_cookie else HttpResponse())

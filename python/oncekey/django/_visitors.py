@@ -30,7 +30,8 @@ def visitor_id(request: Any) -> str | None:
 class VisitorMiddleware(MiddlewareMixin):
     """Gives each browser the cookie `oncekey_visitor`, which the scope `visitor` reads.
 
-    The cookie lasts for a year, and has the domain, the path and the flags of the session cookie.
+    The cookie lasts for a year, and has the domain, the path and the flags of the session cookie, but is never
+    `SameSite=Strict`. A response that sets it is private, so a CDN does not cache a browser's first page.
     """
 
     def process_request(self, request: Any) -> None:
@@ -41,6 +42,7 @@ class VisitorMiddleware(MiddlewareMixin):
         if value is None and request.method == "GET":
             value = secrets.token_hex(_ID_LENGTH // 2)  # After a write, a new ID would give its retry another scope.
         if value is not None and value != request.COOKIES.get(_COOKIE):
+            same_site = str(settings.SESSION_COOKIE_SAMESITE).lower()
             response.set_cookie(
                 _COOKIE,
                 value,
@@ -48,7 +50,8 @@ class VisitorMiddleware(MiddlewareMixin):
                 domain=settings.SESSION_COOKIE_DOMAIN,
                 path=settings.SESSION_COOKIE_PATH,
                 secure=settings.SESSION_COOKIE_SECURE,
-                samesite=settings.SESSION_COOKIE_SAMESITE,
+                # A browser that returns from its bank would not send a strict cookie, and would get a new one.
+                samesite="Lax" if same_site == "strict" else settings.SESSION_COOKIE_SAMESITE,
                 httponly=True,
             )
             # A shared cache would give many browsers the same cookie.

@@ -494,6 +494,27 @@ class Requests(SignedIn):
         assert entries() == ["order", "order"]
         assert guest.cookies["oncekey_visitor"].value not in stored_records()
 
+    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None}, SESSION_COOKIE_SAMESITE="Strict")
+    @modify_settings(MIDDLEWARE={"prepend": "oncekey.django.VisitorMiddleware"})
+    def test_guest_keeps_its_scope_behind_a_password_prompt(self) -> None:
+        self.client = Client(headers={"Authorization": "Basic c3RhZ2luZzpzZWNyZXQ="})
+        assert self.client.get("/api/cart").cookies["oncekey_visitor"]["samesite"] == "Lax"
+        assert [is_replay(self.post("/api/guest")) for _ in range(2)] == [False, True]
+
+    def test_redirect_to_the_login_page_frees_the_key_only_if_it_refuses_the_request(self) -> None:
+        urls = (
+            path("api/members", login_required(issue_token)),
+            path("api/sign-up", lambda _: HttpResponseRedirect(f"{settings.LOGIN_URL}?next=/welcome")),
+        )
+        for is_transactional in (False, True):
+            options = {**ONCEKEY, "SCOPE": lambda _: str(is_transactional), "TRANSACTIONAL": is_transactional}  # noqa: B023
+            with override_settings(ROOT_URLCONF=urls, ONCEKEY={**options, "SWEEP_INTERVAL": None}):
+                self.client.logout()
+                assert [is_replay(self.post("/api/sign-up", key="other")) for _ in range(2)] == [False, True]
+                assert self.post("/api/members").status_code == 302
+                self.client.force_login(self.user)
+                self.check_retry("/api/members", "a", 200, [])
+
     def test_guest_cannot_choose_the_scope_of_a_user(self) -> None:
         token = Token.objects.create(user=User.objects.create(pk=12345678, username="bob"))
         for scope in (visitor, user_or_session):
