@@ -66,12 +66,12 @@ class Clock:
         self._after_pause(seconds)
 
 
-def documented_client(clock: Clock) -> tuple[Callable[..., int], Any]:
+def documented_client(clock: Clock) -> Callable[..., Any]:
     section = (DOCS / "guides/clients.md").read_text().split("\n### requests\n")[1]
     names: dict[str, Any] = {}
     exec(re.findall(r"```python\n(.*?)```", section, flags=re.DOTALL)[0], names)
     names["time"] = clock
-    return names["create_order"], names["Unconfirmed"]
+    return names["send_once"]
 
 
 def documented_results(mode: str) -> dict[str, str]:
@@ -83,7 +83,7 @@ def documented_results(mode: str) -> dict[str, str]:
 def start(framework: str, mode: str, worker_timeout: int = 300) -> Server:
     """Django's workers are synchronous, so a retry that overlaps with its first attempt needs a second one."""
     database = Database.create()
-    database.execute("CREATE TABLE failures (key text, name text)")
+    database.execute("CREATE TABLE failures (key text, name text, id serial)")
     command = ["gunicorn", f"{framework}_recovery:app", "--bind", "fd://{fd}", "--preload", "--no-control-socket"]
     command += ["--timeout", str(worker_timeout)]
     command += ["--workers", "2"] if framework == "django" else ["--worker-class", "uvicorn.workers.UvicornWorker"]
@@ -107,19 +107,17 @@ def place_order(server: Server, failure: str) -> Result:
         return database.count("failures WHERE key = %s", key) > 0
 
     clock = Clock(after_pause)
-    create_order, unconfirmed = documented_client(clock)
+    send_once = documented_client(clock)
+    url = str(server.client.base_url.join("/orders"))
+    request = requests.Request("POST", url, headers={"Authorization": "Bearer alice"}, json={"amount": 1200})
     arguments = {"timeout": 1} if failure == "client_timeout" and not IS_FULL else {}
-    with database.connect() as gate:
+    with database.connect() as gate, requests.Session() as session:
         gate.execute("SELECT pg_advisory_lock(1)")
-        try:
-            order_id = create_order(str(server.client.base_url), "alice", key, 1200, **arguments)
-        except unconfirmed as error:
-            if error.response is None:
-                raise
-            order_id, answer = None, describe(error.response)
-        else:
-            answer = "Success"
+        outcome, reason, response = send_once(session, request, key, **arguments)
 
+    assert outcome in ("success", "unconfirmed"), reason
+    assert response is not None, reason
+    order_id, answer = (response.json()["id"], "Success") if outcome == "success" else (None, describe(response))
     assert clock.pauses, f"{failure} did not make the client retry"
     assert failure == "outage" or not is_pending(), f"{failure} did not happen"
     assert failure != "deadlock" or "deadlock detected" in server.log()
@@ -176,5 +174,5 @@ def test_retries_end_as_documented(framework: str, mode: str) -> None:
 def test_control_without_oncekey_breaks_every_promise(framework: str) -> None:
     with start(framework, "unprotected") as server:
         result = place_order(server, "kill_after_commit")
-    assert result == Result("Success", 2)
+    assert result == Result("`201`", 2)  # Without an operation ID, the client does not trust the success.
     assert not any(keeps_promise(mode, result) for mode in COLUMNS)

@@ -10,7 +10,9 @@ const { json } = require("node:stream/consumers");
 const [source, mode] = process.argv.slice(2);
 
 function inNode() {
-  const createOrder = new Function("require", `${source}; return createOrder;`)(require);
+  // The body of a function cannot import.
+  const script = source.replace(/^import (\w+) from (".*");$/gm, "const $1 = require($2).default;");
+  const createOrder = new Function("require", `${script}; return createOrder;`)(require);
   return (origin, parameters) => createOrder(...parameters);
 }
 
@@ -18,8 +20,10 @@ async function inBrowser() {
   const browser = await require("../browser/launch.cjs")();
   process.on("SIGTERM", () => browser.close().then(() => process.exit()));
   const page = await browser.newPage();
+  let current; // Concurrent calls share one navigation.
   return async (origin, parameters) => {
-    if (page.url() !== `${origin}/`) await page.goto(origin);
+    if (current?.origin !== origin) current = { origin, loaded: page.goto(origin) };
+    await current.loaded;
     return page.evaluate(`(() => { ${source}; return createOrder(...${JSON.stringify(parameters)}); })()`);
   };
 }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 
-use oncekey_testkit::{Client, Process, TestRequest, node, python, tool_directory};
+use oncekey_testkit::{Client, Process, TestRequest, node, python};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -15,7 +15,6 @@ enum Runtime {
     Python,
     Node,
     Browser,
-    Shell,
 }
 
 /// A third-party client.
@@ -28,6 +27,8 @@ pub(super) struct Library {
     /// The heading of its gateway settings in the guide, unless it works with the defaults.
     section: Option<&'static str>,
     runtime: Runtime,
+    /// The file in [`PROGRAMS`] that places an order with the example, unless the example does that itself.
+    caller: Option<&'static str>,
 }
 
 pub(super) const STRIPE_PYTHON: Library = Library {
@@ -35,23 +36,68 @@ pub(super) const STRIPE_PYTHON: Library = Library {
     packages: &["pypi:stripe"],
     section: Some("Stripe SDKs"),
     runtime: Runtime::Python,
+    caller: None,
 };
-pub(super) const STRIPE_NODE: Library =
-    Library { name: "stripe-node", packages: &["npm:stripe"], section: Some("Stripe SDKs"), runtime: Runtime::Node };
-pub(super) const YOOKASSA: Library =
-    Library { name: "yookassa", packages: &["pypi:yookassa"], section: Some("YooKassa SDK"), runtime: Runtime::Python };
-pub(super) const REQUESTS: Library =
-    Library { name: "requests", packages: &["pypi:requests", "pypi:urllib3"], section: None, runtime: Runtime::Python };
-pub(super) const AXIOS: Library =
-    Library { name: "axios", packages: &["npm:axios"], section: None, runtime: Runtime::Node };
-pub(super) const CURL: Library =
-    Library { name: "curl", packages: &["conda:curl"], section: None, runtime: Runtime::Shell };
+pub(super) const STRIPE_NODE: Library = Library {
+    name: "stripe-node",
+    packages: &["npm:stripe"],
+    section: Some("Stripe SDKs"),
+    runtime: Runtime::Node,
+    caller: None,
+};
+pub(super) const YOOKASSA: Library = Library {
+    name: "yookassa",
+    packages: &["pypi:yookassa"],
+    section: Some("YooKassa SDK"),
+    runtime: Runtime::Python,
+    caller: None,
+};
+pub(super) const REQUESTS: Library = Library {
+    name: "requests",
+    packages: &["pypi:requests"],
+    section: None,
+    runtime: Runtime::Python,
+    caller: Some("call_send_once.py"),
+};
 pub(super) const FETCH: Library = Library {
     name: "fetch",
     packages: &["system:Chromium"],
     section: Some("Browsers and CORS"),
     runtime: Runtime::Browser,
+    caller: Some("call_send_once.js"),
 };
+pub(super) const URLLIB3: Library = Library {
+    name: "urllib3",
+    packages: &["pypi:urllib3"],
+    section: Some("Retry libraries"),
+    runtime: Runtime::Python,
+    caller: Some("call_post.py"),
+};
+pub(super) const HTTPX_RETRIES: Library = Library {
+    name: "httpx-retries",
+    packages: &["pypi:httpx-retries", "pypi:httpx"],
+    section: Some("Retry libraries"),
+    runtime: Runtime::Python,
+    caller: Some("call_post.py"),
+};
+pub(super) const KY: Library = Library {
+    name: "ky",
+    packages: &["npm:ky"],
+    section: Some("Retry libraries"),
+    runtime: Runtime::Node,
+    caller: Some("call_post.js"),
+};
+pub(super) const AXIOS_RETRY: Library = Library {
+    name: "axios-retry",
+    packages: &["npm:axios-retry", "npm:axios"],
+    section: Some("Retry libraries"),
+    runtime: Runtime::Node,
+    caller: Some("call_post.js"),
+};
+
+fn read_program(file: &str) -> String {
+    std::fs::read_to_string(Path::new(PROGRAMS).join(file)).expect(file)
+}
 
 impl Library {
     /// Returns the gateway settings that the guide recommends for this client.
@@ -59,21 +105,30 @@ impl Library {
         self.section.map(|section| docs::example("clients", section, "toml")).unwrap_or_default()
     }
 
+    /// Returns the guide's code.
+    pub(super) fn example(self) -> String {
+        docs::example("clients", self.name, if self.runtime == Runtime::Python { "python" } else { "js" })
+    }
+
     /// Loads the client. A Python client trusts the certificates in `ca_file`.
     pub(super) async fn start(self, ca_file: Option<&Path>) -> Driver {
-        let language = match self.runtime {
-            Runtime::Shell => "sh",
-            Runtime::Python => "python",
-            Runtime::Node | Runtime::Browser => "js",
-        };
-        self.runtime.start(docs::example("clients", self.name, language), ca_file).await
+        self.runtime.start(self.with_caller(&self.example()), ca_file).await
+    }
+
+    /// Loads a changed copy of the guide's code.
+    pub(super) async fn start_variant(self, example: &str) -> Driver {
+        self.runtime.start(self.with_caller(example), None).await
+    }
+
+    /// The caller comes first, so that a variant can define its own.
+    fn with_caller(self, example: &str) -> String {
+        format!("{}\n{example}", self.caller.map(read_program).unwrap_or_default())
     }
 }
 
 impl Runtime {
     async fn start(self, source: String, ca_file: Option<&Path>) -> Driver {
         let (mut command, driver) = match self {
-            Self::Shell => return Driver::Script(source),
             Self::Python => (Command::new(python().expect("Python is installed")), "driver.py"),
             Self::Node | Self::Browser => (node().expect("Node.js is installed"), "driver.cjs"),
         };
@@ -81,7 +136,7 @@ impl Runtime {
         command.env("no_proxy", "*").envs(ca_file.map(|file| ("REQUESTS_CA_BUNDLE", file)));
         let process = Process::start(&mut command).expect("start driver");
         let line = process.stdout().wait_for("listening on ").await.expect("driver should listen");
-        Driver::Server(Box::new(process), line.trim_start_matches("listening on ").parse().expect("address"))
+        Driver { process, address: line.trim_start_matches("listening on ").parse().expect("address") }
     }
 }
 
@@ -109,19 +164,17 @@ impl<'a> Order<'a> {
     }
 }
 
-/// A loaded client.
-pub(super) enum Driver {
-    /// A process that calls the example's function for each HTTP request to this address.
-    Server(Box<Process>, SocketAddr),
-    /// A shell script that runs once for each order.
-    Script(String),
+/// A loaded client: a process that calls the example's function for each HTTP request to its address.
+pub(super) struct Driver {
+    process: Process,
+    address: SocketAddr,
 }
 
 impl Driver {
     /// Loads a client that is a file in [`PROGRAMS`] instead of an example.
     pub(super) async fn load(file: &str) -> Self {
         let runtime = if Path::new(file).extension() == Some("py".as_ref()) { Runtime::Python } else { Runtime::Node };
-        runtime.start(std::fs::read_to_string(Path::new(PROGRAMS).join(file)).expect(file), None).await
+        runtime.start(read_program(file), None).await
     }
 
     /// Returns the order's ID or the client's error. Panics if the client reports success without an ID.
@@ -136,35 +189,13 @@ impl Driver {
     }
 
     async fn call(&self, arguments: Value) -> Result<String, String> {
-        let id = match self {
-            Self::Script(script) => run_script(script, &arguments).await?,
-            Self::Server(_, address) => {
-                let response = Client::new(*address).call(&TestRequest::post("/").json(arguments.to_string())).await;
-                serde_json::from_value::<Result<Value, String>>(response.expect("response").json()).expect("result")?
-            }
-        };
+        let response = Client::new(self.address).call(&TestRequest::post("/").json(arguments.to_string())).await;
+        let id =
+            serde_json::from_value::<Result<Value, String>>(response.expect("response").json()).expect("result")?;
         Ok(id.as_str().unwrap_or_else(|| panic!("the client mistook a failure for success: {arguments}")).to_owned())
     }
 
     pub(super) async fn stop(self) {
-        if let Self::Server(process, _) = self {
-            applications::stop(*process).await;
-        }
+        applications::stop(self.process).await;
     }
-}
-
-/// Runs a shell example with `arguments` as environment variables. Returns the order's ID, or the
-/// script's stderr if it fails.
-async fn run_script(script: &str, arguments: &Value) -> Result<Value, String> {
-    let mut command = tokio::process::Command::new("/bin/sh");
-    let curl = tool_directory("curl").expect("curl is installed");
-    command.args(["-c", script]).env_clear().env("PATH", format!("{}/bin:/usr/bin:/bin", curl.display()));
-    for (name, value) in arguments.as_object().expect("object") {
-        command.env(name.to_uppercase(), value.to_string().trim_matches('"'));
-    }
-    let output = command.kill_on_drop(true).output().await.expect("run script");
-    if !output.status.success() {
-        return Err(String::from_utf8_lossy(&output.stderr).into_owned());
-    }
-    Ok(serde_json::from_slice::<Value>(&output.stdout).expect("JSON")["id"].take())
 }

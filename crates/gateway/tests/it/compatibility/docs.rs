@@ -13,6 +13,7 @@ pub(super) fn pinned(package: &str) -> String {
     let (file, prefix) = match registry {
         "pypi" => ("crates/testkit/apps/requirements.txt", format!("\n{name}==")),
         "npm" => ("crates/testkit/apps/package.json", format!("\"{name}\": \"")),
+        "cargo" => ("Cargo.lock", format!("name = \"{name}\"\nversion = \"")),
         "conda" => ("xtask/src/tools.rs", format!("\"{name}=")),
         _ => return format!("{name} (not pinned)"),
     };

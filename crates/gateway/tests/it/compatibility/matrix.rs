@@ -1,7 +1,7 @@
 //! Runs every scenario with every client.
 //!
 //! The full tier combines each client with each framework, with and without nginx. The default tier
-//! gives each client one of those six deployments, chosen so that all six are used.
+//! gives each client one of those six deployments.
 //!
 //! A key's prefix controls the application: `slow` waits for `Application::finish`, `invalid` gets 422
 //! and `redirect` gets 307.
@@ -12,7 +12,10 @@ use futures_util::future::join_all;
 use oncekey_testkit::{Process, TEST_TIMEOUT, by_tier, free_address};
 
 use super::applications::{Application, AuthService, Framework, LocalServer, stop};
-use super::clients::{AXIOS, CURL, Driver, FETCH, Library, Order, REQUESTS, STRIPE_NODE, STRIPE_PYTHON, YOOKASSA};
+use super::clients::{
+    AXIOS_RETRY, Driver, FETCH, HTTPX_RETRIES, KY, Library, Order, REQUESTS, STRIPE_NODE, STRIPE_PYTHON, URLLIB3,
+    YOOKASSA,
+};
 use super::docs;
 use super::proxies::{Proxy, Software};
 use crate::gateway::harness::{Gateway, UPSTREAM_FROM_SETTINGS};
@@ -21,7 +24,7 @@ use crate::gateway::harness::{Gateway, UPSTREAM_FROM_SETTINGS};
 const KEY_REUSED: &[&str] = &["409", "already used for a different request"];
 
 /// The clients that the documentation must show. Each has a test below.
-const LIBRARIES: &[Library] = &[STRIPE_PYTHON, STRIPE_NODE, YOOKASSA, REQUESTS, AXIOS, CURL, FETCH];
+const LIBRARIES: &[Library] = &[STRIPE_PYTHON, STRIPE_NODE, YOOKASSA, REQUESTS, FETCH];
 
 #[tokio::test]
 async fn stripe_python_executes_each_order_once() {
@@ -40,17 +43,7 @@ async fn yookassa_executes_each_order_once() {
 
 #[tokio::test]
 async fn requests_executes_each_order_once() {
-    Box::pin(run_scenarios(REQUESTS, (Framework::FastApi, Ingress::Direct))).await;
-}
-
-#[tokio::test]
-async fn axios_executes_each_order_once() {
-    Box::pin(run_scenarios(AXIOS, (Framework::Django, Ingress::Nginx))).await;
-}
-
-#[tokio::test]
-async fn curl_executes_each_order_once() {
-    Box::pin(run_scenarios(CURL, (Framework::FastApi, Ingress::Nginx))).await;
+    Box::pin(run_scenarios(REQUESTS, (Framework::FastApi, Ingress::Nginx))).await;
 }
 
 #[tokio::test]
@@ -91,7 +84,7 @@ const SCENARIOS: [(Scenario, &str); 7] = [
 fn limitation(library: Library, scenario: Scenario) -> Option<&'static str> {
     match scenario {
         Scenario::Timeout if library == YOOKASSA => Some("has no timeout"),
-        Scenario::Redirect if library == STRIPE_NODE => Some("does not follow"),
+        Scenario::Redirect if [STRIPE_NODE, REQUESTS, FETCH].contains(&library) => Some("does not follow"),
         _ => None,
     }
 }
@@ -107,7 +100,9 @@ fn reference_lists_the_scenarios() {
 
 #[test]
 fn reference_lists_the_pinned_versions() {
-    let clients = LIBRARIES.iter().map(|library| (library.name, library.packages));
+    let libraries = LIBRARIES.iter().chain(&[URLLIB3, HTTPX_RETRIES, KY, AXIOS_RETRY]);
+    let clients = libraries.map(|library| (library.name, library.packages));
+    let clients = clients.chain([("reqwest-retry", &["cargo:reqwest-retry", "cargo:reqwest"][..])]);
     let software = clients.chain(Framework::ALL.map(Framework::name_and_packages)).chain([
         Framework::Mcp.name_and_packages(),
         ("Vendor SDKs", &["pypi:openai", "pypi:anthropic", "pypi:google-auth", "pypi:boto3"]),
@@ -139,7 +134,7 @@ async fn run_scenarios(library: Library, default: (Framework, Ingress)) {
                 (Scenario::RollingRestart, _) => deployment.rolling_restart().await,
             }
         }
-        if [REQUESTS, AXIOS, CURL, FETCH].contains(&library) {
+        if [REQUESTS, FETCH].contains(&library) {
             deployment.in_progress().await;
         }
         if library == FETCH {

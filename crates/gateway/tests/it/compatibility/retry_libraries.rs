@@ -1,0 +1,118 @@
+//! Runs the guide's settings for retry libraries against the gateway.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::join_all;
+use oncekey_testkit::{Process, TestRequest, free_address};
+use serde_json::Value;
+
+use super::applications::{Application, Framework};
+use super::clients::{AXIOS_RETRY, HTTPX_RETRIES, KY, Order, URLLIB3};
+use super::ingress::Fate::{self, Answered, Held, Lost};
+use super::ingress::Ingress;
+use crate::gateway::harness::Gateway;
+
+mod reqwest_example {
+    include!("../../compatibility/reqwest_retry.rs");
+
+    pub(super) async fn create_order(base_url: &str, key: &str) -> std::result::Result<String, String> {
+        let client = with_retries(reqwest::Client::builder().no_proxy().build().expect("build client"));
+        let response = post(&client, &format!("{base_url}/orders"), key, super::BODY.to_owned()).await;
+        let response = response.map_err(|error| error.to_string())?;
+        if response.status() != 200 {
+            return Err(format!("status code {}", response.status()));
+        }
+        let order: super::Value = serde_json::from_slice(&response.bytes().await.expect("body")).expect("JSON");
+        Ok(order["id"].as_str().expect("ID").to_owned())
+    }
+}
+
+const BODY: &str = r#"{"amount":1200}"#;
+
+/// What the first attempt of each key meets. `Held` lasts until the library's own timeout.
+const FAULTS: [(&str, Fate); 5] = [
+    ("lost", Lost),
+    ("timeout", Held),
+    ("rate-limited", Answered(429, &[("retry-after", "1")])),
+    ("unrecorded-error", Answered(500, &[])),
+    ("proxy-error", Answered(502, &[])),
+];
+
+struct Deployment {
+    application: Application,
+    _replica: Process,
+    /// Has the guide's `in_progress_status`.
+    gateway: Gateway,
+    /// Gateways on the same store with the default statuses, of the gateway and of the Python package.
+    controls: Vec<(&'static str, Gateway)>,
+}
+
+impl Deployment {
+    async fn start() -> Self {
+        let (application, address) = (Application::new(Framework::Express), free_address().expect("allocate port"));
+        let replica = application.start_replica(address).await;
+        let upstream = format!("http://{address}");
+        let settings = format!("{}scope = ['static:shop']\nduplicate_wait = '0s'", KY.settings());
+        let gateway = Gateway::start(&upstream, &settings).await;
+        let mut controls = Vec::new();
+        for status in ["202", "409"] {
+            controls.push((status, gateway.start_peer(&upstream, &settings.replace("503", status)).await));
+        }
+        Self { application, _replica: replica, gateway, controls }
+    }
+
+    /// `create` takes a base URL and a key, and returns the order's ID.
+    async fn check(&self, library: &str, create: impl AsyncFn(&str, &str) -> Result<String, String>) {
+        let recovers = async |(name, fate): (&str, Fate)| {
+            let key = format!("{name}-{library}");
+            let ingress = Ingress::start(self.gateway.address, &[fate]).await;
+            create(&ingress.url, &key).await.expect(&key);
+            assert_eq!(self.application.executions(&key), 1, "{key}");
+        };
+        tokio::join!(join_all(FAULTS.map(recovers)), self.check_in_progress(library, &create));
+    }
+
+    async fn check_in_progress(&self, library: &str, create: &impl AsyncFn(&str, &str) -> Result<String, String>) {
+        let key = format!("slow-{library}");
+        let request = TestRequest::post("/orders").key(&key).json(BODY);
+        let _original = self.gateway.send_in_background(&request);
+        self.application.wait_for_execution(&key).await;
+        for (status, gateway) in &self.controls {
+            let error = create(&format!("http://{}", gateway.address), &key).await.expect_err(library);
+            assert!(error.contains(&format!("status code {status}")), "{library}: {error}");
+        }
+        let ingress = Ingress::start(self.gateway.address, &[]).await;
+        let (result, ()) = tokio::join!(create(&ingress.url, &key), async {
+            ingress.wait_for_responses(1).await;
+            self.application.finish(&key);
+        });
+        assert_eq!(Value::from(result.expect(library)), self.gateway.send(&request).await.json()["id"]);
+        assert_eq!(self.application.executions(&key), 1, "{key}");
+    }
+}
+
+#[tokio::test]
+async fn each_library_gets_its_one_order_and_needs_503() {
+    let deployment = Deployment::start().await;
+    let others = [URLLIB3, HTTPX_RETRIES, KY, AXIOS_RETRY].map(async |library| {
+        let client = library.start(None).await;
+        deployment.check(library.name, async |url, key| client.create_as_printed(Order::new(url, key)).await).await;
+    });
+    let reqwest = deployment.check("reqwest-retry", async |url, key| reqwest_example::create_order(url, key).await);
+    tokio::join!(join_all(others), Box::pin(reqwest));
+}
+
+#[tokio::test]
+async fn axios_interceptor_must_keep_the_key() {
+    const KEEPS: &str = r#"config.headers["Idempotency-Key"] ??= crypto.randomUUID()"#;
+    assert!(oncekey_testkit::docs::read("docs/guides/clients.md").contains(KEEPS));
+    let deployment = Deployment::start().await;
+    for (statement, orders) in [(KEEPS.to_owned(), 1), (KEEPS.replace("??=", "="), 2)] {
+        let interceptor = format!("api.interceptors.request.use((config) => {{ {statement}; return config; }});");
+        let client = AXIOS_RETRY.start_variant(&(AXIOS_RETRY.example() + &interceptor)).await;
+        let ingress = Ingress::start(deployment.gateway.address, &[Lost]).await;
+        client.create_as_printed(Order::new(&ingress.url, "")).await.expect("order");
+        let keys: BTreeSet<_> = ingress.requests().into_iter().map(|(key, _)| key).collect();
+        assert_eq!(keys.iter().map(|key| deployment.application.executions(key)).sum::<usize>(), orders, "{statement}");
+    }
+}
