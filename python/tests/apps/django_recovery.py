@@ -37,8 +37,10 @@ from rest_framework.response import Response  # noqa: E402
 from oncekey.django import idempotent  # noqa: E402
 
 
-class UnavailableError(APIException):
-    status_code = 503
+class StatusError(APIException):
+    def __init__(self, status: int) -> None:
+        super().__init__()
+        self.status_code = status
 
 
 def insert(request: Any) -> Response:
@@ -46,7 +48,7 @@ def insert(request: Any) -> Response:
     with connection.cursor() as cursor:
         cursor.execute(failures.INSERT.format(key))
         (order_id,) = cursor.fetchone()
-        cursor.execute(failures.before_commit(key, UnavailableError()))
+        cursor.execute(failures.before_commit(key, StatusError))
     transaction.on_commit(lambda: failures.after_commit(key))
     return Response({"id": order_id}, 201)
 

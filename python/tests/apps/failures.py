@@ -8,6 +8,7 @@ import resource
 import signal
 import threading
 import time
+from collections.abc import Callable
 from typing import Any
 
 import psycopg
@@ -32,15 +33,19 @@ def _execute(statement: Any, *parameters: object) -> list[Any]:
 
 
 def _take(key: str, name: str) -> bool:
-    return bool(_execute("DELETE FROM failures WHERE key = %s AND name = %s RETURNING name", key, name))
+    first = "SELECT min(id) FROM failures WHERE key = %s AND name = %s"
+    return bool(_execute(f"DELETE FROM failures WHERE id = ({first}) RETURNING name", key, name))
 
 
-def before_commit(key: str, unavailable: Exception) -> str:
-    """Fails a handler that has inserted its order, or returns the statement that it must run next."""
-    names = _execute("SELECT name FROM failures WHERE key = %s", key)
+def before_commit(key: str, error: Callable[[int], Exception]) -> str:
+    """Fails a handler that has inserted its order, or returns the statement that it must run next.
+
+    `error` makes the framework's exception for a status. Each attempt meets the next of its key's failures.
+    """
+    names = _execute("SELECT name FROM failures WHERE key = %s ORDER BY id", key)
     name = names[0][0] if names else None
     if name == "outage":
-        raise unavailable
+        raise error(503)
     if name is None or name == "kill_after_commit" or not _take(key, name):
         return "SELECT 1"
     match name:
@@ -57,6 +62,8 @@ def before_commit(key: str, unavailable: Exception) -> str:
             return "SELECT pg_advisory_xact_lock(2)"
         case "exception":
             raise RuntimeError("the handler failed")
+        case status if status.isdigit():
+            raise error(int(status))
         case "client_timeout":
             return "SELECT pg_advisory_xact_lock_shared(1)"
     return "SELECT 1"

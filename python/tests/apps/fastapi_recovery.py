@@ -32,9 +32,14 @@ idempotency = Idempotency(engine, scope=current_account)
 idempotency.init_app(api)
 
 
+def error(status: int) -> HTTPException:
+    """A declined card is final, even on a resumable route."""
+    return HTTPException(status, headers={"Oncekey-Outcome": "completed"} if status == 402 else None)
+
+
 async def insert(key: Key, db: Db) -> dict[str, int]:
     order_id = await db.scalar(text(failures.INSERT.format(key)))
-    await db.execute(text(failures.before_commit(key, HTTPException(503))))
+    await db.execute(text(failures.before_commit(key, error)))
     return {"id": order_id}
 
 

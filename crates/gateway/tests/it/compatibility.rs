@@ -10,6 +10,7 @@ mod guides;
 mod ingress;
 mod matrix;
 mod mcp;
+mod outcomes;
 pub(crate) mod proxies;
 mod redirects;
 mod restarts;

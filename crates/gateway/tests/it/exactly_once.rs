@@ -39,7 +39,7 @@ impl Sql {
     }
 
     /// Runs `SELECT count(*) FROM {rows}`. `rows` is a table name with an optional `WHERE` clause.
-    async fn count(&self, rows: &str) -> i64 {
+    pub(crate) async fn count(&self, rows: &str) -> i64 {
         let result = self.client.query_typed(&format!("SELECT count(*) FROM {rows}"), &[]).await.expect(rows);
         result[0].get(0)
     }
