@@ -179,8 +179,13 @@ def is_login_redirect(request: HttpRequest, response: HttpResponseBase) -> bool:
     location = urlsplit(response.get("Location", ""))
     if not {request.get_full_path(), request.build_absolute_uri()} & {*QueryDict(location.query).values()}:
         return False
-    with suppress(NoReverseMatch):
-        return bool(location.path == urlsplit(resolve_url(django_settings.LOGIN_URL)).path)
+    view = request.resolver_match.func if request.resolver_match else None
+    # Django's access decorators show their `login_url` since 5.1.
+    own_urls = [getattr(owner, "login_url", None) for owner in (view, getattr(view, "view_class", None))]
+    for login_url in filter(None, [django_settings.LOGIN_URL, *own_urls]):
+        with suppress(NoReverseMatch):
+            if location.path == urlsplit(resolve_url(login_url)).path:
+                return True
     return False
 
 

@@ -62,6 +62,7 @@ django.setup()
 from asgiref.sync import markcoroutinefunction, sync_to_async
 from django.contrib.auth import login
 from django.contrib.auth.decorators import login_required
+from django.contrib.auth.mixins import LoginRequiredMixin
 from django.contrib.auth.models import Group, User
 from django.core.checks import run_checks
 from django.core.management import call_command
@@ -502,8 +503,15 @@ class Requests(SignedIn):
         assert [is_replay(self.post("/api/guest")) for _ in range(2)] == [False, True]
 
     def test_redirect_to_the_login_page_frees_the_key_only_if_it_refuses_the_request(self) -> None:
+        class Members(LoginRequiredMixin, View):
+            login_url = "/shop/enter"
+            post = staticmethod(issue_token)
+
+        views = [login_required(issue_token), Members.as_view()]
+        if django.VERSION >= (5, 1):
+            views.append(login_required(issue_token, login_url="/shop/enter"))
         urls = (
-            path("api/members", login_required(issue_token)),
+            *(path(f"api/{number}", view) for number, view in enumerate(views)),
             path("api/sign-up", lambda _: HttpResponseRedirect(f"{settings.LOGIN_URL}?next=/welcome")),
         )
         for is_transactional in (False, True):
@@ -511,9 +519,10 @@ class Requests(SignedIn):
             with override_settings(ROOT_URLCONF=urls, ONCEKEY={**options, "SWEEP_INTERVAL": None}):
                 self.client.logout()
                 assert [is_replay(self.post("/api/sign-up", key="other")) for _ in range(2)] == [False, True]
-                assert self.post("/api/members").status_code == 302
+                post = [partial(self.post, f"/api/{number}", key=str(number)) for number in range(len(views))]
+                assert {each().status_code for each in post} == {302}
                 self.client.force_login(self.user)
-                self.check_retry("/api/members", "a", 200, [])
+                assert {(each().status_code, is_replay(each())) for each in post} == {(200, True)}
 
     def test_guest_cannot_choose_the_scope_of_a_user(self) -> None:
         token = Token.objects.create(user=User.objects.create(pk=12345678, username="bob"))
