@@ -77,8 +77,12 @@ pub(crate) fn original_response(mut head: response::Parts, body: ResponseBody) -
 }
 
 /// Builds a replay, or returns the problem that prevents it.
+///
+/// `retryable` means that the response is that of a `failed` attempt. It then gets no `Idempotent-Replayed`,
+/// because clients take a response with that header for the key's final one.
 pub(crate) fn replay_response(
     recorded: &RecordedResponse,
+    retryable: bool,
     pool: &MemoryPool,
     scope: &Scope,
     id: RecordId,
@@ -100,7 +104,11 @@ pub(crate) fn replay_response(
     *response.headers_mut() = recorded.headers.clone();
     retain(response.headers_mut(), |name| name != REQUEST_DIGEST && name != REDIRECT_NOTE);
     response.headers_mut().insert(OPERATION_ID, id.into());
-    response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
+    if retryable {
+        response.extensions_mut().insert(cors::SharedFailure);
+    } else {
+        response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
+    }
     Ok(response)
 }
 

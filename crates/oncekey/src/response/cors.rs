@@ -25,6 +25,10 @@ const EXPOSED_IF_GENERATED: &str = "Location, Preference-Applied, ETag, Stripe-S
 #[derive(Clone, Copy)]
 pub(crate) struct Generated;
 
+/// A response extension that marks the copy of a `failed` attempt's response, which no header identifies.
+#[derive(Clone, Copy)]
+pub(crate) struct SharedFailure;
+
 /// The origins whose pages may read replays and generated responses.
 ///
 /// The inner service still answers preflight requests and sets the CORS headers of its own
@@ -55,6 +59,10 @@ impl Cors {
 
     /// Replaces the CORS headers of a response with those for a request from `origin`.
     pub fn apply(&self, origin: Option<&HeaderValue>, headers: &mut HeaderMap) {
+        self.replace(origin, headers, !headers.contains_key(REPLAYED));
+    }
+
+    fn replace(&self, origin: Option<&HeaderValue>, headers: &mut HeaderMap, is_generated: bool) {
         // A replay has the headers of the first request, which may have come from another origin.
         retain(headers, |name| name != ACCESS_CONTROL_ALLOW_ORIGIN && name != ACCESS_CONTROL_ALLOW_CREDENTIALS);
         extend_list(headers, VARY, "Origin");
@@ -64,7 +72,7 @@ impl Cors {
             headers.insert(ACCESS_CONTROL_ALLOW_CREDENTIALS, HeaderValue::from_static("true"));
         }
         extend_list(headers, ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED);
-        if !headers.contains_key(REPLAYED) {
+        if is_generated {
             extend_list(headers, ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED_IF_GENERATED);
         }
     }
@@ -73,9 +81,12 @@ impl Cors {
     /// so for those this only adds oncekey's headers to `Access-Control-Expose-Headers`.
     pub(crate) fn update<B>(&self, origin: Option<&HeaderValue>, routes: &Routes, response: &mut Response<B>) {
         let is_generated = response.extensions().get::<Generated>().is_some();
+        let is_shared_failure = response.extensions().get::<SharedFailure>().is_some();
         let headers = response.headers_mut();
-        if is_generated || headers.contains_key(PROBLEM) || headers.contains_key(REPLAYED) {
-            self.apply(origin, headers);
+        if is_shared_failure || headers.contains_key(REPLAYED) {
+            self.replace(origin, headers, false);
+        } else if is_generated || headers.contains_key(PROBLEM) {
+            self.replace(origin, headers, true);
         } else if !headers.contains_key(OPERATION_ID) && !headers.contains_key(UNGUARDED) {
             // The request passed through, so the response has none of oncekey's headers to expose.
             return;

@@ -296,7 +296,7 @@ impl KeyedExchange {
             // This request waited for an attempt that failed, and that attempt's body was not stored.
             // `response-not-stored` would tell the client to give up, although a retry can execute again.
             RecordedBody::NotStored if retryable => Err(Problem::new(Code::InProgress)),
-            _ => replay_response(recorded, pool, scope, id),
+            _ => replay_response(recorded, retryable, pool, scope, id),
         };
         let mut response = replay.unwrap_or_else(|problem| {
             outcome = match problem.code {

@@ -13,6 +13,7 @@ use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, Uri, request};
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::record::Origin;
 use oncekey_core::redirect::MAX_REDIRECTS;
+use oncekey_core::response::RecordedBody;
 use oncekey_core::{EffectiveState, RecordId, Scope, State, effective_state};
 use oncekey_store::{RecordSnapshot, StoreError};
 use serde::Serialize;
@@ -259,7 +260,10 @@ impl LayerState {
     ) -> Response<ResponseBody> {
         let id = snapshot.record.identity.id();
         let scope = snapshot.record.identity.scope();
-        let problem = match (state, &snapshot.response) {
+        let has_failed = state == EffectiveState::Failed;
+        // `response-not-stored` would present a failure as final, although a retry executes again.
+        let recorded = snapshot.response.as_ref().filter(|sent| !has_failed || sent.body != RecordedBody::NotStored);
+        let problem = match (state, recorded) {
             (EffectiveState::Queued | EffectiveState::Processing | EffectiveState::Abandoned, _) => {
                 return accepted_response(route, &self.status_url(outer_uri(head).map(Uri::path), id), id, false);
             }
@@ -267,7 +271,7 @@ impl LayerState {
             (EffectiveState::Failed, None) if snapshot.record.transactional => Problem::new(Code::NotCommitted),
             (EffectiveState::Failed, None) => Problem::new(Code::UpstreamUnreachable),
             (_, None) => Problem::new(Code::RecordUnreadable),
-            (_, Some(recorded)) => match replay_response(recorded, &self.budget.responses, scope, id) {
+            (_, Some(recorded)) => match replay_response(recorded, has_failed, &self.budget.responses, scope, id) {
                 Ok(mut response) => {
                     // A response that an operator supplied may contain the route's key header,
                     // because the admin API does not know that header's name.

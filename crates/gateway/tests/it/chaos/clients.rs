@@ -123,11 +123,7 @@ impl Clients {
     async fn send(&self, key: Key, request: &TestRequest, node: usize, limit: Duration) -> Seen {
         let (sent, level) = (self.history.now(), self.nodes[node].level.get());
         let seen = match timeout(limit, Client::new(self.nodes[node].address).call(request)).await {
-            Ok(Ok(response)) => match Seen::new(&response) {
-                // A gateway's waiters share a failure that frees the key (W4). A recorded one would block it.
-                Seen::RecordedError if self.nodes[node].admin.is_some() => Seen::Nothing("shared 500".to_owned()),
-                seen => seen,
-            },
+            Ok(Ok(response)) => Seen::new(&response),
             Ok(Err(error)) => Seen::Nothing(error.to_string()),
             Err(_) => Seen::Nothing("timed out".to_owned()),
         };

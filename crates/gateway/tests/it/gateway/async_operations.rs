@@ -149,6 +149,7 @@ async fn worker_retries_retryable_status() {
     assert_eq!(upstream.executions("acc-1", "k"), 2);
     let last = gateway.send(&get(&format!("{url}/response"))).await;
     assert_eq!((last.status.as_u16(), last.header("x-serial")), (429, Some("2")));
+    assert!(!last.is_replay(), "the key can execute again");
 }
 
 #[tokio::test]

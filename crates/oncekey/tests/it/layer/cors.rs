@@ -48,6 +48,25 @@ async fn replay_has_cors_headers_only_for_allowed_origins() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn shared_failure_has_cors_headers_for_the_waiter() {
+    let (gate, upstream) =
+        gated(|_| Ok(Response::builder().status(429).header(ALLOW_ORIGIN, SHOP).body(full("")).unwrap()));
+    let cors = Cors::new([SHOP, ADMIN].map(|origin| origin.parse().unwrap()));
+    let service = builder().route(orders()).cors(cors).build().await.unwrap().layer().layer(upstream);
+    let mut clients = Vec::new();
+    for origin in [SHOP, ADMIN] {
+        let mut service = service.clone();
+        clients.push((origin, spawn(async move { send(&mut service, post("k"), origin).await })));
+        run_pending_tasks().await;
+    }
+    gate.notify_one();
+    for (origin, client) in clients {
+        let response = client.await.unwrap();
+        assert_eq!((response.status().as_u16(), header_values(&response, ALLOW_ORIGIN)), (429, vec![origin]));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn generated_responses_have_cors_headers() {
     let mut service = service(&[ADMIN]).await;
     let poll = |key| Request::get(format!("/oncekey/operations/{}", id(key))).header("X-Account-Id", "acc-1");

@@ -35,11 +35,11 @@ async fn waiters_receive_retryable_response() {
     let clients: Vec<_> = (0..3).map(|_| harness.spawn(order("k"))).collect();
     run_pending_tasks().await;
     gate.notify_one();
-    for (index, client) in clients.into_iter().enumerate() {
+    for client in clients {
         let response = client.await.unwrap();
         assert_eq!((response.status().as_u16(), response.body().as_ref()), (429, &b"busy"[..]));
         assert_eq!(header_values(&response, "Retry-After"), ["9"]);
-        assert_eq!(replayed(&response), index > 0);
+        assert!(!replayed(&response), "a client would take a replayed 4xx for the final answer");
     }
     gate.notify_one();
     assert_eq!(harness.send(order("k")).await.body(), "done");
