@@ -269,7 +269,10 @@ impl LayerState {
             }
             (EffectiveState::Unknown, _) => Problem::new(Code::OutcomeUnknown),
             (EffectiveState::Failed, None) if snapshot.record.transactional => Problem::new(Code::NotCommitted),
-            (EffectiveState::Failed, None) => Problem::new(Code::UpstreamUnreachable),
+            (EffectiveState::Failed, None) => Problem::with_detail(
+                Code::UpstreamUnreachable,
+                "The operation failed and has no stored response; send the request again with the same key.",
+            ),
             (_, None) => Problem::new(Code::RecordUnreadable),
             (_, Some(recorded)) => match replay_response(recorded, has_failed, &self.budget.responses, scope, id) {
                 Ok(mut response) => {

@@ -152,6 +152,18 @@ async fn worker_retries_retryable_status() {
     assert!(!last.is_replay(), "the key can execute again");
 }
 
+/// A client would take `response-not-stored` for a replay of the 429, and so for the key's final answer.
+#[tokio::test]
+async fn failure_without_a_stored_body_asks_for_a_retry() {
+    let (_upstream, gateway) = setup(&format!("{SETTINGS}max_attempts = 1\nmax_response_size = '1KiB'\n")).await;
+    let request = async_order("k").header("x-test-status", "429").header("x-test-body-bytes", "2048");
+    let url = location(&gateway.send(&request).await);
+    assert_eq!(wait_for_outcome(&gateway.client(), &url).await["status"], "failed");
+    let last = gateway.send(&get(&format!("{url}/response"))).await;
+    assert_problem(&last, 502, "upstream-unreachable");
+    assert_eq!(last.json()["retry"], "same-key");
+}
+
 #[tokio::test]
 async fn unknown_outcome_is_reported() {
     let (upstream, gateway) = setup(SETTINGS).await;
