@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use oncekey_core::policy::{Policy, RecoveryAction, ResponseClass};
-use oncekey_core::{Cause, EffectiveState, effective_state};
+use oncekey_core::{Cause, EffectiveState, Fingerprint, RecordedResponse, effective_state};
 use oncekey_store::{ExpectedRecord, RecordSnapshot};
 
 use super::mode::ExecutionMode;
@@ -54,6 +54,12 @@ pub(super) struct Reclaim {
 pub(super) fn is_running(found: &RecordSnapshot) -> bool {
     // A running record never expires, so the clock need not be trusted.
     effective_state(&found.record, found.now, found.owner_alive, false) == EffectiveState::Processing
+}
+
+/// Returns the response to replay, if the record is completed, unexpired and has this fingerprint.
+pub(super) fn completed_response(found: RecordSnapshot, fingerprint: &Fingerprint) -> Option<Arc<RecordedResponse>> {
+    let is_completed = effective_state(&found.record, found.now, found.owner_alive, true) == EffectiveState::Completed;
+    found.response.filter(|_| is_completed && found.record.fingerprint == *fingerprint)
 }
 
 /// Chooses the next action for a call that found a record. Does no I/O, clock reads or logging.

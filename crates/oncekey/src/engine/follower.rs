@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use oncekey_core::{Fingerprint, State};
 use tokio::time::{Instant, timeout_at};
 use tracing::{Instrument as _, Span};
 
 use super::call::Call;
+use super::decide::completed_response;
 use super::flight::{Flight, Phase};
 use super::mode::ExecutionMode;
 use super::node::Node;
@@ -61,10 +63,12 @@ impl<'a> Follower<'a> {
                 Phase::Claiming | Phase::AwaitingPermit => {}
                 _ if !is_same_request => return Some(Reply::KeyReused),
                 Phase::FailingOpen => {}
-                Phase::RunningElsewhere if enqueues => {
-                    return Some(Box::pin(self.node.accept_duplicate(self.call)).await);
+                running if enqueues => {
+                    let is_local = matches!(running, Phase::Executing(_));
+                    if let Some(reply) = Box::pin(self.answer_enqueue(&fingerprint, is_local)).await {
+                        return Some(reply);
+                    }
                 }
-                _ if enqueues => return Some(Reply::Accepted { newly_queued: false }),
                 Phase::Executing(_) | Phase::RunningElsewhere => self.has_waited = true,
             }
             if can_share_reply && self.slot.is_none() {
@@ -94,6 +98,22 @@ impl<'a> Follower<'a> {
                 return Some(Reply::InProgress);
             }
             check_delay = MAX_COMMIT_CHECK_DELAY.min(check_delay * 2);
+        }
+    }
+
+    /// Answers a call that would queue an operation which the flight shows as running.
+    ///
+    /// A flight ends only after its outcome is written, so a poll may already have shown that outcome to the client.
+    /// The record therefore decides. Returns `None` if it has ended without a response to replay. The call then waits
+    /// for the flight to end, and starts again.
+    async fn answer_enqueue(&self, fingerprint: &Fingerprint, is_local: bool) -> Option<Reply> {
+        match self.node.read(self.call.identity.id()).await {
+            Ok(None) => None,
+            Ok(Some(found)) if found.record.state != State::Processing => completed_response(found, fingerprint)
+                .map(|response| Reply::Replayed { response, waited: false, retryable: false }),
+            // This node's claim was granted, so it is known to be durable.
+            Ok(Some(_)) | Err(_) if is_local => Some(Reply::Accepted { newly_queued: false }),
+            Ok(Some(_)) | Err(_) => Some(self.node.accept_duplicate(self.call).await),
         }
     }
 }

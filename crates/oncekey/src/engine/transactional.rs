@@ -8,6 +8,7 @@ use oncekey_store::RecordSnapshot;
 use tokio::time::{sleep, timeout};
 
 use super::backoff;
+use super::decide::completed_response;
 use super::node::Node;
 use super::reply::Reply;
 use super::settle::{Granted, Settlement};
@@ -22,11 +23,7 @@ pub(super) const MISSING_COMMIT: Event = Event::MarkUnknown(Cause::NotCommitted)
 /// ends, which takes until `upstream_timeout` if the application hangs.
 pub(super) async fn find_commit(node: &Node, id: RecordId, fingerprint: &Fingerprint) -> Option<Reply> {
     let Ok(Ok(Some(found))) = timeout(COMMIT_CHECK_TIMEOUT, node.read(id)).await else { return None };
-    let is_replayable = found.record.state == State::Completed
-        && found.record.fingerprint == *fingerprint
-        && found.record.times.expires.is_some_and(|expires| expires > found.now);
-    let response = found.response.filter(|_| is_replayable)?;
-    Some(Reply::Replayed { response, waited: true, retryable: false })
+    completed_response(found, fingerprint).map(|response| Reply::Replayed { response, waited: true, retryable: false })
 }
 
 /// Polls until the record is no longer `processing` with this token. The first read normally finds the commit.

@@ -15,7 +15,7 @@ use oncekey_store::{OperationLocks, QueuedRequest, StoreHandle};
 use oncekey_testkit::store::{Fault, Op, advance_time};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::engine::fixture::{
     Fixture, PAST_DEADLINE, PAST_LEASE, join, long_wait_policy, run_until_idle, send, settings, spawn, start_gated,
@@ -27,6 +27,7 @@ struct MemoryLocks {
     held: Arc<Mutex<HashMap<RecordId, Lock>>>,
     unlocked: Arc<Notify>,
     loses_unlocks: bool,
+    unlock_delay: Option<Duration>,
 }
 
 #[derive(Clone)]
@@ -42,6 +43,9 @@ impl OperationLocks for MemoryLocks {
     }
 
     async fn unlock(&self, id: RecordId, _: &[u8]) {
+        if let Some(delay) = self.unlock_delay {
+            sleep(delay).await;
+        }
         if !self.loses_unlocks {
             self.held.lock().remove(&id);
             self.unlocked.notify_waiters();
@@ -206,6 +210,25 @@ async fn stale_lock_does_not_accept_an_operation() {
     let mode = ExecutionMode::Enqueue(QueuedRequest(Bytes::from_static(b"request")));
     assert_eq!(send(&peer, Call { mode, ..upstream.call_with_policy("k", long_wait_policy()) }).await, "accepted");
     assert!(fixture.snapshot("k").await.is_some());
+}
+
+/// A poll reads the record, so a client can know the outcome while the owner is still freeing its lock.
+#[tokio::test(start_paused = true)]
+async fn queued_request_gets_an_outcome_that_is_written_before_the_unlock() {
+    for (behavior, expected) in
+        [(Behavior::COMPLETE, "replay run 1"), (Behavior::FAIL, "accepted"), (Behavior::Disconnect, "unknown")]
+    {
+        let (fixture, upstream) = (Fixture::new(), Upstream::new());
+        let locks = MemoryLocks { unlock_delay: Some(Duration::from_secs(1)), ..MemoryLocks::default() };
+        let [owner, _] = nodes(&fixture, fixture.store.clone().into(), &locks).await;
+        let (first, gate) = start_gated(&owner, &upstream, upstream.call("k"), behavior).await;
+        gate.open();
+        run_until_idle().await;
+        assert!(!first.is_finished());
+
+        let mode = ExecutionMode::Enqueue(QueuedRequest(Bytes::from_static(b"request")));
+        assert_eq!(send(&owner, Call { mode, ..upstream.call_with_policy("k", long_wait_policy()) }).await, expected);
+    }
 }
 
 #[tokio::test(start_paused = true)]
