@@ -18,18 +18,19 @@ const TEXT_WORDS: [&str; 7] = ["comment", "description", "memo", "message", "not
 
 pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
     let template = session.template;
-    let Some((position, body)) = template.content_type().and_then(|media| change_body(media, &template.body)) else {
-        return Err(Verdict::inconclusive(
-            "The request has no value that verify can change safely.",
-            "Pass a request with an `amount`, `quantity`, `description` or `note` in a JSON or form body with --request FILE.",
-        ));
+    let changed = template.content_type().and_then(|media| change_body(media, &template.body));
+    let has_changed_value = changed.is_some();
+    let (subject, body) = match changed {
+        Some((position, body)) => (format!("The same key with a different {}", quote(&position)), body),
+        None => ("The same key with an extra member".to_owned(), add_member(&template.body).ok_or_else(no_safe_value)?),
     };
-    let subject = format!("The same key with a different {}", quote(&position));
     let (request, original) = session.execute().await?;
     let reused = session.send(&Request { body: body.clone(), ..request }).await?;
     let response = &reused.response;
     if session.is_result(response) {
         let (effect, risk) = match session.evidence.compare(&original, &reused) {
+            // A server may rightly ignore a member that it does not know.
+            Execution::Same | Execution::Unknown if !has_changed_value => return Err(no_safe_value()),
             Execution::Same => (
                 "got the first request's response",
                 "A client that reuses a key by mistake is told that its second operation succeeded, although it \
@@ -75,6 +76,21 @@ pub(super) async fn check(session: &mut Session<'_>) -> Outcome {
     Ok(format!("{subject} was rejected with {response}."))
 }
 
+fn no_safe_value() -> Verdict {
+    Verdict::inconclusive(
+        "The request has no value that verify can change safely.",
+        "Pass a request with an `amount`, `quantity`, `description` or `note` in a JSON or form body with --request FILE.",
+    )
+}
+
+/// Adds a member that means nothing to a JSON object.
+fn add_member(body: &[u8]) -> Option<Bytes> {
+    let text = str::from_utf8(body).ok().filter(|text| fields::json(text).is_some())?;
+    let members = text.trim_start().strip_prefix('{')?;
+    let separator = if members.trim() == "}" { "" } else { "," };
+    Some(format!(r#"{{"oncekey_verify":true{separator}{members}"#).into())
+}
+
 /// Changes the last digit of an amount, or adds a period to a free text. Returns the value's position and
 /// the new body. Any other value could name a recipient, an account or a resource, to which the changed
 /// request would then write.
@@ -116,6 +132,18 @@ fn is_text(field: &Field<'_>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn member_is_added_only_to_a_json_object() {
+        for (body, expected) in [
+            (r#" {"item": "book"}"#, Some(r#"{"oncekey_verify":true,"item": "book"}"#)),
+            ("{ }", Some(r#"{"oncekey_verify":true }"#)),
+            (r#"["book"]"#, None),
+            ("{book", None),
+        ] {
+            assert_eq!(add_member(body.as_bytes()).as_deref(), expected.map(str::as_bytes), "{body}");
+        }
+    }
 
     #[test]
     fn one_harmless_value_is_changed() {

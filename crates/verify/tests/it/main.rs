@@ -183,6 +183,19 @@ async fn profile_requires_its_mismatch_status() {
 }
 
 #[tokio::test]
+async fn request_without_an_amount_gets_an_extra_member() {
+    let cases = [(Fault::None, Pass), (Fault::IgnoresBody, Inconclusive), (Fault::BodyInKey, Fail)];
+    join_all(cases.map(async |(fault, status)| {
+        let server = Api::start(Style::Plain, fault).await;
+        let request = http::Request::post("/orders").header("content-type", "application/json");
+        let request = request.body(Bytes::from_static(br#"{"item": "book"}"#)).unwrap();
+        let report = run(with_two_callers(&server).request(request)).await;
+        assert_eq!(finding(&report, Check::KeyReused).status, status, "{report}");
+    }))
+    .await;
+}
+
+#[tokio::test]
 async fn validation_error_is_not_taken_for_a_mismatch() {
     let server = Api::start(Style::FixedAmount, Fault::IgnoresBody).await;
     let report = run(with_two_callers(&server)).await;
