@@ -132,8 +132,10 @@ pub(crate) enum Command {
     /// Run a local demo: a sample orders API behind the gateway
     Demo(DemoArguments),
     /// Validate a configuration and print the effective settings with their sources
+    #[command(arg = flag("--config"))]
     CheckConfig {
-        /// The configuration file [default: $ONCEKEY_CONFIG]
+        /// The same as --config
+        #[arg(conflicts_with = "--config")]
         file: Option<PathBuf>,
     },
     /// Check that the gateway could start and reach its store and upstream

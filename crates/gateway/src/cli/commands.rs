@@ -24,8 +24,8 @@ pub(crate) async fn run(arguments: Arguments) -> Result<(), Error> {
         stdin: input.as_mut().map(|input| input as &mut dyn BufRead),
         json,
     };
-    if let Command::CheckConfig { file } = &command {
-        sources.file.clone_from(file);
+    if let Command::CheckConfig { file: Some(file) } = &command {
+        sources.file = Some(file.clone());
     }
     if command.takes_config() && sources.file.is_none() {
         sources.file = sources.environment.config_file();

@@ -36,6 +36,7 @@ fn invalid_arguments_are_usage_errors() {
         &["records", "purge"],
         &["records", "resolve", "0f0e0d0c-0b0a-8908-8706-050403020100"],
         &["check-config", "a", "b"],
+        &["check-config", "a", "--config", "b"],
         &["--log-level", "inof", "check-config"],
         &["--log-format", "xml", "check-config"],
     ] {
@@ -59,7 +60,7 @@ fn check_config_output_round_trips() {
     assert!(stdout(&first).contains("# environment ONCEKEY_DUPLICATE_WAIT\n"));
 
     let printed = write_file(directory.path(), "printed.toml", stdout(&first));
-    let second = run(&["check-config", &printed]);
+    let second = run(&["check-config", "--config", &printed]);
     let strip_comments = |output: &Output| -> Vec<String> {
         stdout(output).lines().map(|line| line.split("  # ").next().unwrap_or(line).trim_end().to_owned()).collect()
     };
