@@ -58,6 +58,7 @@ def problem(
     is_recoverable: bool,
     profile: str,
     in_progress_status: int,
+    as_page: bool,
 ) -> tuple[int, str, bytes, bool]:
     """Returns a problem's status, media type and body, and whether the response needs `Retry-After`."""
 

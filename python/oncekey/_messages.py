@@ -24,6 +24,11 @@ class Request:
     body: bytes | None = b""  # None if it exceeds `max_request_size`. Empty if it is not needed.
     is_truncated: bool = False  # Whether the connection ended before the body did.
 
+    @property
+    def is_navigation(self) -> bool:
+        """Whether a browser will show the response as a page."""
+        return (b"sec-fetch-mode", b"navigate") in self.headers
+
     def may_have_key(self, settings: Settings) -> bool:
         """Returns whether oncekey needs the body, either to find the key or to fingerprint the request."""
         if not settings.enabled or settings.gateway:
@@ -74,7 +79,7 @@ class ProblemError(Exception):
     is_recoverable: bool = False  # Whether a retry may execute, although the code is usually final.
     retry_after: int = 2  # In seconds. It is sent only if a retry may help.
 
-    def render(self, settings: Settings, operation_id: str | None = None) -> Response:
+    def render(self, settings: Settings, operation_id: str | None = None, *, as_page: bool = False) -> Response:
         status, media_type, body, is_transient = _core.problem(
             self.code,
             self.detail,
@@ -83,6 +88,7 @@ class ProblemError(Exception):
             self.is_recoverable,
             settings.profile,
             settings.in_progress_status,
+            as_page,
         )
         headers = [
             (b"content-type", media_type.encode()),

@@ -12,7 +12,7 @@ mod _core {
     use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
     use oncekey_core::fingerprint::{Body, RequestParts};
     use oncekey_core::policy::{RecordingPolicy, ResponseClass, Specificity, StatusSet, merge_status_lists};
-    use oncekey_core::problem::{Code, ProblemFormat, Profile};
+    use oncekey_core::problem::{Code, PAGE_MEDIA_TYPE, ProblemFormat, Profile};
     use oncekey_core::response::{RecordedBody, strip_reserved};
     use oncekey_core::sql::{self, Schema};
     use oncekey_core::{
@@ -229,6 +229,7 @@ mod _core {
     type Rendered = (u16, &'static str, Vec<u8>, bool);
 
     #[pyfunction]
+    #[expect(clippy::too_many_arguments, reason = "a Python class for them would have no other use")]
     fn problem(
         code: &str,
         detail: Option<String>,
@@ -237,6 +238,7 @@ mod _core {
         is_recoverable: bool,
         profile: &str,
         in_progress_status: u16,
+        as_page: bool,
     ) -> PyResult<Rendered> {
         let code = Code::ALL.into_iter().find(|known| known.as_str() == code).ok_or_else(|| invalid("unknown code"))?;
         let profile = Profile::ALL.into_iter().find(|known| known.name() == profile);
@@ -250,8 +252,12 @@ mod _core {
         };
         problem.operation_id = operation_id.map(str::parse).transpose().map_err(invalid)?;
         problem.original_status = original_status.map(StatusCode::from_u16).transpose().map_err(invalid)?;
-        let body = problem.body(&format, None);
-        Ok((format.status(code).as_u16(), problem.media_type(&format), body, problem.is_transient))
+        let (media_type, body) = if as_page {
+            (PAGE_MEDIA_TYPE, problem.page().into_bytes())
+        } else {
+            (problem.media_type(&format), problem.body(&format, None))
+        };
+        Ok((format.status(code).as_u16(), media_type, body, problem.is_transient))
     }
 
     #[pyfunction]

@@ -58,6 +58,15 @@ def test_bad_input_gets_a_problem(route: Route) -> None:
     assert route.database.entries(key) == []
 
 
+def test_navigation_gets_a_problem_as_a_page(route: Route) -> None:
+    key = unique()
+    assert route.post(key, "insert order", sec_fetch_mode="navigate").status_code == 201
+    for mode, media_type in [("cors", "application/problem+json"), ("navigate", "text/html; charset=utf-8")]:
+        response = route.post(key, "insert other", sec_fetch_mode=mode)
+        assert (problem(response), response.headers["content-type"]) == ((409, "key-reused"), media_type)
+    assert "<h1>This form was already sent</h1>" in response.text
+
+
 def test_large_body_is_refused(route: Route) -> None:
     headers = {"x-account": "alice", "idempotency-key": unique(), "content-type": "application/json"}
     body = json.dumps({"tag": "x" * 1024 * 1024, "steps": "insert order"})

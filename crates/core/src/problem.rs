@@ -1,10 +1,11 @@
-//! Error responses for clients, serialized as RFC 9457 problem details.
+//! Error responses for clients, serialized as RFC 9457 problem details or as an HTML page.
 //!
 //! [`Code`] identifies the problem, and [`ProblemFormat`] selects its status and type URI. The HTTP
 //! layer adds the headers.
 
 mod code;
 mod format;
+mod page;
 mod profile;
 mod providers;
 
@@ -18,6 +19,7 @@ use crate::{KeyError, RecordId, ScopeError};
 
 pub use code::{Code, Retry};
 pub use format::{DEFAULT_TYPE_BASE, ProblemFormat};
+pub use page::{PAGE_MEDIA_TYPE, is_navigation};
 pub use profile::Profile;
 
 /// An error reported to a client. It never contains a body, credential or key.

@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use http::header::ORIGIN;
 use http::{Request, Response, request};
 use http_body::Body;
+use oncekey_core::problem::is_navigation;
 use tower::{Layer, Service};
 
 use crate::body::budget::MemoryBudget;
@@ -19,6 +20,7 @@ use crate::request::auth::{ForwardAuth, WithoutForgedTrailers, remove_forged_hea
 use crate::request::key::{has_body_key, is_keyed_write, needs_body, read_head_key};
 use crate::request::uri::{find_route, original_uri};
 use crate::response::cors::Cors;
+use crate::response::show_problem_as_page;
 use crate::route::table::{RouteError, Routes};
 use crate::service::keyed::{KeyedExchange, resume};
 use crate::service::operations::{self, OperationQuery};
@@ -178,7 +180,8 @@ where
     fn call(&mut self, request: Request<B>) -> Self::Future {
         let access = self.shared.access_log.then(|| Arc::new(AccessLogEntry::new(request.method())));
         let cors = self.shared.cors.clone();
-        if access.is_none() && cors.is_none() {
+        let wants_page = is_navigation(request.headers());
+        if access.is_none() && cors.is_none() && !wants_page {
             return self.route_request(request, None);
         }
         let origin = request.headers().get(ORIGIN).cloned();
@@ -186,6 +189,9 @@ where
         let response = self.route_request(request, access.clone());
         Box::pin(async move {
             let mut response = response.await?;
+            if wants_page {
+                show_problem_as_page(&mut response);
+            }
             if let Some(cors) = cors {
                 cors.update(origin.as_ref(), &routes, &mut response);
             }

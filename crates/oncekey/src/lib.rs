@@ -123,7 +123,7 @@ pub use oncekey_store::{MemoryStore, StoreError, StoreHandle, SystemClock};
 pub use request::auth::ForwardAuth;
 pub use request::key::Inspection;
 pub use response::cors::{AllowedOrigin, Cors, InvalidOriginError};
-pub use response::problem_response;
+pub use response::{problem_response, show_problem_as_page};
 pub use route::scope::{InvalidScope, ScopeExtractor};
 pub use route::table::{RouteError, Routes};
 pub use route::{AsyncMode, ResponseOptions, Route};

@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, RETRY_AFTER, TRAILER, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Version, response};
-use oncekey_core::problem::{Code, Problem, Profile};
+use oncekey_core::problem::{Code, PAGE_MEDIA_TYPE, Problem, Profile};
 use oncekey_core::response::{RecordedBody, retain};
 use oncekey_core::{RecordId, RecordedResponse, Scope, claim_header};
 
@@ -120,6 +120,7 @@ pub fn problem_response(
 ) -> Response<ResponseBody> {
     let mut response = Response::new(ResponseBody::whole(Bytes::from(problem.body(options.format(), retry_after))));
     *response.status_mut() = problem.status(options.format());
+    response.extensions_mut().insert(problem.clone());
     let headers = response.headers_mut();
     headers.clone_from(options.headers());
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(problem.media_type(options.format())));
@@ -140,6 +141,13 @@ pub fn problem_response(
         headers.insert(RETRY_AFTER, retry_after_value(retry_after));
     }
     response
+}
+
+/// Gives a response from [`problem_response`] an HTML page as its body. Any other response is left as it is.
+pub fn show_problem_as_page(response: &mut Response<ResponseBody>) {
+    let Some(problem) = response.extensions_mut().remove::<Problem>() else { return };
+    *response.body_mut() = ResponseBody::whole(problem.page().into());
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(PAGE_MEDIA_TYPE));
 }
 
 /// Rounds up to whole seconds. The minimum is 1, because 0 would invite a retry storm.

@@ -172,7 +172,8 @@ class Execution(ABC):
     def reject(self, problem: ProblemError) -> Response:
         self._count(_PROBLEM_OUTCOMES.get(problem.code, "rejected"))
         _metrics.problems.labels(self.route, problem.code).inc()
-        response = problem.render(self.settings, self._identity.operation_id if self._identity else None)
+        operation_id = self._identity.operation_id if self._identity else None
+        response = problem.render(self.settings, operation_id, as_page=self.request.is_navigation)
         response.headers += self._own_headers()
         return response
 

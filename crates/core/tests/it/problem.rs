@@ -178,3 +178,26 @@ fn yookassa_profile_uses_its_own_format() {
     });
     assert_eq!((missing.media_type(&format), body_with(&missing, &format)), ("application/json", expected));
 }
+
+#[test]
+fn page_has_no_script_and_omits_the_detail() {
+    let id = RecordId::from_bytes([7; 16]);
+    for code in Code::ALL {
+        let page = Problem::with_detail(code, "<script>from the request").with_operation_id(id).page();
+        assert!(!page.contains("<script") && !page.contains("from the request"), "{page}");
+        assert!(page.contains(code.as_str()) && page.contains(&id.to_string()), "{page}");
+    }
+}
+
+/// A reload repeats the key, and a new form does not. Advising the wrong one loses or repeats an operation.
+#[test]
+fn page_advises_a_reload_exactly_if_a_retry_may_succeed() {
+    let others =
+        [Problem::recoverable_unknown(), Problem::unrecorded_unknown("it was lost"), Problem::body_incomplete("cut")];
+    for problem in Code::ALL.map(Problem::new).into_iter().chain(others) {
+        let page = problem.page();
+        assert_eq!(page.contains("reload this page"), problem.is_retryable(), "{page}");
+        let was_refused = problem.retry.as_str() == "new-key" || problem.code == Code::KeyReused;
+        assert_eq!(page.contains("fill in the form again"), was_refused, "{page}");
+    }
+}

@@ -9,4 +9,4 @@ function findChromium() {
   return process.env.PATH.split(":").map((directory) => `${directory}/chromium`).find(existsSync);
 }
 
-module.exports = () => chromium.launch({ executablePath: findChromium() });
+module.exports = (options = {}) => chromium.launch({ executablePath: findChromium(), ...options });

@@ -7,8 +7,8 @@ use arc_swap::ArcSwap;
 use futures_util::future::BoxFuture;
 use http::header::ORIGIN;
 use http::{HeaderValue, Request, Response};
-use oncekey::{Cors, ResponseBody, ResponseOptions, Route, Routes, problem_response};
-use oncekey_core::problem::{Code, Problem};
+use oncekey::{Cors, ResponseBody, ResponseOptions, Route, Routes, problem_response, show_problem_as_page};
+use oncekey_core::problem::{Code, Problem, is_navigation};
 
 use super::body::ClientBody;
 use crate::upstream::UpstreamError;
@@ -84,6 +84,7 @@ impl ErrorResponses {
         RequestErrors {
             options: options.unwrap_or(&self.response_options),
             retry_after: self.retry_after,
+            wants_page: is_navigation(request.headers()),
             cors: self.cors.as_ref().map(|cors| (cors, request.headers().get(ORIGIN).cloned())),
         }
     }
@@ -93,6 +94,7 @@ impl ErrorResponses {
 pub(super) struct RequestErrors<'a> {
     options: &'a ResponseOptions,
     retry_after: Duration,
+    wants_page: bool,
     /// The CORS settings and the request's origin.
     cors: Option<(&'a Cors, Option<HeaderValue>)>,
 }
@@ -122,6 +124,9 @@ impl RequestErrors<'_> {
 
     fn problem(&self, problem: &Problem) -> Response<ResponseBody> {
         let mut response = problem_response(problem, self.options, Some(self.retry_after));
+        if self.wants_page {
+            show_problem_as_page(&mut response);
+        }
         if let Some((cors, origin)) = &self.cors {
             cors.apply(origin.as_ref(), response.headers_mut());
         }

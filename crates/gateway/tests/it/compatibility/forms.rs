@@ -1,10 +1,10 @@
 //! Runs the form and the configuration of the forms guide in Chromium.
 
-use oncekey_testkit::{Process, TEST_TIMEOUT, free_address, node};
+use oncekey_testkit::{Process, TEST_TIMEOUT, TestRequest, free_address, node};
 
 use super::PROGRAMS;
 use super::docs::example;
-use crate::gateway::harness::Gateway;
+use crate::gateway::harness::{Gateway, assert_problem};
 
 #[tokio::test]
 async fn double_click_creates_one_account_and_signs_the_user_in() {
@@ -27,4 +27,22 @@ async fn double_click_creates_one_account_and_signs_the_user_in() {
     let mut browser = Process::start(&mut command).expect("start Node.js");
     assert!(browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit").success());
     assert_eq!(browser.stdout().wait_for_eof().await, cases.map(|(_, outcome)| outcome));
+}
+
+#[tokio::test]
+async fn form_that_is_changed_after_going_back_gets_a_page() {
+    let application = free_address().unwrap();
+    let gateway = Gateway::start(&format!("http://{application}"), &example("forms", "Sign a user up", "toml")).await;
+    // The application is not listening yet, so this problem comes from the gateway's server instead of the layer.
+    let unreachable = gateway.send(&TestRequest::get("/").header("sec-fetch-mode", "navigate")).await;
+    assert_problem(&unreachable, 502, "upstream-unreachable");
+    assert_eq!(unreachable.header("content-type"), Some("text/html; charset=utf-8"));
+
+    let mut command = node().expect("Node.js is installed");
+    command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/back_button.cjs"));
+    command.arg(application.port().to_string()).arg(example("forms", "HTML forms", "html"));
+    command.arg(format!("http://{}", gateway.address)).arg(concat!(env!("CARGO_TARGET_TMPDIR"), "/screenshots"));
+    let mut browser = Process::start(&mut command).expect("start Node.js");
+    let status = browser.wait_for_exit(TEST_TIMEOUT * 4).await.expect("process should exit");
+    assert!(status.success(), "{:?}", browser.stderr().all());
 }

@@ -221,3 +221,18 @@ async fn retry_after_rounds_up_and_is_never_zero() {
         assert_eq!(header_values(&harness.send(keyed()).await, "Retry-After"), [seconds], "{millis} ms");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn navigation_gets_a_page_with_the_same_status_and_headers() {
+    let harness = Harness::new(Upstream::counting()).await;
+    let send =
+        async |mode, body| harness.send(post("k").header("Sec-Fetch-Mode", mode).body(full(body)).unwrap()).await;
+    let original = send("navigate", "first").await;
+    assert_eq!(send("navigate", "first").await.body(), original.body(), "the application's responses are unchanged");
+
+    let (mut page, mut json) = (send("navigate", "changed").await, send("cors", "changed").await);
+    assert_eq!(page.headers_mut().remove("content-type").unwrap(), "text/html; charset=utf-8");
+    assert_eq!(json.headers_mut().remove("content-type").unwrap(), "application/problem+json");
+    assert_eq!((page.status(), page.headers()), (json.status(), json.headers()));
+    assert!(String::from_utf8_lossy(page.body()).contains("<h1>This form was already sent</h1>"));
+}
