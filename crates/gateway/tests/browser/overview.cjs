@@ -124,7 +124,7 @@ async function drawsCharts(page, screenshots) {
   await page.getByRole("img", { name: "Records: latest 1,590, lowest 1,000, highest 1,590." }).waitFor();
 
   for (const [id, values] of [
-    ["chart-shares", "Repeats 25% Key reuse 5% In progress (202) 2%"],
+    ["chart-shares", "Repeats 25% Key reuse 5% In progress 2%"],
     ["chart-wait", "Mean 250 ms 95th percentile (estimate) 900 ms"],
   ]) {
     await page.locator(`#${id} .u-over`).hover();

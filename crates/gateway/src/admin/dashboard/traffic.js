@@ -37,7 +37,7 @@ const charts = [
     series: [
       { name: "Repeats", color: "green", value: share("repeats") },
       { name: "Key reuse", color: "red", value: share("key_reused") },
-      { name: "In progress (202)", color: "amber", value: share("in_progress") },
+      { name: "In progress", color: "amber", value: share("in_progress") },
     ],
   }),
   new Chart("chart-wait", {
@@ -83,7 +83,7 @@ function tiles(total) {
       "Requests that got a recorded response or found their operation still running."),
     tile("Key reuse", formatPercent(share("key_reused")(total)), formatCount(keyReused, "request"),
       "Requests that were rejected because their key was already used for a different request."),
-    tile("In progress (202)", formatPercent(share("in_progress")(total)), formatCount(inProgress, "response"),
+    tile("In progress", formatPercent(share("in_progress")(total)), formatCount(inProgress, "response"),
       "Requests that were told to retry because their operation was still running."),
     tile("Mean wait", formatSeconds(meanSeconds("wait")(total)), formatCount(waits, "duplicate"),
       "How long duplicates waited for the original request."),
