@@ -1,4 +1,4 @@
-"""Lists and resolves operations whose outcome is unknown. `docs/operations/unknown-outcomes.md` says when to do so."""
+"""Lists and resolves unknown outcomes and recorded 5xx. `docs/operations/unknown-outcomes.md` says when to do so."""
 
 import getpass
 import json
@@ -17,11 +17,11 @@ _PAGE_SIZE = 1000
 
 _LIST = (
     "SELECT json_agg(listed ORDER BY claim_no)::text "
-    "FROM oncekey.list_unknown(%s::text, %s::integer, %s::bigint) AS listed"
+    "FROM oncekey.list_unknown(%s::text, %s::integer, %s::bigint, %s::boolean) AS listed"
 )
 _RESOLVE = (
     "SELECT oncekey.resolve(%s::text::uuid, %s::bigint, %s::text, %s::text, %s::text, "
-    "%s::integer, %s::text::jsonb, %s::bytea, %s::text)"
+    "%s::integer, %s::text::jsonb, %s::bytea, %s::text, %s::text::timestamptz)"
 )
 _INVALID_PARAMETER_VALUE = "22023"
 
@@ -52,19 +52,34 @@ class UnknownOperation:
     """How many attempts have begun."""
 
     cause: str
-    """Why the outcome is unknown, such as `owner lost` after a crash."""
+    """Why the outcome is unknown, such as `owner lost` after a crash, or `recorded 500`."""
+
+    status: int | None
+    """The recorded 5xx that retries get, or None if there is no response."""
+
+    expires_at: datetime
+    """When the record expires, in UTC. After that it cannot be resolved, and its key executes again."""
+
+    is_committed: bool
+    """Whether the 5xx was committed in the application's own transaction. It then cannot become `failed`."""
 
     claim_no: int = field(repr=False)
     """Identifies the latest attempt, so that `resolve` notices a later one."""
+
+    recorded_at: datetime | None = field(repr=False)
+    """Identifies the recorded 5xx, so that `resolve` notices another response."""
 
     namespace: str = field(repr=False)
     schema: str = field(repr=False)
 
 
 def list_unknown(
-    database: object, *, namespace: str | None = None, schema: str | None = None
+    database: object, *, include_errors: bool = False, namespace: str | None = None, schema: str | None = None
 ) -> list[UnknownOperation]:
     """Returns all operations whose outcome is unknown, oldest first. A gateway's records are not included.
+
+    `include_errors` adds those with a recorded 5xx, whose handler may have had an effect before it failed. Finding
+    them reads every record, so do not do it in a request or every few seconds.
 
     `database` is a PostgreSQL URL, or a synchronous engine, pool, session or connection. `namespace` and `schema` are
     the application's options. With Django's connection, the `ONCEKEY` setting supplies their defaults.
@@ -72,16 +87,16 @@ def list_unknown(
     Raises `ConfigurationError` if the schema is not installed, or if the role cannot call its functions. Other
     database errors are the driver's own.
     """
-    return call_sync(alist_unknown, database, namespace=namespace, schema=schema)
+    return call_sync(alist_unknown, database, include_errors=include_errors, namespace=namespace, schema=schema)
 
 
 async def alist_unknown(
-    database: object, *, namespace: str | None = None, schema: str | None = None
+    database: object, *, include_errors: bool = False, namespace: str | None = None, schema: str | None = None
 ) -> list[UnknownOperation]:
     """Like `list_unknown`, for a URL or an asynchronous engine, pool, session or connection."""
     async with transaction_on(database) as connection:
         settings = connection.default_settings().update(_given(namespace=namespace, schema=schema))
-        return await _UnknownFunctions(settings.schema).list_unknown(connection, settings.namespace)
+        return await _UnknownFunctions(settings.schema).list_unknown(connection, settings.namespace, include_errors)
 
 
 def resolve(
@@ -106,15 +121,17 @@ def resolve(
 
     After `completed`, retries get the response that `status`, `headers` and `body` describe. `body` is bytes, text, a
     JSON value, or None for an empty one. Unless `headers` has a `Content-Type`, it follows from that type.
-    After `failed`, the next retry executes, so a mistake causes a duplicate.
+    After `failed`, the next retry executes, so a mistake causes a duplicate. After a refund, use `completed` with a
+    4xx, because a retry could reuse the refunded payment and place an unpaid order.
 
-    It returns False if the operation has got an outcome, or another attempt has begun, since it was listed.
+    It returns False if the operation has got another outcome or attempt since it was listed, or has expired.
 
     `reason` and `operator` go into the audit log. The default operator is the user of this process. `namespace` and
     `schema` default to those of the listing. If `database` has a transaction open, the resolution commits with that.
 
-    Raises `ValueError` for an invalid argument, `TypeError` for a body that is not JSON, and otherwise the errors of
-    `list_unknown`. After a database error, repeating the call is safe.
+    Raises `ValueError` for an invalid argument, which includes `failed` if `operation.is_committed`. Raises `TypeError`
+    for a body that is not JSON, and otherwise the errors of `list_unknown`. After a database error, repeating the
+    call is safe.
     """
     return call_sync(
         aresolve,
@@ -156,21 +173,24 @@ async def aresolve(
         raise ValueError("a failed operation has no response, because a retry executes; omit status, body and headers")
     response = (status, *_encode_response(headers or {}, body))
     author = (reason, _process_user() if operator is None else operator)
+    recorded_at = None if operation.recorded_at is None else operation.recorded_at.isoformat()
     location = {"namespace": operation.namespace, "schema": operation.schema}
     async with transaction_on(database) as connection:
         settings = connection.default_settings().update(location | _given(namespace=namespace, schema=schema))
         arguments = (str(operation.id), operation.claim_no, outcome, *author, *response, settings.namespace)
-        return await _UnknownFunctions(settings.schema).resolve(connection, *arguments)
+        return await _UnknownFunctions(settings.schema).resolve(connection, *arguments, recorded_at)
 
 
 class _UnknownFunctions(Functions):
     """The SQL functions that no request needs."""
 
-    async def list_unknown(self, connection: Connection, namespace: str) -> list[UnknownOperation]:
+    async def list_unknown(
+        self, connection: Connection, namespace: str, include_errors: bool
+    ) -> list[UnknownOperation]:
         operations: list[UnknownOperation] = []
         while True:
             after = operations[-1].claim_no if operations else None
-            (page,) = await self._call(connection, _LIST, namespace, _PAGE_SIZE, after)
+            (page,) = await self._call(connection, _LIST, namespace, _PAGE_SIZE, after, include_errors)
             rows = json.loads(page or "[]")
             operations += [_decode_operation(row, namespace, self._schema) for row in rows]
             if len(rows) < _PAGE_SIZE:
@@ -198,13 +218,21 @@ def _decode_operation(row: dict[str, Any], namespace: str, schema: str) -> Unkno
         route=row["route"],
         method=row["method"],
         path=row["path"],
-        started_at=datetime.fromisoformat(row["started_at"]).astimezone(UTC),
+        started_at=_decode_time(row["started_at"]),
         attempts=row["attempts"],
         cause=row["cause"],
+        status=row["status"],
+        expires_at=_decode_time(row["expires_at"]),
+        is_committed=row["is_committed"],
         claim_no=row["claim_no"],
+        recorded_at=None if row["recorded_at"] is None else _decode_time(row["recorded_at"]),
         namespace=namespace,
         schema=schema,
     )
+
+
+def _decode_time(text: str) -> datetime:
+    return datetime.fromisoformat(text).astimezone(UTC)
 
 
 def _encode_response(headers: Mapping[str, str | list[str]], body: object) -> tuple[str, bytes]:

@@ -81,6 +81,38 @@ def test_retry_after_a_crash_follows_the_resolution(server: Server) -> None:
     assert (retry.status_code, is_replay(retry)) == (201, False)
 
 
+def test_payment_that_charged_and_then_raised_is_resolved(server: Server) -> None:
+    database, key, steps = server.database, unique(), "insert charge, commit, crash"
+    with Server.start(database, server.kind) as second:
+        routes = Route(server, "/at-most-once"), Route(second, "/at-most-once")
+        assert routes[0].post(key, steps).status_code == 500
+        database.wait_for_record(key, "completed")
+        retry = routes[1].post(key, steps)
+        assert (retry.status_code, is_replay(retry)) == (500, True)
+
+        assert oncekey.list_unknown(database.url()) == []
+        [payment] = oncekey.list_unknown(database.url(), include_errors=True)
+        assert (payment.status, payment.cause, payment.is_committed) == (500, "recorded 500", False)
+        assert payment.recorded_at is not None
+        assert payment.expires_at == payment.recorded_at + timedelta(hours=48)
+        assert oncekey.resolve(database.url(), payment, "completed", status=201, body={"id": 7}, reason="it is paid")
+        assert not oncekey.resolve(database.url(), payment, "failed", reason="another operator")
+        for route in routes:
+            retry = route.post(key, steps)
+            assert (retry.status_code, retry.json(), is_replay(retry)) == (201, {"id": 7}, True)
+    assert database.entries(key) == ["charge"]
+
+
+def test_committed_error_cannot_become_failed(database: Database, engine: Engine) -> None:
+    database.execute("SELECT oncekey.complete(claim, 500, '{}', '') FROM oncekey.claim('alice', 'k', sha256(''))")
+    [operation] = oncekey.list_unknown(engine, include_errors=True)
+    assert operation.is_committed
+    with pytest.raises(ValueError, match="a retry would repeat those writes"):
+        oncekey.resolve(engine, operation, "failed", reason="no such order")
+    assert asyncio.run(oncekey.aresolve(database.url(), operation, "completed", status=409, reason="refunded"))
+    assert replay(database, "k")[0] == 409
+
+
 @pytest.mark.parametrize("kind", ["url", "engine", "psycopg2", "session", "sessionmaker", "connection", "pool"])
 def test_synchronous_database(database: Database, engine: Engine, kind: str) -> None:
     operation_id = lose(database, "k")

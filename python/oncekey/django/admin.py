@@ -123,8 +123,7 @@ class UnknownOperationAdmin(_ModelAdmin):
         return False
 
     def get_urls(self) -> list[URLPattern]:
-        # The URL names the attempt that was listed, so that an old page cannot resolve a later one.
-        resolution = r"^(?P<operation_id>[0-9a-f-]{36})/(?P<claim_no>-?[0-9]+)/(?P<outcome>completed|failed)/$"
+        resolution = r"^(?P<operation_id>[0-9a-f-]{36})/(?P<version>-?[0-9.]+)/(?P<outcome>completed|failed)/$"
         protect = self.admin_site.admin_view  # It also checks the CSRF token and forbids caching.
         return [
             re_path(r"^$", protect(self.changelist_view), name="oncekey_unknownoperation_changelist"),
@@ -135,21 +134,23 @@ class UnknownOperationAdmin(_ModelAdmin):
         if not self.has_view_permission(request):
             raise PermissionDenied
         context = {"title": "Unknown operations", **(extra_context or {})}
+        include_errors = request.GET.get("status") == "5xx"
         try:
-            operations = oncekey.list_unknown(_connection())
+            operations = oncekey.list_unknown(_connection(), include_errors=include_errors)
         except oncekey.ConfigurationError as error:
             return self._render(request, "oncekey/unknown_operations.html", {**context, "error": error})
         query = request.GET.get("q", "").strip()
-        found = [operation for operation in operations if _matches(operation, query)]
+        found = [(operation, _version(operation)) for operation in operations if _matches(operation, query)]
         page = Paginator(found, _PAGE_SIZE).get_page(request.GET.get("page"))
-        return self._render(request, "oncekey/unknown_operations.html", {**context, "page": page, "query": query})
+        context |= {"page": page, "query": query, "include_errors": include_errors}
+        return self._render(request, "oncekey/unknown_operations.html", context)
 
     def resolve_view(
-        self, request: HttpRequest, operation_id: str, claim_no: str, outcome: Literal["completed", "failed"]
+        self, request: HttpRequest, operation_id: str, version: str, outcome: Literal["completed", "failed"]
     ) -> HttpResponse:
         if not self.has_view_permission(request):
             raise PermissionDenied
-        operation = _find(operation_id, claim_no)
+        operation = _find(operation_id, version)
         if operation is None:
             return self._back_to_list(request, _STALE.format(id=operation_id), messages.ERROR)
 
@@ -201,8 +202,15 @@ def _matches(operation: oncekey.UnknownOperation, query: str) -> bool:
     return any(query in text for text in (str(operation.id), operation.scope, operation.route, operation.path))
 
 
-def _find(operation_id: str, claim_no: str) -> oncekey.UnknownOperation | None:
-    for operation in oncekey.list_unknown(_connection()):
-        if (str(operation.id), str(operation.claim_no)) == (operation_id, claim_no):
+def _version(operation: oncekey.UnknownOperation) -> str:
+    """Names the listed attempt and its 5xx in a URL, so that an old page cannot resolve later ones."""
+    if operation.recorded_at is None:
+        return str(operation.claim_no)
+    return f"{operation.claim_no}.{operation.recorded_at:%Y%m%d%H%M%S%f}"
+
+
+def _find(operation_id: str, version: str) -> oncekey.UnknownOperation | None:
+    for operation in oncekey.list_unknown(_connection(), include_errors="." in version):
+        if (str(operation.id), _version(operation)) == (operation_id, version):
             return operation
     return None

@@ -9,6 +9,7 @@ import sys
 import unittest
 from typing import Any
 from unittest import mock
+from uuid import uuid4
 
 import django
 from django.conf import settings
@@ -92,6 +93,14 @@ def lose(key: str, path: str = "/payments", namespace: str = "shop") -> str:
     return f"{LIST}{operation_id}/{sql(end_lease, operation_id)[0][0]}/"
 
 
+def record_error(key: str, lease: str | None) -> None:
+    """Leaves a recorded 500. Without a lease, it commits in the application's transaction."""
+    claim = "oncekey.claim('7', %s, sha256(''), namespace => 'shop', path => %s, lease => %s::interval, token => %s)"
+    token = uuid4()
+    [(operation_id,)] = sql(f"SELECT operation_id FROM {claim}", key, f"/{key}", lease, token)
+    sql("SELECT oncekey.complete_raw(%s, %s, 500, '', '')", operation_id, token if lease else None)
+
+
 def audit_log() -> list[tuple[str, str]]:
     return sql("SELECT entry #>> '{operator,name}', entry #>> '{change,after}' FROM oncekey.idempotency_audit")
 
@@ -138,6 +147,28 @@ class Page(TestCase):
         claim = "oncekey.claim('7', 'secret-key', sha256(''), namespace => 'shop')"
         replay = sql(f"SELECT status, headers ->> 'location', body FROM {claim}")
         assert (replay, audit_log()) == ([(201, "https://shop.test/7", b"a\nb")], [("ada", "completed")])
+
+    def error_links(self, path: str) -> list[str]:
+        page = self.client.get(LIST, {"q": path, "status": "5xx"}).content.decode()
+        return re.findall(r'href="([^"]+/(?:completed|failed)/)"', page)
+
+    def test_recorded_error_is_listed_on_request_and_resolved_as_it_was_seen(self) -> None:
+        record_error("charged", "1 hour")
+        self.assertNotContains(self.client.get(LIST), "/charged")
+        completed, failed = self.error_links("/charged")
+        self.assertContains(self.client.get(failed), "After a refund")
+        still_an_error = {**COMPLETED, "status": "500"}
+        self.assertContains(self.client.post(completed, still_an_error, follow=True), "Retries get your response")
+        self.assertContains(self.client.post(failed, FAILED, follow=True), "Nothing was changed")
+        self.assertContains(self.client.post(self.error_links("/charged")[1], FAILED, follow=True), "retry executes it")
+        assert audit_log() == [("ada", "completed"), ("ada", "failed")]
+
+    def test_committed_error_cannot_become_failed(self) -> None:
+        record_error("committed", None)
+        [completed] = self.error_links("/committed")
+        refused = self.client.post(completed.replace("/completed/", "/failed/"), FAILED)
+        self.assertContains(refused, "a retry would repeat those writes")
+        assert audit_log() == []
 
     def test_only_a_valid_confirmed_post_resolves(self) -> None:
         self.assertContains(self.client.get(f"{self.url}failed/", FAILED), "it happens twice")

@@ -683,8 +683,16 @@ $$;
 -- Records a response for any kind of claim. Returns false if the claim is no longer current.
 CREATE FUNCTION oncekey._complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[])
 RETURNS boolean LANGUAGE plpgsql AS $$
+#variable_conflict use_variable
 BEGIN
-    IF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
+    IF status >= 500 AND claim ^@ 'lease:' AND pg_current_xact_id_if_assigned() IS NOT NULL THEN
+        IF NOT oncekey.complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body) THEN
+            RETURN false;
+        END IF;
+        -- This error commits together with the caller's writes, so no operator may resolve it as failed.
+        UPDATE oncekey.idempotency_keys AS k SET transactional = true WHERE k.id = id;
+        RETURN true;
+    ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
         RETURN oncekey.complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body);
     END IF;
     RETURN oncekey._complete_for_gateway(id, claim, status, headers, body);
@@ -828,12 +836,14 @@ BEGIN
 END
 $$;
 
--- Returns a page of a namespace's unknown operations, in the order of their latest attempts. `after` is the last
--- `claim_no` of the previous page.
-CREATE FUNCTION oncekey.list_unknown(namespace text DEFAULT 'default', max_rows integer DEFAULT 1000, after bigint DEFAULT NULL)
-RETURNS TABLE (
+-- Returns a page of a namespace's unknown operations, and with `include_errors` also those with a recorded 5xx, in the
+-- order of their latest attempts. `after` is the last `claim_no` of the previous page.
+CREATE FUNCTION oncekey.list_unknown(
+    namespace text DEFAULT 'default', max_rows integer DEFAULT 1000, after bigint DEFAULT NULL,
+    include_errors boolean DEFAULT false
+) RETURNS TABLE (
     operation_id uuid, scope text, route text, method text, path text, started_at timestamptz, attempts integer,
-    cause text, claim_no bigint
+    cause text, claim_no bigint, expires_at timestamptz, status integer, recorded_at timestamptz, is_committed boolean
 ) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 #variable_conflict use_variable
 DECLARE
@@ -845,34 +855,48 @@ BEGIN
         PERFORM oncekey._reject('namespace', 'the name of a namespace');
     ELSIF (max_rows >= 1) IS NOT TRUE THEN
         PERFORM oncekey._reject('max_rows', 'at least 1');
+    ELSIF include_errors IS NULL THEN
+        PERFORM oncekey._reject('include_errors', 'true or false');
     END IF;
-    -- Each branch has its own index. The second finds the passed leases that no sweep has marked.
+    -- Each branch has its own index. The second finds the passed leases that no sweep has marked. The third reads all
+    -- finished records, because an index of errors would slow down every request.
     RETURN QUERY (
-        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no
+        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no,
+            k.expires_at, NULL::integer, NULL::timestamptz, false
         FROM oncekey.idempotency_keys AS k
         WHERE k.state = 'unknown' AND k.claim_no >= first_no
             AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
         ORDER BY k.claim_no LIMIT max_rows
     ) UNION ALL (
-        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no
+        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no,
+            k.deadline + k.unknown_ttl_micros * interval '1 microsecond', NULL, NULL, false
         FROM oncekey.idempotency_keys AS k
         WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.deadline <= checked AND k.claim_no >= first_no
             AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
+    ) UNION ALL (
+        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, 'recorded ' || k.response_status,
+            k.claim_no, k.expires_at, k.response_status, k.completed_at, k.transactional
+        FROM oncekey.idempotency_keys AS k
+        WHERE include_errors AND (k.state <> 'processing' OR k.owner IS NULL) AND k.claim_no >= first_no
+            AND (k.response_status >= 500 AND k.namespace = namespace AND k.scope_source = 'sql'
+                AND oncekey._state(k, checked) = 'completed') IS TRUE
+        ORDER BY k.claim_no LIMIT max_rows
     ) ORDER BY 9 LIMIT max_rows;
 END
 $$;
 
--- Gives an unknown operation the outcome `completed` or `failed`, like `AdminAction::Resolve`. Returns false if
--- it is no longer unknown, or if an attempt has begun since `list_unknown` returned `claim_no`.
+-- Gives an unknown operation or a recorded 5xx the outcome `completed` or `failed`, like `AdminAction::Resolve`.
+-- Returns false if it has got another attempt or outcome since `list_unknown` returned `claim_no` and `recorded_at`.
 CREATE FUNCTION oncekey.resolve(
     operation_id uuid, claim_no bigint, outcome text, reason text, operator_name text, status integer DEFAULT NULL,
-    headers jsonb DEFAULT '{}', body bytea DEFAULT '', namespace text DEFAULT 'default'
+    headers jsonb DEFAULT '{}', body bytea DEFAULT '', namespace text DEFAULT 'default', recorded_at timestamptz DEFAULT NULL
 ) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
 #variable_conflict use_variable
 DECLARE
     finished timestamptz := clock_timestamp();
     head bytea;
     subject jsonb;
+    is_committed boolean;
 BEGIN
     IF operation_id IS NULL THEN
         PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.list_unknown');
@@ -907,20 +931,25 @@ BEGIN
         token = CASE WHEN outcome = 'failed' THEN k.token ELSE uuid_send(gen_random_uuid()) END,
         response_status = status, response_head = head, response_body = body
     WHERE k.id = operation_id AND k.namespace = namespace AND k.scope_source = 'sql' AND k.claim_no = claim_no
-        AND oncekey._state(k, finished) = 'unknown'
+        AND CASE WHEN recorded_at IS NULL THEN oncekey._state(k, finished) = 'unknown'
+            ELSE oncekey._state(k, finished) = 'completed' AND k.response_status >= 500 AND k.completed_at = recorded_at END
     RETURNING jsonb_build_object('id', k.id, 'namespace', k.namespace, 'scope_source', k.scope_source, 'scope', k.scope,
-        'key', k.idempotency_key, 'route', k.route)
-    INTO subject;
+        'key', k.idempotency_key, 'route', k.route), k.transactional
+    INTO subject, is_committed;
     IF NOT FOUND THEN
         RETURN false;
+    ELSIF is_committed AND outcome = 'failed' THEN
+        -- The error undoes the update.
+        PERFORM oncekey._reject('outcome', 'completed, since the application committed this response in its own '
+            'transaction and a retry would repeat those writes; give a 4xx if you have undone them');
     END IF;
     -- This is the form of `AuditEntry::encode`. Its time equals the record's, which lets an operator correct it.
     INSERT INTO oncekey.idempotency_audit (created_at, id, namespace, entry)
     VALUES (finished, operation_id, namespace, jsonb_build_object(
         'operator', jsonb_build_object('name', operator_name, 'via', 'sql', 'address', NULL, 'reason', reason,
             'call_id', left(encode(sha256(uuid_send(gen_random_uuid())), 'hex'), 16)),
-        'change', jsonb_build_object('kind', 'record', 'subject', subject, 'before', 'unknown', 'after', outcome,
-            'response_status', status)));
+        'change', jsonb_build_object('kind', 'record', 'subject', subject,
+            'before', CASE WHEN recorded_at IS NULL THEN 'unknown' ELSE 'completed' END, 'after', outcome, 'response_status', status)));
     RETURN oncekey._commit_durably();
 END
 $$;

@@ -38,7 +38,7 @@ CREATE TABLE oncekey.idempotency_keys (
     replays BIGINT,
     attempts INTEGER NOT NULL,
     response_status SMALLINT,
-    -- Whether the current attempt commits through `oncekey.complete`.
+    -- Whether the current attempt commits through `oncekey.complete`, together with the application's writes.
     transactional BOOLEAN NOT NULL DEFAULT FALSE,
     -- One of `processing`, `completed`, `failed` and `unknown`.
     state TEXT COLLATE "C" NOT NULL,

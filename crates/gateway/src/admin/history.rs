@@ -49,7 +49,7 @@ fn claim_events(record: &Record) -> Vec<EventView> {
         vec![event(times.started, "accepted", "Queued for execution.")]
     } else if record.is_queued() {
         vec![event(times.started, "accepted", format!("Queued for a retry after attempt {attempts}."))]
-    } else if is_application && record.transactional {
+    } else if is_application && record.transactional && record.lifetimes.run.is_zero() {
         vec![event(times.started, "claimed", "Claimed in the application's own transaction.")]
     } else if *attempts <= 1 {
         vec![event(times.created, "claimed", format!("Claimed and executed by {claimant}."))]

@@ -1,4 +1,4 @@
-// Resolves one operation each way in Django's admin. See tests/it/exactly_once/django_admin.rs.
+// Resolves one operation each way, and a recorded 500, in Django's admin. See tests/it/exactly_once/django_admin.rs.
 //
 // Usage: node django_admin.cjs URL SCREENSHOT_DIRECTORY
 
@@ -52,6 +52,20 @@ async function check(context) {
   await confirm(page, "no payment");
   await page.getByText("The next retry executes it").waitFor();
   await page.getByText("No operation is unknown").waitFor();
+
+  await page.setViewportSize({ width: 390, height: 800 });
+  assert.ok((await page.locator("#searchbar").boundingBox()).width > 150, "the search box has room on a phone");
+  await page.getByLabel("Include recorded 5xx").check();
+  await page.getByRole("button", { name: "Search" }).click();
+  await row(page, "/orders/3/pay").getByText("recorded 500").waitFor();
+  await screenshot(page, "phone-list");
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
+  await row(page, "/orders/3/pay").getByRole("link", { name: "It took effect" }).click();
+  await page.getByLabel("Status").fill("201");
+  await page.getByLabel("Body").fill('{"id": 3}');
+  await screenshot(page, "phone-completed");
+  await confirm(page, "order 3 is paid");
+  await page.getByText("Retries get your response").waitFor();
   assert.deepEqual(errors.filter((error) => !error.endsWith("/favicon.ico")), []);
 }
 

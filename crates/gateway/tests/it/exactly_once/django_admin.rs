@@ -27,6 +27,8 @@ async fn chromium_resolves_one_operation_each_way() {
     wait_until("Django to respond", async || client.call(&TestRequest::get("/admin/")).await.ok()).await;
     let sql = Sql::connect(&database).await;
     sql.execute(&format!("SELECT {}; SELECT {}; {END_LEASES}", claim_call(1), claim_call(2))).await;
+    sql.execute(&format!("CREATE TABLE public.charged AS SELECT claim FROM {}", claim_call(3))).await;
+    sql.execute("SELECT oncekey.complete_text(claim, 500, '{}', 'timeout') FROM public.charged").await;
 
     let mut browser = node().expect("Node.js is installed");
     browser.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/browser/django_admin.cjs"));
@@ -37,5 +39,6 @@ async fn chromium_resolves_one_operation_each_way() {
 
     assert_eq!(sql.count(&format!(r#"{} WHERE status = 201 AND body = '{{"id": 1}}'"#, claim_call(1))).await, 1);
     assert_eq!(sql.count(&format!("{} WHERE result = 'claimed'", claim_call(2))).await, 1);
-    assert_eq!(sql.count("oncekey.idempotency_audit WHERE entry #>> '{operator,name}' = 'root'").await, 2);
+    assert_eq!(sql.count(&format!("{} WHERE status = 201", claim_call(3))).await, 1);
+    assert_eq!(sql.count("oncekey.idempotency_audit WHERE entry #>> '{operator,name}' = 'root'").await, 3);
 }

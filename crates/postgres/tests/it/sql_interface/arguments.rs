@@ -161,7 +161,8 @@ async fn invalid_argument_of_an_operator_is_named() {
     let db = shop.connect().await;
     db.execute("BEGIN").await;
     let namespace = ("namespace", "'default'", &[][..]);
-    assert_rejections(&db, "list_unknown", &[namespace, ("max_rows", "1", &["0"])]).await;
+    assert_rejections(&db, "list_unknown", &[namespace, ("max_rows", "1", &["0"]), ("include_errors", "true", &[])])
+        .await;
     assert_rejections(&db, "report_unknown", &[namespace, ("batch_size", "1", &["0"])]).await;
     let arguments: &Arguments<'_> = &[
         ("operation_id", "gen_random_uuid()", &[]),
