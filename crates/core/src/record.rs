@@ -94,6 +94,12 @@ impl Record {
         self.state == State::Processing && self.owner == OwnerId::UNASSIGNED
     }
 
+    /// Whether retries get a recorded 5xx. Its handler may have had an effect before it failed, so an operator can
+    /// resolve it (protocol rule A5).
+    pub fn is_recorded_error(&self) -> bool {
+        self.state == State::Completed && self.response_status.is_some_and(|status| (500..600).contains(&status))
+    }
+
     /// Returns the time from the first claim to the store time `now`.
     pub fn age(&self, now: Timestamp) -> Duration {
         now.since(self.times.created)

@@ -24,7 +24,8 @@ static MATCHES_FILTER: Statement = Statement::new(|| {
          AND ($5 IS NULL OR k.idempotency_key = $5)
          AND ($6 IS NULL OR k.route = $6)
          AND ($7 IS NULL OR k.started_at <= {NOW} - $7 * {MICROSECOND})
-         AND ($10 IS NULL OR k.owner = $10)"
+         AND ($10 IS NULL OR k.owner = $10)
+         AND (NOT $11 OR k.response_status >= 500)"
     )
 });
 
@@ -92,7 +93,7 @@ pub(crate) async fn list(session: &Session, filter: &Filter, mut before: i64, li
     let mut matching = Vec::new();
     while matching.len() <= limit as usize {
         let now = session.server().clock_override();
-        let params: [Param<'_>; 10] = [
+        let params: [Param<'_>; 11] = [
             (&now, Type::TIMESTAMPTZ),
             (&before, Type::INT8),
             (&session.server().namespace().as_str(), Type::TEXT),
@@ -103,6 +104,7 @@ pub(crate) async fn list(session: &Session, filter: &Filter, mut before: i64, li
             (&filter.state.map(State::name), Type::TEXT),
             (&i64::from(chunk_rows), Type::INT8),
             (&filter.owner.as_ref().map(|owner| &owner.as_bytes()[..]), Type::BYTEA),
+            (&filter.recorded_errors, Type::BOOL),
         ];
         let rows = session.read(sql, &params).await?;
         for row in &rows {

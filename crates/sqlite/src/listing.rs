@@ -38,6 +38,7 @@ pub(crate) fn list(
              AND (?5 IS NULL OR key = ?5)
              AND (?6 IS NULL OR route = ?6)
              AND (?7 IS NULL OR started <= ?7)
+             AND (NOT ?9 OR response_status >= 500)
          ORDER BY records.seq DESC"
     ))?;
     let params = params![
@@ -49,6 +50,7 @@ pub(crate) fn list(
         filter.route,
         filter.older_than.map(|age| now.as_micros().saturating_sub(micros(age))),
         filter.state.map(State::name),
+        filter.recorded_errors,
     ];
     let rows = select.query_and_then(params, row::decode)?;
     let matching = rows.filter(|row| !row.as_ref().is_ok_and(|(_, found)| !filter.matches(found)));

@@ -1,7 +1,7 @@
 //! Operator actions. They are decided here for every store, which only compares and sets.
 //!
-//! To *resolve* a record is to replace its unknown outcome with the actual one, and to *purge* it is
-//! to delete it.
+//! To *resolve* a record is to replace its unknown outcome or its recorded 5xx with the actual outcome,
+//! and to *purge* it is to delete it.
 
 use std::collections::HashMap;
 use std::ops::ControlFlow;
@@ -12,7 +12,7 @@ use oncekey_core::{Event, OwnerId, Record, RecordId, RecordedResponse, State, To
 
 use crate::audit::{AuditChange, AuditEntry, AuditFilter, AuditSubject, Operator};
 use crate::change;
-use crate::copy::PAGE_BYTES;
+use crate::copy::{PAGE_BYTES, is_completed_transaction};
 use crate::error::StoreError;
 use crate::handle::{Call, StoreHandle};
 use crate::listing::Filter;
@@ -22,7 +22,10 @@ use crate::store::{Expected, SweepStats, Update};
 /// The maximum number of records per admin command. It limits how long the transaction blocks other writers.
 pub const MAX_ADMIN_BATCH: usize = 100;
 
-/// The actual outcome of an `unknown` operation, as determined by an operator.
+/// How many corrections of one record are traced back to its first resolution.
+const MAX_CORRECTIONS: u32 = 100;
+
+/// The actual outcome of an operation, as determined by an operator.
 #[derive(Clone, Debug)]
 pub enum Resolution {
     /// The operation took effect.
@@ -52,7 +55,8 @@ pub struct AdminCommand {
     pub action: AdminAction,
     /// Skips records that do not match. A record that changes after this check is checked again.
     pub filter: Option<Filter>,
-    /// Whether a resolution may also replace an earlier one, as long as nothing has changed the record since.
+    /// Whether a resolution may also replace a recorded 5xx, or an earlier resolution as long as nothing has changed
+    /// the record since.
     pub may_correct: bool,
     /// The operator to name in each changed record's audit entry.
     pub operator: Operator,
@@ -72,6 +76,8 @@ pub enum ActionResult {
     HasNextRecord,
     /// The record cannot be resolved because it is in this state.
     NotUnknown(State),
+    /// The record cannot become `failed`, because the application committed its writes together with it.
+    Committed,
     /// The record is encrypted but the new response is not: the caller has no encryption keys.
     Encrypted,
     /// The record does not match [`AdminCommand::filter`].
@@ -113,6 +119,12 @@ impl StoreHandle {
         Ok(ids.iter().map(|id| results.get(id).copied().unwrap_or(ActionResult::NotFound)).collect())
     }
 
+    /// Returns the result that [`apply`](Self::apply) would now give for one record, and changes nothing.
+    pub async fn predict(&self, id: RecordId, command: &AdminCommand) -> Result<ActionResult, StoreError> {
+        let Some(found) = self.get(id).await? else { return Ok(ActionResult::NotFound) };
+        Ok(self.prepare(&found, command, None).await?.break_value().unwrap_or(ActionResult::Done))
+    }
+
     /// Adds a manual sweep to the audit log.
     pub async fn log_sweep(&self, stats: SweepStats, operator: &Operator) -> Result<(), StoreError> {
         let change = AuditChange::Sweep { deleted: stats.deleted, marked_unknown: stats.marked_unknown };
@@ -134,24 +146,11 @@ impl StoreHandle {
             let mut updates = Vec::new();
             for found in self.measure(Call::Untimed, self.backend().get_many(&pending)).await? {
                 let Record { identity, token, state, .. } = &found.record;
-                // An unchanged record refused the update, because its lease was renewed or an application
-                // is about to commit it. A new token is an attempt that the operator has not seen, and
-                // purging it could let the operation run again.
                 let previous = tried.insert(identity.id(), (*token, *state));
-                let is_busy = previous.is_some_and(|(old_token, old_state)| old_token != *token || old_state == *state);
-                // A resolution that arrived during this command is one that the operator has not seen.
-                let is_correction = previous.is_none() && self.is_correction(&found.record, command).await?;
-                let result = match (self.plan(&found, command, is_correction)?, &command.action) {
-                    (ControlFlow::Break(result), _) => result,
-                    (_, AdminAction::Purge) if is_busy => ActionResult::Live,
-                    (_, AdminAction::Purge) if self.has_next_record(&found).await? => ActionResult::HasNextRecord,
-                    (_, AdminAction::Resolve(_)) if is_busy => ActionResult::NotUnknown(State::Processing),
-                    (ControlFlow::Continue(update), _) => {
-                        updates.push(update);
-                        continue;
-                    }
-                };
-                results.insert(identity.id(), result);
+                match self.prepare(&found, command, previous).await? {
+                    ControlFlow::Break(result) => drop(results.insert(identity.id(), result)),
+                    ControlFlow::Continue(update) => updates.push(update),
+                }
             }
             pending = updates.iter().map(|update| update.id).collect();
             let done = pending.iter().zip(self.update(updates).await?).filter(|(_, is_applied)| *is_applied);
@@ -159,6 +158,33 @@ impl StoreHandle {
             pending.retain(|id| !results.contains_key(id));
         }
         Ok(())
+    }
+
+    /// Returns the update to try for a record, or the result if there is none. `previous` is the version that this
+    /// command has already failed to update.
+    async fn prepare(
+        &self,
+        found: &RecordSnapshot,
+        command: &AdminCommand,
+        previous: Option<(Token, State)>,
+    ) -> Result<ControlFlow<ActionResult, Update>, StoreError> {
+        let record = &found.record;
+        // An unchanged record refused the update, because its lease was renewed or an application
+        // is about to commit it. A new token is an attempt that the operator has not seen, and
+        // purging it could let the operation run again.
+        let is_busy = previous.is_some_and(|(token, state)| token != record.token || state == record.state);
+        // An outcome that arrived during this command is one that the operator has not seen.
+        let is_correction = previous.is_none() && self.is_correction(record, command).await?;
+        Ok(ControlFlow::Break(match (self.plan(found, command, is_correction)?, &command.action) {
+            (ControlFlow::Break(result), _) => result,
+            (_, AdminAction::Purge) if is_busy => ActionResult::Live,
+            (_, AdminAction::Purge) if self.has_next_record(found).await? => ActionResult::HasNextRecord,
+            (_, AdminAction::Resolve(_)) if is_busy => ActionResult::NotUnknown(State::Processing),
+            (_, AdminAction::Resolve(Resolution::Failed)) if self.may_have_committed(record).await? => {
+                ActionResult::Committed
+            }
+            (update, _) => return Ok(update),
+        }))
     }
 
     /// Returns whether a key continues after its first record. Without that record, the rest would protect nothing.
@@ -172,8 +198,8 @@ impl StoreHandle {
         Ok(found.iter().any(|next| next.record.times.expires.is_none_or(|expires| expires > next.now)))
     }
 
-    /// Returns whether the command changes an outcome that an operator has set. An outcome that the upstream has
-    /// reported is a fact, which nobody may change.
+    /// Returns whether the command changes a recorded 5xx, or an outcome that an operator has set. Any other outcome
+    /// that the upstream has reported is a fact, which nobody may change.
     async fn is_correction(&self, record: &Record, command: &AdminCommand) -> Result<bool, StoreError> {
         let changes_outcome = matches!(
             (&command.action, record.state),
@@ -183,9 +209,32 @@ impl StoreHandle {
         if !command.may_correct || !changes_outcome {
             return Ok(false);
         }
+        Ok(record.is_recorded_error() || !self.resolutions(record).await?.is_empty())
+    }
+
+    /// Returns whether the application may have committed its writes together with a response, even if an operator has
+    /// replaced that response since. Only the audit log can show that the outcome was unknown instead.
+    async fn may_have_committed(&self, record: &Record) -> Result<bool, StoreError> {
+        Ok(is_completed_transaction(record) && !self.resolutions(record).await?.contains(&State::Unknown))
+    }
+
+    /// Follows the resolutions that led to a record's outcome back in time, and returns the state before each one.
+    async fn resolutions(&self, record: &Record) -> Result<Vec<State>, StoreError> {
         let filter = AuditFilter { id: Some(record.identity.id()), ..AuditFilter::default() };
-        let latest = self.audit_log(&filter, None, 1).await?.entries.pop();
-        Ok(latest.is_some_and(|entry| entry.set_outcome_of(record)))
+        let entries = self.audit_log(&filter, None, MAX_CORRECTIONS).await?.entries;
+        if !entries.first().is_some_and(|latest| latest.set_outcome_of(record)) {
+            return Ok(Vec::new());
+        }
+        let mut states = Vec::new();
+        // Older entries belong to an earlier attempt, or to an earlier use of the key.
+        for entry in entries.iter().take_while(|entry| entry.at >= record.times.started) {
+            let reached = states.last().copied().unwrap_or(record.state);
+            match entry.change {
+                AuditChange::Record { before, after, .. } if after == Some(reached) => states.push(before),
+                _ => break,
+            }
+        }
+        Ok(states)
     }
 
     /// Purges records of which some cannot be decoded. Such a record blocks its key until it is purged.
@@ -284,7 +333,7 @@ fn decide(
     };
     let before = change::current_state(record, *owner_alive, *now).ok_or(ActionResult::NotFound)?;
     let status = response.as_ref().map(|response| response.status.as_u16());
-    // A correction withdraws the earlier resolution, which leaves the outcome unknown again.
+    // A correction withdraws the earlier outcome, which leaves the operation unknown.
     let unresolved = Record { state: if is_correction { State::Unknown } else { record.state }, ..record.clone() };
     let resolved = change::on_resolution(&unresolved, *owner_alive, *now, event, status);
     let resolved = resolved.ok_or(ActionResult::NotUnknown(before))?;

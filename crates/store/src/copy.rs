@@ -4,9 +4,10 @@
 //! call can be repeated after an error or a cancellation.
 
 use std::collections::{HashMap, HashSet};
+use std::time::Duration;
 
 use futures_util::{Stream, TryStreamExt as _, stream};
-use oncekey_core::{RecordId, State};
+use oncekey_core::{Record, RecordId, State};
 
 use crate::audit::{AuditEntry, AuditFilter};
 use crate::error::StoreError;
@@ -23,6 +24,14 @@ pub const PAGE_BYTES: usize = 4 * 1024 * 1024;
 
 /// The number of responses that an export reads concurrently.
 const CONCURRENT_READS: usize = 32;
+
+/// Returns whether a record is `completed` and its attempt was transactional, in this store or before a copy.
+///
+/// Only PostgreSQL stores [`Record::transactional`]. Elsewhere such a record has a claim that lasts no time, as it does
+/// when an application has claimed it in its own transaction. No other claim is that short.
+pub(crate) fn is_completed_transaction(record: &Record) -> bool {
+    record.state == State::Completed && (record.transactional || record.lifetimes.run.is_zero())
+}
 
 impl StoreHandle {
     /// Reads all records of the namespace, newest first. Fails with `Corrupt` instead of skipping a
@@ -54,7 +63,13 @@ impl StoreHandle {
     /// Existing records are never changed. Returns the IDs of those with a different token or state.
     pub async fn import(&self, records: Vec<FullRecord>) -> Result<Vec<RecordId>, StoreError> {
         let (mut versions, mut updates) = (Vec::new(), Vec::new());
-        for full in records {
+        for mut full in records {
+            if is_completed_transaction(&full.record) {
+                full.record.transactional = self.supports_sql_completion();
+                if !full.record.transactional {
+                    full.record.lifetimes.run = Duration::ZERO;
+                }
+            }
             let id = full.record.identity.id();
             versions.push((id, (full.record.token, full.record.state)));
             updates.push(Update { id, expected: Expected::Absent, put: Some(full), audit: None });

@@ -23,6 +23,8 @@ pub struct Filter {
     pub key: Option<String>,
     /// Only records with this effective state.
     pub state: Option<State>,
+    /// Only [recorded errors](oncekey_core::Record::is_recorded_error). No index covers them.
+    pub recorded_errors: bool,
     /// Only this route.
     pub route: Option<String>,
     /// Only records claimed at least this long ago.
@@ -39,6 +41,7 @@ impl Filter {
         accepts(&self.scope, record.identity.scope().value())
             && accepts(&self.key, record.identity.key().as_str())
             && accepts(&self.route, &record.origin.route)
+            && (!self.recorded_errors || record.is_recorded_error())
             && self.owner.is_none_or(|owner| record.owner == owner)
             && self.older_than.is_none_or(|age| record.times.started.after(age) <= *now)
             && self.state.is_none_or(|state| change::current_state(record, *owner_alive, *now) == Some(state))

@@ -1,7 +1,7 @@
 //! Manual changes to records. The API and the CLI share this module so that they behave the same.
 //!
-//! To *resolve* a record is to settle its unknown outcome, as `completed` with a response to replay or
-//! as `failed` so that a retry executes. To *purge* a record is to delete it.
+//! To *resolve* a record is to settle its unknown outcome or its recorded 5xx, as `completed` with a response to
+//! replay or as `failed` so that a retry executes. To *purge* a record is to delete it.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use oncekey_store::{
 use tokio::time::Instant;
 
 use crate::admin::session::{PAGE_SIZE, Session};
-use crate::admin::view::{BulkResultView, RecordDetail, RecordView};
+use crate::admin::view::{BulkResultView, RecordView};
 
 /// Maximum number of IDs in a summary. The counts include all records.
 const MAX_REPORTED_IDS: usize = 100;
@@ -28,7 +28,7 @@ const SEVERAL_SCOPES: &str = "The records belong to several scopes, whose client
 
 /// An operator's action on one or more records.
 pub(crate) enum RecordAction {
-    /// Resolves unknown records with the response to replay, or with `None` if the operation had no effect.
+    /// Resolves records with the response to replay, or with `None` if the operation had no effect.
     Resolve(Option<Arc<RecordedResponse>>),
     /// Deletes records that are not being executed.
     Purge,
@@ -59,9 +59,9 @@ impl RecordAction {
         }
     }
 
-    /// Returns the result that the store would give for this record. A purge applies to queued operations
-    /// but not to running ones.
-    pub(crate) fn predict(&self, record: &RecordView) -> ActionResult {
+    /// Returns the result that the store would give for this record in a bulk change. A purge applies to queued
+    /// operations but not to running ones.
+    fn predict(&self, record: &RecordView) -> ActionResult {
         match self {
             Self::Resolve(_) if record.state != State::Unknown => ActionResult::NotUnknown(record.state),
             Self::Purge if record.state == State::Processing && record.started_at.is_some() => ActionResult::Live,
@@ -69,22 +69,13 @@ impl RecordAction {
         }
     }
 
-    /// Like [`predict`](Self::predict), for a record that is selected by its ID, whose resolution can be corrected.
-    pub(crate) fn predict_by_id(&self, RecordDetail { record, history, .. }: &RecordDetail) -> ActionResult {
-        let is_resolved = history.iter().rfind(|event| event.at.is_some()).is_some_and(|last| last.event == "resolved");
-        match (self, record.state) {
-            (Self::Resolve(_), State::Completed) | (Self::Resolve(Some(_)), State::Failed) if is_resolved => {
-                ActionResult::Done
-            }
-            _ => self.predict(record),
-        }
-    }
-
     /// Checks that the action can be applied in bulk, and restricts a resolution to unknown records.
     pub(crate) fn bulk_filter(&self, filter: Filter) -> Result<Filter, String> {
         let Self::Resolve(response) = self else { return Ok(filter) };
         if let Some(state) = filter.state.filter(|state| *state != State::Unknown) {
-            return Err(format!("Only unknown records can be resolved, not {state} ones."));
+            return Err(format!(
+                "Only unknown records can be resolved by a filter, not {state} ones. Resolve a recorded 5xx by its ID."
+            ));
         }
         let body = response.as_ref().and_then(|response| response.body.stored_bytes());
         if body.is_some_and(|body| body.len() > MAX_SHARED_BODY) {
@@ -166,14 +157,8 @@ impl Change {
         }
     }
 
-    /// Changes the records in batches. No batch starts after `deadline`. After an
-    /// error, the finished batches stay applied.
-    pub(crate) async fn apply(
-        &mut self,
-        session: Session<'_>,
-        operator: &Operator,
-        deadline: Option<Instant>,
-    ) -> Result<(), StoreError> {
+    /// Returns the command that the store applies to each record.
+    pub(crate) fn command(&self, operator: &Operator) -> AdminCommand {
         let action = match &self.action {
             // The new token fences off a late outcome.
             RecordAction::Resolve(Some(response)) => AdminAction::Resolve(Resolution::Completed {
@@ -184,8 +169,18 @@ impl Change {
             RecordAction::Purge => AdminAction::Purge,
         };
         // The filter of a bulk resolution admits only unknown records, so it corrects nothing.
-        let command =
-            AdminCommand { action, filter: self.filter.clone(), may_correct: true, operator: operator.clone() };
+        AdminCommand { action, filter: self.filter.clone(), may_correct: true, operator: operator.clone() }
+    }
+
+    /// Changes the records in batches. No batch starts after `deadline`. After an
+    /// error, the finished batches stay applied.
+    pub(crate) async fn apply(
+        &mut self,
+        session: Session<'_>,
+        operator: &Operator,
+        deadline: Option<Instant>,
+    ) -> Result<(), StoreError> {
+        let command = self.command(operator);
         for batch in self.matched.chunks(MAX_ADMIN_BATCH) {
             if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
                 self.has_more = true;
@@ -210,7 +205,8 @@ impl Change {
                     self.refused.push((id, result));
                 }
             }
-            if let ids @ [_, ..] = &self.changed[earlier..] {
+            // A command prints its changes instead.
+            if let (ids @ [_, ..], Some(_)) = (&self.changed[earlier..], session.node) {
                 let operation_id = (ids.len() == 1).then(|| ids[0].to_string());
                 let (change, call_id) = (self.action.verb(), &operator.call_id);
                 tracing::info!(change, changed = ids.len(), operation_id, call_id, "an operator changed records");
@@ -253,9 +249,13 @@ pub(crate) fn explain(id: RecordId, result: ActionResult) -> String {
         }
         ActionResult::NotUnknown(state) => {
             format!(
-                "{id} is already {state}; only unknown records can be resolved, or a resolution replaced by another."
+                "{id} is already {state}; only unknown records can be resolved, or a recorded 5xx or a resolution replaced."
             )
         }
+        ActionResult::Committed => format!(
+            "{id} cannot become failed, because the application committed its response in its own transaction, and a \
+             retry would repeat those writes; resolve it as completed, with a 4xx if you have undone them."
+        ),
         ActionResult::Encrypted => format!("{id} is encrypted; set `encryption.keys` to store a response for it."),
         ActionResult::Unmatched => format!("{id} changed concurrently and no longer matches."),
     }

@@ -14,7 +14,7 @@ use crate::admin::options::Admin;
 use crate::admin::request::{Body, FilterJson, Params, Reason, encode_cursor, parse_json, parse_reason};
 use crate::admin::resolution::{ResponseJson, TargetState};
 use crate::admin::response::{ApiError, ApiResult};
-use crate::admin::schema::RecordState;
+use crate::admin::schema::{RecordState, StatusClass};
 use crate::admin::view::{ListView, RecordDetail};
 
 /// Lists unexpired records, newest claim first.
@@ -24,13 +24,15 @@ use crate::admin::view::{ListView, RecordDetail};
     get, path = "/api/v1/records", operation_id = "listRecords",
     params(
         FilterJson,
+        ("status" = inline(Option<StatusClass>), Query, description = "Only completed records whose response has this status."),
         ("limit" = Option<u32>, Query, minimum = 1, maximum = 1000, description = "The page size (default 100)."),
         ("cursor" = Option<String>, Query, description = "The `next` value of the previous page."),
     ),
     responses((status = 200, description = "A page of records.", body = ListView)),
 )]
 pub(crate) async fn list(admin: Admin, uri: Uri) -> ApiResult<ListView> {
-    let params = Params::from_query(&uri, &["scope", "key", "state", "route", "older_than", "limit", "cursor"])?;
+    let names = ["scope", "key", "state", "status", "route", "older_than", "limit", "cursor"];
+    let params = Params::from_query(&uri, &names)?;
     let (cursor, limit) = params.page(uri.path())?;
     let (records, next) = admin.session().list(&params.filter()?, cursor, limit).await?;
     Ok(Json(ListView { records, next: next.map(|cursor| encode_cursor(uri.path(), &cursor)) }))
@@ -64,11 +66,21 @@ struct ResolveRequest {
     state: TargetState,
     /// Required for `completed`, and not allowed for `failed`.
     response: Option<ResponseJson>,
-    /// The state that the record must have. With `unknown`, the call never replaces another resolution.
-    #[schema(value_type = Option<RecordState>)]
-    from: Option<State>,
+    /// The state that the record must have, or `5xx` for a recorded 5xx. It keeps the call from replacing an outcome
+    /// that you have not seen.
+    #[schema(pattern = "^(processing|completed|failed|unknown|5xx)$")]
+    from: Option<String>,
     #[schema(max_length = 1000)]
     reason: Option<String>,
+}
+
+fn parse_from(from: &str) -> Result<Filter, String> {
+    if from == "5xx" {
+        return Ok(Filter { recorded_errors: true, ..Filter::default() });
+    }
+    let states = State::ALL.map(State::name).join(", ");
+    let state = from.parse().map_err(|()| format!("`from` is `{from}`; allowed: {states}, 5xx."))?;
+    Ok(Filter { state: Some(state), ..Filter::default() })
 }
 
 #[derive(Serialize, ToSchema)]
@@ -83,7 +95,7 @@ pub(crate) struct ActionView {
     retry_message: String,
 }
 
-/// Resolves an unknown outcome as completed or failed, or corrects an earlier resolution.
+/// Resolves an unknown outcome or a recorded 5xx as completed or failed, or corrects an earlier resolution.
 #[utoipa::path(
     post, path = "/api/v1/records/{id}/resolve", operation_id = "resolveRecord", request_body = ResolveRequest,
     params(("id" = String, Path, format = "uuid", description = "The operation ID.")),
@@ -98,7 +110,7 @@ pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, id: IdPath,
     let shape = r#"{"as":"completed","response":{…}} or {"as":"failed"}, optionally with "from" or "reason""#;
     let request: ResolveRequest = parse_json(body, shape)?;
     let mut change = Change::new(request.state.into_action(request.response)?, vec![id]);
-    change.filter = request.from.map(|state| Filter { state: Some(state), ..Filter::default() });
+    change.filter = request.from.as_deref().map(parse_from).transpose()?;
     apply(&admin, change, id, caller.operator(request.reason)?).await
 }
 

@@ -91,6 +91,7 @@ impl Params {
             scope: self.text("scope")?,
             key: self.text("key")?,
             state: self.parse("state", &states, |text| text.parse().ok())?,
+            recorded_errors: self.parse("status", "5xx", |text| (text == "5xx").then_some(()))?.is_some(),
             route: self.text("route")?,
             older_than: self.parse("older_than", durations, |text| humantime::parse_duration(text).ok())?,
             owner: None,

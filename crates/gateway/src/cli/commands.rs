@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
 
-use oncekey_store::{AuditFilter, Operator, StoreHandle};
+use oncekey_store::{AuditFilter, Filter, Operator, StoreHandle};
 
 use crate::admin::changes::{self, RecordAction};
 use crate::admin::resolution::parse_response;
@@ -77,7 +77,6 @@ fn report_ignored_file(command: &Command, console: &mut Console<'_>) {
     }
     match command {
         Command::Serve | Command::Dashboard => tracing::warn!("{WARNING}"),
-        Command::CheckConfig { .. } => console.note("warning: ./oncekey.toml is ignored; to check it, pass its name"),
         _ => console.note(&format!("warning: {WARNING}")),
     }
 }
@@ -129,7 +128,10 @@ pub(crate) async fn records(
     console: &mut Console<'_>,
 ) -> Result<(), Error> {
     match command {
-        RecordsCommand::List { filter } => operator::list(&store.await?, &filter.into(), console).await,
+        RecordsCommand::List { filter, status } => {
+            let filter = Filter { recorded_errors: status.is_some(), ..filter.into() };
+            operator::list(&store.await?, &filter, console).await
+        }
         RecordsCommand::Show { record, body } => operator::show(&store.await?, record, body, console).await,
         RecordsCommand::Resolve { selection, outcome, response, change } => {
             let operator = audit_operator(user, change.reason.clone())?;

@@ -28,6 +28,7 @@ mod passthrough;
 mod postgres;
 mod profiles;
 mod protocols;
+mod recorded_errors;
 mod redaction;
 mod redis;
 mod reload;

@@ -108,6 +108,13 @@ pub fn completed(body: &'static str) -> Outcome {
     Outcome { event: Event::Complete, response: Some(response(body)) }
 }
 
+/// The outcome `completed` with a response that has this status.
+pub fn completed_with_status(status: u16) -> Outcome {
+    let status = StatusCode::from_u16(status).expect("status should be valid");
+    let response = RecordedResponse { status, ..RecordedResponse::clone(&response("own")) };
+    Outcome { event: Event::Complete, response: Some(Arc::new(response)) }
+}
+
 /// The outcome `failed` without a response.
 pub fn failed() -> Outcome {
     Outcome { event: Event::Fail, response: None }

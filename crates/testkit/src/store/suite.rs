@@ -77,6 +77,9 @@ macro_rules! suite {
                 expired_claim_can_be_resolved
                 only_unknown_records_are_resolved
                 resolution_can_be_corrected_until_a_retry_runs
+                recorded_error_is_listed_and_resolved
+                committed_error_never_becomes_failed
+                transactional_record_that_was_unknown_can_be_corrected
                 absent_record_is_not_resolved
                 purge_deletes_record
                 live_claim_is_not_purged

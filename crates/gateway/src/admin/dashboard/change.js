@@ -13,18 +13,25 @@ const BULK_TIMEOUT_MS = 65_000;
 /** The effect of each action, shown before the user confirms it. */
 const EFFECTS = {
   completed: "Retries will receive this response. The operation will not execute again.",
-  failed: "The next retry will execute the operation. If it already took effect, it will take effect twice.",
+  failed: "The next retry will execute the operation. If it already took effect, it will take effect twice. "
+    + "After a refund, resolve it as completed with a 4xx instead. A retry could reuse the refunded payment and place an unpaid order.",
   purge: "Queued operations are cancelled and never run. Running operations are not purged. "
     + "The next request with a purged key will execute as a new operation, even if the first one took effect.",
 };
 
-export function openResolveDialog({ id, state }, onChanged) {
-  const title = state === "unknown" ? "Resolve unknown outcome" : "Correct resolution";
+const RESOLVE_TITLES = { unknown: "Resolve unknown outcome", "5xx": "Resolve recorded 5xx" };
+
+export const isRecordedError = ({ state, response_status: status }) => state === "completed" && status >= 500;
+
+export function openResolveDialog(record, onChanged) {
+  const { id, state } = record;
+  const from = isRecordedError(record) ? "5xx" : state;
+  const title = RESOLVE_TITLES[from] ?? "Correct resolution";
   const description = state === "completed" ? "Clients may already have received the earlier response." : "";
   const actions = state === "failed" ? ["completed"] : ["completed", "failed"];
   openDialog({ title, description, actions }, async (values) => {
     // `from` keeps an outdated page from replacing what another operator has decided meanwhile.
-    await request("POST", `/api/v1/records/${encodeURIComponent(id)}/resolve`, { ...requestBody(values), from: state });
+    await request("POST", `/api/v1/records/${encodeURIComponent(id)}/resolve`, { ...requestBody(values), from });
     onChanged();
   });
 }
@@ -42,6 +49,10 @@ export function openBulkDialog(searchValues, onChanged) {
   const conditions = Object.entries(searchValues).filter(([, value]) => value !== "");
   if (conditions.length === 0) {
     openDialog({ title, description: "Enter at least one search filter first.", actions: [] });
+    return;
+  }
+  if (searchValues.status) {
+    openDialog({ title, description: "A recorded 5xx cannot be changed in bulk. Open each record instead.", actions: [] });
     return;
   }
   const filter = Object.fromEntries(conditions);

@@ -1,7 +1,7 @@
 // The dialog that shows a record's details, history, response and available actions.
 
 import { get } from "/dashboard/api.js";
-import { openPurgeDialog, openResolveDialog } from "/dashboard/change.js";
+import { isRecordedError, openPurgeDialog, openResolveDialog } from "/dashboard/change.js";
 import { badge, button, byId, element, relativeTime, setPageParameter } from "/dashboard/dom.js";
 import { escapeInvisible } from "/dashboard/format.js";
 
@@ -19,7 +19,10 @@ const CAUSES = [
   ["success response without a commit", "The application returned a 2xx but did not commit the record."],
 ];
 
-export const stateBadge = ({ state }) => badge(state, STATE_COLORS[state]);
+export const stateBadge = (record) =>
+  (isRecordedError(record) ? badge("recorded 5xx", "error") : badge(record.state, STATE_COLORS[record.state]));
+
+export const formatExpiry = (record) => new Date(record.expires_at).toLocaleString(undefined, { hourCycle: "h23" });
 
 /** Opens a record and puts its ID in the URL, so that the link can be shared. */
 export async function openRecord(id, onChanged) {
@@ -37,7 +40,7 @@ export async function openRecord(id, onChanged) {
   body.replaceChildren("Loading…");
   try {
     const record = await get(`/api/v1/records/${encodeURIComponent(id)}`);
-    const sections = [causeNotice, detailList, historySection, responseSection].map((section) => section(record));
+    const sections = [causeNotice, errorNotice, detailList, historySection, responseSection].map((section) => section(record));
     body.replaceChildren(...sections, actionBar(record, reload));
   } catch (error) {
     body.replaceChildren(element("p", error.message));
@@ -51,6 +54,12 @@ function causeNotice({ cause }) {
   return element("p", [element("strong", `Cause: ${cause}.`), ` ${explanation} ${advice}`], { class: "cause" });
 }
 
+function errorNotice(record) {
+  if (!isRecordedError(record)) return "";
+  const advice = "The handler may have had an effect before it failed. You can resolve the record until it expires.";
+  return element("p", [element("strong", `Retries get the recorded ${record.response_status}.`), ` ${advice}`], { class: "cause" });
+}
+
 function detailList(record) {
   const code = (text) => element("bdi", escapeInvisible(text), { class: "code" });
   const rows = [
@@ -62,7 +71,7 @@ function detailList(record) {
     ["Key", code(record.key)],
     ["Namespace", code(record.namespace)],
     ["Fingerprint", code(record.fingerprint)],
-    ["Expires", record.expires_at ? new Date(record.expires_at).toLocaleString(undefined, { hourCycle: "h23" }) : "Not while processing"],
+    ["Expires", record.expires_at ? formatExpiry(record) : "Not while processing"],
   ];
   return element("dl", rows.flatMap(([label, value]) => [element("dt", label), element("dd", value)]), { class: "details" });
 }
@@ -100,10 +109,11 @@ function actionBar(record, onChanged) {
   // A running operation cannot be changed. A queued one has no start time and can be purged.
   if (state === "processing" && started_at !== null) return "";
   const isResolved = history.findLast(({ at }) => at)?.event === "resolved";
+  const isDoubtful = state === "unknown" || isRecordedError(record);
   const resolve = () => openResolveDialog(record, onChanged);
   const buttons = [
-    state === "unknown" ? button("Resolve…", resolve, { id: "resolve", class: "primary" }) : null,
-    isResolved ? button("Correct…", resolve, { id: "correct" }) : null,
+    isDoubtful ? button("Resolve…", resolve, { id: "resolve", class: "primary" }) : null,
+    isResolved && !isDoubtful ? button("Correct…", resolve, { id: "correct" }) : null,
     button("Purge…", () => openPurgeDialog(record, onChanged), { id: "purge" }),
   ];
   return element("div", [

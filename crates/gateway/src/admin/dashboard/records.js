@@ -1,9 +1,9 @@
 // The record search, and the queries for records that need attention.
 
 import { get } from "/dashboard/api.js";
-import { openBulkDialog } from "/dashboard/change.js";
+import { isRecordedError, openBulkDialog } from "/dashboard/change.js";
 import { button, byId, clipped, element, formValues, numberCell, relativeTime, requestLine } from "/dashboard/dom.js";
-import { openRecord, stateBadge } from "/dashboard/record.js";
+import { formatExpiry, openRecord, stateBadge } from "/dashboard/record.js";
 
 const PAGE_SIZE = 20;
 const MAX_ATTENTION_RECORDS = 50;
@@ -32,10 +32,11 @@ export async function loadAttentionRecords() {
 export function summaryRow(record) {
   const open = button(stateBadge(record), () => openRecord(record.id, onChanged), { class: "plain", "data-id": record.id });
   const result = record.cause ? element("span", record.cause, { class: "error" }) : String(record.response_status ?? "–");
+  const deadline = isRecordedError(record) ? element("span", ` until ${formatExpiry(record)}`, { class: "note" }) : null;
   return element("tr", [
     element("td", open),
     element("td", requestLine(record)),
-    element("td", result),
+    element("td", [result, deadline]),
     element("td", clipped(record.scope)),
     element("td", clipped(record.key), { class: "code" }),
     element("td", record.started_at ? relativeTime(record.started_at) : "queued"),

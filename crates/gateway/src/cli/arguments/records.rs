@@ -15,6 +15,9 @@ pub(crate) enum RecordsCommand {
     List {
         #[command(flatten)]
         filter: RecordFilter,
+        /// Only completed records whose response has this status; also shows when they expire
+        #[arg(long, value_parser = ["5xx"])]
+        status: Option<String>,
     },
     /// Show one record
     Show {
@@ -24,11 +27,14 @@ pub(crate) enum RecordsCommand {
         #[arg(long)]
         body: bool,
     },
-    /// Resolve records whose outcome is unknown
+    /// Resolve unknown outcomes, or one recorded 5xx
     ///
     /// First check in the upstream system whether the operation took effect. If it did, use
     /// `--as completed` with the response that retries should receive. If it did not, use `--as failed`,
-    /// and the next retry executes it. To correct a resolution, resolve the record again by its ID.
+    /// and the next retry executes it. To resolve a recorded 5xx or to correct a resolution, give the record's ID.
+    ///
+    /// After a refund, use `--as completed` with a 4xx. With `--as failed`, a retry could reuse the refunded payment
+    /// and place an unpaid order.
     Resolve {
         #[command(flatten)]
         selection: Selection,
@@ -80,7 +86,7 @@ pub(crate) struct RecordFilter {
 
 impl From<RecordFilter> for Filter {
     fn from(RecordFilter { scope, key, state, route, older_than }: RecordFilter) -> Self {
-        Self { scope, key, state, route, older_than, owner: None }
+        Self { scope, key, state, route, older_than, ..Self::default() }
     }
 }
 
@@ -227,6 +233,8 @@ mod tests {
     fn filters_validate_states_and_durations() {
         assert!(parses("list --state processing --older-than 90s --route /orders"));
         assert!(parses("list"));
+        assert!(parses("list --status 5xx"));
+        assert!(!parses("list --status 4xx") && !parses("purge --all --status 5xx"));
         assert!(!parses("list --state open"));
         assert!(!parses("list --older-than 90"));
     }

@@ -34,8 +34,7 @@ pub(crate) async fn change(
     if options.dry_run {
         if let Some(id) = id {
             // Fail with the same message as the real command.
-            let found = session.show(id, false).await?;
-            match found.map_or(ActionResult::NotFound, |found| change.action.predict_by_id(&found)) {
+            match store.predict(id, &change.command(operator)).await? {
                 ActionResult::Done => {}
                 result => return Err(Error::failed(explain(id, result))),
             }

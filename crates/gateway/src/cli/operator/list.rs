@@ -25,7 +25,7 @@ pub(crate) async fn list(store: &StoreHandle, filter: &Filter, console: &mut Con
         let text = if console.json {
             render_json(&records, is_first_page)? + if next.is_none() { JSON_CLOSING } else { "" }
         } else {
-            render_table(&records, is_first_page)
+            render_table(&records, is_first_page, filter.recorded_errors)
         };
         let stdout_is_open = console.print(&text)?;
         if !stdout_is_open || next.is_none() {
@@ -43,14 +43,16 @@ fn render_json(records: &[RecordView], is_first_page: bool) -> Result<String, Er
 
 /// Formats one page as a table. Client-controlled columns come last so that they cannot misalign
 /// the others.
-fn render_table(records: &[RecordView], is_first_page: bool) -> String {
-    let header =
-        ["ID", "STATE", "STARTED", "STATUS", "ATTEMPTS", "REPLAYS", "ROUTE", "SCOPE", "KEY"].map(str::to_owned);
+///
+/// A recorded 5xx must be resolved before it expires, so `shows_expiry` puts that time in place of its start.
+fn render_table(records: &[RecordView], is_first_page: bool, shows_expiry: bool) -> String {
+    let time = if shows_expiry { "EXPIRES" } else { "STARTED" };
+    let header = ["ID", "STATE", time, "STATUS", "ATTEMPTS", "REPLAYS", "ROUTE", "SCOPE", "KEY"].map(str::to_owned);
     let rows = records.iter().map(|record| {
         [
             record.id.to_string(),
             record.state.to_string(),
-            or_dash(record.started_at.as_ref()),
+            or_dash(if shows_expiry { record.expires_at.as_ref() } else { record.started_at.as_ref() }),
             or_dash(record.response_status),
             record.attempts.to_string(),
             record.replays.to_string(),

@@ -106,6 +106,26 @@ async fn resolution_is_corrected_unless_the_caller_expects_another_state() {
 }
 
 #[tokio::test]
+async fn recorded_error_is_resolved_only_by_id_and_as_it_was_seen() {
+    let fixture = fixture().await;
+    let error = response(500, &[], RecordedBody::Stored(Bytes::new()));
+    let id = fixture.finished("k-1", Event::Complete, Some(error)).await;
+    fixture.completed("k-2").await;
+    let listed = fixture.get("/api/v1/records?status=5xx").await.json()["records"].take();
+    assert_eq!((listed.as_array().unwrap().len(), &listed[0]["id"]), (1, &json!(id.to_string())));
+    assert_eq!(fixture.get("/api/v1/records?status=4xx").await.status, 400);
+
+    let in_bulk = async |body| fixture.send(Method::POST, "/api/v1/records/resolve", body).await;
+    assert_eq!(in_bulk(r#"{"all":true,"as":"failed"}"#).await.json()["changed"], 0);
+    assert_eq!(in_bulk(r#"{"filter":{"status":"5xx"},"as":"failed"}"#).await.status, 400);
+    assert_eq!(fixture.resolve(id, r#"{"as":"failed","from":"500"}"#).await.status, 400);
+    assert_eq!(fixture.resolve(id, r#"{"as":"failed","from":"unknown"}"#).await.status, 409);
+    assert_eq!(fixture.resolve(id, r#"{"as":"completed","response":{"status":201},"from":"5xx"}"#).await.status, 200);
+    assert_eq!(fixture.resolve(id, r#"{"as":"failed","from":"5xx"}"#).await.status, 409);
+    assert_eq!(snapshot(&fixture, id).await.record.response_status, Some(201));
+}
+
+#[tokio::test]
 async fn accepts_header_pairs_and_base64_body() {
     let fixture = fixture().await;
     let id = fixture.unknown("k-1").await;

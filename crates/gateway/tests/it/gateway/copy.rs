@@ -15,8 +15,8 @@ use oncekey_gateway::config::{Environment, Purpose, Sources};
 use oncekey_gateway::store_factory;
 use oncekey_store::transfer::{CopyMarker, CopyStage};
 use oncekey_store::{
-    AdminAction, AuditFilter, Claim, FullRecord, Outcome, QueuedRequest, Resolution, RetrySchedule, StoreError,
-    StoreHandle, SweepStats,
+    ActionResult, AdminAction, AdminCommand, AuditFilter, Claim, FullRecord, Outcome, QueuedRequest, Resolution,
+    RetrySchedule, StoreError, StoreHandle, SweepStats,
 };
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::Actions as _;
@@ -289,6 +289,24 @@ async fn attempt_that_can_still_commit_is_copied_as_unknown() {
     let records = export(&open(&new, "default").await).await;
     assert_eq!(records[&open_attempt.identity.id()].record.state, State::Unknown);
     assert_eq!(records[&id], export(&source).await[&id]);
+}
+
+#[tokio::test]
+async fn committed_error_cannot_become_failed_after_a_copy() {
+    let directory = scratch_dir().expect("create directory");
+    let (old, new) = (postgres_url().await, sqlite_url(&directory, "new.db"));
+    let source = open(&old, "default").await;
+    let claims = [("committed", true), ("plain", false)];
+    let claims = claims.map(|(key, transactional)| Claim { transactional, ..samples::claim_for(key) });
+    for claim in &claims {
+        source.claim(claim.clone()).await.expect("claim");
+        let error = samples::completed_with_status(500);
+        source.finish(claim.identity.id(), claim.token, error).await.expect("record outcome");
+    }
+    stdout_json(&copy(&old, &new));
+    let as_failed = AdminCommand { may_correct: true, ..samples::command(AdminAction::Resolve(Resolution::Failed)) };
+    let results = open(&new, "default").await.apply(&claims.map(|claim| claim.identity.id()), &as_failed).await;
+    assert_eq!(results.expect("apply command"), [ActionResult::Committed, ActionResult::Done]);
 }
 
 /// Set `ONCEKEYTEST_COPY_RECORDS` for another size.

@@ -11,6 +11,7 @@ use crate::fixture::{SqlClient, Target, open_with_server_clock};
 
 const AS_FAILED: &str = "'failed', 'no such order', 'ada'";
 const AS_COMPLETED: &str = r#"'completed', 'order exists', 'ada', 201, '{"Content-Type": "text/plain"}', 'resolved'"#;
+const WITH_ERRORS: &str = "oncekey.list_unknown(include_errors => true)";
 const REPORT: &str = "oncekey.report_unknown('default')";
 
 impl SqlClient {
@@ -23,8 +24,10 @@ impl SqlClient {
     /// Lists an operation, and returns a call that resolves it as it is now.
     async fn resolve_call(&self, key: &str, arguments: &str) -> String {
         let id = operation_id(key);
-        let listed = self.row(&format!("SELECT claim_no FROM oncekey.list_unknown() WHERE operation_id = {id}")).await;
-        format!("oncekey.resolve({id}, {}, {arguments})", listed.get::<_, i64>(0))
+        let columns = "claim_no, quote_nullable(recorded_at)";
+        let listed = self.row(&format!("SELECT {columns} FROM {WITH_ERRORS} WHERE operation_id = {id}")).await;
+        let (claim_no, recorded_at): (i64, String) = (listed.get(0), listed.get(1));
+        format!("oncekey.resolve({id}, {claim_no}, {arguments}, recorded_at => {recorded_at})")
     }
 
     /// Makes three unknown operations, and others that are not the namespace's or not unknown.
@@ -196,6 +199,60 @@ async fn store_reads_the_resolution_as_one_of_its_own() {
         assert_eq!(actual, expected);
         assert_eq!((&*name, &*via, given.as_deref(), call_id.len()), ("ada", "sql", Some(reason), 16));
         assert_eq!(store.apply(&[id], &command(opposite)).await.unwrap(), [ActionResult::Done], "a correction");
+        db.execute("TRUNCATE oncekey.idempotency_keys").await;
+    }
+}
+
+#[tokio::test]
+async fn recorded_error_is_resolved_only_as_it_was_listed() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let db = shop.connect().await;
+    for (key, status) in [("error", 500), ("refused", 499), ("expired", 500)] {
+        db.assert(&format!("oncekey.finish({}, 'completed', {status})", db.lease(key).await)).await;
+    }
+    db.pass("expired", "3 days").await;
+    let late = db.lose("late").await;
+    assert_eq!(db.causes("oncekey.list_unknown()").await, ["late: owner lost"]);
+    assert_eq!(db.causes(WITH_ERRORS).await, ["error: recorded 500", "late: owner lost"]);
+    db.assert(&format!("bool_and(expires_at > now()) FROM {WITH_ERRORS}")).await;
+
+    // Neither change begins an attempt, and the second does not even change the status.
+    let stale = [db.resolve_call("late", AS_FAILED).await, db.resolve_call("error", AS_FAILED).await];
+    db.assert(&format!("oncekey.finish({late}, 'completed', 500)")).await;
+    db.assert(&db.resolve_call("error", "'completed', 'checked', 'ada', 500").await).await;
+    for call in stale {
+        db.assert(&format!("NOT {call}")).await;
+    }
+
+    db.assert(&db.resolve_call("error", AS_COMPLETED).await).await;
+    db.assert(&format!("status = 201 FROM {}", claim_call("error", "order"))).await;
+    db.assert(&db.resolve_call("late", AS_FAILED).await).await;
+    db.granted(&lease_call("late", "order", SECOND)).await;
+    db.assert("count(*) = 3 FROM oncekey.idempotency_audit WHERE entry #>> '{change,before}' = 'completed'").await;
+}
+
+#[tokio::test]
+async fn error_that_committed_with_writes_never_becomes_failed() {
+    let shop = Shop::open(Target::Postgres15).await;
+    let (db, store) = (shop.connect().await, open_with_server_clock(&shop.url).await);
+    let as_failed = AdminCommand { may_correct: true, ..samples::command(AdminAction::Resolve(Resolution::Failed)) };
+    db.execute("CREATE TABLE public.charges AS SELECT 1").await;
+    for has_lease in [false, true] {
+        let mut leased = None;
+        if has_lease {
+            // An operator gave up on the handler, which was only slow.
+            leased = Some(db.lose("k").await);
+            db.assert(&db.resolve_call("k", AS_FAILED).await).await;
+        }
+        db.execute("BEGIN; INSERT INTO public.charges VALUES (1)").await;
+        let claim = leased.unwrap_or_else(|| format!("(SELECT claim FROM {})", claim_call("k", "order")));
+        db.execute(&format!("SELECT oncekey.complete_text({claim}, 500, '{{}}', ''); COMMIT")).await;
+
+        db.assert(&format!("is_committed FROM {WITH_ERRORS}")).await;
+        let refused = format!("SELECT {}", db.resolve_call("k", AS_FAILED).await);
+        db.assert_error(&refused, &SqlState::INVALID_PARAMETER_VALUE).await;
+        db.assert(&db.resolve_call("k", AS_COMPLETED).await).await;
+        assert_eq!(store.apply(&[only_id(&store).await], &as_failed).await.unwrap(), [ActionResult::Committed]);
         db.execute("TRUNCATE oncekey.idempotency_keys").await;
     }
 }

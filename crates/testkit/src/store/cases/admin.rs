@@ -5,16 +5,41 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::{RecordId, State};
+use oncekey_core::{Event, RecordId, State};
 use oncekey_store::{
-    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, Expected, ExpectedRecord, Filter,
-    MAX_ADMIN_BATCH, Resolution, StoreError, Update,
+    ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, Claim, Expected, ExpectedRecord,
+    Filter, MAX_ADMIN_BATCH, Outcome, Resolution, StoreError, Update,
 };
 
 use crate::store::{Actions as _, Fixture, LEASE, existing_record, fenced, granted, samples};
 
 fn resolve_as_completed() -> Resolution {
     Resolution::Completed { response: samples::response("operator"), token: samples::token() }
+}
+
+/// Resolves a record a second later, as an operator who names its ID does. Also checks the prediction.
+async fn resolve_by_id(fixture: &Fixture, id: RecordId, resolution: Resolution) -> ActionResult {
+    fixture.clock.advance(Duration::from_secs(1));
+    let command = AdminCommand { may_correct: true, ..samples::command(AdminAction::Resolve(resolution)) };
+    let predicted = fixture.other.predict(id, &command).await.expect("predict");
+    assert_eq!(fixture.other.apply(&[id], &command).await.expect("apply command"), [predicted]);
+    predicted
+}
+
+/// Ends a transactional attempt on the key `k`, whose record must be absent or expired.
+async fn finish_transactional(fixture: &Fixture, outcome: Outcome) -> RecordId {
+    let identity = samples::identity("acc-1", "k");
+    let old = fixture.get(&identity).await.map(|found| found.record);
+    let replaces = old.map(|old| ExpectedRecord { token: old.token, state: old.state, expired: true });
+    let transactional = fixture.store.supports_sql_completion();
+    let mut claim = Claim { transactional, replaces, ..samples::claim(&identity, fixture.owner().await) };
+    if !transactional {
+        // This is how a copy leaves such a record in a store without transactional routes.
+        claim.lifetimes.run = Duration::ZERO;
+    }
+    granted(&fixture.store.claim(claim.clone()).await);
+    fixture.finish(&claim, outcome).await;
+    identity.id()
 }
 
 /// Retries get the operator's response, which has the normal TTL.
@@ -91,11 +116,7 @@ pub async fn only_unknown_records_are_resolved(fixture: Fixture) {
 pub async fn resolution_can_be_corrected_until_a_retry_runs(fixture: Fixture) {
     let claim = fixture.finished("acc-1", "k", samples::unknown()).await;
     let id = claim.identity.id();
-    let correct = async |resolution| {
-        fixture.clock.advance(Duration::from_secs(1));
-        let command = AdminCommand { may_correct: true, ..samples::command(AdminAction::Resolve(resolution)) };
-        fixture.other.apply(&[id], &command).await.expect("apply command")[0]
-    };
+    let correct = async |resolution| resolve_by_id(&fixture, id, resolution).await;
     let mut before = State::Unknown;
     for body in [None, Some("wrong"), Some("right"), None] {
         let response = body.map(samples::response);
@@ -117,6 +138,60 @@ pub async fn resolution_can_be_corrected_until_a_retry_runs(fixture: Fixture) {
     granted(&fixture.store.claim(retry.clone()).await);
     fixture.finish(&retry, samples::failed()).await;
     assert_eq!(correct(resolve_as_completed()).await, ActionResult::NotUnknown(State::Failed));
+}
+
+/// Only a completed record with a 5xx counts, and only until it expires.
+pub async fn recorded_error_is_listed_and_resolved(fixture: Fixture) {
+    let finish = async |key, outcome| fixture.finished("acc-1", key, outcome).await.identity.id();
+    let charged = finish("charged", samples::completed_with_status(500)).await;
+    let harmless = finish("harmless", samples::completed_with_status(599)).await;
+    let forgotten = finish("forgotten", samples::completed_with_status(500)).await;
+    let refused = finish("refused", samples::completed_with_status(499)).await;
+    finish("retryable", Outcome { event: Event::Fail, ..samples::completed_with_status(503) }).await;
+    finish("unknown", samples::unknown()).await;
+    let listed = async || {
+        let filter = Filter { recorded_errors: true, ..Filter::default() };
+        let page = fixture.other.list(&filter, None, 10).await.expect("list");
+        let mut keys: Vec<_> =
+            page.records.iter().map(|found| found.record.identity.key().as_str().to_owned()).collect();
+        keys.sort();
+        keys
+    };
+    assert_eq!(listed().await, ["charged", "forgotten", "harmless"]);
+
+    assert_eq!(resolve_by_id(&fixture, charged, resolve_as_completed()).await, ActionResult::Done);
+    let found = fixture.snapshot(&samples::identity("acc-1", "charged")).await;
+    assert_eq!(found.response, Some(samples::response("operator")));
+    assert_eq!(resolve_by_id(&fixture, harmless, Resolution::Failed).await, ActionResult::Done);
+    let found = fixture.snapshot(&samples::identity("acc-1", "harmless")).await;
+    assert_eq!((found.record.state, found.response), (State::Failed, None));
+    assert_eq!(resolve_by_id(&fixture, refused, Resolution::Failed).await, ActionResult::NotUnknown(State::Completed));
+    assert_eq!(listed().await, ["forgotten"]);
+
+    fixture.clock.advance(samples::LIFETIMES.ttl);
+    assert_eq!(resolve_by_id(&fixture, forgotten, Resolution::Failed).await, ActionResult::NotFound);
+}
+
+/// A retry would repeat the writes. Neither a correction nor the key's earlier history gets around that.
+pub async fn committed_error_never_becomes_failed(fixture: Fixture) {
+    let id = finish_transactional(&fixture, samples::unknown()).await;
+    assert_eq!(resolve_by_id(&fixture, id, resolve_as_completed()).await, ActionResult::Done);
+    fixture.clock.advance(samples::LIFETIMES.ttl);
+
+    finish_transactional(&fixture, samples::completed_with_status(500)).await;
+    for _ in 0..2 {
+        assert_eq!(resolve_by_id(&fixture, id, Resolution::Failed).await, ActionResult::Committed);
+        assert_eq!(resolve_by_id(&fixture, id, resolve_as_completed()).await, ActionResult::Done);
+    }
+    assert_eq!(resolve_by_id(&fixture, id, Resolution::Failed).await, ActionResult::Committed);
+}
+
+/// Its application never committed a response.
+pub async fn transactional_record_that_was_unknown_can_be_corrected(fixture: Fixture) {
+    let id = finish_transactional(&fixture, samples::unknown()).await;
+    for resolution in [resolve_as_completed(), resolve_as_completed(), Resolution::Failed] {
+        assert_eq!(resolve_by_id(&fixture, id, resolution).await, ActionResult::Done);
+    }
 }
 
 /// Missing and expired records return `NotFound`.
