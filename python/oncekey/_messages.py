@@ -101,4 +101,4 @@ class ProblemError(Exception):
 
 
 def body_too_large(settings: Settings) -> ProblemError:
-    return ProblemError("body-too-large", f"Send a body of at most {settings.max_request_size} bytes, with a new key.")
+    return ProblemError("body-too-large", f"Send a body of at most {settings.max_request_size} bytes.")

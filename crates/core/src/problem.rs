@@ -116,15 +116,12 @@ impl Problem {
 
     /// Creates `body-too-large`, stating the limit in bytes.
     pub fn body_too_large(max_request_size: u64) -> Self {
-        Self::with_detail(
-            Code::BodyTooLarge,
-            format!("Send a body of at most {max_request_size} bytes, with a new key."),
-        )
+        Self::with_detail(Code::BodyTooLarge, format!("Send a body of at most {max_request_size} bytes."))
     }
 
     /// Creates `body-too-large` for a body that exceeds the limit after decompression.
     pub fn decoded_too_large(max_request_size: u64) -> Self {
-        let detail = format!("Send a body of at most {max_request_size} bytes once it is decoded, with a new key.");
+        let detail = format!("Send a body of at most {max_request_size} bytes once it is decoded.");
         Self::with_detail(Code::BodyTooLarge, detail)
     }
 

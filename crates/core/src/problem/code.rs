@@ -218,7 +218,7 @@ impl Code {
                  use a new key if this is a new operation."
             }
             Self::InProgress => "A request with this key is still in progress; retry shortly with the same key.",
-            Self::BodyTooLarge => "Send a smaller body with a new key.",
+            Self::BodyTooLarge => "Send a smaller body.",
             Self::ResponseNotStored => {
                 "The operation is completed, but its response was not stored; look up the result in the \
                  application, and do not repeat the operation under a new key."
