@@ -11,7 +11,7 @@ from django.http import HttpResponseBase
 from django.utils.cache import patch_cache_control, patch_vary_headers
 from django.utils.deprecation import MiddlewareMixin
 
-_COOKIE = "oncekey_visitor"
+_COOKIE = "oncekey-visitor"
 _ID_LENGTH = 32
 _ID = re.compile(f"[0-9a-f]{{{_ID_LENGTH}}}")
 
@@ -28,7 +28,7 @@ def visitor_id(request: Any) -> str | None:
 
 
 class VisitorMiddleware(MiddlewareMixin):
-    """Gives each browser the cookie `oncekey_visitor`, which the scope `visitor` reads.
+    """Gives each browser the cookie `oncekey-visitor`, which the scope `visitor` reads.
 
     The cookie lasts for a year, and has the domain, the path and the flags of the session cookie, but is never
     `SameSite=Strict`. A response that sets it is private, so a CDN does not cache a browser's first page.

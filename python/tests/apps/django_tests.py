@@ -485,21 +485,21 @@ class Requests(SignedIn):
         with modify_settings(MIDDLEWARE={"prepend": "oncekey.django.VisitorMiddleware"}):
             guest, unlucky_guest, stranger = Client(), Client(), Client()
             page = guest.get("/api/cart")
-            assert (page["Cache-Control"], page.cookies["oncekey_visitor"]["httponly"]) == ("private", True)
-            assert "oncekey_visitor" not in guest.get("/api/cart").cookies
+            assert (page["Cache-Control"], page.cookies["oncekey-visitor"]["httponly"]) == ("private", True)
+            assert "oncekey-visitor" not in guest.get("/api/cart").cookies
             unlucky_guest.cookies = deepcopy(guest.cookies)  # The same browser, if the response is lost.
             stranger.get("/api/cart")
             clients = [guest, guest, unlucky_guest, stranger]
             responses = [client.post("/api/guest", headers={"Idempotency-Key": "key"}) for client in clients]
         assert [is_replay(response) for response in responses] == [False, True, True, False]
         assert entries() == ["order", "order"]
-        assert guest.cookies["oncekey_visitor"].value not in stored_records()
+        assert guest.cookies["oncekey-visitor"].value not in stored_records()
 
     @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None}, SESSION_COOKIE_SAMESITE="Strict")
     @modify_settings(MIDDLEWARE={"prepend": "oncekey.django.VisitorMiddleware"})
     def test_guest_keeps_its_scope_behind_a_password_prompt(self) -> None:
         self.client = Client(headers={"Authorization": "Basic c3RhZ2luZzpzZWNyZXQ="})
-        assert self.client.get("/api/cart").cookies["oncekey_visitor"]["samesite"] == "Lax"
+        assert self.client.get("/api/cart").cookies["oncekey-visitor"]["samesite"] == "Lax"
         assert [is_replay(self.post("/api/guest")) for _ in range(2)] == [False, True]
 
     def test_redirect_to_the_login_page_frees_the_key_only_if_it_refuses_the_request(self) -> None:
@@ -530,7 +530,7 @@ class Requests(SignedIn):
             with override_settings(ONCEKEY={**ONCEKEY, "SCOPE": scope, "SWEEP_INTERVAL": None}):
                 assert self.post("/api/entries", token=token).status_code == 201
                 self.client = Client()
-                self.client.cookies.load("sessionid=12345678; oncekey_visitor=12345678")
+                self.client.cookies.load("sessionid=12345678; oncekey-visitor=12345678")
                 assert self.post("/api/entries").status_code == 401
 
     @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": user_or_session, "SWEEP_INTERVAL": None})
@@ -543,7 +543,7 @@ class Requests(SignedIn):
     @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
     def test_visitor_with_a_token_keeps_its_scope_whatever_its_cookies_are(self) -> None:
         other = Token.objects.create(user=User.objects.create(username="bob"))
-        self.client.cookies["oncekey_visitor"] = uuid.uuid4().hex
+        self.client.cookies["oncekey-visitor"] = uuid.uuid4().hex
         for token in (self.token, other):
             self.client.defaults["HTTP_AUTHORIZATION"] = f"Token {token.key}"
             assert not is_replay(self.post("/api/entries"))
