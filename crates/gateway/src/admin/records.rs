@@ -70,6 +70,8 @@ struct ResolveRequest {
     /// that you have not seen.
     #[schema(pattern = "^(processing|completed|failed|unknown|5xx)$")]
     from: Option<String>,
+    /// The `started_at` that the record must have. It keeps the call from resolving an attempt that you have not seen.
+    started_at: Option<String>,
     #[schema(max_length = 1000)]
     reason: Option<String>,
 }
@@ -107,10 +109,18 @@ pub(crate) struct ActionView {
 )]
 pub(crate) async fn resolve(admin: Admin, caller: Extension<Caller>, id: IdPath, body: Body) -> ApiResult<ActionView> {
     let id = parse_id(id)?;
-    let shape = r#"{"as":"completed","response":{…}} or {"as":"failed"}, optionally with "from" or "reason""#;
+    let shape =
+        r#"{"as":"completed","response":{…}} or {"as":"failed"}, optionally with "from", "started_at" or "reason""#;
     let request: ResolveRequest = parse_json(body, shape)?;
     let mut change = Change::new(request.state.into_action(request.response)?, vec![id]);
     change.filter = request.from.as_deref().map(parse_from).transpose()?;
+    if request.started_at.is_some() {
+        let found = admin.session().show(id, false).await?.ok_or_else(not_found)?;
+        if found.record.started_at != request.started_at {
+            let detail = format!("{id} has had another attempt since you looked. Nothing was changed.");
+            return Err(ApiError::new(StatusCode::CONFLICT, detail));
+        }
+    }
     apply(&admin, change, id, caller.operator(request.reason)?).await
 }
 

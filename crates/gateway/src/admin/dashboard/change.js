@@ -30,8 +30,9 @@ export function openResolveDialog(record, onChanged) {
   const description = state === "completed" ? "Clients may already have received the earlier response." : "";
   const actions = state === "failed" ? ["completed"] : ["completed", "failed"];
   openDialog({ title, description, actions }, async (values) => {
-    // `from` keeps an outdated page from replacing what another operator has decided meanwhile.
-    await request("POST", `/api/v1/records/${encodeURIComponent(id)}/resolve`, { ...requestBody(values), from });
+    // An outdated page must not replace another operator's decision, or resolve the retry that followed it.
+    const seen = { from, started_at: record.started_at };
+    await request("POST", `/api/v1/records/${encodeURIComponent(id)}/resolve`, { ...requestBody(values), ...seen });
     onChanged();
   });
 }

@@ -120,7 +120,11 @@ async fn recorded_error_is_resolved_only_by_id_and_as_it_was_seen() {
     assert_eq!(in_bulk(r#"{"filter":{"status":"5xx"},"as":"failed"}"#).await.status, 400);
     assert_eq!(fixture.resolve(id, r#"{"as":"failed","from":"500"}"#).await.status, 400);
     assert_eq!(fixture.resolve(id, r#"{"as":"failed","from":"unknown"}"#).await.status, 409);
-    assert_eq!(fixture.resolve(id, r#"{"as":"completed","response":{"status":201},"from":"5xx"}"#).await.status, 200);
+    let earlier_attempt = r#"{"as":"failed","from":"5xx","started_at":"1999-01-01T00:00:00.000Z"}"#;
+    assert_eq!(fixture.resolve(id, earlier_attempt).await.status, 409);
+    let seen =
+        json!({"as": "completed", "response": {"status": 201}, "from": "5xx", "started_at": listed[0]["started_at"]});
+    assert_eq!(fixture.resolve(id, &seen.to_string()).await.status, 200);
     assert_eq!(fixture.resolve(id, r#"{"as":"failed","from":"5xx"}"#).await.status, 409);
     assert_eq!(snapshot(&fixture, id).await.record.response_status, Some(201));
 }
