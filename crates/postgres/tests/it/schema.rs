@@ -235,7 +235,7 @@ async fn default_privileges_do_not_allow_triggers() {
     let database = database_with("ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC").await;
     migrate(&options(&POSTGRES_15.url(&database))).await.expect("migrated");
     let db = SqlClient::connect(&database).await;
-    for (privilege, tables) in [("SELECT", 6), ("TRIGGER", 0)] {
+    for (privilege, tables) in [("SELECT", 7), ("TRIGGER", 0)] {
         let granted = format!(
             "SELECT count(*) FROM pg_class WHERE relnamespace = 'oncekey'::regnamespace AND relkind = 'r' \
              AND has_table_privilege('public', oid, '{privilege}')"
