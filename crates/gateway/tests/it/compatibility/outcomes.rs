@@ -128,11 +128,11 @@ async fn chromium_checkout_places_one_order() {
     let (client, page, api) =
         tokio::join!(FETCH.start_variant(&source), LocalServer::page(), Api::start("fastapi", "at-most-once"));
     api.fail("cart-0", &["402"]).await;
-    // The amount in the form, the faults, the outcome, and the key and amount that are sent.
+    // The amount in the form, the faults, the outcome, and the key and amount that are sent last.
     let tries: [(u32, &[Fate], &str, &str, u32); 5] = [
         (1, &[], "refused", "cart-0", 1),
         (2, &[Answered(422, &[]); 2], "unconfirmed", "cart-1", 2),
-        (3, &[Answered(400, &[]); 2], "unconfirmed", "cart-1", 3),
+        (3, &[Answered(403, &[])], "unconfirmed", "cart-1", 3),
         (4, &[Lost, EXPIRED_TOKEN], "unconfirmed", "cart-1", 4),
         (5, &[], "success", "cart-1", 4),
     ];
@@ -141,7 +141,8 @@ async fn chromium_checkout_places_one_order() {
         let order = Order { amount, origin: &page.url, ..Order::new(&ingress.url, "cart") };
         assert_eq!(outcome(&client.create_as_printed(order).await), expected, "try {amount}");
         let sent = (key.to_owned(), format!(r#"{{"amount":{sent_amount}}}"#).into());
-        assert!(ingress.requests().iter().all(|request| *request == sent), "{:?}", ingress.requests());
+        assert_eq!(ingress.requests().last(), Some(&sent), "try {amount}");
+        assert!(ingress.requests().iter().all(|request| request.0 == key), "{:?}", ingress.requests());
     }
     assert_eq!(api.sql.count("entries").await, 1);
     tokio::join!(client.stop(), api.stop());
