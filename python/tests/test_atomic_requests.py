@@ -97,8 +97,9 @@ def test_failed_rendering_that_asks_for_a_retry_leaves_nothing_to_repeat(route: 
     assert (route.database.entries(key), route.database.record(key)) == ([], None)
 
 
-def test_success_whose_writes_are_lost_is_logged(route: Route) -> None:
-    assert route.server.post("/listed/function", unique(), "violate-orm").status_code == 201
+def test_success_whose_writes_are_lost_is_unconfirmed_and_logged(route: Route) -> None:
+    response = route.server.post("/listed/function", unique(), "violate-orm")
+    assert (response.status_code, response.headers.get("Oncekey-Operation-Id")) == (201, None)
     wait_until("the warning", lambda: "/listed/function reported success after a database error" in route.server.log())
 
 

@@ -16,7 +16,7 @@ from django.db import DatabaseError, connections, transaction
 from oncekey._coroutines import run_sync
 from oncekey._drivers.django import DjangoConnection
 from oncekey._errors import TransactionError, logger, sqlstate
-from oncekey._messages import Outcome, Response
+from oncekey._messages import Headers, Outcome, Response
 from oncekey._modes.settle import Ending
 from oncekey._modes.transactional import TransactionalExecution
 from oncekey._store.functions import Found
@@ -55,6 +55,7 @@ class AtomicRequestExecution(TransactionalExecution):
     _savepoint_name = ""
     _has_statement_failed = False  # Whether the latest one has. The driver refuses some without asking PostgreSQL.
     _has_rendering_failed = False
+    _is_false_success = False
     _may_have_written_elsewhere = False  # To another database, whose locks are gone by the time of the response.
     _earlier_hooks = 0  # The `on_commit` hooks of an enclosing transaction.
     _watch: ExitStack | None = None
@@ -148,13 +149,18 @@ class AtomicRequestExecution(TransactionalExecution):
         self._watch.close()
         if response is not None and ending is not Ending.INTERRUPTED:
             ending = self._find_ending(response.status, ending)
-            if ending is Ending.ABORTED and response.status < 400:
+            self._is_false_success = ending is Ending.ABORTED and response.status < 400
+            if self._is_false_success:
                 logger.warning(
                     "%s reported success after a database error had undone its writes, so a retry runs it again; "
                     "run a statement that may fail in a nested atomic() block",
                     self.route,
                 )
         return await super()._settle(response, ending)
+
+    def _own_headers(self) -> Headers:
+        """Clients take a 2xx for a success only if it has the operation's ID."""
+        return [] if self._is_false_success else super()._own_headers()
 
     def _find_ending(self, status: int, apparent: Ending) -> Ending:
         match self._savepoint:

@@ -26,7 +26,10 @@ from oncekey.django._settings import configuration
 from oncekey.django._state import STATE, RequestState, Skipped
 from oncekey.django._views import find_protection, is_atomic_request
 
-_NO_CALLER = 'ONCEKEY["SCOPE"] found no caller with an ID; make that function authenticate as the view does'
+_NO_CALLER = (
+    'ONCEKEY["SCOPE"] found no caller with an ID; make that function authenticate as the view does, '
+    "use the scope `visitor` and have guests load a page first"
+)
 _BYPASSED = "another middleware answered from `process_view`, so Django skipped oncekey's; mark the view"
 
 
