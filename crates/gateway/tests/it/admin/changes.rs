@@ -206,7 +206,7 @@ async fn invalid_resolution_changes_nothing() {
         ("not json", "as"),
         ("[]", "completed"),
         (r#"{"as":"done"}"#, "`completed` or `failed`"),
-        (r#"{"as":"failed","by":"me"}"#, "`as`, `response`, `from`, `reason`"),
+        (r#"{"as":"failed","by":"me"}"#, "`as`, `response`, `from`, `started_at`, `reason`"),
         (r#"{"as":"failed","as":"failed"}"#, "duplicate"),
         (r#"{"as":"completed"}"#, "response"),
         (r#"{"as":"failed","response":{"status":200}}"#, "takes no"),
