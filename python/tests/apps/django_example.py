@@ -26,7 +26,7 @@ from shop.views import OrderViewSet
 
 
 class AtMostOnceOrderViewSet(OrderViewSet):
-    idempotency_options = ViewOptions(duplicate_wait=timedelta(seconds=0.1))
+    idempotency_options = ViewOptions(transactional=False, duplicate_wait=timedelta(seconds=0.1))
 
     def create(self, request: Any) -> Any:
         os.write(1, f"executing {request.headers['Idempotency-Key']}\n".encode())
