@@ -130,7 +130,7 @@ pub(crate) struct ChangeArguments {
     /// Only show what would be changed
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Do not ask before changing records that match a filter, or purging an unknown one
+    /// Do not ask before changing records that match a filter, purging an unknown one, or failing a resolved one
     #[arg(long)]
     pub(crate) yes: bool,
     /// Reason to record in the audit log

@@ -6,7 +6,7 @@ use oncekey_store::{ActionResult, Operator, StoreError, StoreHandle};
 use crate::admin::changes::{Change, RecordAction, explain};
 use crate::admin::session::Session;
 use crate::cli::arguments::{ChangeArguments, Selection};
-use crate::cli::console::Console;
+use crate::cli::console::{Console, escape};
 use crate::error::Error;
 
 /// Resolves or purges records and explains how the next request with their keys will be handled.
@@ -53,6 +53,14 @@ pub(crate) async fn change(
         Some(id) if target_state.is_none() && is_unknown(session, id).await? => {
             Some(format!("The outcome of {id} is unknown, so a retry could make it take effect twice. Purge it?"))
         }
+        Some(id) if target_state == Some(State::Failed) => match last_resolution(session, id).await? {
+            // The operator may be working from an old list. A script that corrects a resolution gets only the warning.
+            Some(earlier) => {
+                console.note(&format!("{id} has been resolved before. {}", escape(&earlier)));
+                console.stdin.is_some().then(|| "Let the next retry execute it anyway?".to_owned())
+            }
+            None => None,
+        },
         Some(_) => None,
     };
     if let Some(question) = question
@@ -85,6 +93,12 @@ async fn is_unknown(session: Session<'_>, id: RecordId) -> Result<bool, StoreErr
         Err(StoreError::Corrupt(_)) => Ok(false),
         found => Ok(found?.is_some_and(|found| found.record.state == State::Unknown)),
     }
+}
+
+/// Describes the latest resolution in a record's history.
+async fn last_resolution(session: Session<'_>, id: RecordId) -> Result<Option<String>, StoreError> {
+    let history = session.show(id, false).await?.map(|found| found.history).unwrap_or_default();
+    Ok(history.into_iter().rfind(|event| event.event == "resolved").map(|event| event.detail))
 }
 
 /// Prints the affected IDs one per line, or the JSON summary.

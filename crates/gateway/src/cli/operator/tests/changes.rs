@@ -234,6 +234,20 @@ async fn resolution_is_corrected_by_id_only() {
 }
 
 #[tokio::test]
+async fn failing_a_resolved_record_requires_confirmation_on_a_terminal() {
+    let fixture = fixture();
+    let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
+    let file = response_file("created");
+    records(&fixture, &format!("resolve {id} --as completed --response {}", file.path().display())).await;
+    let command = format!("resolve {id} --as failed");
+    let declined = try_records(&fixture, &command, Some("n\n")).await;
+    assert!(declined.stderr.contains("Resolved from unknown as completed"), "{declined:?}");
+    assert_eq!((declined.status, state(&fixture, id).await), (ExitStatus::Failed, Some(State::Completed)));
+    try_records(&fixture, &command, Some("y\n")).await.success();
+    assert_eq!(state(&fixture, id).await, Some(State::Failed));
+}
+
+#[tokio::test]
 async fn only_a_failure_is_shared_between_scopes() {
     let fixture = fixture();
     let id = insert_record(&fixture, "acc-1", "k", samples::unknown()).await;
