@@ -116,11 +116,12 @@ async fn chromium_control_that_trusts_its_first_attempt_misreports_orders() {
 
 #[tokio::test]
 async fn chromium_checkout_places_one_order() {
-    // The first try is made in two tabs at once.
+    // The first try is made in two tabs at once. Only in the last one does the user agree to resend an earlier order.
     const CALLER: &str = "
         async function createOrder(baseUrl, token, checkoutId, amount) {
-          const tab = () => placeOrder(`${baseUrl}/orders`, token, checkoutId, { amount });
-          return orderId((await Promise.all(amount === 1 ? [tab(), tab()] : [tab()])).pop());
+          const tab = () => placeOrder(`${baseUrl}/orders`, token, checkoutId, { amount }, () => amount === 6);
+          const results = await Promise.all(amount === 1 ? [tab(), tab()] : [tab()]);
+          return orderId(results.find((result) => result.outcome === 'refused') ?? results[0]);
         }";
     let checkout = docs::example("clients", "Choose a key for a checkout", "js");
     let source = format!("{}{checkout}{CALLER}", FETCH.example());
@@ -129,12 +130,13 @@ async fn chromium_checkout_places_one_order() {
         tokio::join!(FETCH.start_variant(&source), LocalServer::page(), Api::start("fastapi", "at-most-once"));
     api.fail("cart-0", &["402"]).await;
     // The amount in the form, the faults, the outcome, and the key and amount that are sent last.
-    let tries: [(u32, &[Fate], &str, &str, u32); 5] = [
+    let tries: [(u32, &[Fate], &str, &str, u32); 6] = [
         (1, &[], "refused", "cart-0", 1),
         (2, &[Answered(422, &[]); 2], "unconfirmed", "cart-1", 2),
         (3, &[Answered(403, &[])], "unconfirmed", "cart-1", 3),
         (4, &[Lost, EXPIRED_TOKEN], "unconfirmed", "cart-1", 4),
-        (5, &[], "success", "cart-1", 4),
+        (5, &[], "unconfirmed", "cart-1", 5),
+        (6, &[], "success", "cart-1", 4),
     ];
     for (amount, network, expected, key, sent_amount) in tries {
         let ingress = Ingress::start(api.address, network).await;
