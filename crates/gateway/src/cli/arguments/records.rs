@@ -130,7 +130,7 @@ pub(crate) struct ChangeArguments {
     /// Only show what would be changed
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Do not ask before changing records that match a filter, purging an unknown one, or failing a resolved one
+    /// Do not ask before changing records that match a filter, purging an unknown one, or resolving one again
     #[arg(long)]
     pub(crate) yes: bool,
     /// Reason to record in the audit log

@@ -5,6 +5,7 @@ use oncekey_store::{ActionResult, Operator, StoreError, StoreHandle};
 
 use crate::admin::changes::{Change, RecordAction, explain};
 use crate::admin::session::Session;
+use crate::admin::view::RecordView;
 use crate::cli::arguments::{ChangeArguments, Selection};
 use crate::cli::console::{Console, escape};
 use crate::error::Error;
@@ -53,14 +54,12 @@ pub(crate) async fn change(
         Some(id) if target_state.is_none() && is_unknown(session, id).await? => {
             Some(format!("The outcome of {id} is unknown, so a retry could make it take effect twice. Purge it?"))
         }
-        Some(id) if target_state == Some(State::Failed) => match last_resolution(session, id).await? {
-            // The operator may be working from an old list. A script that corrects a resolution gets only the warning.
-            Some(earlier) => {
-                console.note(&format!("{id} has been resolved before. {}", escape(&earlier)));
-                console.stdin.is_some().then(|| "Let the next retry execute it anyway?".to_owned())
+        Some(id) if target_state.is_some() => {
+            if store.predict(id, &change.command(operator)).await? == ActionResult::Done {
+                confirm_correction(session, id, console).await?;
             }
-            None => None,
-        },
+            None
+        }
         Some(_) => None,
     };
     if let Some(question) = question
@@ -95,10 +94,19 @@ async fn is_unknown(session: Session<'_>, id: RecordId) -> Result<bool, StoreErr
     }
 }
 
-/// Describes the latest resolution in a record's history.
-async fn last_resolution(session: Session<'_>, id: RecordId) -> Result<Option<String>, StoreError> {
-    let history = session.show(id, false).await?.map(|found| found.history).unwrap_or_default();
-    Ok(history.into_iter().rfind(|event| event.event == "resolved").map(|event| event.detail))
+/// Asks before resolving a record that has been resolved before, because the operator may be working from an old list.
+async fn confirm_correction(session: Session<'_>, id: RecordId, console: &mut Console<'_>) -> Result<(), Error> {
+    let Some(seen) = session.show(id, false).await? else { return Ok(()) };
+    let Some(earlier) = seen.history.iter().rfind(|event| event.event == "resolved") else { return Ok(()) };
+    console.note(&escape(&earlier.detail));
+    if !console.confirm(&format!("{id} has been resolved before. Resolve it again?"))? {
+        return Err(Error::failed("Nothing was changed."));
+    }
+    let version = |record: RecordView| (record.state, record.started_at, record.completed_at);
+    if session.show(id, false).await?.map(|found| version(found.record)) != Some(version(seen.record)) {
+        return Err(Error::failed(format_args!("{id} has changed in the meantime. Nothing was changed.")));
+    }
+    Ok(())
 }
 
 /// Prints the affected IDs one per line, or the JSON summary.

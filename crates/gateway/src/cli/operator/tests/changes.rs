@@ -234,12 +234,13 @@ async fn resolution_is_corrected_by_id_only() {
 }
 
 #[tokio::test]
-async fn failing_a_resolved_record_requires_confirmation_on_a_terminal() {
+async fn resolving_a_record_again_requires_confirmation() {
     let fixture = fixture();
     let id = insert_record(&fixture, "acc-1", "k-1", samples::unknown()).await;
     let file = response_file("created");
     records(&fixture, &format!("resolve {id} --as completed --response {}", file.path().display())).await;
     let command = format!("resolve {id} --as failed");
+    assert_eq!(try_records(&fixture, &command, None).await.status, ExitStatus::Usage);
     let declined = try_records(&fixture, &command, Some("n\n")).await;
     assert!(declined.stderr.contains("Resolved from unknown as completed"), "{declined:?}");
     assert_eq!((declined.status, state(&fixture, id).await), (ExitStatus::Failed, Some(State::Completed)));
