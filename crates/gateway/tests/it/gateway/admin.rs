@@ -121,7 +121,7 @@ async fn resolving_as_completed_replays_given_response() {
     assert_eq!(upstream.executions("acc-1", "lost"), 1);
 
     // The operator was wrong. After the correction the operation runs, and its own outcome is final.
-    assert!(gateway.run_cli(&["records", "resolve", &id, "--as", "failed"]).status.success());
+    assert!(gateway.run_cli(&["records", "resolve", &id, "--as", "failed", "--yes"]).status.success());
     retry_until_executed(&peer, "lost").await;
     assert_eq!(upstream.executions("acc-1", "lost"), 2);
     let repeated = gateway.run_cli(&resolve);
