@@ -22,7 +22,7 @@ pub(crate) mod stand_ins {
     pub(crate) mod error {
         #[derive(Debug, PartialEq)]
         pub(crate) enum Error {
-            Corrupt { id: oncekey_core::RecordId, reason: &'static str },
+            Corrupt { id: oncekey_core::OperationId, reason: &'static str },
         }
     }
 
@@ -93,7 +93,7 @@ fn check_queued_request(input: &[u8]) {
 fn check_redis_value(input: &[u8]) {
     const REDIS_HEADER_LEN: usize = 88;
     // A value is valid only under the ID of its own namespace, scope and key.
-    let placeholder = oncekey_core::RecordId::from_bytes([0; 16]);
+    let placeholder = oncekey_core::OperationId::from_bytes([0; 16]);
     let identity = || {
         let [namespace, source, scope, key] = postcard::from_bytes::<[&str; 4]>(input.get(REDIS_HEADER_LEN..)?).ok()?;
         let namespace = namespace.parse::<Namespace>().ok()?;

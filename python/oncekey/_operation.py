@@ -39,7 +39,7 @@ class Operation:
         """
         if self._attempt is not None:
             self._attempt.has_progress = True
-        return _core.derive_key(self._id, f"{self._scope}\n{name}")
+        return _core.derive_key(self._id, self._scope, name)
 
     def step(
         self,
@@ -103,10 +103,10 @@ def unrecorded_operation(attempt: Attempt | None = None) -> Operation:
     return Operation(str(uuid4()), "", attempt)
 
 
-class Slot:
-    """Holds the running operation. A request or a call of `once` enters an empty slot of its own.
+class OperationContext:
+    """Holds the running operation. A request or a call of `once` enters an empty context of its own.
 
-    Threads and tasks get a copy of the context, but share its slot.
+    Threads and tasks get a copy of the context variables, which all refer to the same object.
     """
 
     operation: Operation | None = None
@@ -118,36 +118,36 @@ class Slot:
         return None if operation is None else operation._attempt  # noqa: SLF001, because only users must not see it
 
     def __enter__(self) -> Self:
-        self._token = _slot.set(self)
+        self._token = _context.set(self)
         return self
 
     def __exit__(self, *_: object) -> None:
-        # Copies of the context can outlive the block. uvicorn may even start the next request in one.
+        # Copies of the context variables can outlive the block. uvicorn may even start the next request in one.
         self.operation = None
         try:
-            _slot.reset(self._token)
+            _context.reset(self._token)
         except ValueError:
             return  # FastAPI enters and exits a synchronous dependency in different contexts.
 
 
-class GeneratorSlot(Slot):
+class GeneratorContext(OperationContext):
     """Is entered for each piece of a generator, and keeps its operation in between, for the generator's tasks."""
 
     def __exit__(self, *_: object) -> None:
-        _slot.reset(self._token)
+        _context.reset(self._token)
 
 
-_slot: ContextVar[Slot | None] = ContextVar("oncekey_slot", default=None)
+_context: ContextVar[OperationContext | None] = ContextVar("oncekey_context", default=None)
 
 
-def current_slot() -> Slot:
-    return _slot.get() or Slot()
+def current_context() -> OperationContext:
+    return _context.get() or OperationContext()
 
 
 def ensure_operation() -> None:
     """Gives a random operation to a request that passes through a protected route without a claim."""
-    slot = current_slot()
-    slot.operation = slot.operation or unrecorded_operation()
+    context = current_context()
+    context.operation = context.operation or unrecorded_operation()
 
 
 def current_operation() -> Operation:
@@ -156,7 +156,7 @@ def current_operation() -> Operation:
     Without a key, or with `enabled=False`, each request has an operation with a random ID. Raises `OncekeyError`
     anywhere else.
     """
-    operation = current_slot().operation
+    operation = current_context().operation
     if operation is None:
         raise OncekeyError("no operation is running; call it in a protected route, or in a function that `once` calls")
     return operation

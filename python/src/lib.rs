@@ -16,7 +16,8 @@ mod _core {
     use oncekey_core::response::{RecordedBody, strip_reserved};
     use oncekey_core::sql::{self, Schema};
     use oncekey_core::{
-        Fingerprint, Identity, Key, KeyFormat, KeySource, Namespace, Problem, Recipe, RecordId, RecordedResponse, Scope,
+        Fingerprint, Identity, Key, KeyFormat, KeySource, Namespace, OperationId, Problem, Recipe, RecordedResponse,
+        Scope,
     };
     use pyo3::exceptions::PyValueError;
     use pyo3::prelude::*;
@@ -215,8 +216,8 @@ mod _core {
     }
 
     #[pyfunction]
-    fn derive_key(operation_id: &str, name: &str) -> PyResult<String> {
-        Ok(operation_id.parse::<RecordId>().map_err(invalid)?.step_key(name))
+    fn derive_key(operation_id: &str, scope: &str, name: &str) -> PyResult<String> {
+        Ok(operation_id.parse::<OperationId>().map_err(invalid)?.derive_key(scope, name))
     }
 
     #[pyfunction]

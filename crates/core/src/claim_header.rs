@@ -12,7 +12,7 @@ use sha2::{Digest, Sha256};
 
 use crate::policy::RecordingPolicy;
 use crate::response::retain;
-use crate::{RecordId, Token};
+use crate::{OperationId, Token};
 
 /// The name of the header.
 pub const NAME: HeaderName = HeaderName::from_static("oncekey-claim");
@@ -24,7 +24,7 @@ pub const NAME: HeaderName = HeaderName::from_static("oncekey-claim");
 /// to record with the response is a further field before the proof. The proof is a
 /// hash of the token and the other fields, so changing any field invalidates the claim.
 #[expect(clippy::missing_panics_doc, reason = "digits and header names are always a valid value")]
-pub fn encode(id: RecordId, token: Token, recording: &RecordingPolicy, request_digest: Option<&str>) -> HeaderValue {
+pub fn encode(id: OperationId, token: Token, recording: &RecordingPolicy, request_digest: Option<&str>) -> HeaderValue {
     let id = u128::from_be_bytes(*id.as_bytes());
     let mut claim = format!("{id:032x}:{}:", recording.max_response_size);
     if !recording.store_set_cookie {

@@ -56,7 +56,7 @@ pub struct Identity(Arc<Parts>);
 #[derive(PartialEq, Eq, Hash)]
 struct Parts {
     /// Derived from the other fields.
-    id: RecordId,
+    id: OperationId,
     namespace: Namespace,
     scope: Scope,
     key: Key,
@@ -65,7 +65,7 @@ struct Parts {
 impl Identity {
     /// Creates an identity and derives its operation ID.
     pub fn new(namespace: Namespace, scope: Scope, key: Key) -> Self {
-        let id = RecordId(derive_uuid(b"oncekey/operation/v1", Version::Custom, &namespace, &scope, &key));
+        let id = OperationId(derive_uuid(b"oncekey/operation/v1", Version::Custom, &namespace, &scope, &key));
         Self(Arc::new(Parts { id, namespace, scope, key }))
     }
 
@@ -100,7 +100,7 @@ impl Identity {
     /// a version 8 UUID.
     ///
     /// The ID is the same on every node and attempt, so it is available before the record has been read.
-    pub fn id(&self) -> RecordId {
+    pub fn id(&self) -> OperationId {
         self.0.id
     }
 
@@ -112,7 +112,7 @@ impl Identity {
     /// UUID because providers check for that.
     pub fn forwarded_key(&self) -> String {
         let Parts { namespace, scope, key, .. } = &*self.0;
-        RecordId(derive_uuid(b"oncekey/forwarded-key/v1", Version::Random, namespace, scope, key)).to_string()
+        OperationId(derive_uuid(b"oncekey/forwarded-key/v1", Version::Random, namespace, scope, key)).to_string()
     }
 }
 
@@ -143,14 +143,14 @@ impl fmt::Debug for Identity {
 
 /// The operation ID, a UUID that identifies a record in logs, problems and the admin API.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct RecordId([u8; 16]);
+pub struct OperationId([u8; 16]);
 
 /// The text is not a hyphenated UUID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("an operation ID must be a UUID like 0f0e0d0c-0b0a-8908-8706-050403020100")]
-pub struct InvalidRecordId;
+pub struct InvalidOperationId;
 
-impl RecordId {
+impl OperationId {
     /// Creates an ID from its stored bytes.
     pub const fn from_bytes(bytes: [u8; 16]) -> Self {
         Self(bytes)
@@ -161,42 +161,44 @@ impl RecordId {
         &self.0
     }
 
-    /// Derives an idempotency key for a call to another service. `step` names the call, such as `charge`.
+    /// Derives an idempotency key for a call to another service. `scope` is the value of the operation's scope, and
+    /// `name` names the call, such as `charge`.
     ///
-    /// The key differs between steps and is stable across attempts, even after the record expires.
-    /// It is formatted as a version 4 UUID because providers check for that. Anyone who knows the
-    /// operation ID can compute it.
-    pub fn step_key(&self, step: &str) -> String {
-        let hasher = Sha256::new_with_prefix(b"oncekey/step-key/v1").chain_update(self.0).chain_update(step);
+    /// The key differs between names and is stable across attempts, even after the record expires.
+    /// It is formatted as a version 4 UUID because providers check for that.
+    #[doc(hidden)]
+    pub fn derive_key(&self, scope: &str, name: &str) -> String {
+        let hasher = Sha256::new_with_prefix(b"oncekey/step-key/v1").chain_update(self.0);
+        let hasher = hasher.chain_update(scope).chain_update("\n").chain_update(name);
         Self(finish_uuid(hasher, Version::Random)).to_string()
     }
 }
 
-impl fmt::Display for RecordId {
+impl fmt::Display for OperationId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(Uuid::from_bytes_ref(&self.0).as_hyphenated(), f)
     }
 }
 
-impl From<RecordId> for HeaderValue {
-    fn from(id: RecordId) -> Self {
+impl From<OperationId> for HeaderValue {
+    fn from(id: OperationId) -> Self {
         let mut text = [0; Hyphenated::LENGTH];
         Uuid::from_bytes(id.0).hyphenated().encode_lower(&mut text);
         Self::from_bytes(&text).expect("a UUID is visible ASCII")
     }
 }
 
-impl fmt::Debug for RecordId {
+impl fmt::Debug for OperationId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "RecordId({self})")
+        write!(f, "OperationId({self})")
     }
 }
 
-impl FromStr for RecordId {
-    type Err = InvalidRecordId;
+impl FromStr for OperationId {
+    type Err = InvalidOperationId;
 
-    fn from_str(text: &str) -> Result<Self, InvalidRecordId> {
-        let id = text.parse::<Hyphenated>().map_err(|_| InvalidRecordId)?;
+    fn from_str(text: &str) -> Result<Self, InvalidOperationId> {
+        let id = text.parse::<Hyphenated>().map_err(|_| InvalidOperationId)?;
         Ok(Self(id.into_uuid().into_bytes()))
     }
 }

@@ -3,7 +3,7 @@
 //! This crate uses no async runtime, I/O, clock or randomness. Callers pass in the time as a
 //! [`Timestamp`] and generate tokens themselves. It covers:
 //!
-//! - validating a [`Key`] and a [`Scope`] and deriving their [`Identity`] and [`RecordId`];
+//! - validating a [`Key`] and a [`Scope`] and deriving their [`Identity`] and [`OperationId`];
 //! - deciding whether two requests are the same operation ([`fingerprint`]);
 //! - the state machine of a [`Record`] ([`effective_state`], [`transition()`]);
 //! - classifying and recording upstream responses ([`policy`], [`response`]);
@@ -72,7 +72,7 @@ mod transition;
 pub use cause::Cause;
 pub use fingerprint::{Fingerprint, Recipe};
 pub use guarantee::GuaranteeLevel;
-pub use identity::{Identity, InvalidNamespace, InvalidRecordId, Namespace, RecordId};
+pub use identity::{Identity, InvalidNamespace, InvalidOperationId, Namespace, OperationId};
 pub use key::{Key, KeyError, KeyFormat};
 pub use key_source::{KeySource, KeySourceError};
 pub use path::{normalize_path, without_trailing_slash};

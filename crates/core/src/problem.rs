@@ -15,7 +15,7 @@ use http::{HeaderName, StatusCode};
 
 use crate::header_name::TitleCase;
 use crate::json_text::write_string;
-use crate::{KeyError, RecordId, ScopeError};
+use crate::{KeyError, OperationId, ScopeError};
 
 pub use code::{Code, Retry};
 pub use format::{DEFAULT_TYPE_BASE, ProblemFormat};
@@ -30,7 +30,7 @@ pub struct Problem {
     /// One plain sentence that tells the client what to do.
     pub detail: String,
     /// The affected record, if any.
-    pub operation_id: Option<RecordId>,
+    pub operation_id: Option<OperationId>,
     /// For `response-not-stored`, the status of the original response.
     pub original_status: Option<StatusCode>,
     /// How the client should retry. Defaults to [`Code::retry`].
@@ -154,7 +154,7 @@ impl Problem {
 
     /// Sets the affected record.
     #[must_use]
-    pub fn with_operation_id(self, operation_id: RecordId) -> Self {
+    pub fn with_operation_id(self, operation_id: OperationId) -> Self {
         Self { operation_id: Some(operation_id), ..self }
     }
 

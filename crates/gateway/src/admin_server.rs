@@ -6,7 +6,7 @@ use axum::Router;
 use metrics_exporter_prometheus::PrometheusHandle;
 use oncekey::Observers;
 use oncekey::engine::Engine;
-use oncekey_core::{RecordId, Timestamp};
+use oncekey_core::{OperationId, Timestamp};
 use oncekey_store::Clock;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -89,7 +89,7 @@ struct RunningNode {
 }
 
 impl Node for RunningNode {
-    fn invalidate(&self, id: RecordId) {
+    fn invalidate(&self, id: OperationId) {
         self.engine.invalidate(id);
     }
 

@@ -40,7 +40,7 @@ impl ServiceFactory {
     pub(crate) fn spawn_workers(&self, engine: &Engine, workers: usize, current: &SharedHandler<Traced>) {
         let current = current.clone();
         self.workers_started.call_once(|| {
-            engine.spawn_workers(workers, Arc::new(move |reserved| current.get().service.inner.resume(reserved)));
+            engine.spawn_workers(workers, Arc::new(move |reserved| current.get().service.inner.rebuild_call(reserved)));
         });
     }
 

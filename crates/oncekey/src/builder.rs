@@ -4,11 +4,11 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::engine::{Engine, ResumeFn, Settings};
+use crate::engine::{Engine, RebuildFn, Settings};
 use bytes::Bytes;
 use http::{Request, Response, request};
 use http_body::Body;
-use oncekey_core::{RecordId, State};
+use oncekey_core::{OperationId, State};
 use oncekey_store::{StoreError, StoreHandle, SystemClock};
 use tower::util::MapRequest;
 use tower::{Layer as _, Service};
@@ -110,7 +110,11 @@ impl Oncekey {
     ///     }
     /// }
     /// ```
-    pub async fn operation_state(&self, request: &request::Parts, id: RecordId) -> Result<Option<State>, StoreError> {
+    pub async fn operation_state(
+        &self,
+        request: &request::Parts,
+        id: OperationId,
+    ) -> Result<Option<State>, StoreError> {
         self.layer.shared.operation_state(request, id).await
     }
 
@@ -161,10 +165,10 @@ pub struct OncekeyBuilder {
 enum Workers {
     Unset,
     OtherProcess,
-    Local { count: usize, resume: Box<MakeResumeFn> },
+    Local { count: usize, rebuild: Box<MakeRebuildFn> },
 }
 
-type MakeResumeFn = dyn FnOnce(&IdempotencyLayer) -> ResumeFn + Send;
+type MakeRebuildFn = dyn FnOnce(&IdempotencyLayer) -> RebuildFn + Send;
 
 impl OncekeyBuilder {
     /// Adds a route. Requests that match no route pass through unprotected. If no route is added,
@@ -239,8 +243,8 @@ impl OncekeyBuilder {
         R: Body<Data = Bytes> + Send + 'static,
         R::Error: Into<BodyError>,
     {
-        let resume = Box::new(move |layer: &IdempotencyLayer| layer.layer(service).resume());
-        let workers = if count == 0 { Workers::Unset } else { Workers::Local { count, resume } };
+        let rebuild = Box::new(move |layer: &IdempotencyLayer| layer.layer(service).rebuild_fn());
+        let workers = if count == 0 { Workers::Unset } else { Workers::Local { count, rebuild } };
         Self { workers, ..self }
     }
 
@@ -316,8 +320,8 @@ impl OncekeyBuilder {
             .with_forward_auth(self.auth)
             .with_cors(self.cors)
             .with_routes(routes)?;
-        if let Workers::Local { count, resume } = self.workers {
-            engine.spawn_workers(count, resume(&layer));
+        if let Workers::Local { count, rebuild } = self.workers {
+            engine.spawn_workers(count, rebuild(&layer));
         }
         Ok(Oncekey { layer, shutdown_timeout: self.shutdown_timeout })
     }

@@ -55,7 +55,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use oncekey_core::{OwnerId, Record, RecordId, Timestamp};
+use oncekey_core::{OperationId, OwnerId, Record, Timestamp};
 use oncekey_store::{Clock, RecordSnapshot, StoreError, StoreHandle};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
@@ -77,7 +77,7 @@ pub use self::settings::Settings;
 pub use self::spans::SPAN_TARGET;
 pub use self::timers::Timers;
 pub use self::waiters::DisconnectSignal;
-pub use self::worker::ResumeFn;
+pub use self::worker::RebuildFn;
 pub use crate::body::pace::Pace;
 pub use crate::body::stream::ResponseStream;
 use crate::future::pin_in_place;
@@ -113,7 +113,7 @@ impl Engine {
 
     /// Like [`run`](Self::run), and also returns the ID of the call's record. After a redirect, that is not
     /// the ID of the call's identity.
-    pub(crate) fn run_with_id(&self, call: Call) -> impl Future<Output = (RecordId, CallResult)> + Send {
+    pub(crate) fn run_with_id(&self, call: Call) -> impl Future<Output = (OperationId, CallResult)> + Send {
         // Boxed so that the call does not enlarge each future that it passes through.
         let mut call = Box::new(call);
         call.bound_durations();
@@ -199,9 +199,9 @@ impl Engine {
     }
 
     /// Starts executing queued operations, at most `workers` at a time. Call this only once.
-    pub fn spawn_workers(&self, workers: usize, resume: ResumeFn) {
+    pub fn spawn_workers(&self, workers: usize, rebuild: RebuildFn) {
         self.set_workers(workers);
-        self.node.spawn_background(worker::run(Arc::clone(&self.node), resume));
+        self.node.spawn_background(worker::run(Arc::clone(&self.node), rebuild));
     }
 
     /// Changes the limit given to [`spawn_workers`](Self::spawn_workers). Running operations finish.
@@ -215,7 +215,7 @@ impl Engine {
     /// connection. Returns immediately if the waiter limit is reached.
     pub(crate) async fn wait_for_record(
         &self,
-        id: RecordId,
+        id: OperationId,
         deadline: Instant,
         is_done: impl Fn(&RecordSnapshot) -> bool + Send + Sync,
     ) -> Result<Option<RecordSnapshot>, StoreError> {
@@ -260,7 +260,7 @@ impl Engine {
     }
 
     /// Removes a record from the replay cache. Call this after resolving or purging it.
-    pub fn invalidate(&self, id: RecordId) {
+    pub fn invalidate(&self, id: OperationId) {
         self.node.cache.invalidate(id);
     }
 

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use crate::engine::{Engine, ResumeFn};
+use crate::engine::{Engine, RebuildFn};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http::header::ORIGIN;
@@ -22,7 +22,7 @@ use crate::request::uri::{find_route, original_uri};
 use crate::response::cors::Cors;
 use crate::response::show_problem_as_page;
 use crate::route::table::{RouteError, Routes};
-use crate::service::keyed::{KeyedExchange, resume};
+use crate::service::keyed::{KeyedExchange, rebuild_call};
 use crate::service::operations::{self, OperationQuery};
 use crate::service::shadow;
 use crate::service::{InnerService, LayerState, MatchedRoute, pass_through};
@@ -127,7 +127,7 @@ impl IdempotencyLayer {
     /// Services that are already wrapped keep their routes, so a request never sees the routes change.
     ///
     /// Fails if the store does not support a route. The caller must give every route a
-    /// [scope](crate::Route::scope) and run [workers](Idempotency::resume) for asynchronous routes.
+    /// [scope](crate::Route::scope) and run [workers](Idempotency::rebuild_fn) for asynchronous routes.
     pub fn with_routes(&self, routes: Routes) -> Result<Self, RouteError> {
         routes.check_store(&self.shared.engine.store())?;
         Ok(self.modify(|shared| {
@@ -265,8 +265,8 @@ where
 {
     /// Returns the callback for [`Engine::spawn_workers`].
     /// It runs queued operations on the inner service with this layer's routes.
-    pub fn resume(&self) -> ResumeFn {
+    pub fn rebuild_fn(&self) -> RebuildFn {
         let (shared, inner) = (Arc::clone(&self.shared), self.inner.clone());
-        Arc::new(move |reserved| resume(Arc::clone(&shared), inner.clone(), reserved))
+        Arc::new(move |reserved| rebuild_call(Arc::clone(&shared), inner.clone(), reserved))
     }
 }

@@ -118,7 +118,7 @@ pub use body::{BodyError, RequestBody, ResponseBody};
 pub use builder::{BuildError, Oncekey, OncekeyBuilder};
 pub use engine::{Attempt, NotExecuted, Settings};
 pub use layer::{Idempotency, IdempotencyLayer};
-pub use oncekey_core::{Namespace, RecordId, State};
+pub use oncekey_core::{Namespace, OperationId, State};
 pub use oncekey_store::{MemoryStore, StoreError, StoreHandle, SystemClock};
 pub use request::auth::ForwardAuth;
 pub use request::key::Inspection;

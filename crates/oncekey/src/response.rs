@@ -14,7 +14,7 @@ use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, RETRY_
 use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Version, response};
 use oncekey_core::problem::{Code, PAGE_MEDIA_TYPE, Problem, Profile};
 use oncekey_core::response::{RecordedBody, retain};
-use oncekey_core::{RecordId, RecordedResponse, Scope, claim_header};
+use oncekey_core::{OperationId, RecordedResponse, Scope, claim_header};
 
 use crate::body::ResponseBody;
 use crate::body::budget::{BudgetExceeded, MemoryPool};
@@ -85,7 +85,7 @@ pub(crate) fn replay_response(
     retryable: bool,
     pool: &MemoryPool,
     scope: &Scope,
-    id: RecordId,
+    id: OperationId,
 ) -> Result<Response<ResponseBody>, Problem> {
     let body = match &recorded.body {
         RecordedBody::Stored(bytes) => bytes.clone(),
@@ -160,7 +160,7 @@ pub(crate) fn retry_after_value(duration: Duration) -> HeaderValue {
 pub(crate) fn accepted_response(
     route: &Route,
     location: &str,
-    id: RecordId,
+    id: OperationId,
     prefers_async: bool,
 ) -> Response<ResponseBody> {
     let body = format!(r#"{{"operation_id":"{id}","status":"processing"}}"#);

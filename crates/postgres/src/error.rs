@@ -5,7 +5,7 @@
 use std::error::Error;
 use std::sync::Arc;
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::StoreError;
 use tokio_postgres::error::{Severity, SqlState};
 
@@ -78,7 +78,7 @@ pub(crate) enum PgError {
     #[error("{}", describe(.0))]
     Connect(Arc<tokio_postgres::Error>),
     #[error("record {id}: {reason}")]
-    Corrupt { id: RecordId, reason: &'static str },
+    Corrupt { id: OperationId, reason: &'static str },
     /// An invalid call or unexpected result.
     #[error("{0}")]
     Other(&'static str),

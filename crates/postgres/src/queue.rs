@@ -11,7 +11,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{RecordId, Scope, Timestamp, Token};
+use oncekey_core::{OperationId, Scope, Timestamp, Token};
 use oncekey_store::{QueueEntry, QueuedRequest, ReservedOperation, RetrySchedule};
 use parking_lot::Mutex;
 use tokio_postgres::Row;
@@ -270,7 +270,7 @@ impl Queue {
     /// See [`oncekey_store::Store::reschedule`].
     pub(crate) async fn reschedule(
         &self,
-        id: RecordId,
+        id: OperationId,
         token: Token,
         schedule: RetrySchedule,
     ) -> Result<bool, PgError> {
@@ -285,7 +285,7 @@ impl Queue {
     }
 
     /// See [`oncekey_store::Store::queue_entry`].
-    pub(crate) async fn entry(&self, id: RecordId) -> Result<Option<QueueEntry>, PgError> {
+    pub(crate) async fn entry(&self, id: OperationId) -> Result<Option<QueueEntry>, PgError> {
         static SELECT: Statement = Statement::new(|| {
             format!(
                 "SELECT queued.token AS queue_token, request, enqueued_at, due_at

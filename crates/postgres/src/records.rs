@@ -14,7 +14,7 @@ pub(crate) mod writer;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use oncekey_core::{OwnerId, RecordId, State, Timestamp};
+use oncekey_core::{OperationId, OwnerId, State, Timestamp};
 use oncekey_store::RecordSnapshot;
 use tokio_postgres::types::Type;
 
@@ -33,7 +33,7 @@ pub(crate) const MAX_BATCH: usize = 32;
 /// Otherwise a failover could undo the application's writes after a client has seen their success.
 pub(crate) async fn get_with_responses(
     session: &Session,
-    ids: &[RecordId],
+    ids: &[OperationId],
 ) -> Result<Vec<Result<Option<RecordSnapshot>, PgError>>, PgError> {
     static SELECT: Statement = Statement::new(|| {
         format!(
@@ -72,7 +72,7 @@ pub(crate) async fn confirm_replication(session: &Session) -> Result<(), PgError
 }
 
 /// Reads records without their responses, omitting those that are missing or in another namespace.
-pub(crate) async fn get_many(session: &Session, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, PgError> {
+pub(crate) async fn get_many(session: &Session, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, PgError> {
     static SELECT: Statement = Statement::new(|| {
         format!(
             "SELECT {RECORD_COLUMNS}
@@ -143,7 +143,7 @@ const MAX_REPLAY_ATTEMPTS: u32 = 5;
 /// See [`oncekey_store::Store::add_replays`]. All nodes update the same popular records, so the IDs
 /// are sorted to avoid deadlocks. If the server locks in another order and deadlocks anyway, the
 /// update is retried. Records that an application's transaction may have locked are skipped.
-pub(crate) async fn add_replays(session: &Session, replays: &[(RecordId, u32)]) -> Result<(), PgError> {
+pub(crate) async fn add_replays(session: &Session, replays: &[(OperationId, u32)]) -> Result<(), PgError> {
     static UPDATE: Statement = Statement::new(|| {
         format!(
             "UPDATE oncekey.idempotency_keys AS k SET replays = coalesce(k.replays, 0) + added.replays
@@ -155,7 +155,7 @@ pub(crate) async fn add_replays(session: &Session, replays: &[(RecordId, u32)]) 
     for (id, count) in replays {
         *sums.entry(*id.as_bytes()).or_default() += i64::from(*count);
     }
-    let ids: Vec<_> = sums.keys().map(|id| PgId(RecordId::from_bytes(*id))).collect();
+    let ids: Vec<_> = sums.keys().map(|id| PgId(OperationId::from_bytes(*id))).collect();
     let counts: Vec<i64> = sums.values().copied().collect();
     let params: &[_] = &[(&ids as _, Type::UUID_ARRAY), (&counts as _, Type::INT8_ARRAY)];
     for _ in 1..MAX_REPLAY_ATTEMPTS {

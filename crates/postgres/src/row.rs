@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::sync::Arc;
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::RecordSnapshot;
 use oncekey_store::stored::{self, Column};
 use tokio_postgres::Row;
@@ -43,7 +43,7 @@ pub(crate) fn decode_with_response(row: &Row) -> Result<RecordSnapshot, PgError>
 }
 
 /// Decodes the record ID in the first column.
-pub(crate) fn first_id(row: &Row) -> Result<RecordId, PgError> {
+pub(crate) fn first_id(row: &Row) -> Result<OperationId, PgError> {
     Ok(row.try_get::<_, PgId>(0)?.0)
 }
 

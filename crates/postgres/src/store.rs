@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId, OwnerId, Scope, Timestamp, Token};
 use oncekey_store::change::{self, ClaimChange, OutcomeChange};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer, check_in_service};
 use oncekey_store::{
@@ -144,7 +144,7 @@ impl Store for PostgresStore {
         Err(PgError::Contended.not_applied())
     }
 
-    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         for _ in 0..MAX_ATTEMPTS {
             let change = Change::Finish(Finish { id, token, outcome: outcome.clone() });
             if let Some(ChangeResult::Written { now, expires, .. }) = self.changes.run(change).await? {
@@ -163,13 +163,13 @@ impl Store for PostgresStore {
         Err(PgError::Contended.not_applied())
     }
 
-    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         let reader = &self.readers[self.next.fetch_add(1, Ordering::Relaxed) % self.readers.len()];
         let found = reader.get(id).await.map_err(PgError::not_applied)?;
         Ok(found.filter(|found| found.belongs_to(&self.info.namespace)))
     }
 
-    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+    async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         records::get_many(self.lookup_session(), ids).await.map_err(PgError::not_applied)
     }
 
@@ -186,7 +186,7 @@ impl Store for PostgresStore {
         sweep::sweep(&self.scans, now, limit).await.map_err(PgError::into_write_error)
     }
 
-    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+    async fn add_replays(&self, replays: &[(OperationId, u32)]) -> Result<(), StoreError> {
         records::add_replays(&self.scans, replays).await.map_err(PgError::into_write_error)
     }
 
@@ -208,7 +208,7 @@ impl Store for PostgresStore {
         self.queue.queued_bytes(scope).await.map_err(PgError::not_applied)
     }
 
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         if self.queue.reschedule(id, token, schedule).await.map_err(PgError::into_write_error)? {
             return Ok(true);
         }
@@ -219,7 +219,7 @@ impl Store for PostgresStore {
         if is_running && self.queue_entry(id).await?.is_some() { Err(PgError::Held.not_applied()) } else { Ok(false) }
     }
 
-    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
         self.queue.entry(id).await.map_err(PgError::not_applied)
     }
 

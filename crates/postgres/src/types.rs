@@ -4,7 +4,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use bytes::{BufMut, BytesMut};
-use oncekey_core::{RecordId, Timestamp};
+use oncekey_core::{OperationId, Timestamp};
 use oncekey_store::queue::FOREVER;
 use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, accepts, to_sql_checked};
 
@@ -44,11 +44,11 @@ pub(crate) fn micros(duration: Duration) -> i64 {
 
 /// A record ID as a `uuid`.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct PgId(pub(crate) RecordId);
+pub(crate) struct PgId(pub(crate) OperationId);
 
 impl PgId {
     /// Converts IDs to the elements of a `uuid[]` parameter.
-    pub(crate) fn array(ids: &[RecordId]) -> Vec<Self> {
+    pub(crate) fn array(ids: &[OperationId]) -> Vec<Self> {
         ids.iter().copied().map(Self).collect()
     }
 }
@@ -65,7 +65,7 @@ impl ToSql for PgId {
 
 impl<'a> FromSql<'a> for PgId {
     fn from_sql(_: &Type, bytes: &'a [u8]) -> Result<Self, Box<dyn Error + Sync + Send>> {
-        Ok(Self(RecordId::from_bytes(bytes.try_into()?)))
+        Ok(Self(OperationId::from_bytes(bytes.try_into()?)))
     }
 
     accepts!(UUID);

@@ -21,9 +21,9 @@ impl ProxyService {
         Self(layer.layer(upstream))
     }
 
-    /// Rebuilds the call of a queued operation. See [`Idempotency::resume`].
-    pub fn resume(&self, reserved: &ReservedOperation) -> Result<Call, String> {
-        self.0.resume()(reserved)
+    /// Rebuilds the call of a queued operation. See [`Idempotency::rebuild_fn`].
+    pub fn rebuild_call(&self, reserved: &ReservedOperation) -> Result<Call, String> {
+        self.0.rebuild_fn()(reserved)
     }
 }
 

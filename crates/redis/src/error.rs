@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::StoreError;
 use redis::{ErrorKind, RedisError, ServerError};
 
@@ -50,7 +50,7 @@ pub enum Error {
     #[error("record {id}: {reason}")]
     Corrupt {
         /// The record's ID.
-        id: RecordId,
+        id: OperationId,
         /// A description of the corruption.
         reason: &'static str,
     },

@@ -21,7 +21,7 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
-use oncekey_core::{Namespace, RecordId, Scope};
+use oncekey_core::{Namespace, OperationId, Scope};
 use sha2::{Digest, Sha256};
 
 /// The number of buckets in a cluster. Changing it would make existing records unreachable.
@@ -32,7 +32,7 @@ pub const BUCKETS: u8 = 64;
 pub(crate) const SHARED_BUCKET: u8 = 0;
 
 /// Returns a record's bucket in a cluster. IDs are hashes, so the first byte is evenly distributed.
-pub const fn bucket(id: RecordId) -> u8 {
+pub const fn bucket(id: OperationId) -> u8 {
     id.as_bytes()[0] % BUCKETS
 }
 
@@ -92,7 +92,7 @@ impl Keys {
         0..self.bucket_count
     }
 
-    pub(crate) fn bucket(&self, id: RecordId) -> u8 {
+    pub(crate) fn bucket(&self, id: OperationId) -> u8 {
         bucket(id) % self.bucket_count
     }
 
@@ -102,7 +102,7 @@ impl Keys {
     }
 
     /// Returns the key of a record.
-    pub fn record(&self, id: RecordId) -> Vec<u8> {
+    pub fn record(&self, id: OperationId) -> Vec<u8> {
         let [_, record_prefix] = self.for_script(self.bucket(id));
         [record_prefix, &id.as_bytes()[..]].concat()
     }
@@ -133,13 +133,13 @@ impl Keys {
     }
 
     /// Returns the ID in `key` if it is the key of a record in this store.
-    pub(crate) fn record_id(&self, key: &[u8]) -> Option<RecordId> {
-        let id = RecordId::from_bytes(*key.last_chunk()?);
+    pub(crate) fn record_id(&self, key: &[u8]) -> Option<OperationId> {
+        let id = OperationId::from_bytes(*key.last_chunk()?);
         (self.record(id) == key).then_some(id)
     }
 
     /// Returns the key of the lock on an operation whose record is in another store.
-    pub(crate) fn lock(&self, id: RecordId) -> Vec<u8> {
+    pub(crate) fn lock(&self, id: OperationId) -> Vec<u8> {
         [&self.index(self.bucket(id), "l:")[..], &id.as_bytes()[..]].concat()
     }
 
@@ -212,7 +212,7 @@ mod tests {
     #[test]
     fn bucket_keys_share_hash_tag() {
         let keys = Keys::with_buckets("oncekey", Namespace::default(), BUCKETS);
-        let id = RecordId::from_bytes([65; 16]);
+        let id = OperationId::from_bytes([65; 16]);
         for key in keys.for_script(keys.bucket(id)).iter().chain(&[keys.record(id)]) {
             assert!(key.starts_with(b"{oncekey:1}:"), "{}", String::from_utf8_lossy(key));
         }
@@ -221,7 +221,7 @@ mod tests {
     #[test]
     fn record_keys_of_other_stores_are_not_recognized() {
         let keys = Keys::new("oncekey");
-        let id = RecordId::from_bytes([65; 16]);
+        let id = OperationId::from_bytes([65; 16]);
         assert_eq!(keys.record_id(&keys.record(id)), Some(id));
         for other in [keys.with_prefix("oncekey:1"), keys.with_namespace("billing".parse().unwrap())] {
             assert_eq!(keys.record_id(&other.record(id)), None);

@@ -6,7 +6,7 @@
 //! The scan also yields the records that their index has lost, for example to eviction.
 
 use futures_util::future::try_join_all;
-use oncekey_core::{Record, RecordId, State};
+use oncekey_core::{OperationId, Record, State};
 use oncekey_store::{Cursor, Filter, Page, RecordSnapshot};
 
 use crate::connection::value::Value;
@@ -72,7 +72,7 @@ async fn add_indexed(
         while ids.len() < BATCH_SIZE.min(limit.saturating_add(1))
             && let Some((position, member)) = members.next().await?
         {
-            let id = RecordId::from_bytes(member.try_into().map_err(|_| Error::UnexpectedReply)?);
+            let id = OperationId::from_bytes(member.try_into().map_err(|_| Error::UnexpectedReply)?);
             // An evicted record that was claimed again can be in two indexes.
             if !ids.contains(&id) {
                 positions.push(position);
@@ -131,7 +131,11 @@ async fn add_unindexed(
     Ok(())
 }
 
-async fn read_unindexed(client: &RedisClient, filter: &Filter, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, Error> {
+async fn read_unindexed(
+    client: &RedisClient,
+    filter: &Filter,
+    ids: &[OperationId],
+) -> Result<Vec<RecordSnapshot>, Error> {
     let readings = records::read_metadata(client, ids, None).await?;
     let found = readings.iter().filter_map(|reading| select(reading, filter).transpose());
     let found = found.collect::<Result<Vec<_>, _>>()?;

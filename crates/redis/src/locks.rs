@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::{OperationLocks, StoreError};
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
@@ -58,7 +58,7 @@ impl RedisLocks {
         })
     }
 
-    fn script(&self, script: &'static Script, id: RecordId) -> Call {
+    fn script(&self, script: &'static Script, id: OperationId) -> Call {
         // An empty first argument selects the server's clock.
         Call::script(script, self.client.keys().bucket(id), [self.client.keys().lock(id)], [""])
     }
@@ -87,21 +87,21 @@ impl RedisLocks {
 
 #[async_trait]
 impl OperationLocks for RedisLocks {
-    async fn lock(&self, id: RecordId, value: &[u8], ttl: Duration) {
+    async fn lock(&self, id: OperationId, value: &[u8], ttl: Duration) {
         self.run(self.script(&LOCK, id).arg(value).arg(ttl.as_millis().to_string())).await;
     }
 
-    async fn unlock(&self, id: RecordId, value: &[u8]) {
+    async fn unlock(&self, id: OperationId, value: &[u8]) {
         self.run(self.script(&UNLOCK, id).arg(value).arg(self.client.keys().channel()).arg(&id.as_bytes()[..])).await;
     }
 
-    async fn get(&self, id: RecordId) -> Option<Vec<u8>> {
+    async fn get(&self, id: OperationId) -> Option<Vec<u8>> {
         let keys = self.client.keys();
         let value = self.run(Call::plain(keys.bucket(id), redis::cmd("GET")).arg(keys.lock(id))).await?;
         value.bytes().ok().filter(|value| !value.is_empty())
     }
 
-    fn watch_unlock(&self, id: RecordId) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    fn watch_unlock(&self, id: OperationId) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         self.listener.watch(&self.client, &[id])
     }
 }

@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::{RecordId, Timestamp, Token};
+use oncekey_core::{OperationId, Timestamp, Token};
 use oncekey_store::{QueueEntry, QueuedRequest, ReservedOperation, RetrySchedule, change};
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
@@ -197,7 +197,7 @@ fn decode_reserved(now: Timestamp, entry: Value) -> Option<ReservedOperation> {
 /// worker could execute it.
 pub(crate) async fn reschedule(
     client: &RedisClient,
-    id: RecordId,
+    id: OperationId,
     token: Token,
     schedule: RetrySchedule,
 ) -> Result<bool, Error> {
@@ -224,7 +224,7 @@ pub(crate) async fn queued_bytes(client: &RedisClient, scope: Option<[u8; 8]>) -
 }
 
 /// See [`oncekey_store::Store::queue_entry`].
-pub(crate) async fn entry(client: &RedisClient, id: RecordId) -> Result<Option<QueueEntry>, Error> {
+pub(crate) async fn entry(client: &RedisClient, id: OperationId) -> Result<Option<QueueEntry>, Error> {
     let (keys, bucket) = (client.keys(), client.keys().bucket(id));
     let value = match client.run(Call::plain(bucket, redis::cmd("GET")).arg(keys.record(id))).await? {
         Value::Nil => return Ok(None),

@@ -14,7 +14,7 @@ pub(crate) mod update;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use oncekey_core::{Namespace, OwnerId, RecordId, State, Timestamp};
+use oncekey_core::{Namespace, OperationId, OwnerId, State, Timestamp};
 use oncekey_store::RecordSnapshot;
 
 use crate::connection::value::Value;
@@ -29,7 +29,7 @@ const CHUNK_SIZE: usize = 256;
 
 /// The result of reading a record's key.
 pub(crate) struct Reading {
-    pub(crate) id: RecordId,
+    pub(crate) id: OperationId,
     /// The store's time of the read.
     pub(crate) now: Timestamp,
     pub(crate) found: Option<StoredRecord>,
@@ -38,7 +38,7 @@ pub(crate) struct Reading {
 impl Reading {
     /// Parses the result of `snapshot` in `scripts/bucket.lua`: `{owner alive, value}`, or an empty array
     /// if the record does not exist.
-    pub(crate) fn parse(id: RecordId, now: Timestamp, snapshot: Value) -> Result<Self, Error> {
+    pub(crate) fn parse(id: OperationId, now: Timestamp, snapshot: Value) -> Result<Self, Error> {
         let mut parts = snapshot.into_vec()?.into_iter();
         let Some((alive, value)) = parts.next().zip(parts.next()) else { return Ok(Self { id, now, found: None }) };
         let found = StoredRecord { value: RecordValue::new(id, value.bytes()?), owner_alive: alive.count()? > 0, now };
@@ -78,7 +78,7 @@ impl StoredRecord {
 }
 
 /// Splits items into chunks whose records are in the same bucket.
-fn chunks_by_bucket<T: Copy>(client: &RedisClient, items: &[T], id: impl Fn(&T) -> RecordId) -> Vec<(u8, Vec<T>)> {
+fn chunks_by_bucket<T: Copy>(client: &RedisClient, items: &[T], id: impl Fn(&T) -> OperationId) -> Vec<(u8, Vec<T>)> {
     let mut buckets: BTreeMap<u8, Vec<T>> = BTreeMap::new();
     for item in items {
         buckets.entry(client.keys().bucket(id(item))).or_default().push(*item);
@@ -89,12 +89,12 @@ fn chunks_by_bucket<T: Copy>(client: &RedisClient, items: &[T], id: impl Fn(&T) 
 }
 
 /// Appends each ID as an argument.
-fn with_ids(call: Call, ids: &[RecordId]) -> Call {
+fn with_ids(call: Call, ids: &[OperationId]) -> Call {
     ids.iter().fold(call, |call, id| call.arg(&id.as_bytes()[..]))
 }
 
 /// Reads a record with its response.
-pub(crate) async fn read(client: &RedisClient, id: RecordId) -> Result<Reading, Error> {
+pub(crate) async fn read(client: &RedisClient, id: OperationId) -> Result<Reading, Error> {
     let call = client.script(&READ, client.keys().bucket(id)).arg("responses");
     let [now, snapshot] = client.run(with_ids(call, &[id])).await?.into_array()?;
     Reading::parse(id, now.stamp()?, snapshot)
@@ -104,7 +104,7 @@ pub(crate) async fn read(client: &RedisClient, id: RecordId) -> Result<Reading, 
 /// given.
 pub(crate) async fn read_metadata(
     client: &RedisClient,
-    ids: &[RecordId],
+    ids: &[OperationId],
     now: Option<Timestamp>,
 ) -> Result<Vec<Reading>, Error> {
     let chunks = chunks_by_bucket(client, ids, |id| *id);
@@ -120,13 +120,13 @@ pub(crate) async fn read_metadata(
             readings.push(Reading::parse(*id, now, snapshot)?);
         }
     }
-    let positions: HashMap<RecordId, usize> = ids.iter().copied().zip(0..).collect();
+    let positions: HashMap<OperationId, usize> = ids.iter().copied().zip(0..).collect();
     readings.sort_by_cached_key(|reading| positions[&reading.id]);
     Ok(readings)
 }
 
 /// Reads a record without its response.
-pub(crate) async fn read_one_metadata(client: &RedisClient, id: RecordId) -> Result<Reading, Error> {
+pub(crate) async fn read_one_metadata(client: &RedisClient, id: OperationId) -> Result<Reading, Error> {
     read_metadata(client, &[id], None).await?.pop().ok_or(Error::UnexpectedReply)
 }
 
@@ -145,12 +145,12 @@ pub(crate) async fn read_running(
 }
 
 /// See [`oncekey_store::Store::get`].
-pub(crate) async fn get(client: &RedisClient, id: RecordId) -> Result<Option<RecordSnapshot>, Error> {
+pub(crate) async fn get(client: &RedisClient, id: OperationId) -> Result<Option<RecordSnapshot>, Error> {
     read(client, id).await?.found.as_ref().map(StoredRecord::snapshot).transpose()
 }
 
 /// See [`oncekey_store::Store::get_many`].
-pub(crate) async fn get_many(client: &RedisClient, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, Error> {
+pub(crate) async fn get_many(client: &RedisClient, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, Error> {
     let readings = read_metadata(client, ids, None).await?;
     readings.iter().filter_map(|reading| reading.found.as_ref()).map(StoredRecord::metadata).collect()
 }
@@ -183,7 +183,7 @@ pub(crate) async fn has_leases(client: &RedisClient, namespaces: Vec<Namespace>)
 }
 
 /// See [`oncekey_store::Store::add_replays`]. A lost reply is not retried, to avoid counting twice.
-pub(crate) async fn add_replays(client: &RedisClient, replays: &[(RecordId, u32)]) -> Result<(), Error> {
+pub(crate) async fn add_replays(client: &RedisClient, replays: &[(OperationId, u32)]) -> Result<(), Error> {
     let mut calls = Vec::new();
     for (bucket, counts) in chunks_by_bucket(client, replays, |(id, _)| *id) {
         let call = Call { at_most_once: true, ..client.script(&REPLAYS, bucket) };

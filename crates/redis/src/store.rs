@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures_util::future::{join, join_all};
-use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId, OwnerId, Scope, Timestamp, Token};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page, QueueEntry,
@@ -87,19 +87,19 @@ impl Store for RedisStore {
         claims::claim(&self.client, &self.claims, &claim).await
     }
 
-    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         Ok(outcomes::finish(&self.client, &self.outcomes, id, token, &outcome).await?)
     }
 
-    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         Ok(records::get(&self.client, id).await?)
     }
 
-    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+    async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         Ok(records::get_many(&self.client, ids).await?)
     }
 
-    fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
+    fn watch_completion(&self, ids: &[OperationId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
         Some(self.listener.watch(&self.client, ids))
     }
 
@@ -124,7 +124,7 @@ impl Store for RedisStore {
         Ok(sweep::sweep(&self.client, now, limit).await?)
     }
 
-    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+    async fn add_replays(&self, replays: &[(OperationId, u32)]) -> Result<(), StoreError> {
         Ok(records::add_replays(&self.client, replays).await?)
     }
 
@@ -148,11 +148,11 @@ impl Store for RedisStore {
         Ok(queue::queued_bytes(&self.client, scope).await?)
     }
 
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         Ok(queue::reschedule(&self.client, id, token, schedule).await?)
     }
 
-    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
         Ok(queue::entry(&self.client, id).await?)
     }
 

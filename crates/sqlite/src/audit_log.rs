@@ -1,6 +1,6 @@
 //! Appends to, lists and trims the audit log.
 
-use oncekey_core::{Namespace, RecordId, Timestamp};
+use oncekey_core::{Namespace, OperationId, Timestamp};
 use oncekey_store::{AUDIT_RETENTION, AuditEntry, AuditFilter, AuditPage, Cursor, MAX_AUDIT_ENTRIES};
 use rusqlite::{Connection, Row, params};
 
@@ -37,7 +37,7 @@ pub(crate) fn list(
         let entry = AuditEntry::decode(Timestamp::from_micros(row.get(1)?), row.get::<_, String>(2)?.as_bytes());
         Ok::<_, Error>((row.get(0)?, entry.ok_or(Error::Rejected("invalid audit entry"))?))
     };
-    let id = filter.id.as_ref().map(RecordId::as_bytes);
+    let id = filter.id.as_ref().map(OperationId::as_bytes);
     let rows = select.query_and_then(params![before, id, namespace.as_str(), filter.scope, filter.key], decode)?;
     Cursor::paginate(rows, limit).map(|(entries, next)| AuditPage { entries, next })
 }

@@ -4,7 +4,7 @@
 
 use std::path::PathBuf;
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::StoreError;
 use rusqlite::ErrorCode;
 
@@ -54,7 +54,7 @@ pub(crate) enum Error {
     #[error(transparent)]
     Sqlite(#[from] rusqlite::Error),
     #[error("record {id}: {reason}")]
-    Corrupt { id: RecordId, reason: &'static str },
+    Corrupt { id: OperationId, reason: &'static str },
     /// An error that is already in its final form.
     #[error(transparent)]
     Store(#[from] StoreError),

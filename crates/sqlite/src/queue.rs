@@ -4,7 +4,7 @@
 //! number, `seq`. Reserving or rescheduling an operation sets its `due_at`. Other workers skip it until
 //! then, and can take it afterwards if the first worker has died.
 
-use oncekey_core::{Identity, Namespace, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{Identity, Namespace, OperationId, Scope, Timestamp, Token};
 use oncekey_store::{QueueEntry, QueuedRequest, ReservedOperation, RetrySchedule, change};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
@@ -63,7 +63,7 @@ pub(crate) fn enqueue(connection: &Connection, identity: &Identity, entry: &Queu
 }
 
 /// Deletes and erases a record's request. Most records have none, which costs one index lookup.
-pub(crate) fn discard(connection: &Connection, id: RecordId) -> Result<(), Error> {
+pub(crate) fn discard(connection: &Connection, id: OperationId) -> Result<(), Error> {
     if connection.prepare_cached("SELECT 1 FROM queue WHERE id = ?1")?.exists([id.as_bytes()])? {
         erase::enable(connection)?;
         connection.prepare_cached("DELETE FROM queue WHERE id = ?1")?.execute([id.as_bytes()])?;
@@ -73,7 +73,7 @@ pub(crate) fn discard(connection: &Connection, id: RecordId) -> Result<(), Error
 
 /// Prevents an operation from being reserved before `until`. Returns `false` if it has no request or no
 /// unfinished record.
-fn defer(connection: &Connection, id: RecordId, until: Timestamp) -> Result<bool, Error> {
+fn defer(connection: &Connection, id: OperationId, until: Timestamp) -> Result<bool, Error> {
     static UPDATE: Statement = Statement::new(|| {
         format!("UPDATE queue SET due_at = ?2 WHERE id = ?1 AND (SELECT {IS_OPEN} FROM records WHERE id = ?1)")
     });
@@ -89,13 +89,13 @@ pub(crate) fn reserve(
     until: Timestamp,
     except: Option<&str>,
     now: Timestamp,
-) -> Result<Vec<(RecordId, Token)>, Error> {
+) -> Result<Vec<(OperationId, Token)>, Error> {
     let mut select = connection.prepare_cached(if except.is_some() { NEXT_EXCEPT } else { NEXT })?;
     let rows = match except {
         Some(scope) => select.query(params![scope, limit, namespace.as_str()])?,
         None => select.query(params![now.as_micros(), limit, namespace.as_str()])?,
     };
-    let next = rows.mapped(|row| Ok((RecordId::from_bytes(row.get(0)?), Token::from_bytes(row.get(1)?))));
+    let next = rows.mapped(|row| Ok((OperationId::from_bytes(row.get(0)?), Token::from_bytes(row.get(1)?))));
     let next = next.collect::<Result<Vec<_>, _>>()?;
     for (id, _) in &next {
         if !defer(connection, *id, until)? {
@@ -112,7 +112,7 @@ pub(crate) fn reserve(
 /// finished operation, so selecting by row ID could load another operation's request.
 pub(crate) fn load(
     connection: &Connection,
-    reserved: &[(RecordId, Token)],
+    reserved: &[(OperationId, Token)],
     now: Timestamp,
 ) -> Result<Vec<ReservedOperation>, Error> {
     static LOAD: Statement = Statement::new(|| {
@@ -139,7 +139,7 @@ pub(crate) fn load(
 /// See [`oncekey_store::Store::reschedule`].
 pub(crate) fn reschedule(
     connection: &Connection,
-    id: RecordId,
+    id: OperationId,
     token: Token,
     schedule: RetrySchedule,
     now: Timestamp,
@@ -157,7 +157,11 @@ pub(crate) fn reschedule(
 }
 
 /// See [`oncekey_store::Store::queue_entry`].
-pub(crate) fn entry(connection: &Connection, namespace: &Namespace, id: RecordId) -> Result<Option<QueueEntry>, Error> {
+pub(crate) fn entry(
+    connection: &Connection,
+    namespace: &Namespace,
+    id: OperationId,
+) -> Result<Option<QueueEntry>, Error> {
     let mut select = connection.prepare_cached(
         "SELECT request, token, enqueued_at, due_at FROM queue JOIN queued_requests USING (seq)
          WHERE id = ?1 AND namespace = ?2",
@@ -196,7 +200,7 @@ mod tests {
     use crate::records::{claims, sweep};
     use crate::{SqliteOptions, migrate};
 
-    fn reserve_ten(connection: &Connection) -> Vec<(RecordId, Token)> {
+    fn reserve_ten(connection: &Connection) -> Vec<(OperationId, Token)> {
         reserve(connection, &Namespace::default(), 10, START.after(Duration::from_secs(10)), None, START)
             .expect("reserve")
     }

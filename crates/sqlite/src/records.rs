@@ -10,7 +10,7 @@ pub(crate) mod update;
 
 use std::time::Duration;
 
-use oncekey_core::{OwnerId, RecordId, Timestamp};
+use oncekey_core::{OperationId, OwnerId, Timestamp};
 use oncekey_store::transfer::{CopyStatus, check_in_service};
 use oncekey_store::{RecordSnapshot, change};
 use rusqlite::{Connection, params};
@@ -19,7 +19,7 @@ use crate::error::Error;
 use crate::row::{self, COLUMN_COUNT, RECORD_COLUMNS, Statement};
 
 /// Reads a record and its response.
-pub(crate) fn get(connection: &Connection, id: RecordId, now: Timestamp) -> Result<Option<RecordSnapshot>, Error> {
+pub(crate) fn get(connection: &Connection, id: OperationId, now: Timestamp) -> Result<Option<RecordSnapshot>, Error> {
     static GET: Statement = Statement::new(|| {
         format!(
             "SELECT {RECORD_COLUMNS}, head, body
@@ -46,7 +46,7 @@ pub(crate) fn heartbeat(connection: &Connection, owner: OwnerId, lease: Duration
 }
 
 /// See [`oncekey_store::Store::add_replays`].
-pub(crate) fn add_replays(connection: &Connection, replays: &[(RecordId, u32)]) -> Result<(), Error> {
+pub(crate) fn add_replays(connection: &Connection, replays: &[(OperationId, u32)]) -> Result<(), Error> {
     let mut update = connection.prepare_cached("UPDATE records SET replays = replays + ?2 WHERE id = ?1")?;
     for (id, count) in replays {
         update.execute(params![id.as_bytes(), count])?;

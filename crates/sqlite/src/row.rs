@@ -5,7 +5,7 @@
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use oncekey_core::{Record, RecordId, RecordedResponse, Timestamp};
+use oncekey_core::{OperationId, Record, RecordedResponse, Timestamp};
 use oncekey_store::RecordSnapshot;
 use oncekey_store::stored::{self, Column};
 use rusqlite::types::ValueRef;
@@ -33,7 +33,7 @@ pub(crate) const COLUMN_COUNT: usize = 29;
 
 /// Decodes the [`RECORD_COLUMNS`] of a row into its row ID and its record.
 pub(crate) fn decode(row: &Row<'_>) -> Result<(i64, RecordSnapshot), Error> {
-    let id = RecordId::from_bytes(row.get(1)?);
+    let id = OperationId::from_bytes(row.get(1)?);
     // A column of another type ends the sequence, which makes the record corrupt.
     let columns = (2..COLUMN_COUNT).map_while(|index| match row.get_ref(index).ok()? {
         ValueRef::Null => Some(Column::Null),
@@ -56,7 +56,7 @@ pub(crate) fn decode_response(row: &Row<'_>, offset: usize, found: &mut RecordSn
 /// Reads a record and its row ID, without its response.
 pub(crate) fn find(
     connection: &Connection,
-    id: RecordId,
+    id: OperationId,
     now: Timestamp,
 ) -> Result<Option<(i64, RecordSnapshot)>, Error> {
     static FIND: Statement =

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{Namespace, OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId, OwnerId, Scope, Timestamp, Token};
 use oncekey_store::transfer::{CopyMarker, CopyStatus, Transfer};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Clock, Counting, Cursor, Filter, FullRecord, Gauges, Guarantee,
@@ -118,7 +118,7 @@ impl Store for SqliteStore {
         Err(StoreError::NotApplied("the record was deleted each time before it could be read".into()))
     }
 
-    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         let size = outcome.size();
         let finish = move |connection: &Connection, now| outcomes::finish(connection, id, token, &outcome, now);
         match self.writer.run(Some(id), size, finish).await? {
@@ -129,12 +129,12 @@ impl Store for SqliteStore {
         }
     }
 
-    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         let found = self.read(&self.lookups, move |connection, _, now| records::get(connection, id, now)).await?;
         Ok(found.filter(|found| found.belongs_to(&self.info.namespace)))
     }
 
-    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+    async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         let ids = ids.to_vec();
         self.read(&self.lookups, move |connection, namespace, now| {
             let rows = ids.iter().map(|id| row::find(connection, *id, now)).collect::<Result<Vec<_>, _>>()?;
@@ -154,7 +154,7 @@ impl Store for SqliteStore {
         self.writer.run(None, 0, move |connection, _| sweep::sweep(connection, &namespace, now, limit)).await
     }
 
-    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+    async fn add_replays(&self, replays: &[(OperationId, u32)]) -> Result<(), StoreError> {
         let replays = replays.to_vec();
         self.writer.run(None, 0, move |connection, _| records::add_replays(connection, &replays)).await
     }
@@ -192,13 +192,13 @@ impl Store for SqliteStore {
         self.read(&self.lookups, move |connection, namespace, _| queue::bytes(connection, namespace, &scope)).await
     }
 
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         self.writer
             .run(Some(id), 0, move |connection, now| queue::reschedule(connection, id, token, schedule, now))
             .await
     }
 
-    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
         self.read(&self.lookups, move |connection, namespace, _| queue::entry(connection, namespace, id)).await
     }
 

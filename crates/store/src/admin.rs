@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use oncekey_core::redirect::{MAX_REDIRECTS, moves_request};
-use oncekey_core::{Event, OwnerId, Record, RecordId, RecordedResponse, State, Token};
+use oncekey_core::{Event, OperationId, OwnerId, Record, RecordedResponse, State, Token};
 
 use crate::audit::{AuditChange, AuditEntry, AuditFilter, AuditSubject, Operator};
 use crate::change;
@@ -90,7 +90,7 @@ impl StoreHandle {
     /// Returns one result per ID, in order. A record that cannot be changed does not affect the
     /// others. Fails with `NotApplied` for more than [`MAX_ADMIN_BATCH`] IDs. After any other error,
     /// repeating the command resumes it.
-    pub async fn apply(&self, ids: &[RecordId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
+    pub async fn apply(&self, ids: &[OperationId], command: &AdminCommand) -> Result<Vec<ActionResult>, StoreError> {
         if ids.len() > MAX_ADMIN_BATCH {
             return Err(StoreError::NotApplied("too many records for one admin command".into()));
         }
@@ -120,7 +120,7 @@ impl StoreHandle {
     }
 
     /// Returns the result that [`apply`](Self::apply) would now give for one record, and changes nothing.
-    pub async fn predict(&self, id: RecordId, command: &AdminCommand) -> Result<ActionResult, StoreError> {
+    pub async fn predict(&self, id: OperationId, command: &AdminCommand) -> Result<ActionResult, StoreError> {
         let Some(found) = self.get(id).await? else { return Ok(ActionResult::NotFound) };
         Ok(self.prepare(&found, command, None).await?.break_value().unwrap_or(ActionResult::Done))
     }
@@ -136,9 +136,9 @@ impl StoreHandle {
     /// record is tried again only if it has moved on to a later state of the same attempt.
     async fn apply_batch(
         &self,
-        ids: &[RecordId],
+        ids: &[OperationId],
         command: &AdminCommand,
-        results: &mut HashMap<RecordId, ActionResult>,
+        results: &mut HashMap<OperationId, ActionResult>,
     ) -> Result<(), StoreError> {
         let mut pending = ids.to_vec();
         let mut tried = HashMap::new();
@@ -240,9 +240,9 @@ impl StoreHandle {
     /// Purges records of which some cannot be decoded. Such a record blocks its key until it is purged.
     async fn purge_separately(
         &self,
-        ids: &[RecordId],
+        ids: &[OperationId],
         command: &AdminCommand,
-        results: &mut HashMap<RecordId, ActionResult>,
+        results: &mut HashMap<OperationId, ActionResult>,
     ) -> Result<(), StoreError> {
         for &id in ids {
             let result = self.apply_batch(&[id], command, results).await;

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use oncekey_core::{Record, RecordId, State, Timestamp};
+use oncekey_core::{OperationId, Record, State, Timestamp};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::listing::Cursor;
@@ -104,7 +104,7 @@ pub enum AuditChange {
 pub struct AuditSubject {
     /// The operation ID.
     #[serde(serialize_with = "serialize_id", deserialize_with = "deserialize_id")]
-    pub id: RecordId,
+    pub id: OperationId,
     /// The namespace.
     pub namespace: String,
     /// The source that the scope was extracted from.
@@ -117,11 +117,11 @@ pub struct AuditSubject {
     pub route: String,
 }
 
-fn serialize_id<S: Serializer>(id: &RecordId, serializer: S) -> Result<S::Ok, S::Error> {
+fn serialize_id<S: Serializer>(id: &OperationId, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(id)
 }
 
-fn deserialize_id<'de, D: Deserializer<'de>>(deserializer: D) -> Result<RecordId, D::Error> {
+fn deserialize_id<'de, D: Deserializer<'de>>(deserializer: D) -> Result<OperationId, D::Error> {
     String::deserialize(deserializer)?.parse().map_err(|_| de::Error::custom("invalid operation ID"))
 }
 
@@ -136,7 +136,7 @@ impl fmt::Debug for AuditSubject {
 #[derive(Clone, Debug, Default)]
 pub struct AuditFilter {
     /// Only this record.
-    pub id: Option<RecordId>,
+    pub id: Option<OperationId>,
     /// Only this scope value, of any source.
     pub scope: Option<String>,
     /// Only this key.

@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use futures_util::{Stream, TryStreamExt as _, stream};
-use oncekey_core::{Record, RecordId, State};
+use oncekey_core::{OperationId, Record, State};
 
 use crate::audit::{AuditEntry, AuditFilter};
 use crate::error::StoreError;
@@ -61,7 +61,7 @@ impl StoreHandle {
     /// Inserts the records that do not exist yet. They must belong to this namespace.
     ///
     /// Existing records are never changed. Returns the IDs of those with a different token or state.
-    pub async fn import(&self, records: Vec<FullRecord>) -> Result<Vec<RecordId>, StoreError> {
+    pub async fn import(&self, records: Vec<FullRecord>) -> Result<Vec<OperationId>, StoreError> {
         let (mut versions, mut updates) = (Vec::new(), Vec::new());
         for mut full in records {
             if is_completed_transaction(&full.record) {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use metrics::{Counter, Histogram, counter, histogram};
 use oncekey_core::sql::Schema;
-use oncekey_core::{Event, Namespace, OwnerId, RecordId, RecordedResponse, Scope, State, Timestamp, Token};
+use oncekey_core::{Event, Namespace, OperationId, OwnerId, RecordedResponse, Scope, State, Timestamp, Token};
 use tokio::time::Instant;
 
 use crate::audit::{AuditFilter, AuditPage};
@@ -93,7 +93,7 @@ pub(crate) trait Cipher: Send + Sync {
     /// Encrypts a response so that only a record with this ID, token and state can decrypt it.
     fn encrypt_response(
         &self,
-        id: RecordId,
+        id: OperationId,
         token: Token,
         state: State,
         response: &RecordedResponse,
@@ -189,7 +189,7 @@ impl StoreHandle {
     }
 
     /// See [`Store::finish`]. Fails with `NotApplied` for an event that is not an outcome.
-    pub async fn finish(&self, id: RecordId, token: Token, mut outcome: Outcome) -> Result<WriteResult, StoreError> {
+    pub async fn finish(&self, id: OperationId, token: Token, mut outcome: Outcome) -> Result<WriteResult, StoreError> {
         if !outcome.event.is_outcome() {
             return Err(StoreError::NotApplied(format!("{:?} is not an outcome event", outcome.event).into()));
         }
@@ -204,7 +204,7 @@ impl StoreHandle {
     }
 
     /// See [`Store::get`].
-    pub async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    pub async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         let mut found = self.measure(Call::Lookup, self.0.store.get(id)).await?;
         if let Some(found) = &mut found {
             self.decrypt(found);
@@ -213,14 +213,14 @@ impl StoreHandle {
     }
 
     /// See [`Store::get_many`].
-    pub async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+    pub async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         let mut found = self.measure(Call::Lookup, self.0.store.get_many(ids)).await?;
         self.decrypt_quietly(&mut found);
         Ok(found)
     }
 
     /// See [`Store::watch_completion`].
-    pub fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
+    pub fn watch_completion(&self, ids: &[OperationId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
         self.0.store.watch_completion(ids)
     }
 
@@ -255,7 +255,7 @@ impl StoreHandle {
     }
 
     /// See [`Store::add_replays`].
-    pub async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+    pub async fn add_replays(&self, replays: &[(OperationId, u32)]) -> Result<(), StoreError> {
         if replays.is_empty() {
             return Ok(());
         }
@@ -290,7 +290,7 @@ impl StoreHandle {
     }
 
     /// See [`Store::reschedule`].
-    pub async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+    pub async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         self.measure(Call::Complete, self.0.store.reschedule(id, token, schedule)).await
     }
 
@@ -298,7 +298,7 @@ impl StoreHandle {
     ///
     /// Does nothing unless the record is stored as `unknown`. Otherwise a late call could leave a
     /// record that has been queued again without its request, and it would never run or expire.
-    pub async fn discard(&self, id: RecordId, queue_token: Token) -> Result<(), StoreError> {
+    pub async fn discard(&self, id: OperationId, queue_token: Token) -> Result<(), StoreError> {
         let store = &self.0.store;
         let discard = async {
             // A new request also replaces the record's token. Reading the record first therefore makes
@@ -317,7 +317,7 @@ impl StoreHandle {
     }
 
     /// Changes when a completed record expires. Returns `false` unless it is completed and has `token`.
-    pub async fn set_expiry(&self, id: RecordId, token: Token, expires: Timestamp) -> Result<bool, StoreError> {
+    pub async fn set_expiry(&self, id: OperationId, token: Token, expires: Timestamp) -> Result<bool, StoreError> {
         let store = &self.0.store;
         let update = async {
             let Some(RecordSnapshot { mut record, response, .. }) = store.get(id).await? else { return Ok(false) };
@@ -388,7 +388,7 @@ impl StoreHandle {
     /// Returns the form in which a record with this ID, token and state stores `response`.
     pub(crate) fn encrypt(
         &self,
-        id: RecordId,
+        id: OperationId,
         token: Token,
         state: State,
         response: Arc<RecordedResponse>,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{GuaranteeLevel, Namespace, OwnerId, RecordId, Scope, State, Timestamp, Token};
+use oncekey_core::{GuaranteeLevel, Namespace, OperationId, OwnerId, Scope, State, Timestamp, Token};
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::change::{self, ClaimChange, OutcomeChange};
@@ -90,7 +90,7 @@ impl Store for MemoryStore {
         }
     }
 
-    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         let response = outcome.response.as_deref().map(EncodedResponse::new);
         let (mut table, now) = self.lock();
         let Some(entry) = table.records.get(&id) else { return Ok(WriteResult::Fenced(None)) };
@@ -114,12 +114,12 @@ impl Store for MemoryStore {
         Ok(WriteResult::Written { expires, now })
     }
 
-    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         let (table, now) = self.lock();
         Ok(table.snapshot(id, now))
     }
 
-    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+    async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         let (table, now) = self.lock();
         Ok(ids.iter().filter_map(|id| table.metadata(*id, now)).collect())
     }
@@ -162,7 +162,7 @@ impl Store for MemoryStore {
         })
     }
 
-    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+    async fn add_replays(&self, replays: &[(OperationId, u32)]) -> Result<(), StoreError> {
         let mut table = self.table.lock();
         for (id, count) in replays {
             if let Some(entry) = table.records.get_mut(id) {
@@ -188,7 +188,7 @@ impl Store for MemoryStore {
         let due = table.indexes.delayed.iter().take_while(|(due, _)| except.is_none() && *due <= now).map(|(_, id)| id);
         let ready = table.indexes.ready.iter().map(|(.., id)| id);
         let ready = ready.filter(|id| Some(table.records[*id].record.identity.scope()) != except);
-        let reserve = |id: &RecordId| {
+        let reserve = |id: &OperationId| {
             let QueueEntry { request, token, .. } = *table.records[id].queued.clone()?;
             Some(ReservedOperation { snapshot: table.metadata(*id, now)?, request, queue_token: token })
         };
@@ -205,7 +205,7 @@ impl Store for MemoryStore {
         Ok(queued.map(|(_, entry)| entry.request.0.len() as u64).sum())
     }
 
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         let (mut table, now) = self.lock();
         // An operation cannot be requeued without its request.
         let entry = table.records.get(&id).filter(|entry| entry.queued.is_some());
@@ -219,7 +219,7 @@ impl Store for MemoryStore {
         Ok(true)
     }
 
-    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
         Ok(self.table.lock().records.get(&id).and_then(|entry| entry.queued.as_deref().cloned()))
     }
 

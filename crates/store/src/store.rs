@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncekey_core::sql::Schema;
-use oncekey_core::{Namespace, OwnerId, RecordId, Scope, State, Timestamp, Token};
+use oncekey_core::{Namespace, OperationId, OwnerId, Scope, State, Timestamp, Token};
 
 use crate::audit::{AuditEntry, AuditFilter, AuditPage};
 use crate::error::StoreError;
@@ -46,20 +46,20 @@ pub trait Store: Send + Sync + 'static {
     ///
     /// [`Release`](oncekey_core::Event::Release) deletes the record and any queued request. Repeating it therefore yields
     /// `Fenced`, unlike other outcomes.
-    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError>;
+    async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError>;
 
     /// Returns a record with its response, even if it has expired but has not been deleted yet.
-    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError>;
+    async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError>;
 
     /// Returns several records without their responses, omitting IDs that do not exist. Used to
     /// poll records owned by other nodes.
-    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError>;
+    async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError>;
 
     /// Returns a future that completes when one of these records finishes on any node, or `None` if
     /// the store has no notifications.
     ///
     /// Notifications may be lost, late or spurious, so callers must also poll.
-    fn watch_completion(&self, _ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
+    fn watch_completion(&self, _ids: &[OperationId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
         None
     }
 
@@ -81,7 +81,7 @@ pub trait Store: Send + Sync + 'static {
     async fn sweep(&self, now: Timestamp, limit: u32) -> Result<SweepStats, StoreError>;
 
     /// Adds to the replay counts of records, ignoring IDs that do not exist.
-    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError>;
+    async fn add_replays(&self, replays: &[(OperationId, u32)]) -> Result<(), StoreError>;
 
     /// Determines the guarantee level from the store's current settings. The result is not cached.
     async fn guarantee(&self) -> Result<Guarantee, StoreError>;
@@ -106,10 +106,10 @@ pub trait Store: Send + Sync + 'static {
     ///
     /// Returns `true` if this or an earlier call requeued it, and `false` if the record has another
     /// token, has finished or no longer has a request.
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError>;
+    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError>;
 
     /// Returns the queued request of an unfinished record, without reserving it.
-    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError>;
+    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError>;
 
     /// Lists up to `limit` matching records from `cursor`, most recently claimed first.
     ///
@@ -161,7 +161,7 @@ pub struct StoreInfo {
 #[derive(Clone, Debug)]
 pub struct Update {
     /// The record's ID.
-    pub id: RecordId,
+    pub id: OperationId,
     /// What the store must contain for the update to apply.
     pub expected: Expected,
     /// What the store contains afterwards, or `None` to delete the record.
@@ -178,7 +178,7 @@ impl Update {
     /// Returns an update that only adds `entry` to the audit log. It names an ID that no record has,
     /// so it always applies and may occur many times in one call.
     pub const fn log(entry: AuditEntry) -> Self {
-        Self { id: RecordId::from_bytes([0; 16]), expected: Expected::Absent, put: None, audit: Some(entry) }
+        Self { id: OperationId::from_bytes([0; 16]), expected: Expected::Absent, put: None, audit: Some(entry) }
     }
 }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use oncekey_core::record::{Lifetimes, Origin, Times};
 use oncekey_core::{
-    Cause, Fingerprint, Identity, Key, OwnerId, Record, RecordId, RecordedResponse, Scope, State, Timestamp, Token,
+    Cause, Fingerprint, Identity, Key, OperationId, OwnerId, Record, RecordedResponse, Scope, State, Timestamp, Token,
 };
 
 use crate::record::RecordSnapshot;
@@ -37,7 +37,7 @@ pub enum Column<'a> {
 ///
 /// Fails with a description if the record is corrupt.
 pub fn decode_record<'a>(
-    id: RecordId,
+    id: OperationId,
     columns: impl Iterator<Item = Column<'a>>,
 ) -> Result<RecordSnapshot, &'static str> {
     let mut row = Row(columns);
@@ -115,7 +115,7 @@ impl<'a, I: Iterator<Item = Column<'a>>> Row<I> {
 }
 
 /// Decodes an identity and checks that it hashes to `id`.
-pub fn decode_identity(id: RecordId, [namespace, source, scope, key]: [&str; 4]) -> Result<Identity, &'static str> {
+pub fn decode_identity(id: OperationId, [namespace, source, scope, key]: [&str; 4]) -> Result<Identity, &'static str> {
     let (Ok(namespace), Ok(scope), Ok(key)) = (namespace.parse(), Scope::new(source, scope), Key::from_decoded(key))
     else {
         return Err("invalid namespace, scope or key");

@@ -73,7 +73,7 @@ class Connection(ABC):
     async def rollback(self) -> None:
         """Rolls back unless the transaction has ended. It raises nothing, because a lost connection rolls back too."""
 
-    async def withdraw(self) -> None:
+    async def end_unclaimed(self) -> None:
         """Ends a transaction in which a claim was refused."""
         await self.rollback()
 

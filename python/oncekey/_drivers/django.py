@@ -149,7 +149,7 @@ class DjangoConnection(Connection):
         with suppress(Exception):
             self._exit_block(_Rollback)
 
-    async def withdraw(self) -> None:
+    async def end_unclaimed(self) -> None:
         # Nothing was written, and a rollback would spoil an enclosing block that may yet execute the request.
         self._exit_block(None)
 

@@ -3,7 +3,7 @@
 A framework integration drives an `Execution`:
 
 1. Once the caller is authenticated, it calls `start`. If that returns True, the handler runs.
-2. Otherwise it calls `answer`, which waits if the request is a duplicate of a running one. The result is the
+2. Otherwise it calls `decide`, which waits if the request is a duplicate of a running one. The result is the
    response to send, or None if the key has become free. It then returns to step 1.
 3. It passes the handler's response, and how the handler ended, to `finish`.
 """
@@ -121,7 +121,7 @@ class Execution(ABC):
         """Returns what `current_operation` should return to the handler."""
         return self._operation or unrecorded_operation(self.attempt)
 
-    async def answer(self, has_client_left: Callable[[], bool] = lambda: False) -> Response | None:
+    async def decide(self, has_client_left: Callable[[], bool] = lambda: False) -> Response | None:
         """Returns the response for a request that must not run, or None if its key has become free.
 
         A duplicate waits for at most `duplicate_wait`, 10 seconds by default, and not for a claim older than that.
@@ -132,7 +132,7 @@ class Execution(ABC):
         try:
             if isinstance(self._refusal, ProblemError):
                 raise self._refusal
-            return await self._answer_from(self._refusal, has_client_left)
+            return await self._decide_from(self._refusal, has_client_left)
         except ProblemError as problem:
             return self.reject(problem)
 
@@ -246,7 +246,7 @@ class Execution(ABC):
         except ValueError as error:
             raise ProblemError("key-invalid", str(error)) from None
 
-    async def _answer_from(self, found: Found, has_client_left: Callable[[], bool] = lambda: False) -> Response | None:
+    async def _decide_from(self, found: Found, has_client_left: Callable[[], bool] = lambda: False) -> Response | None:
         if found.is_unconfirmed:
             found = await self._look_up()
         if found.result == "in_progress":

@@ -63,7 +63,7 @@ class TransactionalExecution(Execution):
         found = await self._claim_key()
         if found is not None:
             self._is_open = False
-            await self._connection.withdraw()
+            await self._connection.end_unclaimed()
         return found
 
     async def _claim_key(self) -> Found | None:
@@ -127,7 +127,7 @@ class TransactionalExecution(Execution):
                     self._count_execution("failed" if record is None else "executed")
                     return None
                 await self.roll_back()
-                return await self._answer_from(found) or self.reject(ProblemError("not-committed"))
+                return await self._decide_from(found) or self.reject(ProblemError("not-committed"))
         await self.roll_back()
         if decision.outcome == "completed" and response is not None and self._identity is not None:
             return await self._record_alone(response)
@@ -188,7 +188,7 @@ class TransactionalExecution(Execution):
             if found.result == "claimed":
                 self._count_execution("executed")
                 return None
-            other = await self._answer_from(found)
+            other = await self._decide_from(found)
             if other is not None:
                 return other
 

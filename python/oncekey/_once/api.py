@@ -15,7 +15,7 @@ from oncekey._drivers.base import Connection, Pool, transaction
 from oncekey._errors import ConfigurationError, TransactionError
 from oncekey._once import values
 from oncekey._once.call import Call
-from oncekey._operation import Operation, Scope, ScopePart, Slot, current_slot, encode_scope, to_text
+from oncekey._operation import Operation, OperationContext, Scope, ScopePart, current_context, encode_scope, to_text
 from oncekey._options import Settings
 from oncekey._store.functions import Identity
 from oncekey._store.sweep import sweep
@@ -150,8 +150,8 @@ class _OnceCall(Call):
                 f"`{name}` has no option {option!r}; use {', '.join(OnceOptions.__annotations__)}, "
                 "and pass the function's own arguments by position"
             )
-        self._outer = current_slot().operation
-        self._attempt = current_slot().attempt
+        self._outer = current_context().operation
+        self._attempt = current_context().attempt
         settings = _default_settings(source).update({**options, "store_body": True})
         if self._attempt is not None and self._attempt.settings.retry_window > settings.ttl:
             settings = replace(settings, ttl=self._attempt.settings.retry_window)
@@ -162,8 +162,8 @@ class _OnceCall(Call):
 
     async def run(self, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
         try:
-            with Slot() as slot:
-                slot.operation = Operation(self._identity.operation_id, self._identity.scope, self._attempt)
+            with OperationContext() as context:
+                context.operation = Operation(self._identity.operation_id, self._identity.scope, self._attempt)
                 result = await super().run(function, *args)
         finally:
             if self._attempt is not None and self.may_have_committed:

@@ -18,7 +18,7 @@ from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from oncekey import _metrics
 from oncekey._drivers.django import check_database, returning_to_pool
 from oncekey._errors import logger
-from oncekey._operation import Slot, encode_scope, ensure_operation
+from oncekey._operation import OperationContext, encode_scope, ensure_operation
 from oncekey._options import SAFE_METHODS
 from oncekey.django import _messages
 from oncekey.django._connections import note_request, start_serving
@@ -57,7 +57,7 @@ class IdempotencyMiddleware:
         if self._is_async:
             return self._acall(request)
         if request.method in SAFE_METHODS:
-            with Slot():
+            with OperationContext():
                 return self.get_response(request)
         with RequestState(request) as state:
             state.begin()
@@ -74,7 +74,7 @@ class IdempotencyMiddleware:
 
     async def _acall(self, request: HttpRequest) -> HttpResponseBase:
         if request.method in SAFE_METHODS:
-            with Slot():
+            with OperationContext():
                 response: HttpResponseBase = await self.get_response(request)
                 return response
         with RequestState(request) as state:

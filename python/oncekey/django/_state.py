@@ -19,7 +19,7 @@ from oncekey._modes.base import Execution
 from oncekey._modes.resumable import ResumableExecution
 from oncekey._modes.settle import Ending
 from oncekey._modes.transactional import TransactionalExecution
-from oncekey._operation import Slot
+from oncekey._operation import OperationContext
 from oncekey._options import Mode, Settings
 from oncekey.django import _messages, _sessions
 from oncekey.django._atomic_requests import AtomicRequestExecution
@@ -54,7 +54,7 @@ class Skipped(BaseException):
         self.response = response
 
 
-class RequestState(Slot):
+class RequestState(OperationContext):
     """One request. Apart from `note_disconnect`, its methods use the database, so they run in the request's thread."""
 
     omission: str | None = None
@@ -115,7 +115,7 @@ class RequestState(Slot):
         store = get_store(is_in_test_case=self._is_in_test_case)
         execution = _EXECUTIONS[settings.mode](store, settings, route, request)
         while not self._claim(execution, scope):
-            reply = run_sync(execution.answer(lambda: self._has_client_left))
+            reply = run_sync(execution.decide(lambda: self._has_client_left))
             if reply is not None:
                 return self._answer_instead(reply)
         self._execution = execution

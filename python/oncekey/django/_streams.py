@@ -22,7 +22,7 @@ from oncekey._errors import logger
 from oncekey._messages import BodyCopy, Response
 from oncekey._modes.base import Execution, State
 from oncekey._modes.settle import Ending
-from oncekey._operation import GeneratorSlot
+from oncekey._operation import GeneratorContext
 
 # The event loop keeps only weak references to its tasks.
 _producers: set[asyncio.Task[None]] = set()
@@ -38,8 +38,8 @@ class Stream:
         self._execution = execution
         self._record = record
         self._copy = BodyCopy(execution.settings.max_response_size)
-        self._slot = GeneratorSlot()
-        self._slot.operation = execution.operation()
+        self._context = GeneratorContext()
+        self._context.operation = execution.operation()
         self._is_async = response.is_async
         self._pieces: Any = response.streaming_content
         self._is_being_produced = False
@@ -86,7 +86,7 @@ class Stream:
     def _read(self) -> Iterator[bytes]:
         while True:
             try:
-                with self._slot:
+                with self._context:
                     piece = next(self._pieces, None)
             except BaseException:
                 self._finish(Ending.INTERRUPTED)
@@ -99,7 +99,7 @@ class Stream:
 
     async def _aread(self) -> AsyncIterator[bytes]:
         while True:
-            with self._slot:
+            with self._context:
                 piece = await anext(self._pieces, None)
             if piece is None:
                 return

@@ -12,7 +12,7 @@ from django.views import View
 
 from oncekey._errors import ConfigurationError
 from oncekey._once.steps import Attempt
-from oncekey._operation import Slot, current_slot, unrecorded_operation
+from oncekey._operation import OperationContext, current_context, unrecorded_operation
 from oncekey._options import SAFE_METHODS, Mode, RouteOptions, Settings
 from oncekey.django._settings import Configuration, ScopeFunction, configuration, refuse_fastapi_options
 from oncekey.django._state import STATE, RequestState, Skipped
@@ -130,15 +130,15 @@ class Protection:
             raise Skipped(reply)
         return state
 
-    def _random_operation(self, request: Any) -> Slot:
+    def _random_operation(self, request: Any) -> OperationContext:
         """A view that another protected one calls is part of that one's operation."""
         settings = self.settings
         has_steps = settings.mode is Mode.RESUMABLE and request.method not in SAFE_METHODS
-        slot = Slot()
-        slot.operation = current_slot().operation or unrecorded_operation(
+        context = OperationContext()
+        context.operation = current_context().operation or unrecorded_operation(
             Attempt(settings, None) if has_steps else None
         )
-        return slot
+        return context
 
 
 def idempotent(*, scope: ScopeFunction | None = None, **options: Unpack[ViewOptions]) -> Callable[[ViewT], ViewT]:

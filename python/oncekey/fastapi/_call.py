@@ -66,7 +66,7 @@ class RouteCall:
             await self._call(app)
             while self.handler is Handler.SKIPPED:
                 # The dependencies have exited, so a duplicate holds none of the application's connections.
-                reply = await self._answer()
+                reply = await self._decide()
                 if reply is not None:
                     await send_response(reply, self._send)
                     return
@@ -92,9 +92,9 @@ class RouteCall:
                 if route is self._keyed_route or self._may_have_key(route):
                     request.body = await self._body.read_all(route.settings.max_request_size)
             connection = route.adapt(db)
-            has_exit_code = route.has_exit_code or self.routes.has_exit_code
+            may_commit_late = route.may_commit_late or self.routes.may_commit_late
             may_run = await self.state.start(
-                self._execution, scope, connection, has_exit_code=has_exit_code, is_generator=route.is_generator
+                self._execution, scope, connection, may_commit_late=may_commit_late, is_generator=route.is_generator
             )
         finally:
             self._leave_admission()
@@ -115,12 +115,12 @@ class RouteCall:
             # The route is only unwinding, and its client is owed the recorded response.
             logger.warning("a dependency failed while its handler was being skipped", exc_info=True)
 
-    async def _answer(self) -> Response | None:
+    async def _decide(self) -> Response | None:
         assert self._execution is not None
         if self._problem is not None:
             return self._execution.reject(self._problem)
         try:
-            return await self._execution.answer(self._body.has_client_left)
+            return await self._execution.decide(self._body.has_client_left)
         finally:
             self._body.stop_watching()
 

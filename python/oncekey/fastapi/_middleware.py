@@ -18,7 +18,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from oncekey import _metrics, _openapi
 from oncekey._coroutines import resolve
 from oncekey._errors import ConfigurationError, logger
-from oncekey._operation import Slot, ensure_operation
+from oncekey._operation import OperationContext, ensure_operation
 from oncekey._options import SAFE_METHODS
 from oncekey.fastapi import _internals
 from oncekey.fastapi._call import CALL, RouteCall
@@ -107,7 +107,7 @@ class OuterMiddleware:
             await self.app(scope, receive, send)
             return
         if scope.get("method", "GET") in SAFE_METHODS:
-            with Slot():
+            with OperationContext():
                 await self.app(scope, receive, send)
             return
         with RequestState(scope, receive) as state:

@@ -68,7 +68,7 @@ class ProtectedRoute:
         self.database = self.protection.database
         self.settings = self.protection.settings
         others = [other for other in route.dependencies if not isinstance(other, Protection)]
-        self.has_exit_code = any(map(is_generator, others))
+        self.may_commit_late = any(map(is_generator, others))
         self.is_generator = is_generator(route.endpoint)
         self.needs_admission = self.database.is_synchronous or route.uses_thread_before(self.protection)
         self._app = app
@@ -194,9 +194,9 @@ class RouteTable:
         self._with_admission: list[ProtectedRoute] = []
 
     @cached_property
-    def has_exit_code(self) -> bool:
+    def may_commit_late(self) -> bool:
         """Whether middleware may commit or roll back after the response and its background tasks."""
-        return has_middleware_after_response(self.app) or (self.parent is not None and self.parent.has_exit_code)
+        return has_middleware_after_response(self.app) or (self.parent is not None and self.parent.may_commit_late)
 
     def load(self) -> list[ProtectedRoute]:
         """Reads the routes again. Returns the protected ones."""

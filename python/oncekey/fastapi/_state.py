@@ -21,7 +21,7 @@ from oncekey._errors import ConfigurationError
 from oncekey._messages import Response, server_error
 from oncekey._modes.base import Execution, State
 from oncekey._modes.settle import Ending
-from oncekey._operation import Slot
+from oncekey._operation import OperationContext
 from oncekey.fastapi._internals import precedes_handler
 from oncekey.fastapi._response import NotCommittedError, ResponseRelay, discard
 
@@ -34,14 +34,14 @@ class Phase(Enum):
     IN_MIDDLEWARE = auto()  # The route has returned, and the application's middleware has yet to.
 
 
-class RequestState(Slot):
+class RequestState(OperationContext):
     """One request, as the server sees it. `receive` and `send` stand between the server and all middleware."""
 
     phase = Phase.BEFORE_HANDLER
     execution: Execution | None = None
 
     _scope: object = None
-    _has_exit_code = False  # Whether anything between the route and the server may commit after the response.
+    _may_commit_late = False  # Whether anything between the route and the server may commit after the response.
     _is_generator = False  # Whether the handler has `yield`.
     _error: BaseException | None = None  # What the route raised instead of a response, or after it.
     _relay: ResponseRelay | None = None
@@ -60,7 +60,7 @@ class RequestState(Slot):
         scope: object,
         connection: Connection | None,
         *,
-        has_exit_code: bool,
+        may_commit_late: bool,
         is_generator: bool,
     ) -> bool:
         """Claims the key for the caller `scope`. Returns whether the handler may run."""
@@ -78,7 +78,7 @@ class RequestState(Slot):
             self.execution.attempt.restart()
         self.phase = Phase.IN_ROUTE
         self._scope = scope
-        self._has_exit_code, self._is_generator = has_exit_code, is_generator
+        self._may_commit_late, self._is_generator = may_commit_late, is_generator
         self._error = self._relay = None
         return True
 
@@ -217,6 +217,6 @@ class RequestState(Slot):
             return response, Ending.INTERRUPTED
         if self._error is not None:
             # It may be a background task's, which does no harm unless it has passed through code that commits.
-            return response, Ending.FAILED_LATER if self._has_exit_code else relay.ending
+            return response, Ending.FAILED_LATER if self._may_commit_late else relay.ending
         # The route has not raised `error`, so middleware has, perhaps in its commit.
         return response, relay.ending if error is None else Ending.FAILED_LATER

@@ -1,10 +1,9 @@
 //! Key and identity tests that supplement the cases in `tests/vectors/keys.json`.
 //!
-//! Forwarded keys and step keys are idempotency keys that oncekey derives for calls to a third party,
-//! such as a payment provider. An operation has one forwarded key, and one step key for each named
-//! step.
+//! Forwarded keys and derived keys are idempotency keys that oncekey makes for calls to a third party,
+//! such as a payment provider. An operation has one forwarded key, and one derived key for each name.
 
-use oncekey_core::{Identity, Key, KeyError, KeyFormat, Namespace, RecordId, Scope};
+use oncekey_core::{Identity, Key, KeyError, KeyFormat, Namespace, OperationId, Scope};
 use proptest::prelude::*;
 
 fn parse(input: &str, format: KeyFormat) -> Result<String, KeyError> {
@@ -116,8 +115,8 @@ fn distinct_identities_have_distinct_ids() {
 fn operation_id_is_stable_uuid_v8() {
     let id = identity("default", "header:X-Account-Id", "acc-1", "abc").id();
     assert_eq!(id.to_string(), "dae8d47c-b97f-8bc8-bb1a-699e0c5388ee");
-    assert_eq!(id.to_string().parse::<RecordId>(), Ok(id));
-    assert_eq!(id.to_string().to_uppercase().parse::<RecordId>(), Ok(id));
+    assert_eq!(id.to_string().parse::<OperationId>(), Ok(id));
+    assert_eq!(id.to_string().to_uppercase().parse::<OperationId>(), Ok(id));
     for text in [
         "",
         "x",
@@ -125,7 +124,7 @@ fn operation_id_is_stable_uuid_v8() {
         "2c9a1e9b-4b9e-4d6e-9e67-6e3b2e7c1e3g",
         "2c9a1e9b-4b9e-4d6e-9e67-6e3b2e7c1e3é",
     ] {
-        assert!(text.parse::<RecordId>().is_err(), "{text}");
+        assert!(text.parse::<OperationId>().is_err(), "{text}");
     }
 }
 
@@ -176,19 +175,19 @@ proptest! {
 
     #[test]
     fn record_id_round_trips(bytes in any::<[u8; 16]>(), text in ".{0,40}") {
-        let id = RecordId::from_bytes(bytes);
-        prop_assert_eq!(id.to_string().parse::<RecordId>(), Ok(id));
-        prop_assert_eq!(RecordId::from_bytes(*id.as_bytes()), id);
-        if let Ok(id) = text.parse::<RecordId>() {
+        let id = OperationId::from_bytes(bytes);
+        prop_assert_eq!(id.to_string().parse::<OperationId>(), Ok(id));
+        prop_assert_eq!(OperationId::from_bytes(*id.as_bytes()), id);
+        if let Ok(id) = text.parse::<OperationId>() {
             prop_assert_eq!(id.to_string(), text.to_lowercase());
         }
     }
 }
 
-/// Providers store step keys, so changing one could cause a second charge.
+/// Providers store derived keys, so changing one could cause a second charge.
 #[test]
-fn step_keys_are_stable_and_distinct() {
-    let id: RecordId = "0f0e0d0c-0b0a-8908-8706-050403020100".parse().unwrap();
-    assert_eq!(id.step_key("charge"), "c691b3c8-a1f8-4c16-abb5-fedca667d969");
-    assert_eq!(id.step_key("refund"), "5e752d93-24d1-4818-8800-7d2ca5157ae8");
+fn derived_keys_are_stable_and_distinct() {
+    let id: OperationId = "0f0e0d0c-0b0a-8908-8706-050403020100".parse().unwrap();
+    assert_eq!(id.derive_key("acc-1", "charge"), "4b765761-1b72-4a8e-a60b-6d02e2a10534");
+    assert_eq!(id.derive_key("acc-1", "refund"), "47a68006-e796-4180-8e5a-6c1c22d04eb6");
 }

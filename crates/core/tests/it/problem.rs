@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use http::{HeaderName, StatusCode};
 use oncekey_core::problem::{Code, Problem, ProblemFormat, Profile};
-use oncekey_core::{KeyError, RecordId, ScopeError};
+use oncekey_core::{KeyError, OperationId, ScopeError};
 use serde_json::{Value, json};
 
 fn body(problem: &Problem) -> Value {
@@ -59,7 +59,7 @@ fn body_status_follows_profile() {
 
 #[test]
 fn serializes_all_members() {
-    let id = RecordId::from_bytes([0xab; 16]);
+    let id = OperationId::from_bytes([0xab; 16]);
     let problem = Problem::response_not_stored(StatusCode::CREATED).with_operation_id(id);
     assert_eq!(problem.media_type(&ProblemFormat::default()), "application/problem+json");
     assert_eq!(
@@ -97,7 +97,7 @@ fn detail_is_escaped() {
 
 #[test]
 fn in_progress_is_plain_json_only_for_202() {
-    let id = RecordId::from_bytes([0; 16]);
+    let id = OperationId::from_bytes([0; 16]);
     let problem = Problem::new(Code::InProgress).with_operation_id(id);
     let expected = json!({"detail": "Processing", "status": "processing", "operation_id": id.to_string()});
     let render = |in_progress: u16| {
@@ -181,7 +181,7 @@ fn yookassa_profile_uses_its_own_format() {
 
 #[test]
 fn page_has_no_script_and_omits_the_detail() {
-    let id = RecordId::from_bytes([7; 16]);
+    let id = OperationId::from_bytes([7; 16]);
     for code in Code::ALL {
         let page = Problem::with_detail(code, "<script>from the request").with_operation_id(id).page();
         assert!(!page.contains("<script") && !page.contains("from the request"), "{page}");

@@ -6,7 +6,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use oncekey_core::{RecordId, RecordedResponse, State, Token};
+use oncekey_core::{OperationId, RecordedResponse, State, Token};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, Filter, MAX_ADMIN_BATCH, Operator, Resolution, StoreError,
 };
@@ -92,10 +92,10 @@ pub(crate) struct Change {
     pub(crate) action: RecordAction,
     /// The store checks the filter again, so that a record that has changed since the search is skipped.
     pub(crate) filter: Option<Filter>,
-    pub(crate) matched: Vec<RecordId>,
-    pub(crate) changed: Vec<RecordId>,
+    pub(crate) matched: Vec<OperationId>,
+    pub(crate) changed: Vec<OperationId>,
     /// The matched records that the store did not change.
-    pub(crate) refused: Vec<(RecordId, ActionResult)>,
+    pub(crate) refused: Vec<(OperationId, ActionResult)>,
     /// The number of matched records that were queued.
     queued: usize,
     /// The number of records that were running, led to a later record, or changed concurrently.
@@ -106,7 +106,7 @@ pub(crate) struct Change {
 
 impl Change {
     /// Prepares a change of the records with these IDs.
-    pub(crate) const fn new(action: RecordAction, matched: Vec<RecordId>) -> Self {
+    pub(crate) const fn new(action: RecordAction, matched: Vec<OperationId>) -> Self {
         Self {
             action,
             filter: None,
@@ -216,7 +216,7 @@ impl Change {
     }
 
     /// Returns the changed records, or the matched ones in a dry run.
-    pub(crate) fn ids(&self, is_dry_run: bool) -> &[RecordId] {
+    pub(crate) fn ids(&self, is_dry_run: bool) -> &[OperationId] {
         if is_dry_run { &self.matched } else { &self.changed }
     }
 
@@ -226,7 +226,7 @@ impl Change {
             changed: self.changed.len(),
             queued: (self.queued > 0).then_some(self.queued),
             skipped: matches!(self.action, RecordAction::Purge).then_some(self.skipped),
-            ids: self.ids(is_dry_run).iter().take(MAX_REPORTED_IDS).map(RecordId::to_string).collect(),
+            ids: self.ids(is_dry_run).iter().take(MAX_REPORTED_IDS).map(OperationId::to_string).collect(),
             has_more: self.has_more,
             retry_message: self.action.retry_message(),
         }
@@ -239,7 +239,7 @@ fn caller(record: &RecordView) -> (String, String) {
 }
 
 /// Explains the store's result for one record.
-pub(crate) fn explain(id: RecordId, result: ActionResult) -> String {
+pub(crate) fn explain(id: OperationId, result: ActionResult) -> String {
     match result {
         ActionResult::Done => format!("{id} was changed."),
         ActionResult::NotFound => format!("There is no record {id}, or it has expired."),

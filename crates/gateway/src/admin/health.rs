@@ -3,7 +3,7 @@
 use axum::extract::Query;
 use http::StatusCode;
 use http::header::CONTENT_TYPE;
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 
 use crate::admin::monitor::Readiness;
 use crate::admin::options::Admin;
@@ -46,7 +46,7 @@ pub(crate) async fn ready(admin: Admin, query: Query<Vec<(String, String)>>) -> 
 
 /// Looks up a nonexistent record, which is the cheapest call that reaches the stored data.
 async fn is_store_available(admin: &Admin) -> bool {
-    let result = admin.session().call(admin.store.get(RecordId::from_bytes([0; 16]))).await;
+    let result = admin.session().call(admin.store.get(OperationId::from_bytes([0; 16]))).await;
     result.inspect_err(|error| tracing::warn!(%error, "store call failed in readiness check")).is_ok()
 }
 

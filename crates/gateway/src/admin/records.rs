@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::{Extension, Path};
 use http::{StatusCode, Uri};
-use oncekey_core::{RecordId, State};
+use oncekey_core::{OperationId, State};
 use oncekey_store::{ActionResult, Filter, Operator};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -141,7 +141,7 @@ pub(crate) async fn purge(admin: Admin, caller: Extension<Caller>, id: IdPath, b
     apply(&admin, Change::new(RecordAction::Purge, vec![id]), id, caller.operator(parse_reason(body)?)?).await
 }
 
-async fn apply(admin: &Admin, mut change: Change, id: RecordId, operator: Operator) -> ApiResult<ActionView> {
+async fn apply(admin: &Admin, mut change: Change, id: OperationId, operator: Operator) -> ApiResult<ActionView> {
     let state = change.action.target_state().map(State::name);
     let view = ActionView { id: id.to_string(), state, retry_message: change.action.retry_message() };
     change.apply(admin.session(), &operator, None).await?;
@@ -155,7 +155,7 @@ async fn apply(admin: &Admin, mut change: Change, id: RecordId, operator: Operat
 type IdPath = Result<Path<String>, axum::extract::rejection::PathRejection>;
 
 /// A malformed ID results in 404, like any other nonexistent one.
-fn parse_id(path: IdPath) -> Result<RecordId, ApiError> {
+fn parse_id(path: IdPath) -> Result<OperationId, ApiError> {
     path.ok().and_then(|text| text.parse().ok()).ok_or_else(not_found)
 }
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::{RecordId, Timestamp};
+use oncekey_core::{OperationId, Timestamp};
 use oncekey_store::{AuditFilter, Cursor, Filter, Operator, StoreError, StoreHandle, SweepStats};
 use tokio::time::timeout;
 
@@ -16,7 +16,7 @@ pub(crate) const PAGE_SIZE: u32 = 1000;
 /// What the admin API needs from its running node.
 pub trait Node: Send + Sync {
     /// Evicts a record from the replay cache.
-    fn invalidate(&self, id: RecordId);
+    fn invalidate(&self, id: OperationId);
     /// Whether the node trusts the store's clock. It stops doing so when that clock jumps ahead, and no
     /// records expire until it is trusted again.
     fn trusts_clock(&self) -> bool;
@@ -82,7 +82,7 @@ impl<'a> Session<'a> {
     }
 
     /// Returns a record with its history, or `None` if it does not exist or has expired.
-    pub(crate) async fn show(self, id: RecordId, with_response: bool) -> Result<Option<RecordDetail>, StoreError> {
+    pub(crate) async fn show(self, id: OperationId, with_response: bool) -> Result<Option<RecordDetail>, StoreError> {
         let Some(found) = self.call(self.store.get(id)).await? else { return Ok(None) };
         let Some(record) = RecordView::new(&found.record, found.now, found.owner_alive, self.trusts_clock()) else {
             return Ok(None);

@@ -14,7 +14,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::{HeaderMap, HeaderValue};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{
-    EffectiveState, GuaranteeLevel, Record, RecordId, RecordedResponse, State, Timestamp, effective_state,
+    EffectiveState, GuaranteeLevel, OperationId, Record, RecordedResponse, State, Timestamp, effective_state,
 };
 use oncekey_store::{Stats, StoreHandle};
 use serde::{Serialize, Serializer};
@@ -30,7 +30,7 @@ pub(crate) struct RecordView {
     /// The operation ID.
     #[serde(serialize_with = "as_text")]
     #[schema(value_type = String, format = "uuid")]
-    pub(crate) id: RecordId,
+    pub(crate) id: OperationId,
     /// The namespace.
     pub(crate) namespace: String,
     /// The scope's value.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use oncekey_core::sql::Schema;
-use oncekey_core::{OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{OperationId, OwnerId, Scope, Timestamp, Token};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Clock as _, Counting, Cursor, Filter, Gauges, Guarantee, Outcome, Page,
     QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats,
@@ -46,15 +46,15 @@ impl Store for UnopenedStore {
         unavailable()
     }
 
-    async fn finish(&self, _: RecordId, _: Token, _: Outcome) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, _: OperationId, _: Token, _: Outcome) -> Result<WriteResult, StoreError> {
         unavailable()
     }
 
-    async fn get(&self, _: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    async fn get(&self, _: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         unavailable()
     }
 
-    async fn get_many(&self, _: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+    async fn get_many(&self, _: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         unavailable()
     }
 
@@ -62,7 +62,7 @@ impl Store for UnopenedStore {
         unavailable()
     }
 
-    async fn add_replays(&self, _: &[(RecordId, u32)]) -> Result<(), StoreError> {
+    async fn add_replays(&self, _: &[(OperationId, u32)]) -> Result<(), StoreError> {
         unavailable()
     }
 
@@ -78,11 +78,11 @@ impl Store for UnopenedStore {
         unavailable()
     }
 
-    async fn reschedule(&self, _: RecordId, _: Token, _: RetrySchedule) -> Result<bool, StoreError> {
+    async fn reschedule(&self, _: OperationId, _: Token, _: RetrySchedule) -> Result<bool, StoreError> {
         unavailable()
     }
 
-    async fn queue_entry(&self, _: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+    async fn queue_entry(&self, _: OperationId) -> Result<Option<QueueEntry>, StoreError> {
         unavailable()
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use http::HeaderValue;
 use oncekey_core::policy::Policy;
 use oncekey_core::sql::Schema;
-use oncekey_core::{RecordId, State, Token, claim_header};
+use oncekey_core::{Identity, OperationId, State, Token, claim_header};
 use oncekey_store::fault;
 
 use super::decide::is_running;
@@ -38,13 +38,15 @@ impl NotExecuted {
 #[derive(Clone)]
 pub struct Attempt {
     /// The operation ID.
-    pub id: RecordId,
+    pub id: OperationId,
     /// The attempt number, starting at 1.
     pub number: u32,
     /// The record's state after the previous attempt, or `None` for the first attempt.
     pub previous_state: Option<State>,
     /// The route's policy.
+    #[doc(hidden)]
     pub policy: Arc<Policy>,
+    pub(crate) identity: Identity,
     pub(super) token: Token,
     pub(super) lease: Arc<Lease>,
     pub(super) flight: Weak<Flight>,
@@ -61,6 +63,16 @@ impl std::fmt::Debug for Attempt {
     }
 }
 
+impl Attempt {
+    /// Returns an idempotency key for a call to another service, such as a payment provider.
+    ///
+    /// The key is a UUID. It is the same for every attempt of the operation, and differs for each `name`.
+    pub fn derive_key(&self, name: &str) -> String {
+        self.id.derive_key(self.identity.scope().value(), name)
+    }
+}
+
+#[doc(hidden)]
 impl Attempt {
     /// Returns the claim to pass to `oncekey.complete`, or `None` if the route is not transactional.
     pub fn claim_header(&self) -> Option<HeaderValue> {

@@ -6,7 +6,7 @@ use std::mem;
 use std::sync::Arc;
 
 use foldhash::HashMap;
-use oncekey_core::{Fingerprint, RecordId};
+use oncekey_core::{Fingerprint, OperationId};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::sync::futures::Notified;
@@ -31,7 +31,7 @@ pub(super) enum Phase {
 
 /// The concurrent calls for one record.
 pub(super) struct Flight {
-    pub(super) id: RecordId,
+    pub(super) id: OperationId,
     /// The fingerprint is the one that followers must match: the leader's, or the record's.
     state: Mutex<(Phase, Fingerprint)>,
     changed: Notify,
@@ -63,7 +63,7 @@ impl Flight {
 
 /// A node's flights. Clones share them.
 #[derive(Clone, Default)]
-pub(super) struct Flights(Arc<Mutex<HashMap<RecordId, Arc<Flight>>>>);
+pub(super) struct Flights(Arc<Mutex<HashMap<OperationId, Arc<Flight>>>>);
 
 /// A call's role in a flight.
 pub(super) enum Role {
@@ -73,7 +73,7 @@ pub(super) enum Role {
 
 impl Flights {
     /// Joins the record's flight, or starts one as its leader.
-    pub(super) fn join(&self, id: RecordId, fingerprint: &Fingerprint) -> Role {
+    pub(super) fn join(&self, id: OperationId, fingerprint: &Fingerprint) -> Role {
         match self.0.lock().entry(id) {
             Entry::Occupied(flight) => Role::Follower(Arc::clone(flight.get())),
             Entry::Vacant(entry) => {
@@ -85,7 +85,7 @@ impl Flights {
     }
 
     /// Returns whether the record has a leader that is not just waiting for another claim.
-    pub(super) fn may_hold_claim(&self, id: RecordId) -> bool {
+    pub(super) fn may_hold_claim(&self, id: OperationId) -> bool {
         self.0.lock().get(&id).is_some_and(|flight| !matches!(flight.state.lock().0, Phase::RunningElsewhere))
     }
 
@@ -131,7 +131,8 @@ mod tests {
     #[test]
     fn dropped_leader_removes_flight_and_wakes_followers() {
         let flights = Flights::default();
-        let join = || flights.join(RecordId::from_bytes([1; 16]), &Fingerprint::from_parts([1; 32], Recipe::default()));
+        let join =
+            || flights.join(OperationId::from_bytes([1; 16]), &Fingerprint::from_parts([1; 32], Recipe::default()));
         let (Role::Leader(guard), Role::Follower(flight)) = (join(), join()) else { panic!("the first call leads") };
         let changed = flight.changed();
         drop(guard);

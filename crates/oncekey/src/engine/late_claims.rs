@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::{Event, Record, RecordId, State, Timestamp, Token, transition};
+use oncekey_core::{Event, OperationId, Record, State, Timestamp, Token, transition};
 use oncekey_store::{Claim, ClaimResult, Outcome, RetrySchedule, StoreError, StoreHandle};
 use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
@@ -41,7 +41,7 @@ impl Cleanup {
     pub(super) async fn apply(
         self,
         store: &StoreHandle,
-        id: RecordId,
+        id: OperationId,
         token: Token,
         restore: Option<&Claim>,
     ) -> Result<(), StoreError> {
@@ -58,7 +58,7 @@ impl Cleanup {
 /// gone. The claim `restore` then replaces exactly that record with a queued one.
 pub(super) async fn requeue(
     store: &StoreHandle,
-    id: RecordId,
+    id: OperationId,
     token: Token,
     schedule: RetrySchedule,
     restore: Option<&Claim>,
@@ -74,7 +74,7 @@ pub(super) async fn requeue(
 /// A claim with an unacknowledged write (a *copy*) that may still reach the store.
 #[derive(Clone)]
 pub(super) struct LateClaim {
-    id: RecordId,
+    id: OperationId,
     token: Token,
     cleanup: Cleanup,
     /// For a worker's claim, see [`requeue`].
@@ -85,14 +85,14 @@ pub(super) struct LateClaim {
 
 impl LateClaim {
     /// Describes a claim under which nothing was or will be executed.
-    pub(super) fn abandoned(id: RecordId, token: Token, cleanup: Cleanup, restore: Option<Arc<Claim>>) -> Self {
+    pub(super) fn abandoned(id: OperationId, token: Token, cleanup: Cleanup, restore: Option<Arc<Claim>>) -> Self {
         Self { id, token, cleanup, restore, recorded_at: None }
     }
 
     /// Describes a claim that ended with `event` at the store time `at`. Returns `None` if the
     /// operation may have taken effect and `at` is unknown. Without that time, the real record
     /// could be mistaken for a late copy and deleted.
-    pub(super) fn finished(id: RecordId, token: Token, event: Event, at: Option<Timestamp>) -> Option<Self> {
+    pub(super) fn finished(id: OperationId, token: Token, event: Event, at: Option<Timestamp>) -> Option<Self> {
         // After `Release` or `Fail`, a retry may execute anyway, so deleting the wrong record cannot
         // cause an extra execution. Those two events therefore do not need the time.
         let recorded_at = match event {

@@ -16,7 +16,7 @@ use futures_util::FutureExt as _;
 use http::Response;
 use oncekey_core::policy::Policy;
 use oncekey_core::redirect::moves_request;
-use oncekey_core::{Cause, Event, OwnerId, RecordId, State};
+use oncekey_core::{Cause, Event, OperationId, OwnerId, State};
 use oncekey_store::{
     Claim, ExpectedRecord, Outcome, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, WriteResult, fault,
 };
@@ -51,7 +51,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 pub(super) struct Leader<'a> {
     node: &'a Node,
     guard: LeaderGuard,
-    id: RecordId,
+    id: OperationId,
     policy: &'a Arc<Policy>,
     caller: Caller,
     /// The upstream's response, until it is sent to the caller.
@@ -485,6 +485,7 @@ impl<'a> Leader<'a> {
             number: granted.number,
             previous_state: (granted.number > 1).then_some(previous_state),
             policy: Arc::clone(policy),
+            identity: call.identity.clone(),
             token: granted.token,
             lease: Arc::clone(&node.lease),
             flight: Arc::downgrade(&self.guard.flight),

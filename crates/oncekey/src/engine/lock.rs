@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Fingerprint, RecordId};
+use oncekey_core::{Fingerprint, OperationId};
 use oncekey_store::StoreHandle;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -45,7 +45,7 @@ fn encode(fingerprint: &Fingerprint) -> Vec<u8> {
 /// duplicate of a running one. It is freed earlier if the claim expires, so that a retry can take over.
 pub(super) async fn hold<T>(
     store: &StoreHandle,
-    id: RecordId,
+    id: OperationId,
     fingerprint: &Fingerprint,
     is_claim_valid: impl Fn() -> bool,
     execution: impl Future<Output = T>,
@@ -70,7 +70,7 @@ pub(super) async fn hold<T>(
 }
 
 /// Returns whether a lock shows that a request with this fingerprint is running.
-pub(super) async fn is_held_for(store: &StoreHandle, id: RecordId, fingerprint: &Fingerprint) -> bool {
+pub(super) async fn is_held_for(store: &StoreHandle, id: OperationId, fingerprint: &Fingerprint) -> bool {
     let Some(locks) = store.locks().filter(|_| !store.is_encrypted()) else { return false };
     locks.get(id).await.is_some_and(|value| value.get(HOLDER_LEN..) == Some(&encode(fingerprint)))
 }
@@ -86,7 +86,7 @@ pub(super) enum LockWait {
 }
 
 /// Waits briefly for the lock to be freed, until `deadline` at the latest.
-pub(super) async fn wait_for_unlock(store: &StoreHandle, id: RecordId, deadline: Instant) -> LockWait {
+pub(super) async fn wait_for_unlock(store: &StoreHandle, id: OperationId, deadline: Instant) -> LockWait {
     let Some(locks) = store.locks() else { return LockWait::Absent };
     // Subscribe first, so that an unlock just after the read is not missed.
     let unlocked = locks.watch_unlock(id);

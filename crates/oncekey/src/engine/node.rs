@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use metrics::{Counter, counter, gauge};
 use oncekey_core::record::{Lifetimes, Origin};
-use oncekey_core::{Cause, Fingerprint, Identity, OwnerId, RecordId, Timestamp};
+use oncekey_core::{Cause, Fingerprint, Identity, OperationId, OwnerId, Timestamp};
 use oncekey_store::{Claim, Clock, QueuedRequest, RecordSnapshot, StoreError, StoreHandle, SweepStats};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
@@ -137,7 +137,7 @@ impl Node {
     }
 
     /// Reads a record within `store_timeout`.
-    pub(super) async fn read(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    pub(super) async fn read(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         let read = timeout(self.settings.store_timeout, self.store.get(id)).await;
         read.unwrap_or_else(|_| Err(StoreError::NotApplied("reading the record exceeded store_timeout".into())))
     }

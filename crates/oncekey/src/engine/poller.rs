@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::{RecordSnapshot, StoreHandle};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
@@ -17,7 +17,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Records per query.
 const BATCH_SIZE: usize = 500;
 
-type PollRequest = (RecordId, oneshot::Sender<PollResult>);
+type PollRequest = (OperationId, oneshot::Sender<PollResult>);
 
 pub(super) enum PollResult {
     /// The record, without its response.
@@ -36,7 +36,7 @@ impl Poller {
     }
 
     /// Returns the record as of the next batch.
-    pub(super) async fn poll(&self, id: RecordId) -> PollResult {
+    pub(super) async fn poll(&self, id: OperationId) -> PollResult {
         let (sender, receiver) = oneshot::channel();
         if self.0.send((id, sender)).await.is_err() {
             return PollResult::Unavailable;
@@ -77,7 +77,7 @@ async fn run(store: StoreHandle, mut requests: mpsc::Receiver<PollRequest>) {
 }
 
 /// Returns the records that exist, or `None` if the query fails or times out.
-async fn read_records(store: &StoreHandle, ids: &[RecordId]) -> Option<HashMap<RecordId, RecordSnapshot>> {
+async fn read_records(store: &StoreHandle, ids: &[OperationId]) -> Option<HashMap<OperationId, RecordSnapshot>> {
     let Ok(Ok(snapshots)) = timeout(QUERY_TIMEOUT, store.get_many(ids)).await else { return None };
     Some(snapshots.into_iter().map(|snapshot| (snapshot.record.identity.id(), snapshot)).collect())
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::redirect::{MAX_REDIRECTS, moves_request};
-use oncekey_core::{EffectiveState, Record, RecordId, RecordedResponse, State, Timestamp, effective_state};
+use oncekey_core::{EffectiveState, OperationId, Record, RecordedResponse, State, Timestamp, effective_state};
 use oncekey_store::{RecordSnapshot, StoreError};
 use tokio::time::timeout;
 
@@ -30,7 +30,7 @@ pub(super) fn may_continue(reply: &Reply) -> bool {
 }
 
 /// Runs a call that got `reply` from its key's first record. Returns the record that it belongs to, and its result.
-pub(super) async fn follow(engine: &Engine, mut call: Box<Call>, reply: Reply) -> (RecordId, CallResult) {
+pub(super) async fn follow(engine: &Engine, mut call: Box<Call>, reply: Reply) -> (OperationId, CallResult) {
     let node = &engine.node;
     let (redirects, own) = match find_place(node, &call).await {
         Ok((redirects, _)) if redirects.is_empty() => return (call.identity.id(), reply.into()),
@@ -86,7 +86,7 @@ async fn find_place(node: &Node, call: &Call) -> Result<(Vec<RecordSnapshot>, Op
 }
 
 /// Returns a record unless it has expired.
-async fn read(node: &Node, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+async fn read(node: &Node, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
     let requested_at = node.clock.elapsed();
     Ok(node.read(id).await?.filter(|found| {
         let trust_clock = node.lease.store_time.observe(found.now, requested_at);
@@ -114,7 +114,7 @@ async fn extend(node: &Node, call: &Call, redirects: &[RecordSnapshot]) -> bool 
 
 /// Lets the redirects expire together with the record `last`, if that has completed. A failure only keeps
 /// them for longer.
-async fn shorten(node: Arc<Node>, redirects: Vec<RecordSnapshot>, last: RecordId) {
+async fn shorten(node: Arc<Node>, redirects: Vec<RecordSnapshot>, last: OperationId) {
     let Ok(Some(last)) = read(&node, last).await else { return };
     for redirect in &redirects {
         if let Some(expires) = final_expiry(redirect, &last) {

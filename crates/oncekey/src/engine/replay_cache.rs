@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use foldhash::HashMap;
 use oncekey_core::redirect::moves_request;
-use oncekey_core::{Fingerprint, RecordId, RecordedResponse};
+use oncekey_core::{Fingerprint, OperationId, RecordedResponse};
 use oncekey_store::RecordSnapshot;
 use parking_lot::Mutex;
 use quick_cache::Weighter;
@@ -20,9 +20,9 @@ use super::reply::Reply;
 
 /// Absorbs retry storms without store calls.
 pub(super) struct ReplayCache {
-    records: Cache<RecordId, Arc<CachedRecord>, Weight>,
+    records: Cache<OperationId, Arc<CachedRecord>, Weight>,
     ttl: Mutex<Duration>,
-    replay_counts: Mutex<HashMap<RecordId, u32>>,
+    replay_counts: Mutex<HashMap<OperationId, u32>>,
 }
 
 struct CachedRecord {
@@ -48,8 +48,8 @@ const TYPICAL_RECORD_BYTES: usize = 4 * 1024;
 #[derive(Clone)]
 struct Weight;
 
-impl Weighter<RecordId, Arc<CachedRecord>> for Weight {
-    fn weight(&self, _: &RecordId, cached: &Arc<CachedRecord>) -> u64 {
+impl Weighter<OperationId, Arc<CachedRecord>> for Weight {
+    fn weight(&self, _: &OperationId, cached: &Arc<CachedRecord>) -> u64 {
         let body = cached.response.body.stored_bytes().map_or(0, Bytes::len);
         let headers = cached.response.headers.iter().chain(&cached.response.trailers);
         let header_bytes: usize =
@@ -98,11 +98,11 @@ impl ReplayCache {
         }
     }
 
-    pub(super) fn invalidate(&self, id: RecordId) {
+    pub(super) fn invalidate(&self, id: OperationId) {
         self.records.remove(&id);
     }
 
-    pub(super) fn count_replay(&self, id: RecordId) {
+    pub(super) fn count_replay(&self, id: OperationId) {
         let mut counts = self.replay_counts.lock();
         if counts.len() < MAX_COUNTED_RECORDS || counts.contains_key(&id) {
             let count = counts.entry(id).or_insert(0);
@@ -111,7 +111,7 @@ impl ReplayCache {
     }
 
     /// Returns the counts since the last call.
-    pub(super) fn take_replay_counts(&self) -> Vec<(RecordId, u32)> {
+    pub(super) fn take_replay_counts(&self) -> Vec<(OperationId, u32)> {
         std::mem::take(&mut *self.replay_counts.lock()).into_iter().collect()
     }
 }
@@ -137,7 +137,7 @@ mod tests {
         for n in 0..1000_u128 {
             let fingerprint = Fingerprint::from_parts([0; 32], Recipe::default());
             let cached = CachedRecord { fingerprint, response: Arc::clone(&response), expires_at: Duration::MAX };
-            cache.records.insert(RecordId::from_bytes(n.to_be_bytes()), Arc::new(cached));
+            cache.records.insert(OperationId::from_bytes(n.to_be_bytes()), Arc::new(cached));
         }
         // Each of the 95 headers weighs at least 250 bytes, including `HEADER_OVERHEAD`.
         assert!(cache.records.len() <= 1024 * 1024 / (95 * 250), "{} records", cache.records.len());

@@ -6,7 +6,7 @@
 //! Each span reports its result in `oncekey.outcome`.
 
 use oncekey_core::policy::ResponseClass;
-use oncekey_core::{Cause, Event, RecordId};
+use oncekey_core::{Cause, Event, OperationId};
 use tracing::Span;
 use tracing::field::Empty;
 
@@ -34,27 +34,27 @@ macro_rules! step_span {
 }
 
 /// Covers a claim.
-pub(super) fn claim(parent: &Span, id: RecordId) -> Span {
+pub(super) fn claim(parent: &Span, id: OperationId) -> Span {
     step_span!(parent, "claim", id, oncekey.attempt = Empty)
 }
 
 /// Covers a wait for another call's execution on any node.
-pub(super) fn wait(parent: &Span, id: RecordId) -> Span {
+pub(super) fn wait(parent: &Span, id: OperationId) -> Span {
     step_span!(parent, "wait", id)
 }
 
 /// Covers the handler, which runs inside this span.
-pub(super) fn execute(parent: &Span, id: RecordId, route: &str, attempt: u32) -> Span {
+pub(super) fn execute(parent: &Span, id: OperationId, route: &str, attempt: u32) -> Span {
     step_span!(parent, "execute", id, oncekey.route = route, oncekey.attempt = attempt)
 }
 
 /// Covers a handler that runs without a claim because the store is unavailable.
-pub(super) fn fail_open(parent: &Span, id: RecordId, route: &str) -> Span {
+pub(super) fn fail_open(parent: &Span, id: OperationId, route: &str) -> Span {
     step_span!(parent, "fail_open", id, oncekey.route = route)
 }
 
 /// Covers the write of an outcome. `oncekey.event` names the requested change to the record.
-pub(super) fn record(parent: &Span, id: RecordId, event: Event) -> Span {
+pub(super) fn record(parent: &Span, id: OperationId, event: Event) -> Span {
     let event = match event {
         // A transactional attempt that sent a 2xx is expected to have completed the record itself.
         Event::Complete | Event::MarkUnknown(Cause::NotCommitted) => "complete",
@@ -101,7 +101,7 @@ pub(super) fn on_wait(span: &Span, reply: Option<&Reply>) {
 
 /// Records the result of an attempt, and logs it unless it is an ordinary response. `event` is the write
 /// that settles it.
-pub(super) fn on_execute(span: &Span, id: RecordId, result: Result<&Classified, &Failure>, event: Event) {
+pub(super) fn on_execute(span: &Span, id: OperationId, result: Result<&Classified, &Failure>, event: Event) {
     let reason = match result {
         Ok(classified) => {
             match classified.class {
@@ -131,7 +131,7 @@ pub(super) fn on_execute(span: &Span, id: RecordId, result: Result<&Classified, 
     }
 }
 
-pub(super) fn on_fail_open(span: &Span, id: RecordId, failure: Option<&Failure>) {
+pub(super) fn on_fail_open(span: &Span, id: OperationId, failure: Option<&Failure>) {
     let Some(failure) = failure else { return set_outcome(span, "responded") };
     let reason = on_failure(span, failure);
     match failure {

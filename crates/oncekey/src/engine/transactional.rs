@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Cause, Event, Fingerprint, RecordId, RecordedResponse, State, Token};
+use oncekey_core::{Cause, Event, Fingerprint, OperationId, RecordedResponse, State, Token};
 use oncekey_store::RecordSnapshot;
 use tokio::time::{sleep, timeout};
 
@@ -21,13 +21,13 @@ pub(super) const MISSING_COMMIT: Event = Event::MarkUnknown(Cause::NotCommitted)
 
 /// Returns a replay if the application has committed. The leader finds the commit only when the attempt
 /// ends, which takes until `upstream_timeout` if the application hangs.
-pub(super) async fn find_commit(node: &Node, id: RecordId, fingerprint: &Fingerprint) -> Option<Reply> {
+pub(super) async fn find_commit(node: &Node, id: OperationId, fingerprint: &Fingerprint) -> Option<Reply> {
     let Ok(Ok(Some(found))) = timeout(COMMIT_CHECK_TIMEOUT, node.read(id)).await else { return None };
     completed_response(found, fingerprint).map(|response| Reply::Replayed { response, waited: true, retryable: false })
 }
 
 /// Polls until the record is no longer `processing` with this token. The first read normally finds the commit.
-pub(super) async fn wait_until_ended(node: &Node, id: RecordId, token: Token) -> Option<RecordSnapshot> {
+pub(super) async fn wait_until_ended(node: &Node, id: OperationId, token: Token) -> Option<RecordSnapshot> {
     let is_running = |found: &RecordSnapshot| found.record.token == token && found.record.state == State::Processing;
     let mut polls = 0;
     loop {
@@ -41,7 +41,7 @@ pub(super) async fn wait_until_ended(node: &Node, id: RecordId, token: Token) ->
 
 /// An attempt on a transactional route, for logs and metrics.
 pub(super) struct Report<'a> {
-    pub(super) id: RecordId,
+    pub(super) id: OperationId,
     pub(super) route: &'a str,
     pub(super) claim: Granted,
     /// Whether the application may have run, and then responded with a 5xx or not at all.

@@ -10,7 +10,7 @@ use std::task::Poll;
 
 use futures_util::task::AtomicWaker;
 use metrics::Gauge;
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use parking_lot::Mutex;
 
 use crate::limiter::ScopeId;
@@ -23,7 +23,7 @@ struct Slots {
     count: usize,
     by_scope: HashMap<ScopeId, usize>,
     /// The number of waiting duplicates of each record.
-    duplicates: HashMap<RecordId, usize>,
+    duplicates: HashMap<OperationId, usize>,
     gauge: Gauge,
 }
 
@@ -44,7 +44,7 @@ impl WaiterLimit {
     /// Takes a slot. A duplicate passes its record and that record's limit in `per_key`.
     ///
     /// A quarter of the slots, rounded down, is kept for other scopes.
-    pub(super) fn try_acquire(&self, scope: ScopeId, per_key: Option<(RecordId, usize)>) -> Option<WaiterSlot<'_>> {
+    pub(super) fn try_acquire(&self, scope: ScopeId, per_key: Option<(OperationId, usize)>) -> Option<WaiterSlot<'_>> {
         let mut slots = self.0.lock();
         let is_full = slots.count >= slots.max
             || slots.by_scope.get(&scope).copied().unwrap_or(0) >= slots.max - slots.max / 4
@@ -68,7 +68,7 @@ pub(super) struct WaiterSlot<'a> {
     /// `None` once the slot is free.
     limit: Option<&'a WaiterLimit>,
     scope: ScopeId,
-    duplicate_of: Option<RecordId>,
+    duplicate_of: Option<OperationId>,
 }
 
 impl WaiterSlot<'_> {

@@ -29,7 +29,7 @@ use super::node::Node;
 use super::reply::Reply;
 
 /// Rebuilds the call for a queued request. The error is logged, so it must not contain request data.
-pub type ResumeFn = Arc<dyn Fn(&ReservedOperation) -> Result<Call, String> + Send + Sync>;
+pub type RebuildFn = Arc<dyn Fn(&ReservedOperation) -> Result<Call, String> + Send + Sync>;
 
 /// The longest time between two polls of the queue by an idle node.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -42,7 +42,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 ///
 /// In arrival order, a scope with a long backlog or with slow operations would collect every
 /// worker. A scope that holds half of them therefore gets more only if no other scope is waiting.
-pub(super) async fn run(node: Arc<Node>, resume: ResumeFn) {
+pub(super) async fn run(node: Arc<Node>, rebuild: RebuildFn) {
     let mut running = Running::default();
     let mut next_search = Instant::now();
     let mut skipped_scope: Option<Scope> = None;
@@ -84,7 +84,7 @@ pub(super) async fn run(node: Arc<Node>, resume: ResumeFn) {
         let queue_drained = reserved.len() < free;
         for operation in reserved {
             let scope = operation.snapshot.record.identity.scope().clone();
-            let task = node.executions.spawn(process(Arc::clone(&node), operation, requested_at, Arc::clone(&resume)));
+            let task = node.executions.spawn(process(Arc::clone(&node), operation, requested_at, Arc::clone(&rebuild)));
             running.insert(scope, task);
         }
         drop(reserving);
@@ -147,13 +147,13 @@ impl Running {
     }
 }
 
-async fn process(node: Arc<Node>, reserved: ReservedOperation, requested_at: Duration, resume: ResumeFn) {
+async fn process(node: Arc<Node>, reserved: ReservedOperation, requested_at: Duration, rebuild: RebuildFn) {
     if is_running(&reserved.snapshot) {
         return; // Another worker is executing it.
     }
     let record = &reserved.snapshot.record;
     let id = record.identity.id();
-    let mut call = match resume(&reserved) {
+    let mut call = match rebuild(&reserved) {
         Ok(call) => Box::new(Call {
             fingerprint: record.fingerprint.clone(),
             mode: ExecutionMode::Dequeued(record.token),

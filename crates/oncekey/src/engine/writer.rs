@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use oncekey_core::{Event, RecordId, State, Timestamp, Token};
+use oncekey_core::{Event, OperationId, State, Timestamp, Token};
 use oncekey_store::{
     Claim, ClaimResult, Outcome, QueuedRequest, RecordSnapshot, RetrySchedule, StoreError, StoreHandle, WriteResult,
 };
@@ -165,7 +165,7 @@ impl Writer {
 
     /// Writes an outcome, retrying on errors. Returns `None` if it was given up, in which case the record
     /// becomes unknown when its claim expires.
-    pub(super) async fn finish(&self, id: RecordId, token: Token, outcome: &Outcome) -> Option<WriteResult> {
+    pub(super) async fn finish(&self, id: OperationId, token: Token, outcome: &Outcome) -> Option<WriteResult> {
         retry(id, self.retry_for, || self.store.finish(id, token, outcome.clone())).await
     }
 
@@ -203,7 +203,7 @@ fn is_running_or_completed(found: &RecordSnapshot) -> bool {
 /// A claim that the store may hold. Dropping it without [`close`](Self::close) abandons it.
 pub(super) struct OpenClaim<'a> {
     writer: &'a Writer,
-    id: RecordId,
+    id: OperationId,
     pub(super) token: Token,
     /// The attempt number, or zero until the claim is granted.
     pub(super) number: u32,
@@ -259,7 +259,7 @@ impl Drop for OpenClaim<'_> {
 }
 
 /// Retries `write` until it succeeds. Returns `None` after `retry_for` or if the record is corrupt.
-async fn retry<T, F>(id: RecordId, retry_for: Duration, write: impl Fn() -> F) -> Option<T>
+async fn retry<T, F>(id: OperationId, retry_for: Duration, write: impl Fn() -> F) -> Option<T>
 where
     F: Future<Output = Result<T, StoreError>>,
 {

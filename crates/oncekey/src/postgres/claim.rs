@@ -8,7 +8,7 @@ use bytes::Bytes;
 use http::{Extensions, HeaderMap, Response};
 use http_body::Body;
 use http_body_util::BodyExt as _;
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_core::sql::Schema;
 
 use super::driver::{Param, Transaction};
@@ -22,13 +22,13 @@ use super::error::{BoxError, Error};
 #[must_use = "the transaction must complete the claim before it commits"]
 pub struct Claim {
     value: String,
-    operation_id: RecordId,
+    operation_id: OperationId,
     schema: Schema,
     allow_empty: bool,
 }
 
 impl Claim {
-    pub(super) fn new(value: String, operation_id: RecordId, schema: Schema) -> Self {
+    pub(super) fn new(value: String, operation_id: OperationId, schema: Schema) -> Self {
         Self { value, operation_id, schema, allow_empty: false }
     }
 
@@ -39,9 +39,9 @@ impl Claim {
         Ok(Self::new(String::from_utf8_lossy(header.as_bytes()).into_owned(), attempt.id, schema.clone()))
     }
 
-    /// Returns the operation ID, which is the same for every attempt. [`RecordId::step_key`] derives
+    /// Returns the operation ID, which is the same for every attempt. [`OperationId::step_key`] derives
     /// idempotency keys for other services from it.
-    pub fn operation_id(&self) -> RecordId {
+    pub fn operation_id(&self) -> OperationId {
         self.operation_id
     }
 

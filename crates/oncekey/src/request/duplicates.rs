@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use parking_lot::Mutex;
 
 use crate::body::buffer::BufferedBody;
@@ -18,19 +18,19 @@ const MIN_SHARED_BYTES: usize = 4096;
 
 /// The body of one request for each operation that has calls on this node.
 #[derive(Default)]
-pub(crate) struct SharedBodies(Mutex<HashMap<RecordId, Weak<SharedBody>>>);
+pub(crate) struct SharedBodies(Mutex<HashMap<OperationId, Weak<SharedBody>>>);
 
 /// A body that later duplicates can use. It lives as long as any request uses it.
 struct SharedBody {
     body: BufferedBody,
-    id: RecordId,
+    id: OperationId,
     bodies: Arc<SharedBodies>,
 }
 
 impl SharedBodies {
     /// Replaces `body` with that of a concurrent duplicate if they are identical. Without such a
     /// duplicate, offers it to later requests.
-    pub(crate) fn share(self: &Arc<Self>, id: RecordId, body: &mut BufferedBody) {
+    pub(crate) fn share(self: &Arc<Self>, id: OperationId, body: &mut BufferedBody) {
         if body.bytes.len() < MIN_SHARED_BYTES {
             return;
         }

@@ -9,7 +9,7 @@ use oncekey_core::fingerprint::decode_buffer_size;
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Fingerprint, Identity, Key, RecordId, RecordedResponse, Scope};
+use oncekey_core::{Fingerprint, Identity, Key, OperationId, RecordedResponse, Scope};
 use oncekey_store::ReservedOperation;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -240,7 +240,7 @@ impl KeyedExchange {
         &self,
         result: CallResult,
         scope: &Scope,
-        id: RecordId,
+        id: OperationId,
         accepted: impl Fn() -> Response<ResponseBody>,
     ) -> (OutcomeLabel, Response<ResponseBody>) {
         let reply = match result {
@@ -285,7 +285,7 @@ impl KeyedExchange {
         recorded: &RecordedResponse,
         retryable: bool,
         scope: &Scope,
-        id: RecordId,
+        id: OperationId,
         mut outcome: OutcomeLabel,
     ) -> (OutcomeLabel, Response<ResponseBody>) {
         let pool = &self.route.layer.budget.responses;
@@ -311,7 +311,7 @@ impl KeyedExchange {
     }
 
     /// Returns the response to replay, if the route's profile changes it for this request.
-    fn adapt_replay(&self, recorded: &RecordedResponse, id: RecordId) -> Option<RecordedResponse> {
+    fn adapt_replay(&self, recorded: &RecordedResponse, id: OperationId) -> Option<RecordedResponse> {
         if let Some(request_id) = &self.request_id {
             return Some(jsonrpc::with_id(recorded, request_id));
         }
@@ -371,7 +371,7 @@ fn new_call(
 }
 
 /// Rebuilds the engine call for a queued request.
-pub(crate) fn resume(
+pub(crate) fn rebuild_call(
     layer: Arc<LayerState>,
     inner: impl InnerService,
     reserved: &ReservedOperation,

@@ -14,7 +14,7 @@ use oncekey_core::problem::{Code, Problem};
 use oncekey_core::record::Origin;
 use oncekey_core::redirect::MAX_REDIRECTS;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{EffectiveState, RecordId, Scope, State, effective_state};
+use oncekey_core::{EffectiveState, OperationId, Scope, State, effective_state};
 use oncekey_store::{RecordSnapshot, StoreError};
 use serde::Serialize;
 use tokio::time::Instant;
@@ -45,7 +45,7 @@ pub(crate) fn is_valid_path(path: &str) -> bool {
 }
 
 pub(crate) struct OperationQuery {
-    id: Option<RecordId>,
+    id: Option<OperationId>,
     wants_response: bool,
     /// The index of the first asynchronous route. Its settings apply until the record's route is known.
     default_route_index: usize,
@@ -74,7 +74,7 @@ impl LayerState {
     ///
     /// A nested router receives requests only for its own paths, so `operations_path` would not
     /// reach the layer. Given the path of an [`outer_uri`], the URL uses that instead.
-    pub(crate) fn status_url(&self, outer_path: Option<&str>, id: RecordId) -> String {
+    pub(crate) fn status_url(&self, outer_path: Option<&str>, id: OperationId) -> String {
         match outer_path {
             // Clients read a URL such as `//orders` as a host name. The prefix `/.` keeps it a path.
             Some(path) if path.starts_with("//") || path.starts_with("/\\") => format!("/.{path}?{QUERY_PREFIX}{id}"),
@@ -190,7 +190,7 @@ impl LayerState {
     pub(crate) async fn operation_state(
         &self,
         head: &request::Parts,
-        id: RecordId,
+        id: OperationId,
     ) -> Result<Option<State>, StoreError> {
         let Ok(caller_scopes) = extract_scopes(head, self.routes.iter()) else { return Ok(None) };
         let snapshot = self.engine.wait_for_record(id, Instant::now(), |_| true).await?;
@@ -231,7 +231,7 @@ impl LayerState {
     /// waits for another scope's record, because the delay would reveal that it exists.
     async fn find_record(
         &self,
-        id: RecordId,
+        id: OperationId,
         wait: Option<Duration>,
         if_none_match: Option<&HeaderValue>,
         is_visible: impl Fn(&RecordSnapshot) -> bool + Send + Sync,

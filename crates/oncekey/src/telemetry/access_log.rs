@@ -4,7 +4,7 @@
 //! the route instead.
 
 use http::{Method, StatusCode};
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_core::problem::Code;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -22,7 +22,7 @@ struct Fields {
     outcome: Option<&'static str>,
     status: Option<StatusCode>,
     problem: Option<Code>,
-    operation: Option<RecordId>,
+    operation: Option<OperationId>,
 }
 
 impl AccessLogEntry {
@@ -44,7 +44,7 @@ impl AccessLogEntry {
         self.fields.lock().problem = Some(code);
     }
 
-    pub(crate) fn set_operation(&self, id: RecordId) {
+    pub(crate) fn set_operation(&self, id: OperationId) {
         self.fields.lock().operation = Some(id);
     }
 }

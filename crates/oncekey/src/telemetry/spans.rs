@@ -11,7 +11,7 @@ use std::sync::Arc;
 use crate::engine::SPAN_TARGET;
 use http::Response;
 use oncekey_core::problem::Code;
-use oncekey_core::{RecordId, TraceContext};
+use oncekey_core::{OperationId, TraceContext};
 use tracing::Span;
 
 use crate::body::ResponseBody;
@@ -31,7 +31,7 @@ pub struct ReplaySpan {
 }
 
 impl ReplaySpan {
-    pub(crate) fn new(id: RecordId, route: &str, execution: Option<TraceContext>) -> Self {
+    pub(crate) fn new(id: OperationId, route: &str, execution: Option<TraceContext>) -> Self {
         let span = tracing::info_span!(
             target: SPAN_TARGET,
             "replay",
@@ -59,7 +59,7 @@ impl RequestSpan {
         Self { span: Span::current(), access }
     }
 
-    pub(crate) fn record_operation(&self, id: RecordId) {
+    pub(crate) fn record_operation(&self, id: OperationId) {
         self.span.record("oncekey.operation_id", tracing::field::display(id));
         if let Some(access) = &self.access {
             access.set_operation(id);

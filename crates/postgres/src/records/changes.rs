@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use foldhash::HashMap;
-use oncekey_core::{Event, RecordId, Timestamp};
+use oncekey_core::{Event, OperationId, Timestamp};
 use oncekey_store::{Claim, RecordSnapshot};
 use tokio_postgres::types::Type;
 
@@ -26,7 +26,7 @@ pub(crate) enum Change {
 }
 
 impl Change {
-    pub(super) fn id(&self) -> RecordId {
+    pub(super) fn id(&self) -> OperationId {
         match self {
             Self::Claim(claim) => claim.identity.id(),
             Self::Finish(finish) => finish.id,
@@ -56,7 +56,7 @@ pub(crate) enum ChangeResult {
 }
 
 /// The results of a batch. A change has none if its record is missing or prevents it.
-pub(super) type Results = HashMap<RecordId, Result<ChangeResult, PgError>>;
+pub(super) type Results = HashMap<OperationId, Result<ChangeResult, PgError>>;
 
 /// Writes claims and then outcomes in one statement.
 ///

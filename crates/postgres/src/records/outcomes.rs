@@ -3,7 +3,7 @@
 //! The fast path handles the common case with a single `UPDATE`. [`FINISH`] writes the outcomes that it
 //! does not match.
 
-use oncekey_core::{Event, RecordId, State, Token, transition};
+use oncekey_core::{Event, OperationId, State, Token, transition};
 use oncekey_store::Outcome;
 use tokio_postgres::types::Type;
 
@@ -12,7 +12,7 @@ use crate::types::{Params, PgId};
 
 /// The arguments of [`oncekey_store::Store::finish`].
 pub(crate) struct Finish {
-    pub(crate) id: RecordId,
+    pub(crate) id: OperationId,
     pub(crate) token: Token,
     pub(crate) outcome: Outcome,
 }

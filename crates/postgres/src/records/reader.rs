@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::RecordSnapshot;
 use tokio::sync::{mpsc, oneshot};
 
@@ -15,7 +15,7 @@ use crate::records::{self, MAX_BATCH};
 
 /// A pending lookup.
 struct Job {
-    id: RecordId,
+    id: OperationId,
     reply: oneshot::Sender<Result<Option<RecordSnapshot>, PgError>>,
 }
 
@@ -32,7 +32,7 @@ impl Reader {
     }
 
     /// Reads a record and its response from a snapshot taken after this call.
-    pub(crate) async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, PgError> {
+    pub(crate) async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, PgError> {
         let (reply, receiver) = oneshot::channel();
         self.0.send(Job { id, reply }).await.map_err(|_| PgError::Closed)?;
         receiver.await.unwrap_or(Err(PgError::Closed))

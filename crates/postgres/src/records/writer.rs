@@ -101,7 +101,7 @@ struct Queues {
 impl Queues {
     /// Moves queued jobs to `pending`, urgent ones first, waiting if there are none. Returns
     /// `false` once the queues are closed and empty.
-    async fn fill(&mut self, pending: &mut VecDeque<Job>) -> bool {
+    async fn receive(&mut self, pending: &mut VecDeque<Job>) -> bool {
         if pending.is_empty() {
             let first = tokio::select! {
                 biased;
@@ -168,7 +168,7 @@ impl WriterTask {
 
     async fn run(mut self, mut queues: Queues) {
         let mut pending = VecDeque::new();
-        while queues.fill(&mut pending).await {
+        while queues.receive(&mut pending).await {
             queues.wait_for_batch(self.write_all(next_batch(&mut pending))).await;
         }
     }

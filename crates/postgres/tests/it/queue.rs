@@ -42,7 +42,7 @@ fn worker_claim(reserved: &ReservedOperation) -> Claim {
 /// Queues `operations` across 1,000 scopes, with autovacuum and autoanalyze disabled.
 ///
 /// The rows are inserted directly, in the column order of the schema. The SQL derives each ID as
-/// `RecordId` does, because reads verify it. A missing owner and a deadline 250 years
+/// `OperationId` does, because reads verify it. A missing owner and a deadline 250 years
 /// ahead mark a record as queued. Operation `n` has scope `n % 1000` and is `n` ms younger than the first.
 /// The `set_byte` calls set the ID's UUID version and variant bits.
 async fn fill_queue(server: &Postgres, operations: u32) -> (String, SqlClient) {

@@ -8,7 +8,7 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{GuaranteeLevel, OwnerId, RecordId};
+use oncekey_core::{GuaranteeLevel, OperationId, OwnerId};
 use oncekey_postgres::PostgresStore;
 use oncekey_store::{Claim, QueuedRequest, StoreError, StoreHandle};
 use oncekey_testkit::shared::POSTGRES_15;
@@ -224,7 +224,7 @@ impl Cluster {
     }
 }
 
-async fn grant_thirty(store: &StoreHandle) -> Vec<RecordId> {
+async fn grant_thirty(store: &StoreHandle) -> Vec<OperationId> {
     let mut ids = Vec::new();
     for n in 0..30 {
         let claim = store.grant(&format!("key-{n}")).await;

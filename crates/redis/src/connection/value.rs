@@ -2,7 +2,7 @@
 
 use std::vec::IntoIter;
 
-use oncekey_core::{RecordId, Timestamp};
+use oncekey_core::{OperationId, Timestamp};
 use redis::Value as Raw;
 
 use crate::error::Error;
@@ -76,8 +76,8 @@ impl Value {
     }
 
     /// Parses a binary record ID.
-    pub(crate) fn id(self) -> Result<RecordId, Error> {
-        self.byte_array().map(RecordId::from_bytes)
+    pub(crate) fn id(self) -> Result<OperationId, Error> {
+        self.byte_array().map(OperationId::from_bytes)
     }
 
     fn byte_array<const N: usize>(self) -> Result<[u8; N], Error> {

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
-use oncekey_core::{RecordId, Timestamp};
+use oncekey_core::{OperationId, Timestamp};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::{JoinSet, yield_now};
 
@@ -54,7 +54,7 @@ impl Batcher {
     }
 
     /// Runs an operation on a record. Returns the store's time and the script's result for it.
-    pub(crate) async fn run(&self, id: RecordId, arguments: [Vec<u8>; 2]) -> Result<(Timestamp, Value), Error> {
+    pub(crate) async fn run(&self, id: OperationId, arguments: [Vec<u8>; 2]) -> Result<(Timestamp, Value), Error> {
         let (reply, receiver) = oneshot::channel();
         let closed =
             || Error::NoReply { address: self.client.options().location(), cause: "the store is closing".into() };

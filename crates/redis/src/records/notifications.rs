@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use parking_lot::Mutex;
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::RecvError;
@@ -27,7 +27,7 @@ const MAX_IDLE_SECS: u32 = 5;
 
 /// Receives completion notifications. It holds a connection only while there are waiters.
 pub(crate) struct CompletionListener {
-    completions: broadcast::Sender<RecordId>,
+    completions: broadcast::Sender<OperationId>,
     task: Mutex<JoinSet<()>>,
 }
 
@@ -42,7 +42,7 @@ impl CompletionListener {
     pub(crate) fn watch(
         &self,
         client: &Arc<RedisClient>,
-        ids: &[RecordId],
+        ids: &[OperationId],
     ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         let mut completions = self.completions.subscribe();
         let ids = ids.to_vec();
@@ -66,7 +66,7 @@ impl CompletionListener {
 }
 
 /// Listens until idle. One subscription is enough, since a cluster forwards messages to all nodes.
-async fn listen(client: Arc<RedisClient>, completions: broadcast::Sender<RecordId>) {
+async fn listen(client: Arc<RedisClient>, completions: broadcast::Sender<OperationId>) {
     let reconnect_loop = async {
         loop {
             if let Err(failure) = listen_once(&client, &completions).await {
@@ -83,7 +83,7 @@ async fn listen(client: Arc<RedisClient>, completions: broadcast::Sender<RecordI
 
 /// Resolves after [`MAX_IDLE_SECS`] without waiters. A waiter that races with this falls back to
 /// polling or subscribes again.
-async fn wait_until_idle(completions: &broadcast::Sender<RecordId>) {
+async fn wait_until_idle(completions: &broadcast::Sender<OperationId>) {
     let mut idle_secs = 0;
     while idle_secs < MAX_IDLE_SECS {
         sleep(Duration::from_secs(1)).await;
@@ -91,7 +91,7 @@ async fn wait_until_idle(completions: &broadcast::Sender<RecordId>) {
     }
 }
 
-async fn listen_once(client: &RedisClient, completions: &broadcast::Sender<RecordId>) -> Result<(), Error> {
+async fn listen_once(client: &RedisClient, completions: &broadcast::Sender<OperationId>) -> Result<(), Error> {
     let masters = client.masters().await?;
     let Some(master) = masters.first() else { return Ok(()) };
     let mut pubsub = master.connect_pubsub().await?;
@@ -100,7 +100,7 @@ async fn listen_once(client: &RedisClient, completions: &broadcast::Sender<Recor
     let mut messages = pubsub.on_message();
     while let Some(message) = messages.next().await {
         for id in message.get_payload_bytes().as_chunks().0 {
-            let _ = completions.send(RecordId::from_bytes(*id)); // There may be no waiters.
+            let _ = completions.send(OperationId::from_bytes(*id)); // There may be no waiters.
         }
     }
     Ok(())

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Event, RecordId, State, Token};
+use oncekey_core::{Event, OperationId, State, Token};
 use oncekey_store::change::{self, OutcomeChange};
 use oncekey_store::{Outcome, WriteResult};
 
@@ -21,7 +21,7 @@ use crate::schema::record::{self, Payload};
 pub(crate) async fn finish(
     client: &RedisClient,
     batcher: &Batcher,
-    id: RecordId,
+    id: OperationId,
     token: Token,
     outcome: &Outcome,
 ) -> Result<WriteResult, Error> {

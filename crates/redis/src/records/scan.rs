@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use oncekey_core::{Namespace, RecordId};
+use oncekey_core::{Namespace, OperationId};
 use oncekey_store::Cursor;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep};
@@ -46,7 +46,10 @@ impl Scan {
     }
 
     /// Continues a suspended scan, or starts one. Also returns the IDs that were pending.
-    pub(crate) async fn resume(client: &RedisClient, cursor: Option<&Cursor>) -> Result<(Self, Vec<RecordId>), Error> {
+    pub(crate) async fn resume(
+        client: &RedisClient,
+        cursor: Option<&Cursor>,
+    ) -> Result<(Self, Vec<OperationId>), Error> {
         let Some(cursor) = cursor else { return Ok((Self::start(client).await?, Vec::new())) };
         // After its prefix, a cursor has the form `DIGEST.MASTER.POSITION`, then `.ID` for each pending ID.
         let parse = || {
@@ -68,7 +71,7 @@ impl Scan {
 
     /// Checks that the steps so far have missed nothing, and returns the cursor to resume from. `pending`
     /// are IDs that the caller has not used yet. Returns `None` if nothing remains.
-    pub(crate) async fn suspend(self, client: &RedisClient, pending: &[RecordId]) -> Result<Option<Cursor>, Error> {
+    pub(crate) async fn suspend(self, client: &RedisClient, pending: &[OperationId]) -> Result<Option<Cursor>, Error> {
         if Servers::read(client).await?.digest != self.servers.digest {
             return Err(Error::ScanInterrupted);
         }
@@ -76,7 +79,7 @@ impl Scan {
             return Ok(None);
         }
         let mut parts = vec![self.servers.digest, self.master.to_string(), self.position.to_string()];
-        parts.extend(pending.iter().map(RecordId::to_string));
+        parts.extend(pending.iter().map(OperationId::to_string));
         Ok(Some(Cursor(format!("{CURSOR_PREFIX}{}", parts.join(".")))))
     }
 
@@ -85,7 +88,7 @@ impl Scan {
     }
 
     /// Examines about `count` keys, and returns the IDs of this store's records among them.
-    pub(crate) async fn step(&mut self, client: &RedisClient, count: usize) -> Result<Vec<RecordId>, Error> {
+    pub(crate) async fn step(&mut self, client: &RedisClient, count: usize) -> Result<Vec<OperationId>, Error> {
         let keys = self.find_keys(client, &client.keys().record_pattern(), count).await?;
         Ok(keys.iter().filter_map(|key| client.keys().record_id(key)).collect())
     }

@@ -4,7 +4,7 @@
 //! A sweep reads all running claims, whose number depends on the load and not on the size of the store.
 
 use futures_util::future::{join_all, try_join_all};
-use oncekey_core::{RecordId, State, Timestamp};
+use oncekey_core::{OperationId, State, Timestamp};
 use oncekey_store::{SweepStats, change};
 
 use crate::audit_log;
@@ -25,7 +25,7 @@ pub(crate) async fn sweep(client: &RedisClient, now: Timestamp, limit: u32) -> R
     let marked_unknown = sweep_each(client, claims, mark_unknown).await?;
 
     let (due, more_due) = find_due(client, "expiring", now, limit).await?;
-    let ids: Vec<_> = due.iter().filter_map(|(.., id)| Some(RecordId::from_bytes(*id.first_chunk()?))).collect();
+    let ids: Vec<_> = due.iter().filter_map(|(.., id)| Some(OperationId::from_bytes(*id.first_chunk()?))).collect();
     has_more |= more_due;
     let deleted = sweep_each(client, records::read_metadata(client, &ids, Some(now)).await?, delete_expired).await?;
 

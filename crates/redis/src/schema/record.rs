@@ -26,7 +26,7 @@ use std::time::Duration;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use oncekey_core::record::{Lifetimes, Origin, Times};
-use oncekey_core::{Cause, Identity, OwnerId, Record, RecordId, RecordedResponse, State, Timestamp, Token};
+use oncekey_core::{Cause, Identity, OperationId, OwnerId, Record, RecordedResponse, State, Timestamp, Token};
 use oncekey_store::{QueuedRequest, stored};
 use serde::{Deserialize, Serialize};
 
@@ -218,12 +218,12 @@ pub(crate) struct Header {
 
 /// The undecoded value of a record's key. Depending on how it was read, it may lack its payload.
 pub(crate) struct RecordValue {
-    id: RecordId,
+    id: OperationId,
     bytes: Bytes,
 }
 
 impl RecordValue {
-    pub(crate) fn new(id: RecordId, bytes: Vec<u8>) -> Self {
+    pub(crate) fn new(id: OperationId, bytes: Vec<u8>) -> Self {
         Self { id, bytes: bytes.into() }
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_redis::{RedisOptions, RedisStore};
 use oncekey_store::StoreHandle;
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
@@ -33,19 +33,19 @@ pub(crate) async fn start_server(release: RedisRelease, settings: &'static str) 
 }
 
 /// Runs a Lua script in which `key` is a record's key. The test client cannot send binary arguments.
-pub(crate) fn key_script(server: &Redis, prefix: &str, id: RecordId, script: &str) -> String {
+pub(crate) fn key_script(server: &Redis, prefix: &str, id: OperationId, script: &str) -> String {
     let key = oncekey_redis::keys::Keys::new(prefix).record(id);
     let escaped_bytes: Vec<String> = key.iter().map(|byte| format!("\\{byte:03}")).collect();
     server.command(&["EVAL", &format!("local key = '{}' {script}", escaped_bytes.concat()), "0"]).expect("run script")
 }
 
 /// Runs a command on a record's key.
-pub(crate) fn key_command(server: &Redis, prefix: &str, id: RecordId, command: &str) -> String {
+pub(crate) fn key_command(server: &Redis, prefix: &str, id: OperationId, command: &str) -> String {
     key_script(server, prefix, id, &format!("return redis.call('{command}', key)"))
 }
 
 /// Simulates the eviction of a record.
-pub(crate) fn drop_record(server: &Redis, prefix: &str, id: RecordId) {
+pub(crate) fn drop_record(server: &Redis, prefix: &str, id: OperationId) {
     assert_eq!(key_command(server, prefix, id, "DEL"), "1");
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures_util::TryStreamExt as _;
 use futures_util::future::join_all;
-use oncekey_core::{RecordId, State};
+use oncekey_core::{OperationId, State};
 use oncekey_redis::keys;
 use oncekey_store::{Filter, StoreError, StoreHandle};
 use oncekey_testkit::shared::{REDIS_7, REDIS_CLUSTER_URL, VALKEY_CLUSTER_URL, key_prefix};
@@ -15,7 +15,7 @@ use tokio::task::spawn_blocking;
 
 use crate::fixture::{open, options, server};
 
-async fn insert_many(store: &StoreHandle, name: &str, count: usize) -> BTreeSet<RecordId> {
+async fn insert_many(store: &StoreHandle, name: &str, count: usize) -> BTreeSet<OperationId> {
     let keys: Vec<_> = (0..count).map(|number| format!("{name}-{number}")).collect();
     join_all(keys.iter().map(|key| insert_completed(store, key, "x"))).await.into_iter().collect()
 }

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{Identity, OwnerId, RecordId, State};
+use oncekey_core::{Identity, OperationId, OwnerId, State};
 use oncekey_redis::keys;
 use oncekey_store::{
     Claim, Clock as _, ExpectedRecord, ManualClock, QueuedRequest, ReservedOperation, RetrySchedule, StoreError,
@@ -189,7 +189,7 @@ async fn hung_master_does_not_block_other_queues() {
     let options = options(&cluster.url()).with_prefix(&prefix).with_timeout(TEST_TIMEOUT * 2);
     let store = open(options).await;
     // The first master, which will hang, owns the slots below 5462.
-    let is_on_hung_master = |id: RecordId| keys::slot(&keys::Keys::new(&prefix), keys::bucket(id)) < 5462;
+    let is_on_hung_master = |id: OperationId| keys::slot(&keys::Keys::new(&prefix), keys::bucket(id)) < 5462;
     let mut reachable = 0;
     for number in 0..30 {
         reachable += usize::from(!is_on_hung_master(enqueue(&store, &number.to_string()).await.id()));

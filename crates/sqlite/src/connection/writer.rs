@@ -15,7 +15,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync
 use std::thread::{self, JoinHandle};
 
 use batch::BatchRunner;
-use oncekey_core::{RecordId, Timestamp};
+use oncekey_core::{OperationId, Timestamp};
 use oncekey_store::{Clock, StoreError};
 use operation::{Job, PendingJob};
 use rusqlite::Connection;
@@ -60,7 +60,7 @@ impl Writer {
     /// The operation gets the current time, and may run again after its batch is rolled back.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
-        id: Option<RecordId>,
+        id: Option<OperationId>,
         size: usize,
         operation: impl Fn(&Connection, Timestamp) -> Result<T, Error> + Send + 'static,
     ) -> Result<T, StoreError> {

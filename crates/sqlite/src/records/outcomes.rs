@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::{Event, RecordId, State, Timestamp, Token};
+use oncekey_core::{Event, OperationId, State, Timestamp, Token};
 use oncekey_store::change::{self, OutcomeChange};
 use oncekey_store::{Outcome, WriteResult};
 use rusqlite::{Connection, OptionalExtension, params};
@@ -13,7 +13,7 @@ use crate::{queue, row};
 /// See [`oncekey_store::Store::finish`]. A record that fences the outcome is returned without its response.
 pub(crate) fn finish(
     connection: &Connection,
-    id: RecordId,
+    id: OperationId,
     token: Token,
     outcome: &Outcome,
     now: Timestamp,

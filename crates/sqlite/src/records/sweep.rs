@@ -3,7 +3,7 @@
 //! A claim expires when its deadline passes or its node's lease runs out. The sweep runs on the
 //! writer thread, so each call does a limited amount of work to avoid delaying new claims.
 
-use oncekey_core::{Namespace, RecordId, Timestamp};
+use oncekey_core::{Namespace, OperationId, Timestamp};
 use oncekey_store::SweepStats;
 use rusqlite::{Connection, params};
 
@@ -55,7 +55,7 @@ pub(crate) fn sweep(
         if bytes >= MAX_SWEEP_BYTES {
             break;
         }
-        queue::discard(connection, RecordId::from_bytes(id))?;
+        queue::discard(connection, OperationId::from_bytes(id))?;
         row::delete(connection, seq)?;
         (deleted, bytes) = (deleted + 1, bytes + size);
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Fingerprint, RecordId, RecordedResponse, State, Token};
+use oncekey_core::{Fingerprint, OperationId, RecordedResponse, State, Token};
 
 use super::envelope::{AssociatedData, DecryptError};
 use super::keys::Keys;
@@ -61,7 +61,7 @@ impl Cipher for RecordCipher {
     /// The status remains readable but is authenticated.
     fn encrypt_response(
         &self,
-        id: RecordId,
+        id: OperationId,
         token: Token,
         state: State,
         response: &RecordedResponse,
@@ -140,7 +140,7 @@ fn decrypt_response(
     }
 }
 
-fn decrypt_fingerprint(keys: &Keys, id: RecordId, encrypted: &[u8]) -> Result<Fingerprint, DecryptError> {
+fn decrypt_fingerprint(keys: &Keys, id: OperationId, encrypted: &[u8]) -> Result<Fingerprint, DecryptError> {
     let plaintext = keys.decrypt(&fingerprint_aad(id), encrypted)?;
     let (digest, recipe) = plaintext.split_first_chunk::<32>().ok_or(DecryptError::Malformed)?;
     let recipe = std::str::from_utf8(recipe).ok().and_then(|text| text.parse().ok()).ok_or(DecryptError::Malformed)?;
@@ -158,20 +158,20 @@ fn is_plaintext_request(error: DecryptError, stored: &[u8]) -> bool {
 }
 
 /// A fingerprint is bound only to the record ID, because it carries over between attempts.
-const fn fingerprint_aad(id: RecordId) -> AssociatedData<'static> {
+const fn fingerprint_aad(id: OperationId) -> AssociatedData<'static> {
     AssociatedData { purpose: "fingerprint", id, context: &[] }
 }
 
 /// A request is bound to the token of the claim that queued it, so that an earlier request cannot be
 /// substituted.
-fn with_request_aad<T>(id: RecordId, queue_token: Token, f: impl FnOnce(&AssociatedData<'_>) -> T) -> T {
+fn with_request_aad<T>(id: OperationId, queue_token: Token, f: impl FnOnce(&AssociatedData<'_>) -> T) -> T {
     f(&AssociatedData { purpose: "request", id, context: &[queue_token.as_bytes()] })
 }
 
 /// A response is bound to its status and to the record's token and state, so that the response of an
 /// earlier attempt cannot be substituted.
 fn with_response_aad<T>(
-    id: RecordId,
+    id: OperationId,
     token: Token,
     state: State,
     response: &RecordedResponse,

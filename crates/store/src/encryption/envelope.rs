@@ -7,7 +7,7 @@
 use crate::StoreError;
 use aws_lc_rs::aead::{AES_256_GCM_SIV, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::rand;
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 
 use crate::encryption::keys::{Key, KeyId, Keys};
 
@@ -22,7 +22,7 @@ pub(crate) struct AssociatedData<'a> {
     /// The kind of value, so that one kind cannot be substituted for another.
     pub(crate) purpose: &'static str,
     /// The record ID, which covers namespace, scope and key.
-    pub(crate) id: RecordId,
+    pub(crate) id: OperationId,
     /// Additional values to authenticate.
     pub(crate) context: &'a [&'a [u8]],
 }
@@ -116,7 +116,7 @@ mod tests {
 
     const KEYS: [&str; 2] =
         ["MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "ZmVkY2JhOTg3NjU0MzIxMGZlZGNiYTk4NzY1NDMyMTA="];
-    const ID: RecordId = RecordId::from_bytes([3; 16]);
+    const ID: OperationId = OperationId::from_bytes([3; 16]);
     const AAD: AssociatedData<'static> =
         AssociatedData { purpose: "response", id: ID, context: &[b"token", b"completed"] };
 
@@ -169,7 +169,7 @@ mod tests {
         let encrypted = keys.encrypt(&AAD, b"hello").expect("encrypted");
         let others = [
             AssociatedData { purpose: "request", ..AAD },
-            AssociatedData { id: RecordId::from_bytes([4; 16]), ..AAD },
+            AssociatedData { id: OperationId::from_bytes([4; 16]), ..AAD },
             AssociatedData { context: &[b"token", b"failed"], ..AAD },
             AssociatedData { context: &[b"tokenc", b"ompleted"], ..AAD },
             AssociatedData { context: &[b"token", b"completed", b""], ..AAD },

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use foldhash::HashMap;
-use oncekey_core::{OwnerId, Record, RecordId, RecordedResponse, State, Timestamp};
+use oncekey_core::{OperationId, OwnerId, Record, RecordedResponse, State, Timestamp};
 
 use crate::audit::{AuditEntry, MAX_AUDIT_ENTRIES};
 use crate::queue::QueueEntry;
@@ -66,10 +66,10 @@ impl Entry {
 #[derive(Default)]
 pub(super) struct Table {
     /// Use the methods of the table for changes that affect the indexes.
-    pub(super) records: HashMap<RecordId, Entry>,
+    pub(super) records: HashMap<OperationId, Entry>,
     pub(super) indexes: Indexes,
     /// The records by the sequence number of their current claim.
-    pub(super) by_claim: BTreeMap<i64, RecordId>,
+    pub(super) by_claim: BTreeMap<i64, OperationId>,
     /// The lease expiry of each owner.
     pub(super) owners: HashMap<OwnerId, Timestamp>,
     /// The entries by sequence number.
@@ -79,13 +79,13 @@ pub(super) struct Table {
 /// The indexes and totals that change with a record's contents.
 #[derive(Default)]
 pub(super) struct Indexes {
-    pub(super) by_expiry: BTreeSet<(Timestamp, RecordId)>,
+    pub(super) by_expiry: BTreeSet<(Timestamp, OperationId)>,
     /// The `processing` records that are not queued. Their claims may have expired.
-    pub(super) running: BTreeSet<RecordId>,
+    pub(super) running: BTreeSet<OperationId>,
     /// The queued operations that have never been reserved, by age and sequence number.
-    pub(super) ready: BTreeSet<(Timestamp, i64, RecordId)>,
+    pub(super) ready: BTreeSet<(Timestamp, i64, OperationId)>,
     /// All other queued operations, by due time.
-    pub(super) delayed: BTreeSet<(Timestamp, RecordId)>,
+    pub(super) delayed: BTreeSet<(Timestamp, OperationId)>,
     /// The number of records in each stored state, in the order of [`State::ALL`].
     pub(super) counts: [u64; State::ALL.len()],
     pub(super) bytes: u64,
@@ -126,7 +126,7 @@ impl Table {
     }
 
     /// Changes a record if it exists.
-    pub(super) fn modify(&mut self, id: RecordId, change: impl FnOnce(&mut Entry)) {
+    pub(super) fn modify(&mut self, id: OperationId, change: impl FnOnce(&mut Entry)) {
         if let Some(entry) = self.records.get_mut(&id) {
             self.indexes.set(entry, false);
             change(entry);
@@ -134,7 +134,7 @@ impl Table {
         }
     }
 
-    pub(super) fn remove(&mut self, id: RecordId) -> Option<Entry> {
+    pub(super) fn remove(&mut self, id: OperationId) -> Option<Entry> {
         let entry = self.records.remove(&id)?;
         self.by_claim.remove(&entry.seq);
         self.indexes.set(&entry, false);
@@ -146,13 +146,13 @@ impl Table {
     }
 
     /// Returns a record without its response.
-    pub(super) fn metadata(&self, id: RecordId, now: Timestamp) -> Option<RecordSnapshot> {
+    pub(super) fn metadata(&self, id: OperationId, now: Timestamp) -> Option<RecordSnapshot> {
         let record = Record::clone(&self.records.get(&id)?.record);
         Some(RecordSnapshot { owner_alive: self.is_alive(record.owner, now), record, response: None, now })
     }
 
     /// Returns a record with its response.
-    pub(super) fn snapshot(&self, id: RecordId, now: Timestamp) -> Option<RecordSnapshot> {
+    pub(super) fn snapshot(&self, id: OperationId, now: Timestamp) -> Option<RecordSnapshot> {
         let response = self.records.get(&id)?.response.as_ref().map(|response| Arc::new(response.decode()));
         Some(RecordSnapshot { response, ..self.metadata(id, now)? })
     }

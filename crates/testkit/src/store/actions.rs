@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{OwnerId, RecordId, Token};
+use oncekey_core::{OperationId, OwnerId, Token};
 use oncekey_store::{
     ActionResult, AdminAction, Claim, ClaimResult, QueuedRequest, Resolution, Store, StoreError, StoreHandle,
 };
@@ -23,7 +23,7 @@ pub trait Actions: Sync {
     }
 
     /// Returns a queued request as it is stored, and the token under which it was queued.
-    async fn load_request(&self, id: RecordId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
+    async fn load_request(&self, id: OperationId) -> Result<Option<(Token, QueuedRequest)>, StoreError> {
         Ok(self.handle().backend().queue_entry(id).await?.map(|entry| (entry.token, entry.request)))
     }
 
@@ -33,12 +33,12 @@ pub trait Actions: Sync {
     }
 
     /// Resolves one record.
-    async fn resolve(&self, id: RecordId, resolution: Resolution) -> Result<ActionResult, StoreError> {
+    async fn resolve(&self, id: OperationId, resolution: Resolution) -> Result<ActionResult, StoreError> {
         Ok(self.handle().apply(&[id], &samples::command(AdminAction::Resolve(resolution))).await?[0])
     }
 
     /// Purges one record.
-    async fn purge(&self, id: RecordId) -> Result<ActionResult, StoreError> {
+    async fn purge(&self, id: OperationId) -> Result<ActionResult, StoreError> {
         Ok(self.handle().apply(&[id], &samples::command(AdminAction::Purge)).await?[0])
     }
 }

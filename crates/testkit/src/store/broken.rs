@@ -8,7 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{OwnerId, RecordId, RecordedResponse, Scope, Timestamp, Token};
+use oncekey_core::{OperationId, OwnerId, RecordedResponse, Scope, Timestamp, Token};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome, Page,
     QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreInfo, SweepStats, Update,
@@ -102,7 +102,7 @@ impl Store for BrokenStore {
         }
     }
 
-    async fn finish(&self, id: RecordId, mut token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, id: OperationId, mut token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         if self.has(Defect::DropsOutcomes)
             && let Some(RecordSnapshot { now, .. }) = self.inner.get(id).await?
         {
@@ -114,11 +114,11 @@ impl Store for BrokenStore {
         self.inner.finish(id, token, outcome).await
     }
 
-    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         Ok(self.inner.get(id).await?.map(|found| self.corrupt(found)))
     }
 
-    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+    async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         Ok(self.inner.get_many(ids).await?.into_iter().map(|found| self.corrupt(found)).collect())
     }
 
@@ -132,7 +132,7 @@ impl Store for BrokenStore {
         self.inner.sweep(now.after(ahead), limit).await
     }
 
-    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+    async fn add_replays(&self, replays: &[(OperationId, u32)]) -> Result<(), StoreError> {
         self.inner.add_replays(replays).await
     }
 
@@ -153,11 +153,11 @@ impl Store for BrokenStore {
         self.inner.queued_bytes(scope).await
     }
 
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         self.inner.reschedule(id, token, schedule).await
     }
 
-    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
         self.inner.queue_entry(id).await
     }
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use oncekey_core::{OwnerId, RecordId, Scope, Timestamp, Token};
+use oncekey_core::{OperationId, OwnerId, Scope, Timestamp, Token};
 use oncekey_store::{
     AuditFilter, AuditPage, Claim, ClaimResult, Counting, Cursor, Expected, Filter, Gauges, Guarantee, Outcome, Page,
     QueueEntry, RecordSnapshot, ReservedOperation, RetrySchedule, Store, StoreError, StoreHandle, StoreInfo,
@@ -184,19 +184,19 @@ impl Store for FaultyStore {
         self.intercept(Op::Claim, self.inner.claim(claim)).await
     }
 
-    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         self.intercept(Op::Finish, self.inner.finish(id, token, outcome)).await
     }
 
-    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         self.intercept(Op::Get, self.inner.get(id)).await
     }
 
-    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+    async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         self.intercept(Op::GetMany, self.inner.get_many(ids)).await
     }
 
-    fn watch_completion(&self, ids: &[RecordId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
+    fn watch_completion(&self, ids: &[OperationId]) -> Option<Pin<Box<dyn Future<Output = ()> + Send>>> {
         self.inner.watch_completion(ids)
     }
 
@@ -209,7 +209,7 @@ impl Store for FaultyStore {
         self.intercept(Op::Sweep, self.inner.sweep(now, limit)).await
     }
 
-    async fn add_replays(&self, replays: &[(RecordId, u32)]) -> Result<(), StoreError> {
+    async fn add_replays(&self, replays: &[(OperationId, u32)]) -> Result<(), StoreError> {
         self.intercept(Op::AddReplays, self.inner.add_replays(replays)).await
     }
 
@@ -231,11 +231,11 @@ impl Store for FaultyStore {
         self.intercept(Op::QueuedBytes, self.inner.queued_bytes(scope)).await
     }
 
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         self.intercept(Op::Reschedule, self.inner.reschedule(id, token, schedule)).await
     }
 
-    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
         self.intercept(Op::QueueEntry, self.inner.queue_entry(id)).await
     }
 

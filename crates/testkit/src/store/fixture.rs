@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey_core::{Identity, Namespace, OwnerId, RecordId, Timestamp};
+use oncekey_core::{Identity, Namespace, OperationId, OwnerId, Timestamp};
 use oncekey_store::{Claim, Clock, ManualClock, Outcome, RecordSnapshot, StoreHandle};
 
 use crate::store::{granted, samples, written};
@@ -116,7 +116,7 @@ impl Fixture {
 }
 
 /// Claims `key` in the scope `acc-1` and completes it with `body`.
-pub async fn insert_completed(store: &StoreHandle, key: &str, body: &'static str) -> RecordId {
+pub async fn insert_completed(store: &StoreHandle, key: &str, body: &'static str) -> OperationId {
     let claim = samples::claim_for(key);
     granted(&store.claim(claim.clone()).await);
     written(&store.finish(claim.identity.id(), claim.token, samples::completed(body)).await);

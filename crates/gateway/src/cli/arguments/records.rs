@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{ArgGroup, Args, Subcommand, ValueEnum};
-use oncekey_core::{RecordId, State};
+use oncekey_core::{OperationId, State};
 use oncekey_store::Filter;
 
 /// Subcommands of `records`.
@@ -100,7 +100,7 @@ fn state_parser() -> impl clap::builder::TypedValueParser<Value = State> {
 #[command(group = ArgGroup::new("one").required(true).args(["id", "key"]))]
 pub(crate) struct RecordSelector {
     /// Operation ID of the record
-    pub(crate) id: Option<RecordId>,
+    pub(crate) id: Option<OperationId>,
     /// Scope of the record; requires --key
     #[arg(long, value_name = "SCOPE", requires = "key", conflicts_with = "id")]
     pub(crate) scope: Option<String>,
@@ -116,7 +116,7 @@ pub(crate) struct RecordSelector {
 pub(crate) struct Selection {
     /// Operation ID of the record
     #[arg(conflicts_with_all = ["scope", "key", "state", "route", "older_than", "all"])]
-    pub(crate) id: Option<RecordId>,
+    pub(crate) id: Option<OperationId>,
     /// All records in the namespace
     #[arg(long, conflicts_with_all = ["scope", "key", "state", "route", "older_than"])]
     pub(crate) all: bool,
@@ -142,7 +142,7 @@ pub(crate) struct ChangeArguments {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct AuditArguments {
     /// Only entries for this operation ID
-    pub(crate) id: Option<RecordId>,
+    pub(crate) id: Option<OperationId>,
     /// Only entries for records in this scope
     #[arg(long, value_name = "SCOPE")]
     pub(crate) scope: Option<String>,

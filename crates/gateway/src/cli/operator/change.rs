@@ -1,6 +1,6 @@
 //! Commands that change records: `oncekey records resolve` and `oncekey records purge`.
 
-use oncekey_core::{RecordId, State};
+use oncekey_core::{OperationId, State};
 use oncekey_store::{ActionResult, Operator, StoreError, StoreHandle};
 
 use crate::admin::changes::{Change, RecordAction, explain};
@@ -86,7 +86,7 @@ pub(crate) async fn change(
     Ok(result?)
 }
 
-async fn is_unknown(session: Session<'_>, id: RecordId) -> Result<bool, StoreError> {
+async fn is_unknown(session: Session<'_>, id: OperationId) -> Result<bool, StoreError> {
     match session.show(id, false).await {
         // Only a purge can free the key of an unreadable record.
         Err(StoreError::Corrupt(_)) => Ok(false),
@@ -95,7 +95,7 @@ async fn is_unknown(session: Session<'_>, id: RecordId) -> Result<bool, StoreErr
 }
 
 /// Asks before resolving a record that has been resolved before, because the operator may be working from an old list.
-async fn confirm_correction(session: Session<'_>, id: RecordId, console: &mut Console<'_>) -> Result<(), Error> {
+async fn confirm_correction(session: Session<'_>, id: OperationId, console: &mut Console<'_>) -> Result<(), Error> {
     let Some(seen) = session.show(id, false).await? else { return Ok(()) };
     let Some(earlier) = seen.history.iter().rfind(|event| event.event == "resolved") else { return Ok(()) };
     console.note(&escape(&earlier.detail));

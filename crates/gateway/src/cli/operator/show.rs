@@ -1,6 +1,6 @@
 //! The `oncekey records show` command, which prints the details of a record.
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::{Filter, StoreHandle};
 
 use crate::admin::session::{PAGE_SIZE, Session};
@@ -35,7 +35,7 @@ pub(crate) async fn show(
 
 /// Returns the ID of the only matching record. A scope value and key can match several records,
 /// because equal values from different sources are different scopes.
-async fn find_unique(store: &StoreHandle, filter: &Filter) -> Result<RecordId, Error> {
+async fn find_unique(store: &StoreHandle, filter: &Filter) -> Result<OperationId, Error> {
     match Session::for_command(store).list(filter, None, PAGE_SIZE).await?.0.as_slice() {
         [] => Err(Error::failed("No record has this scope and key.")),
         [record] => Ok(record.id),

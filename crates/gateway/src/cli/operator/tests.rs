@@ -7,7 +7,7 @@ mod queries;
 
 use std::sync::Arc;
 
-use oncekey_core::{RecordId, State};
+use oncekey_core::{OperationId, State};
 use oncekey_store::{MemoryStore, Outcome};
 use oncekey_testkit::store::{FaultyStore, Fixture};
 use serde_json::Value;
@@ -28,13 +28,13 @@ fn faulty_fixture() -> (Fixture, Arc<FaultyStore>) {
     (fixture, store)
 }
 
-async fn insert_record(fixture: &Fixture, scope: &str, key: &str, outcome: Outcome) -> RecordId {
+async fn insert_record(fixture: &Fixture, scope: &str, key: &str, outcome: Outcome) -> OperationId {
     let claim = fixture.claimed(scope, key).await;
     fixture.store.finish(claim.identity.id(), claim.token, outcome).await.unwrap();
     claim.identity.id()
 }
 
-async fn state(fixture: &Fixture, id: RecordId) -> Option<State> {
+async fn state(fixture: &Fixture, id: OperationId) -> Option<State> {
     fixture.store.get(id).await.unwrap().map(|snapshot| snapshot.record.state)
 }
 

@@ -5,13 +5,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::Method;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Event, RecordId, State};
+use oncekey_core::{Event, OperationId, State};
 use oncekey_store::{Claim, ClaimResult, ExpectedRecord, Outcome, RecordSnapshot, Store, WriteResult};
 use serde_json::json;
 
 use crate::admin::fixture::{Fixture, LEASE, claim, fixture, response};
 
-async fn snapshot(fixture: &Fixture, id: RecordId) -> RecordSnapshot {
+async fn snapshot(fixture: &Fixture, id: OperationId) -> RecordSnapshot {
     fixture.store.get(id).await.unwrap().expect("record exists")
 }
 

@@ -14,7 +14,7 @@ use metrics_exporter_prometheus::PrometheusBuilder;
 use oncekey_core::record::{Lifetimes, Origin};
 use oncekey_core::response::RecordedBody;
 use oncekey_core::{
-    Cause, Event, Fingerprint, GuaranteeLevel, OwnerId, Recipe, RecordId, RecordedResponse, State, Timestamp, Token,
+    Cause, Event, Fingerprint, GuaranteeLevel, OperationId, OwnerId, Recipe, RecordedResponse, State, Timestamp, Token,
 };
 use oncekey_gateway::admin::view::{Guarantees, ScopeKeyReuse, UnmatchedPath};
 use oncekey_gateway::admin::{Access, AdminOptions, Monitor, Node, Readiness, router};
@@ -34,7 +34,7 @@ pub(crate) struct Fixture {
     pub(crate) clock: Arc<ManualClock>,
     pub(crate) store: Arc<FaultyStore>,
     /// The IDs that the API asked the node to evict from its replay cache.
-    pub(crate) invalidated: Arc<Mutex<Vec<RecordId>>>,
+    pub(crate) invalidated: Arc<Mutex<Vec<OperationId>>>,
     pub(crate) readiness: watch::Sender<Readiness>,
     /// Clear this to simulate a store clock that jumped ahead, which suspends expiry.
     pub(crate) trusts_clock: Arc<AtomicBool>,
@@ -73,12 +73,12 @@ pub(crate) async fn fixture_with(access: Access) -> Fixture {
 }
 
 struct TestNode {
-    invalidated: Arc<Mutex<Vec<RecordId>>>,
+    invalidated: Arc<Mutex<Vec<OperationId>>>,
     trusts_clock: Arc<AtomicBool>,
 }
 
 impl Node for TestNode {
-    fn invalidate(&self, id: RecordId) {
+    fn invalidate(&self, id: OperationId) {
         self.invalidated.lock().push(id);
     }
 
@@ -130,26 +130,26 @@ pub(crate) fn response(status: u16, headers: &[(&'static str, &'static str)], bo
 }
 
 impl Fixture {
-    pub(crate) async fn processing(&self, scope: &str, key: &str) -> RecordId {
+    pub(crate) async fn processing(&self, scope: &str, key: &str) -> OperationId {
         let result = self.store.claim(claim(scope, key)).await.unwrap();
         assert!(matches!(result, ClaimResult::Granted { .. }));
         identity(scope, key).id()
     }
 
-    pub(crate) async fn finished(&self, key: &str, event: Event, response: Option<RecordedResponse>) -> RecordId {
+    pub(crate) async fn finished(&self, key: &str, event: Event, response: Option<RecordedResponse>) -> OperationId {
         let id = self.processing("acc-1", key).await;
         let outcome = Outcome { event, response: response.map(Arc::new) };
         self.store.finish(id, claim("acc-1", key).token, outcome).await.unwrap();
         id
     }
 
-    pub(crate) async fn completed(&self, key: &str) -> RecordId {
+    pub(crate) async fn completed(&self, key: &str) -> OperationId {
         let body = RecordedBody::Stored(Bytes::from_static(b"{\"order_id\":1}"));
         let headers = [("content-type", "application/json"), ("x-a", "1"), ("x-a", "2")];
         self.finished(key, Event::Complete, Some(response(201, &headers, body))).await
     }
 
-    pub(crate) async fn unknown(&self, key: &str) -> RecordId {
+    pub(crate) async fn unknown(&self, key: &str) -> OperationId {
         self.finished(key, Event::MarkUnknown(Cause::Timeout), None).await
     }
 
@@ -157,15 +157,15 @@ impl Fixture {
         self.send(Method::GET, path, "").await
     }
 
-    pub(crate) async fn state(&self, id: RecordId) -> Option<State> {
+    pub(crate) async fn state(&self, id: OperationId) -> Option<State> {
         self.store.get(id).await.unwrap().map(|snapshot| snapshot.record.state)
     }
 
-    pub(crate) async fn resolve(&self, id: RecordId, body: &str) -> TestResponse {
+    pub(crate) async fn resolve(&self, id: OperationId, body: &str) -> TestResponse {
         self.send(Method::POST, &format!("/api/v1/records/{id}/resolve"), body).await
     }
 
-    pub(crate) async fn purge(&self, id: RecordId, body: &str) -> TestResponse {
+    pub(crate) async fn purge(&self, id: OperationId, body: &str) -> TestResponse {
         self.send(Method::DELETE, &format!("/api/v1/records/{id}"), body).await
     }
 

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::{Claim, ExpectedRecord, Store};
 use serde::Deserialize;
 
@@ -17,7 +17,7 @@ struct Entry {
     detail: String,
 }
 
-async fn history(fixture: &Fixture, id: RecordId) -> Vec<Entry> {
+async fn history(fixture: &Fixture, id: OperationId) -> Vec<Entry> {
     let record = fixture.get(&format!("/api/v1/records/{id}")).await.json();
     Vec::deserialize(&record["history"]).unwrap()
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::TryStreamExt as _;
-use oncekey_core::{Cause, Identity, OwnerId, RecordId, State};
+use oncekey_core::{Cause, Identity, OperationId, OwnerId, State};
 use oncekey_gateway::config::{Environment, Purpose, Sources};
 use oncekey_gateway::store_factory;
 use oncekey_store::transfer::{CopyMarker, CopyStage};
@@ -59,14 +59,14 @@ fn identity(store: &StoreHandle, key: &str) -> Identity {
     samples::identity("acc-1", key).with_namespace(store.namespace().clone())
 }
 
-async fn insert(store: &StoreHandle, identity: Identity, outcome: Outcome) -> RecordId {
+async fn insert(store: &StoreHandle, identity: Identity, outcome: Outcome) -> OperationId {
     let claim = samples::claim(&identity, samples::owner());
     store.claim(claim.clone()).await.expect("claim");
     store.finish(identity.id(), claim.token, outcome).await.expect("record outcome");
     identity.id()
 }
 
-async fn export(store: &StoreHandle) -> BTreeMap<RecordId, FullRecord> {
+async fn export(store: &StoreHandle) -> BTreeMap<OperationId, FullRecord> {
     store.export().map_ok(|full| (full.record.identity.id(), full)).try_collect().await.expect("export")
 }
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use oncekey_core::{Fingerprint, RecordId};
+use oncekey_core::{Fingerprint, OperationId};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -19,8 +19,8 @@ pub(crate) struct History(Mutex<Generations>);
 /// When `current` is full, it replaces `previous`.
 #[derive(Default)]
 struct Generations {
-    current: HashMap<RecordId, FirstRequest>,
-    previous: HashMap<RecordId, FirstRequest>,
+    current: HashMap<OperationId, FirstRequest>,
+    previous: HashMap<OperationId, FirstRequest>,
 }
 
 struct FirstRequest {
@@ -30,7 +30,7 @@ struct FirstRequest {
 
 impl History {
     /// Compares a request with the first one that used its key within `ttl`, or remembers it as the first.
-    pub(super) fn observe(&self, id: RecordId, fingerprint: Fingerprint, ttl: Duration) -> ShadowOutcome {
+    pub(super) fn observe(&self, id: OperationId, fingerprint: Fingerprint, ttl: Duration) -> ShadowOutcome {
         let Generations { current, previous } = &mut *self.0.lock();
         if let Some(first) = current.get(&id).or_else(|| previous.get(&id))
             && first.arrived.elapsed() < ttl
@@ -57,7 +57,7 @@ mod tests {
     const TTL: Duration = Duration::from_hours(1);
 
     fn observe(history: &History, number: usize) -> ShadowOutcome {
-        let id = RecordId::from_bytes((number as u128).to_be_bytes());
+        let id = OperationId::from_bytes((number as u128).to_be_bytes());
         history.observe(id, Fingerprint::from_parts([0; 32], Recipe::default()), TTL)
     }
 

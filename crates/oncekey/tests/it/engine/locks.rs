@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use oncekey::engine::{Call, Engine, ExecutionMode};
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_core::policy::{OnUnknown, Policy, Timing};
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{OperationLocks, QueuedRequest, StoreHandle};
@@ -24,7 +24,7 @@ use crate::engine::upstream::{Behavior, Upstream};
 
 #[derive(Clone, Default)]
 struct MemoryLocks {
-    held: Arc<Mutex<HashMap<RecordId, Lock>>>,
+    held: Arc<Mutex<HashMap<OperationId, Lock>>>,
     unlocked: Arc<Notify>,
     loses_unlocks: bool,
     unlock_delay: Option<Duration>,
@@ -38,11 +38,11 @@ struct Lock {
 
 #[async_trait]
 impl OperationLocks for MemoryLocks {
-    async fn lock(&self, id: RecordId, value: &[u8], ttl: Duration) {
+    async fn lock(&self, id: OperationId, value: &[u8], ttl: Duration) {
         self.held.lock().insert(id, Lock { value: value.to_vec(), expires: Instant::now() + ttl });
     }
 
-    async fn unlock(&self, id: RecordId, _: &[u8]) {
+    async fn unlock(&self, id: OperationId, _: &[u8]) {
         if let Some(delay) = self.unlock_delay {
             sleep(delay).await;
         }
@@ -52,11 +52,11 @@ impl OperationLocks for MemoryLocks {
         }
     }
 
-    async fn get(&self, id: RecordId) -> Option<Vec<u8>> {
+    async fn get(&self, id: OperationId) -> Option<Vec<u8>> {
         self.held.lock().get(&id).filter(|lock| lock.expires > Instant::now()).map(|lock| lock.value.clone())
     }
 
-    fn watch_unlock(&self, _: RecordId) -> BoxFuture<'static, ()> {
+    fn watch_unlock(&self, _: OperationId) -> BoxFuture<'static, ()> {
         Box::pin(Arc::clone(&self.unlocked).notified_owned())
     }
 }

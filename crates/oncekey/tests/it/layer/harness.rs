@@ -17,7 +17,7 @@ use oncekey::{
     Routes, ScopeExtractor,
 };
 use oncekey_core::policy::Policy;
-use oncekey_core::{Identity, Key, Namespace, RecordId, Scope, State};
+use oncekey_core::{Identity, Key, Namespace, OperationId, Scope, State};
 use oncekey_store::{ManualClock, MemoryStore, Store};
 use oncekey_testkit::store::{FaultyStore, START};
 use parking_lot::Mutex;
@@ -315,7 +315,7 @@ pub(crate) fn order(key: &str) -> Request<TestBody> {
 }
 
 /// Returns the operation ID for `key` in account `acc-1`.
-pub(crate) fn id(key: &str) -> RecordId {
+pub(crate) fn id(key: &str) -> OperationId {
     let key = Key::from_decoded(key).unwrap();
     Identity::new(Namespace::default(), Scope::new("header:X-Account-Id", "acc-1").unwrap(), key).id()
 }

@@ -14,7 +14,7 @@ use http::StatusCode;
 use oncekey::engine::{Call, CallResult, Engine, ExecutionMode, Handler as _, Settings};
 use oncekey_core::policy::{OnUnknown, Policy, Timing};
 use oncekey_core::record::Origin;
-use oncekey_core::{Namespace, Recipe, RecordId};
+use oncekey_core::{Namespace, OperationId, Recipe};
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, Clock as _, Filter, FullRecord, ManualClock, MemoryStore, QueueEntry,
@@ -138,14 +138,14 @@ impl<'a> Cluster<'a> {
             self.run_store_calls();
         }
         let own_connection = Arc::clone(&connection);
-        let resume = move |reserved: &ReservedOperation| {
+        let rebuild = move |reserved: &ReservedOperation| {
             let key = key_of(reserved.snapshot.record.identity.id());
             let body = reserved.snapshot.record.fingerprint.digest()[0];
             Ok(new_call(&own_connection, Request { key, body, queued: Some(reserved.request.clone()) }))
         };
         let engine = runtime.block_on(async {
             let engine = starting.await.expect("join task").expect("start engine");
-            engine.spawn_workers(WORKERS, Arc::new(resume));
+            engine.spawn_workers(WORKERS, Arc::new(rebuild));
             engine
         });
         Node { engine, connection, runtime }
@@ -380,7 +380,7 @@ impl<'a> Cluster<'a> {
         self.apply(node, &ids, &AdminCommand { filter: Some(filter), ..samples::command(AdminAction::Purge) });
     }
 
-    fn apply(&self, node: usize, ids: &[RecordId], command: &AdminCommand) {
+    fn apply(&self, node: usize, ids: &[OperationId], command: &AdminCommand) {
         let store = self.store(node);
         let results = self.backend.call(store.apply(ids, command)).expect("apply");
         for (key, result) in ids.iter().copied().map(key_of).zip(results) {
@@ -424,7 +424,7 @@ impl<'a> Cluster<'a> {
 
     /// Returns a queued request as a worker would receive it. To leave the operation unreserved, this
     /// reserves a copy of it in another store.
-    async fn read_request(&self, node: usize, id: RecordId) -> Option<QueuedRequest> {
+    async fn read_request(&self, node: usize, id: OperationId) -> Option<QueuedRequest> {
         let store = self.store(node);
         let record = store.backend().get(id).await.ok()??.record;
         let queued = Some(QueueEntry { due: None, ..store.backend().queue_entry(id).await.ok()?? });

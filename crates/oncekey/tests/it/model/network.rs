@@ -14,7 +14,7 @@ use oncekey::ResponseBody;
 use oncekey::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{
-    Cause, Event, Fingerprint, OwnerId, Recipe, RecordId, RecordedResponse, Scope, State, Timestamp, Token,
+    Cause, Event, Fingerprint, OperationId, OwnerId, Recipe, RecordedResponse, Scope, State, Timestamp, Token,
     claim_header,
 };
 use oncekey_store::{
@@ -108,8 +108,8 @@ impl Network {
     }
 }
 
-pub(crate) fn key_of(id: RecordId) -> Key {
-    static KEYS: LazyLock<BTreeMap<RecordId, Key>> =
+pub(crate) fn key_of(id: OperationId) -> Key {
+    static KEYS: LazyLock<BTreeMap<OperationId, Key>> =
         LazyLock::new(|| Key::all().map(|key| (key.identity().id(), key)).collect());
     KEYS[&id]
 }
@@ -301,7 +301,7 @@ impl Store for Connection {
         .await
     }
 
-    async fn finish(&self, id: RecordId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
+    async fn finish(&self, id: OperationId, token: Token, outcome: Outcome) -> Result<WriteResult, StoreError> {
         self.send(self.next_fault(), |store, network| async move {
             let result = store.finish(id, token, outcome.clone()).await?;
             if let WriteResult::Written { .. } = result {
@@ -312,11 +312,11 @@ impl Store for Connection {
         .await
     }
 
-    async fn get(&self, id: RecordId) -> Result<Option<RecordSnapshot>, StoreError> {
+    async fn get(&self, id: OperationId) -> Result<Option<RecordSnapshot>, StoreError> {
         self.send(self.next_fault(), |store, _| async move { store.get(id).await }).await
     }
 
-    async fn get_many(&self, ids: &[RecordId]) -> Result<Vec<RecordSnapshot>, StoreError> {
+    async fn get_many(&self, ids: &[OperationId]) -> Result<Vec<RecordSnapshot>, StoreError> {
         let ids = ids.to_vec();
         self.send(None, |store, _| async move { store.get_many(&ids).await }).await
     }
@@ -336,7 +336,7 @@ impl Store for Connection {
         Ok(SweepStats::default())
     }
 
-    async fn add_replays(&self, _: &[(RecordId, u32)]) -> Result<(), StoreError> {
+    async fn add_replays(&self, _: &[(OperationId, u32)]) -> Result<(), StoreError> {
         Ok(())
     }
 
@@ -367,7 +367,7 @@ impl Store for Connection {
         Ok(0)
     }
 
-    async fn reschedule(&self, id: RecordId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
+    async fn reschedule(&self, id: OperationId, token: Token, schedule: RetrySchedule) -> Result<bool, StoreError> {
         self.send(self.next_fault(), |store, network| async move {
             let is_queued = store.reschedule(id, token, schedule).await?;
             if is_queued {
@@ -378,7 +378,7 @@ impl Store for Connection {
         .await
     }
 
-    async fn queue_entry(&self, id: RecordId) -> Result<Option<QueueEntry>, StoreError> {
+    async fn queue_entry(&self, id: OperationId) -> Result<Option<QueueEntry>, StoreError> {
         self.send(None, |store, _| async move { store.backend().queue_entry(id).await }).await
     }
 

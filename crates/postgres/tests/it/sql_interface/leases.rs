@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::HeaderMap;
-use oncekey_core::{Cause, RecordId, RecordedResponse, State};
+use oncekey_core::{Cause, OperationId, RecordedResponse, State};
 use oncekey_store::encryption::PlaintextPolicy;
 use oncekey_store::{ActionResult, Filter, Resolution, StoreHandle};
 use oncekey_testkit::store::{Actions as _, samples};
@@ -384,7 +384,7 @@ async fn sweep_and_stats_follow_the_lease() {
 }
 
 /// Returns the ID of the only record in the store.
-pub(super) async fn only_id(store: &StoreHandle) -> RecordId {
+pub(super) async fn only_id(store: &StoreHandle) -> OperationId {
     store.list(&Filter::default(), None, 1).await.expect("list").records[0].record.identity.id()
 }
 

@@ -3,7 +3,7 @@
 //! A batch is one SQLite transaction that many store calls share.
 
 use foldhash::HashSet;
-use oncekey_core::{RecordId, Timestamp};
+use oncekey_core::{OperationId, Timestamp};
 use oncekey_store::{Clock, StoreError};
 use rusqlite::Connection;
 use tokio::sync::oneshot;
@@ -15,7 +15,7 @@ pub(super) struct Transaction<'a> {
     connection: &'a Connection,
     clock: &'a dyn Clock,
     /// The records that the batch has written. `None` stands for changes to any other rows.
-    written: HashSet<Option<RecordId>>,
+    written: HashSet<Option<OperationId>>,
 }
 
 impl<'a> Transaction<'a> {
@@ -29,7 +29,7 @@ impl<'a> Transaction<'a> {
     }
 
     /// Returns `true` if this batch cannot have changed the record, so reads see only committed data.
-    fn is_unmodified(&self, id: RecordId) -> bool {
+    fn is_unmodified(&self, id: OperationId) -> bool {
         !self.written.contains(&None) && !self.written.contains(&Some(id))
     }
 }
@@ -51,7 +51,7 @@ pub(super) trait Job: Send {
 pub(super) struct PendingJob<T, F> {
     operation: F,
     /// The affected record, if there is exactly one.
-    id: Option<RecordId>,
+    id: Option<OperationId>,
     size: usize,
     result: Option<Result<T, Error>>,
     reply: Option<oneshot::Sender<Result<T, StoreError>>>,
@@ -59,7 +59,7 @@ pub(super) struct PendingJob<T, F> {
 
 impl<T, F> PendingJob<T, F> {
     pub(super) fn new(
-        id: Option<RecordId>,
+        id: Option<OperationId>,
         size: usize,
         operation: F,
         reply: oneshot::Sender<Result<T, StoreError>>,

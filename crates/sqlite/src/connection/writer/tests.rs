@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use oncekey_core::{RecordId, Timestamp};
+use oncekey_core::{OperationId, Timestamp};
 use oncekey_store::{Claim, ClaimResult, ManualClock, StoreError, WriteResult};
 use oncekey_testkit::store::{START, existing_record, granted, samples, written};
 use rusqlite::Connection;
@@ -55,7 +55,7 @@ fn runner(max_pages: Option<u32>) -> (TempDir, BatchRunner) {
 }
 
 fn job<T: Send + 'static>(
-    id: Option<RecordId>,
+    id: Option<OperationId>,
     operation: impl Fn(&Connection, Timestamp) -> Result<T, Error> + Send + 'static,
 ) -> (Box<dyn Job>, Reply<T>) {
     let (sender, reply) = oneshot::channel();

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use oncekey_core::{Event, RecordId, State};
+use oncekey_core::{Event, OperationId, State};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, Claim, Expected, ExpectedRecord,
     Filter, MAX_ADMIN_BATCH, Outcome, Resolution, StoreError, Update,
@@ -18,7 +18,7 @@ fn resolve_as_completed() -> Resolution {
 }
 
 /// Resolves a record a second later, as an operator who names its ID does. Also checks the prediction.
-async fn resolve_by_id(fixture: &Fixture, id: RecordId, resolution: Resolution) -> ActionResult {
+async fn resolve_by_id(fixture: &Fixture, id: OperationId, resolution: Resolution) -> ActionResult {
     fixture.clock.advance(Duration::from_secs(1));
     let command = AdminCommand { may_correct: true, ..samples::command(AdminAction::Resolve(resolution)) };
     let predicted = fixture.other.predict(id, &command).await.expect("predict");
@@ -27,7 +27,7 @@ async fn resolve_by_id(fixture: &Fixture, id: RecordId, resolution: Resolution) 
 }
 
 /// Ends a transactional attempt on the key `k`, whose record must be absent or expired.
-async fn finish_transactional(fixture: &Fixture, outcome: Outcome) -> RecordId {
+async fn finish_transactional(fixture: &Fixture, outcome: Outcome) -> OperationId {
     let identity = samples::identity("acc-1", "k");
     let old = fixture.get(&identity).await.map(|found| found.record);
     let replaces = old.map(|old| ExpectedRecord { token: old.token, state: old.state, expired: true });
@@ -364,7 +364,7 @@ pub async fn reclaim_of_purged_record_is_first_attempt(fixture: Fixture) {
 }
 
 /// Asks the backend to delete a record. Returns whether it did, after checking that the audit log agrees.
-async fn delete(fixture: &Fixture, id: RecordId, expected: Expected) -> bool {
+async fn delete(fixture: &Fixture, id: OperationId, expected: Expected) -> bool {
     let change = AuditChange::Sweep { deleted: 1, marked_unknown: 0 };
     let audit = Some(AuditEntry { at: fixture.now(), operator: samples::operator("delete"), change });
     let applied =

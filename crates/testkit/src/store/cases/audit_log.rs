@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::{RecordId, State};
+use oncekey_core::{OperationId, State};
 use oncekey_store::{
     AUDIT_RETENTION, ActionResult, AdminAction, AdminCommand, AuditChange, AuditEntry, AuditFilter, AuditSubject,
     Cursor, Filter, Resolution, SweepStats,
@@ -25,11 +25,11 @@ fn subject(scope: &str, key: &str) -> AuditSubject {
     }
 }
 
-async fn create_unknown(fixture: &Fixture, scope: &str, key: &str) -> RecordId {
+async fn create_unknown(fixture: &Fixture, scope: &str, key: &str) -> OperationId {
     fixture.finished(scope, key, samples::unknown()).await.identity.id()
 }
 
-async fn apply(fixture: &Fixture, id: RecordId, action: AdminAction) -> ActionResult {
+async fn apply(fixture: &Fixture, id: OperationId, action: AdminAction) -> ActionResult {
     fixture.store.apply(&[id], &samples::command(action)).await.expect("apply command")[0]
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use oncekey_core::{RecordId, State};
+use oncekey_core::{OperationId, State};
 use oncekey_store::Resolution;
 use oncekey_testkit::store::{Actions as _, Fault, Op, samples};
 use serde_json::{Value, json};
@@ -21,7 +21,7 @@ fn response_file(body: &str) -> NamedTempFile {
 }
 
 /// The JSON output for a change that matched one record.
-fn expected_json(changed: u32, id: RecordId, retry: &str) -> Value {
+fn expected_json(changed: u32, id: OperationId, retry: &str) -> Value {
     json!({"matched": 1, "changed": changed, "ids": [id.to_string()], "has_more": false, "retry_message": retry})
 }
 
