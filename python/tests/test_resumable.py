@@ -151,7 +151,7 @@ def test_unknown_outcome_of_an_at_most_once_attempt_is_not_resumed(route: Route)
     """The route has changed its mode since the first request, whose handler may not have been safe to repeat."""
     key = unique()
     route.post(key, "return 502")
-    route.database.execute("UPDATE oncekey.idempotency_keys SET series = NULL WHERE idempotency_key = %s", key)
+    route.database.execute("UPDATE oncekey.idempotency_keys SET first_token = NULL WHERE idempotency_key = %s", key)
     assert problem(route.post(key, "return 502")) == (504, "outcome-unknown")
 
 

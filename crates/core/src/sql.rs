@@ -2,6 +2,17 @@
 //!
 //! The PostgreSQL store and the Python package both install this schema and run their own I/O.
 //! Statements are written for the default schema, and [`Schema::qualify`] adapts them to another.
+//!
+//! # Conventions of the functions
+//!
+//! - Applications may call those whose names have no leading underscore. `docs/reference/sql.md` describes them.
+//!   The others are internal, although the Python package calls some.
+//! - A function that a client calls runs with its owner's privileges, so its search path has no schema that another
+//!   role can write to. It disables sequential scans, because a plan that was cached while the table was small would
+//!   scan it forever. Its helpers run with their caller's privileges and settings, so granting them gives nothing away.
+//! - Calls between functions have the exact argument types, so that no overload could be a better match.
+//! - PL/pgSQL prepares each operator and each call again in every transaction, which costs more than evaluating them.
+//!   `_claim_new` and `_complete_raw` serve a first request with as few as possible.
 
 use std::borrow::Cow;
 use std::fmt::{self, Write as _};
@@ -10,8 +21,20 @@ use std::str::FromStr;
 /// The schema version that this release needs. It also works with a later one, unless that declares it too old.
 pub const VERSION: u32 = version_after(UPGRADES);
 
-/// The version that `tables.sql` and `functions.sql` create. Earlier ones belong to development builds and are refused.
-pub const FIRST_VERSION: u32 = 14;
+/// The version that [`OBJECTS`] has.
+const FIRST_VERSION: u32 = 1;
+
+/// The statements that create the first version.
+const OBJECTS: [&str; 8] = [
+    include_str!("sql/tables.sql"),
+    include_str!("sql/functions/common.sql"),
+    include_str!("sql/functions/responses.sql"),
+    include_str!("sql/functions/claims.sql"),
+    include_str!("sql/functions/outcomes.sql"),
+    include_str!("sql/functions/resumable.sql"),
+    include_str!("sql/functions/unknown.sql"),
+    include_str!("sql/functions/maintenance.sql"),
+];
 
 /// The changes since the first version, in order.
 const UPGRADES: &[Upgrade] = &[];
@@ -71,9 +94,8 @@ impl Schema {
     ///
     /// Concurrent runs are safe. It changes nothing and fails with SQLSTATE 55000 if:
     ///
-    /// - another role, which is no superuser, owns the schema or can create functions in it;
-    /// - the schema no longer supports [`VERSION`], or cannot be upgraded;
-    /// - another schema has a development build's records, which would be ignored.
+    /// - another role, which is no superuser, owns the schema or can create functions in it, or
+    /// - the schema no longer supports [`VERSION`].
     pub fn install_statement(&self) -> String {
         self.install_statement_with(UPGRADES)
     }
@@ -96,7 +118,7 @@ impl Schema {
             .replace("{VERSION}", &version_after(upgrades).to_string())
             .replace("{UNTRUSTED_OWNER}", &self.untrusted_role_query(OWNERS, "true"))
             .replace("{UNTRUSTED_CREATOR}", &self.untrusted_role_query(CREATORS, "true"))
-            .replace("{OBJECTS}", concat!(include_str!("sql/tables.sql"), "\n", include_str!("sql/functions.sql")))
+            .replace("{OBJECTS}", &OBJECTS.join("\n"))
             .replace("{UPGRADES}", &steps);
         self.qualify(&statement).into_owned()
     }

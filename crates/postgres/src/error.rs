@@ -51,13 +51,6 @@ pub enum SchemaError {
         /// The version of this build.
         known: u32,
     },
-    /// A development build created the tables in a format that cannot be upgraded. They are not
-    /// modified.
-    #[error(
-        "schema {0} has records in an older format that cannot be upgraded; keep using the build that created \
-         them until they are no longer needed, then drop its tables, or use another database"
-    )]
-    Unsupported(String),
     /// The schema is missing, or needs an upgrade.
     #[error("schema version {found} is older than the required version {known}; run `oncekey migrate`")]
     Older {

@@ -3,7 +3,7 @@
 pub(crate) mod functions;
 pub(crate) mod preflight;
 
-use oncekey_core::sql::{FIRST_VERSION, VERSION};
+use oncekey_core::sql::VERSION;
 use oncekey_store::StoreError;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
@@ -18,7 +18,6 @@ const TABLES: [&str; 4] = ["idempotency_keys", "idempotency_nodes", "idempotency
 /// Describes what the database has in place of schema `$1`, whose tables are `$2`:
 ///
 /// - whether the role can use the schema, or NULL if it is not installed;
-/// - any schema in a format from before `schema_version` existed;
 /// - any table in the schema that has one of our names.
 ///
 /// It reads only the catalog, so it also finds tables that the role cannot use.
@@ -26,8 +25,6 @@ const SURVEY: &str = "\
     WITH tables AS (SELECT relname, relnamespace, nspname FROM pg_class JOIN pg_namespace AS n ON n.oid = relnamespace \
         WHERE relname = 'oncekey_schema' OR relname = ANY ($2)) \
     SELECT (SELECT has_schema_privilege(relnamespace, 'USAGE') FROM tables WHERE relname = 'oncekey_schema' AND nspname = $1), \
-        (SELECT min(nspname::text) FROM tables WHERE relname = 'oncekey_schema' \
-            AND NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = relnamespace AND proname = 'schema_version')), \
         (SELECT min(relname::text) FROM tables WHERE nspname = $1)";
 
 /// Identifies the cluster, database and table. By default, every role can run this query.
@@ -62,7 +59,7 @@ pub fn migration_sql(options: &PostgresOptions) -> String {
 /// # Errors
 ///
 /// Returns `Misconfigured` with a [`SchemaError`], and changes nothing, if another program uses one
-/// of the table names, the database has records in another format, the schema belongs to a role
+/// of the table names, a later version has ended support for this one, the schema belongs to a role
 /// that is no superuser, or the role cannot create or use the schema.
 pub async fn migrate(options: &PostgresOptions) -> Result<MigrationReport, StoreError> {
     let server = Server::new(options.clone()).map_err(PgError::into_open_error)?;
@@ -99,17 +96,14 @@ async fn current_version(session: &Session) -> Result<u32, PgError> {
     let schema = session.server().options().schema.to_string();
     let rows = session.read(SURVEY, &[(&schema, Type::TEXT), (&&TABLES[..], Type::TEXT_ARRAY)]).await?;
     let row = rows.first().ok_or(PgError::Other("schema query returned no rows"))?;
-    let error = match (row.try_get(0)?, row.try_get(1)?, row.try_get::<_, Option<&str>>(2)?) {
-        (Some(true), ..) => match stored_version(session, "version").await? {
-            ..FIRST_VERSION => SchemaError::Unsupported(schema),
+    let error = match (row.try_get(0)?, row.try_get::<_, Option<&str>>(1)?) {
+        (Some(true), _) => match stored_version(session, "version").await? {
             found if stored_version(session, "oldest_supported_version").await? <= VERSION => return Ok(found),
             found => SchemaError::Newer { found, known: VERSION },
         },
-        (Some(false), ..) => SchemaError::Inaccessible(schema),
-        // Starting with an empty store would execute those operations again.
-        (None, Some(outdated), _) => SchemaError::Unsupported(outdated),
-        (None, None, Some(table)) => SchemaError::Foreign(format!("{schema}.{table}")),
-        (None, None, None) => return Ok(0),
+        (Some(false), _) => SchemaError::Inaccessible(schema),
+        (None, Some(table)) => SchemaError::Foreign(format!("{schema}.{table}")),
+        (None, None) => return Ok(0),
     };
     Err(PgError::Schema(error))
 }

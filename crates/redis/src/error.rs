@@ -69,16 +69,6 @@ pub enum Error {
     /// The servers changed during a scan, so it could miss records.
     #[error("Redis restarted, failed over or moved a slot while its records were being listed; start again")]
     ScanInterrupted,
-    /// The store was written with an earlier layout version.
-    #[error(
-        "the keys with the prefix `{prefix}` were written by an earlier version of oncekey and cannot be \
-         upgraded; keep using that version until their records are no longer needed, then delete the keys \
-         `{{{prefix}:*` or set another `prefix`"
-    )]
-    OlderLayout {
-        /// The key prefix.
-        prefix: String,
-    },
     /// The store was written with a later layout version, which declared this one too old.
     #[error(
         "the store has layout {found}, which no longer supports layout {supported}; use the oncekey version \
@@ -179,7 +169,7 @@ impl From<Error> for StoreError {
             Error::Rejected { code, .. } if matches!(code.as_str(), "NOAUTH" | "WRONGPASS" | "NOPERM" | "NOPROTO") => {
                 Self::Misconfigured(error.into())
             }
-            Error::OlderLayout { .. } | Error::NewerLayout { .. } | Error::TopologyMismatch { .. } | Error::Tls(_) => {
+            Error::NewerLayout { .. } | Error::TopologyMismatch { .. } | Error::Tls(_) => {
                 Self::Misconfigured(error.into())
             }
             Error::Corrupt { .. } => Self::Corrupt(error.into()),

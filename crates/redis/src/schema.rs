@@ -13,11 +13,11 @@ use crate::RedisOptions;
 use crate::connection::value::Value;
 use crate::connection::{Call, RedisClient};
 use crate::error::Error;
-use crate::keys::{BUCKETS, SHARED_BUCKET};
+use crate::keys::SHARED_BUCKET;
 use crate::scripts::SET_COPY_MARKER;
 
 /// The layout version of this build.
-const LAYOUT_VERSION: u32 = 6;
+const LAYOUT_VERSION: u32 = 1;
 
 const LAYOUT_KEY: &str = "layout";
 
@@ -44,7 +44,7 @@ pub struct MigrationReport {
 
 /// Writes the layout version of a new store. Safe to repeat and to run concurrently.
 ///
-/// Returns `Misconfigured` if the store has an earlier layout, or a later one that no longer supports this one.
+/// Returns `Misconfigured` if the store has a later layout that no longer supports this one.
 pub async fn migrate(options: RedisOptions) -> Result<MigrationReport, StoreError> {
     let client = RedisClient::new(options)?;
     let from = check(&client).await?;
@@ -63,10 +63,8 @@ pub async fn migrate(options: RedisOptions) -> Result<MigrationReport, StoreErro
 /// Fails unless this build can read the store's records. Returns the layout version, or 0 if there is
 /// no marker, as in a new store or after a flush.
 pub(crate) async fn check(client: &RedisClient) -> Result<u32, Error> {
-    let older = || Error::OlderLayout { prefix: client.keys().prefix().to_owned() };
     let version = match read_number(client, LAYOUT_KEY).await? {
         None => 0,
-        Some(found) if found < i64::from(LAYOUT_VERSION) => return Err(older()),
         Some(found) if read_number(client, OLDEST_SUPPORTED_KEY).await? > Some(LAYOUT_VERSION.into()) => {
             return Err(Error::NewerLayout { found, supported: LAYOUT_VERSION });
         }
@@ -76,7 +74,7 @@ pub(crate) async fn check(client: &RedisClient) -> Result<u32, Error> {
     if buckets.is_some_and(|buckets| buckets != i64::from(client.keys().buckets().end)) {
         return Err(Error::TopologyMismatch { created_as_cluster: !client.options().is_cluster() });
     }
-    if has_older_records(client).await? { Err(older()) } else { Ok(version) }
+    Ok(version)
 }
 
 async fn read_number(client: &RedisClient, name: &str) -> Result<Option<i64>, Error> {
@@ -84,20 +82,6 @@ async fn read_number(client: &RedisClient, name: &str) -> Result<Option<i64>, Er
         Value::Nil => Ok(None),
         found => found.number().map(Some),
     }
-}
-
-/// Looks for records of an earlier layout, which may have been written without a marker. Those layouts
-/// always had 64 buckets, each with an index of all records named `claims`.
-async fn has_older_records(client: &RedisClient) -> Result<bool, Error> {
-    let keys = client.keys();
-    let exists =
-        |bucket| Call::plain(bucket % keys.buckets().end, redis::cmd("EXISTS")).arg(keys.index(bucket, "claims"));
-    for reply in client.run_all((0..BUCKETS).map(exists)).await {
-        if reply?.count()? > 0 {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }
 
 /// Writes the marker again if Redis has lost its data. Without the marker, a build with another layout

@@ -25,18 +25,6 @@ pub enum SchemaError {
         /// The schema version of this build.
         supported: u32,
     },
-    /// A development build created the database in a format that cannot be upgraded. It is not
-    /// modified.
-    #[error(
-        "{path} has schema version {found}, which a development build created and which cannot be upgraded; keep \
-         using that build until its records are no longer needed, then start with a new file"
-    )]
-    Unsupported {
-        /// The database file.
-        path: PathBuf,
-        /// The database's schema version.
-        found: u32,
-    },
     /// The schema is missing.
     #[error("{path} has schema version {found}, but this version requires {supported}; run `oncekey migrate`")]
     Older {

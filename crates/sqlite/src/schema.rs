@@ -12,8 +12,8 @@ use crate::error::{Error, SchemaError};
 /// `PRAGMA application_id` of an oncekey database: "okey".
 const APPLICATION_ID: i64 = 0x6f6b_6579;
 
-/// The schema version. Versions 1 to 9 belong to development builds and are refused.
-pub(crate) const VERSION: u32 = 10;
+/// The schema version.
+pub(crate) const VERSION: u32 = 1;
 
 /// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,14 +87,11 @@ fn read_version(connection: &Connection, database: &DatabaseFile) -> Result<u32,
         return Err(foreign().into());
     }
     let found = u32::try_from(found).map_err(|_| foreign())?;
-    let path = database.path.clone();
-    match found {
-        0 | VERSION => Ok(found),
-        _ if found > VERSION => {
-            let select = "SELECT oldest_supported_version <= ?1 FROM compatibility";
-            let is_supported = connection.query_row(select, [VERSION], |row| row.get(0))?;
-            if is_supported { Ok(found) } else { Err(SchemaError::Newer { path, found, supported: VERSION }.into()) }
+    if found > VERSION {
+        let select = "SELECT oldest_supported_version <= ?1 FROM compatibility";
+        if !connection.query_row(select, [VERSION], |row| row.get::<_, bool>(0))? {
+            return Err(SchemaError::Newer { path: database.path.clone(), found, supported: VERSION }.into());
         }
-        _ => Err(SchemaError::Unsupported { path, found }.into()),
     }
+    Ok(found)
 }

@@ -32,12 +32,12 @@ class Claim:
     is_granted: bool = False
     unanswered: int = 0  # The calls that may have made the claim, or may still make it.
     is_given_up: bool = False
-    series: str | None = None  # The token of a resumable operation's first attempt.
+    first_token: str | None = None  # The token of a resumable operation's first attempt.
 
     @property
     def is_takeover(self) -> bool:
         """Whether an earlier attempt may have taken effect."""
-        return self.series is not None and self.series.replace("-", "") != self.token
+        return self.first_token is not None and self.first_token.replace("-", "") != self.token
 
 
 class AtMostOnceExecution(Execution):
@@ -124,7 +124,7 @@ class AtMostOnceExecution(Execution):
         operation_id, token = claim.identity.operation_id, claim.token
         functions, settings = self.store.functions, self.settings
         # A resumable attempt that fails may well have been overtaken by the next one.
-        must_be_current = decision.outcome != "released" and claim.series is None
+        must_be_current = decision.outcome != "released" and claim.first_token is None
 
         async def write(connection: Connection) -> bool:
             if response is None or decision.outcome != "completed":

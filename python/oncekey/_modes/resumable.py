@@ -17,7 +17,7 @@ class ResumableExecution(AtMostOnceExecution):
         found = await super()._send_claim(connection, claim)
         if found.result == "unknown":
             found = await self.store.functions.resume(connection, claim.identity, self.settings, claim.token)
-        claim.series = found.series
+        claim.first_token = found.first_token
         return found
 
     async def _wait_for_outcome(self, found: Found, has_client_left: Callable[[], bool]) -> Found:
@@ -27,14 +27,16 @@ class ResumableExecution(AtMostOnceExecution):
 
     def _record(self, claim: Claim, decision: Decision, response: Response | None) -> Write:
         """Any attempt's success counts. Otherwise a slow handler with an impatient client would never finish."""
-        if response is None or claim.series is None or not decision.is_conclusive:
+        if response is None or claim.first_token is None or not decision.is_conclusive:
             return super()._record(claim, decision, response)
-        series, fingerprint = claim.series, claim.identity.fingerprint
+        first_token, fingerprint = claim.first_token, claim.identity.fingerprint
         identity = replace(claim.identity, fingerprint_with=lambda _: fingerprint)  # The write must not keep the body.
         functions, settings = self.store.functions, self.settings
 
         async def write(connection: Connection) -> bool:
-            if not await functions.complete_series(connection, identity.operation_id, response, settings, series):
+            if not await functions.complete_any_attempt(
+                connection, identity.operation_id, response, settings, first_token
+            ):
                 # It is normal for an overlapping attempt to have come to the same result first.
                 recorded = (await functions.lookup(connection, identity)).response
                 if recorded is None or (recorded.status < 400) != (response.status < 400):

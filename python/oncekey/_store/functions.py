@@ -1,4 +1,4 @@
-"""Calls of oncekey's SQL functions, which `docs/reference/sql.md` describes.
+"""Calls of oncekey's SQL functions, which are in `crates/core/src/sql/functions`.
 
 JSON and UUIDs travel as text, so that the application's own type adapters do not apply to them.
 """
@@ -19,29 +19,29 @@ from oncekey._options import Mode, Settings
 
 # The settings are part of the text, so that no request spends time on encoding them.
 _CLAIM_ARGUMENTS = "%s, %s, %s, {ttl}, '{namespace}', %s, %s, %s, %s, {idle_timeout}, {lease}, {token}, {unknown_ttl}"
-_CLAIM_NEW = f"SELECT oncekey.claim_new({_CLAIM_ARGUMENTS})"
+_CLAIM_NEW = f"SELECT oncekey._claim_new({_CLAIM_ARGUMENTS})"
 _CLAIM = (
-    "SELECT result, status, headers::text, body, claim_age_seconds, lease_left_seconds, series::text, "
+    "SELECT result, status, headers::text, body, claim_age_seconds, lease_left_seconds, first_token::text, "
     "result = 'completed' AND current_setting('synchronous_standby_names') <> '' "
     f"FROM oncekey.claim({_CLAIM_ARGUMENTS}, {{resumable}})"
 )
-_COMPLETE = "SELECT oncekey.complete_raw(%s::text::uuid, NULL, %s, %s, %s)"
-_COMPLETE_LEASE = "SELECT oncekey.complete_raw(%s::text::uuid, %s::text::uuid, %s, %s, %s)"
-_COMPLETE_SERIES = "SELECT oncekey.complete_series(%s::text::uuid, %s::text::uuid, %s, %s, %s)"
+_COMPLETE = "SELECT oncekey._complete_raw(%s::text::uuid, NULL, %s, %s, %s)"
+_COMPLETE_LEASE = "SELECT oncekey._complete_raw(%s::text::uuid, %s::text::uuid, %s, %s, %s)"
+_COMPLETE_ANY_ATTEMPT = "SELECT oncekey._complete_any_attempt(%s::text::uuid, %s::text::uuid, %s, %s, %s)"
 _LOOKUP = (
     "SELECT result, status, headers::text, body, claim_age_seconds, lease_left_seconds, "
     "CASE WHEN result = 'completed' THEN oncekey.confirm() END "
-    "FROM oncekey.lookup(%s::text::uuid, %s::bytea)"
+    "FROM oncekey._lookup(%s::text::uuid, %s::bytea)"
 )
 _RESUME = (
-    "SELECT result, series::text "
-    "FROM oncekey.resume(%s::text::uuid, %s::bytea, %s::interval, %s::text::uuid, %s::interval)"
+    "SELECT result, first_token::text "
+    "FROM oncekey._resume(%s::text::uuid, %s::bytea, %s::interval, %s::text::uuid, %s::interval)"
 )
-_REPORT_UNKNOWN = "SELECT json_agg(reported)::text FROM oncekey.report_unknown(%s::text, %s::integer) AS reported"
+_REPORT_UNKNOWN = "SELECT json_agg(reported)::text FROM oncekey._report_unknown(%s::text, %s::integer) AS reported"
 _FINISH = "SELECT oncekey.finish(%s::text, %s::text, %s::integer, %s::text::jsonb, %s::bytea, %s::text)"
 _STATS = (
     "SELECT open_claims, completed_records, failed_records, unknown_records, oldest_claim_age_seconds, size_bytes, "
-    "sweep_lag_seconds FROM oncekey.stats(%s::text)"
+    "sweep_lag_seconds FROM oncekey._stats(%s::text)"
 )
 
 _MAX_LABEL_LENGTH = 1024
@@ -90,7 +90,7 @@ class Found:
     claim_age: float | None = None
     lease_left: float | None = None
     # What the attempts of a resumable operation share, if the result is `claimed`.
-    series: str | None = None
+    first_token: str | None = None
     # Whether a failover could still undo the completed operation, until a transaction has confirmed it.
     is_unconfirmed: bool = False
 
@@ -139,9 +139,9 @@ class Functions:
                 return Found("claimed")
         while True:
             row = await self._fetch(connection, claim, _claim_parameters(identity, token))
-            result, status, headers, body, claim_age, lease_left, series, is_unconfirmed = row
+            result, status, headers, body, claim_age, lease_left, first_token, is_unconfirmed = row
             if result != "key_reused" or not await self._adopt_recipe(connection, identity):
-                return Found(result, _decode(status, headers, body), claim_age, lease_left, series, is_unconfirmed)
+                return Found(result, _decode(status, headers, body), claim_age, lease_left, first_token, is_unconfirmed)
 
     async def lookup(self, connection: Connection, identity: Identity) -> Found:
         """Reads the state of a key. If it is completed, the commit waits for the synchronous standbys."""
@@ -153,7 +153,7 @@ class Functions:
 
     async def _adopt_recipe(self, connection: Connection, identity: Identity) -> bool:
         """Fingerprints the request like the first one, if the settings have changed since (protocol rule F9)."""
-        (recipe,) = await self._call(connection, "SELECT oncekey.recipe(%s::text::uuid)", identity.operation_id)
+        (recipe,) = await self._call(connection, "SELECT oncekey._recipe(%s::text::uuid)", identity.operation_id)
         if recipe in (None, identity.recipe):
             return False
         identity.fingerprint = identity.fingerprint_with(recipe)
@@ -163,12 +163,12 @@ class Functions:
     async def resume(self, connection: Connection, identity: Identity, settings: Settings, token: str) -> Found:
         """Claims a resumable operation that an earlier attempt has left open."""
         parameters = (identity.operation_id, identity.fingerprint, settings.lease, token, settings.retry_window)
-        result, series = await self._call(connection, _RESUME, *parameters)
-        return Found(result, series=series)
+        result, first_token = await self._call(connection, _RESUME, *parameters)
+        return Found(result, first_token=first_token)
 
     async def abandon(self, connection: Connection, operation_id: str, token: str) -> bool:
         """Undoes a claim under which nothing has run. Returns False if the call must be repeated."""
-        statement = "SELECT oncekey.abandon(%s::text::uuid, %s::text::uuid)"
+        statement = "SELECT oncekey._abandon(%s::text::uuid, %s::text::uuid)"
         (is_done,) = await self._call(connection, statement, operation_id, token)
         return bool(is_done)
 
@@ -190,17 +190,19 @@ class Functions:
             (is_current,) = await self._call(connection, _FINISH, claim, "completed", response.status, "{}", None, "")
         return bool(is_current)
 
-    async def complete_series(
-        self, connection: Connection, operation_id: str, response: Response, settings: Settings, series: str
+    async def complete_any_attempt(
+        self, connection: Connection, operation_id: str, response: Response, settings: Settings, first_token: str
     ) -> bool:
         """Like `complete`, for the success of any attempt of a resumable operation."""
         lines, body = _recorded_parts(response, settings)
-        row = await self._call(connection, _COMPLETE_SERIES, operation_id, series, response.status, lines, body)
+        row = await self._call(
+            connection, _COMPLETE_ANY_ATTEMPT, operation_id, first_token, response.status, lines, body
+        )
         return bool(row[0])
 
     async def bind_step(self, connection: Connection, step_id: str, operation_id: str, fallback_ttl: timedelta) -> bool:
         """Keeps a step for as long as its operation. Returns False unless the transaction has claimed the step."""
-        statement = "SELECT oncekey.bind_step(%s::text::uuid, %s::text::uuid, %s::interval)"
+        statement = "SELECT oncekey._bind_step(%s::text::uuid, %s::text::uuid, %s::interval)"
         (is_current,) = await self._call(connection, statement, step_id, operation_id, fallback_ttl)
         return bool(is_current)
 
@@ -243,11 +245,11 @@ class Functions:
 
     async def check_version(self, connection: Connection) -> None:
         """Raises `ConfigurationError` unless this release can use the schema."""
-        (version,) = await self._call(connection, "SELECT oncekey.schema_version()")
+        (version,) = await self._call(connection, "SELECT oncekey._schema_version()")
         if version < _core.SCHEMA_VERSION:
             raise ConfigurationError(_NOT_INSTALLED.format(schema=self._schema))
         if version > _core.SCHEMA_VERSION:
-            (oldest_supported,) = await self._call(connection, "SELECT oncekey.oldest_supported_version()")
+            (oldest_supported,) = await self._call(connection, "SELECT oncekey._oldest_supported_version()")
             if oldest_supported > _core.SCHEMA_VERSION:
                 raise ConfigurationError(
                     f"the schema {self._schema} has version {version}, which no longer supports version "

@@ -98,7 +98,7 @@ def record_error(key: str, lease: str | None) -> None:
     claim = "oncekey.claim('7', %s, sha256(''), namespace => 'shop', path => %s, lease => %s::interval, token => %s)"
     token = uuid4()
     [(operation_id,)] = sql(f"SELECT operation_id FROM {claim}", key, f"/{key}", lease, token)
-    sql("SELECT oncekey.complete_raw(%s, %s, 500, '', '')", operation_id, token if lease else None)
+    sql("SELECT oncekey._complete_raw(%s, %s, 500, '', '')", operation_id, token if lease else None)
 
 
 def audit_log() -> list[tuple[str, str]]:

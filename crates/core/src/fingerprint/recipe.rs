@@ -38,7 +38,7 @@ static NO_SETTINGS: Settings =
 /// The encoding version. Existing versions must not change. New fingerprints use the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) enum Encoding {
-    /// Covers the whole request. Versions 1 and 2 belong to development builds and are refused.
+    /// Covers the whole request.
     #[default]
     V3,
     /// Like `V3`, but with a normalized path and without the query, media type and body.

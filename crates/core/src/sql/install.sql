@@ -24,34 +24,20 @@ IF other IS NOT NULL THEN
         'install as that role, or use another schema', other, current_user);
 END IF;
 
-IF NOT EXISTS (
+IF EXISTS (
     SELECT FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
     WHERE relname = 'oncekey_schema' AND nspname = '{NAME}'
 ) THEN
-    SELECT nspname INTO other FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
-    WHERE relname = 'oncekey_schema'
-        AND NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = relnamespace AND proname = 'schema_version');
-    IF FOUND THEN
-        RAISE object_not_in_prerequisite_state
-            USING MESSAGE = format('oncekey: the schema %I has records in an older format', other),
-            HINT = 'Use the release that created them, or drop the tables once the records are no longer needed.';
-    END IF;
-ELSE
     -- An application's role may only be allowed to call the functions, and a gateway's only to read the tables.
     IF has_table_privilege('oncekey.oncekey_schema', 'SELECT') THEN
-        SELECT version, to_jsonb(versions) ->> 'oldest_supported_version'
-        INTO installed, oldest_supported FROM oncekey.oncekey_schema AS versions;
+        SELECT version, oldest_supported_version INTO STRICT installed, oldest_supported FROM oncekey.oncekey_schema;
     ELSE
-        installed := oncekey.schema_version();
+        installed := oncekey._schema_version();
         IF installed > {VERSION} THEN
-            oldest_supported := oncekey.oldest_supported_version();
+            oldest_supported := oncekey._oldest_supported_version();
         END IF;
     END IF;
-    IF (installed >= {FIRST_VERSION}) IS NOT TRUE THEN
-        RAISE object_not_in_prerequisite_state
-            USING MESSAGE = format('oncekey: the schema {NAME} has version %s, which cannot be upgraded', installed),
-            HINT = 'Use the build that created it, or drop it once its records are no longer needed.';
-    ELSIF oldest_supported > {VERSION} THEN
+    IF oldest_supported > {VERSION} THEN
         RAISE object_not_in_prerequisite_state USING MESSAGE = format(
             'oncekey: the schema {NAME} has version %s, which no longer supports version {VERSION}; upgrade oncekey', installed);
     END IF;

@@ -67,8 +67,8 @@ CREATE TABLE oncekey.idempotency_keys (
     response_body BYTEA,
 
     -- NULL unless the operation is resumable. It is the token of the first attempt, and later attempts keep it.
-    series UUID,
-    -- TRUE once `oncekey.report_unknown` has returned the operation, and NULL until then.
+    first_token UUID,
+    -- TRUE once `oncekey._report_unknown` has returned the operation, and NULL until then.
     reported BOOLEAN
 ) WITH (
     -- Without free space in reserve, a page could have room for a claim but not for its outcome. The
@@ -98,7 +98,7 @@ CREATE INDEX idempotency_keys_not_running ON oncekey.idempotency_keys (claim_no)
     WHERE state <> 'processing' OR owner IS NULL;
 -- Finished records, in the order in which sweeps delete them.
 CREATE INDEX idempotency_keys_expiry ON oncekey.idempotency_keys (expires_at) WHERE expires_at IS NOT NULL;
--- The few records that need an operator's attention. The second column lets `oncekey.report_unknown` skip
+-- The few records that need an operator's attention. The second column lets `oncekey._report_unknown` skip
 -- reported ones without reading their rows. An index of its own would slow down every claim.
 CREATE INDEX idempotency_keys_unknown ON oncekey.idempotency_keys (claim_no, reported) WHERE state = 'unknown';
 
@@ -108,7 +108,7 @@ CREATE TABLE oncekey.idempotency_nodes (
     alive_until TIMESTAMPTZ NOT NULL
 ) WITH (fillfactor = 50);
 
--- The claims passed to `oncekey.abandon`. They are not granted if they arrive later.
+-- The claims passed to `oncekey._abandon`. They are not granted if they arrive later.
 CREATE TABLE oncekey.idempotency_abandoned (
     id UUID NOT NULL,
     token UUID NOT NULL,

@@ -10,29 +10,29 @@ use crate::PostgresOptions;
 use crate::connection::{Server, Session};
 use crate::error::PgError;
 
-/// The public functions.
+/// The functions that applications and the Python package call.
 const FUNCTIONS: [&str; 21] = [
     "claim",
-    "claim_new",
-    "lookup",
-    "resume",
-    "abandon",
+    "_claim_new",
+    "_lookup",
+    "_resume",
+    "_abandon",
     "complete",
     "complete_text",
-    "complete_raw",
-    "complete_series",
-    "bind_step",
+    "_complete_raw",
+    "_complete_any_attempt",
+    "_bind_step",
     "finish",
     "release",
     "confirm",
     "sweep",
     "list_unknown",
     "resolve",
-    "report_unknown",
-    "recipe",
-    "stats",
-    "schema_version",
-    "oldest_supported_version",
+    "_report_unknown",
+    "_recipe",
+    "_stats",
+    "_schema_version",
+    "_oldest_supported_version",
 ];
 
 /// Selects each function in `$1`, what is wrong with it or NULL, and whether every role can call it.

@@ -87,28 +87,6 @@ async fn newer_schema_is_rejected_only_if_it_says_so() {
 }
 
 #[tokio::test]
-async fn schema_of_development_build_is_refused_and_untouched() {
-    for schema in ["public", "oncekey", "elsewhere"] {
-        let database = database_with(&format!(
-            "CREATE SCHEMA IF NOT EXISTS {schema}; SET LOCAL search_path = {schema}; \
-             CREATE TABLE oncekey_schema (version INTEGER); INSERT INTO oncekey_schema VALUES (10); \
-             CREATE TABLE idempotency_keys (id BYTEA PRIMARY KEY); INSERT INTO idempotency_keys VALUES ('record')"
-        ))
-        .await;
-        for error in startup_errors(&database).await {
-            assert_eq!(*schema_error(&error), SchemaError::Unsupported(schema.to_owned()));
-            assert!(error.to_string().contains("keep using the build"), "{error}");
-        }
-        let db = SqlClient::connect(&database).await;
-        let manual = db.client.batch_execute(&migration_sql(&options("postgres://unused"))).await;
-        assert_eq!(manual.expect_err("refused").code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
-        let records =
-            format!("SELECT count(*) FROM {schema}.idempotency_keys, {schema}.oncekey_schema WHERE version = 10");
-        assert_eq!(db.count(&records).await, 1);
-    }
-}
-
-#[tokio::test]
 async fn foreign_table_is_reported_and_untouched() {
     let database = database_with("CREATE SCHEMA oncekey CREATE TABLE idempotency_keys (id INTEGER)").await;
     for error in startup_errors(&database).await {
@@ -222,7 +200,8 @@ async fn overloads_are_never_called() {
     {
         db.execute(&format!("CREATE FUNCTION oncekey.{overload} RETURNS boolean RETURN false")).await;
     }
-    let claim_new = "claim_new('a', 'a', sha256(''), '1h', 'a', '', '', '', 'v3', '1h', '1h', gen_random_uuid(), '1h')";
+    let claim_new =
+        "_claim_new('a', 'a', sha256(''), '1h', 'a', '', '', '', 'v3', '1h', '1h', gen_random_uuid(), '1h')";
     assert_eq!(db.count(&format!("SELECT count(*) WHERE oncekey.{claim_new}")).await, 1);
     for (key, end) in [("b", "complete(claim, 200, '{}', '')"), ("c", "finish(claim, 'completed', 200)")] {
         let call = format!("SELECT count(*) FROM oncekey.claim('a', '{key}', sha256('')) WHERE oncekey.{end}");
@@ -267,7 +246,7 @@ async fn inspection_finds_changed_functions() {
     for (change, expected) in [
         ("", FunctionStatus::Installed),
         ("GRANT EXECUTE ON FUNCTION oncekey.sweep TO PUBLIC", FunctionStatus::Public(vec!["oncekey.sweep".to_owned()])),
-        ("DROP FUNCTION oncekey.stats", broken("stats is missing")),
+        ("DROP FUNCTION oncekey._stats", broken("_stats is missing")),
         ("ALTER FUNCTION oncekey.release SECURITY INVOKER", broken("release is not SECURITY DEFINER")),
         ("ALTER FUNCTION oncekey.complete_text RESET ALL", broken("complete_text has a changed search_path")),
         (

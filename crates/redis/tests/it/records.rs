@@ -90,43 +90,21 @@ async fn listener_subscribes_only_while_waiters_exist() {
 
 /// A store that opened another layout could not read its records, and its sweeps would fail partway.
 #[tokio::test]
-async fn older_layout_and_one_that_ended_support_are_rejected() {
+async fn later_layout_is_rejected_only_if_it_says_so() {
     let prefix = key_prefix();
     let options = options(&REDIS_7.url()).with_prefix(&prefix);
     let report = migrate(options.clone()).await.expect("migrate");
-    assert_eq!(report, MigrationReport { from: 0, to: 6 });
-    assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 6, to: 6 });
+    assert_eq!(report, MigrationReport { from: 0, to: 1 });
+    assert_eq!(migrate(options.clone()).await.expect("migrate again"), MigrationReport { from: 1, to: 1 });
     open(options.clone()).await;
     let set = |name: &str, value| REDIS_7.command(&["SET", &format!("{{{prefix}:0}}:{name}"), value]).expect(name);
     set("layout", "99");
-    set("oldest-supported-layout", "6");
+    set("oldest-supported-layout", "1");
     assert_eq!(migrate(options.clone()).await.expect("supported"), MigrationReport { from: 99, to: 99 });
     open(options.clone()).await;
-    set("oldest-supported-layout", "7");
-    for other in ["1", "5", "99"] {
-        set("layout", other);
-        for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
-            assert!(matches!(rejected, Some(StoreError::Misconfigured(_))), "{rejected:?}");
-        }
-    }
-}
-
-/// Earlier versions could write records without a layout marker. Those records must not appear to be
-/// absent, whichever bucket they are in.
-#[tokio::test]
-async fn records_of_earlier_layout_are_rejected_without_marker() {
-    // Each entry is the end of the key `{PREFIX:BUCKET}:claims`, an index that only earlier layouts have.
-    for (namespace, index) in [("default", "63}:claims"), ("billing", "7}:n:billing:claims")] {
-        let prefix = key_prefix();
-        let options = options(&REDIS_7.url()).with_namespace(namespace.parse().expect("valid")).with_prefix(&prefix);
-        let index = format!("{{{prefix}:{index}");
-        REDIS_7.command(&["ZADD", &index, "1", "record"]).expect("write an index of layout 3");
-        for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
-            let Some(StoreError::Misconfigured(error)) = rejected else { panic!("{rejected:?}") };
-            assert!(error.to_string().contains(&format!("delete the keys `{{{prefix}:*`")), "{error}");
-        }
-        REDIS_7.command(&["DEL", &index]).expect("follow the advice");
-        migrate(options).await.expect("migrate");
+    set("oldest-supported-layout", "2");
+    for rejected in [migrate(options.clone()).await.err(), RedisStore::open(options.clone()).await.err()] {
+        assert!(matches!(rejected, Some(StoreError::Misconfigured(_))), "{rejected:?}");
     }
 }
 

@@ -17,7 +17,7 @@ fn schema_error<T: std::fmt::Debug>(result: &Result<T, StoreError>) -> SchemaErr
 }
 
 /// The current schema version.
-const SCHEMA_VERSION: u32 = 10;
+const SCHEMA_VERSION: u32 = 1;
 
 fn open_error(database: &TestDatabase) -> SchemaError {
     schema_error(&SqliteStore::open(database.options(), clock()))
@@ -31,20 +31,6 @@ fn migration_is_idempotent() {
         migrate(&database.options()).expect("nothing to do"),
         MigrationReport { from: SCHEMA_VERSION, to: SCHEMA_VERSION }
     );
-}
-
-#[test]
-fn schema_of_development_build_is_refused_and_untouched() {
-    let database = TestDatabase::empty();
-    let version_7 = "PRAGMA application_id = 0x6f6b6579; PRAGMA user_version = 7; \
-        CREATE TABLE records (key TEXT); INSERT INTO records VALUES ('kept')";
-    database.raw().execute_batch(version_7).expect("create database");
-
-    for error in [schema_error(&migrate(&database.options())), open_error(&database)] {
-        assert!(matches!(error, SchemaError::Unsupported { found: 7, .. }), "{error:?}");
-        assert!(error.to_string().contains("keep using that build"), "{error}");
-    }
-    assert_eq!(database.strings("SELECT key || user_version FROM records, pragma_user_version"), ["kept7"]);
 }
 
 #[test]

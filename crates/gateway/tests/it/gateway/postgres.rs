@@ -126,7 +126,7 @@ async fn migrate_prints_and_applies_schema_without_leaking_password() {
     assert!(printed.status.success() && stdout(&printed).contains("CREATE TABLE oncekey.idempotency_keys ("));
     let stats = run(&["stats", "--store", &store]);
     assert_eq!(stats.status.code(), Some(EXIT_UNAVAILABLE), "--print-sql should not migrate: {}", stderr(&stats));
-    for expected in ["created schema version 14", "version 14 is up to date"] {
+    for expected in ["created schema version 1", "version 1 is up to date"] {
         let migrated = run(&["migrate", "--store", &store]);
         assert!(migrated.status.success() && stderr(&migrated).contains(expected), "{}", stderr(&migrated));
         assert!(!stderr(&migrated).contains("s3cret"));
@@ -142,13 +142,10 @@ async fn unusable_store_fails_startup_with_reason() {
     let foreign = server::database().await;
     let create = "CREATE SCHEMA oncekey CREATE TABLE idempotency_keys (id INTEGER)";
     POSTGRES_15.execute(&foreign, create).await.expect("create foreign table");
-    let outdated = server::database().await;
-    POSTGRES_15.execute(&outdated, "CREATE TABLE oncekey_schema AS SELECT 10 AS version").await.expect("create table");
     let closed_port = free_address().expect("address");
     let empty = postgres_url().await;
     for (store, code, expected) in [
         (POSTGRES_15.url(&foreign), EXIT_USAGE, "`oncekey.idempotency_keys`"),
-        (POSTGRES_15.url(&outdated), EXIT_USAGE, "schema public has records in an older format"),
         (POSTGRES_15.url("no_such_database"), EXIT_USAGE, "no_such_database"),
         (PostgresServer::url_at(closed_port, "x"), EXIT_UNAVAILABLE, "connect"),
         (empty, EXIT_UNAVAILABLE, "oncekey migrate"),

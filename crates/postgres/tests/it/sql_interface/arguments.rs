@@ -83,11 +83,11 @@ async fn invalid_argument_is_named() {
             ("header_lines", r"E'a:é\t:\nb:\n'", &invalid_lines),
         ];
         let fixed = "token => NULL, body => NULL, ";
-        assert_rejections_with(&db, "complete_raw", fixed, arguments).await;
+        assert_rejections_with(&db, "_complete_raw", fixed, arguments).await;
         assert_rejections(&db, "release", &[claim]).await;
         assert_rejections(&db, "sweep", &[("batch_size", "1", &["0", "-1"])]).await;
-        assert_rejections(&db, "stats", &[("namespace", "'default'", &[])]).await;
-        assert_rejections(&db, "recipe", &[("operation_id", "gen_random_uuid()", &[])]).await;
+        assert_rejections(&db, "_stats", &[("namespace", "'default'", &[])]).await;
+        assert_rejections(&db, "_recipe", &[("operation_id", "gen_random_uuid()", &[])]).await;
     }
 }
 
@@ -99,7 +99,7 @@ async fn claim_new_writes_nothing_that_claim_refuses() {
         let assign = |&(name, valid, _): &(&str, &str, _)| {
             format!("{name} => {}", if name == changed { invalid } else { valid })
         };
-        format!("oncekey.claim_new(lease => '1 hour', {})", CLAIM.iter().map(assign).collect::<Vec<_>>().join(", "))
+        format!("oncekey._claim_new(lease => '1 hour', {})", CLAIM.iter().map(assign).collect::<Vec<_>>().join(", "))
     };
     for (name, _, values) in CLAIM {
         // The idle timeout is not stored, so the table cannot refuse a null.
@@ -134,8 +134,8 @@ async fn invalid_argument_of_a_lease_is_named() {
     let operation_id = ("operation_id", "gen_random_uuid()", &[][..]);
     let fingerprint = ("fingerprint", "sha256('')", &["''"][..]);
     let token = ("token", "gen_random_uuid()", &[][..]);
-    assert_rejections(&db, "lookup", &[operation_id, fingerprint]).await;
-    assert_rejections(&db, "abandon", &[operation_id, token]).await;
+    assert_rejections(&db, "_lookup", &[operation_id, fingerprint]).await;
+    assert_rejections(&db, "_abandon", &[operation_id, token]).await;
     let arguments: &Arguments<'_> = &[
         operation_id,
         fingerprint,
@@ -143,13 +143,13 @@ async fn invalid_argument_of_a_lease_is_named() {
         ("lease", "'24 days'", &["'0'", "'25 days'"]),
         ("retry_window", "'100 years'", &["'0'", "'101 years'"]),
     ];
-    assert_rejections(&db, "resume", arguments).await;
-    let series = ("series", "gen_random_uuid()", &[][..]);
+    assert_rejections(&db, "_resume", arguments).await;
+    let first_token = ("first_token", "gen_random_uuid()", &[][..]);
     let arguments: &Arguments<'_> =
-        &[operation_id, series, ("status", "200", &["199"]), ("header_lines", "''", &["'a:b'"])];
-    assert_rejections_with(&db, "complete_series", "body => NULL, ", arguments).await;
+        &[operation_id, first_token, ("status", "200", &["199"]), ("header_lines", "''", &["'a:b'"])];
+    assert_rejections_with(&db, "_complete_any_attempt", "body => NULL, ", arguments).await;
     let step_id = ("step_id", "gen_random_uuid()", &[][..]);
-    assert_rejections(&db, "bind_step", &[step_id, operation_id, ("fallback_ttl", "'1 day'", &["'0'"])]).await;
+    assert_rejections(&db, "_bind_step", &[step_id, operation_id, ("fallback_ttl", "'1 day'", &["'0'"])]).await;
     let claim = ("claim", "'lease:' || gen_random_uuid() || ':' || gen_random_uuid()", &["'lease:a:b'"][..]);
     let outcome = ("outcome", "'unknown'", &["'processing'"][..]);
     assert_rejections(&db, "finish", &[claim, outcome, ("cause", "'timeout'", &["repeat('a', 256)"])]).await;
@@ -163,7 +163,7 @@ async fn invalid_argument_of_an_operator_is_named() {
     let namespace = ("namespace", "'default'", &[][..]);
     assert_rejections(&db, "list_unknown", &[namespace, ("max_rows", "1", &["0"]), ("include_errors", "true", &[])])
         .await;
-    assert_rejections(&db, "report_unknown", &[namespace, ("batch_size", "1", &["0"])]).await;
+    assert_rejections(&db, "_report_unknown", &[namespace, ("batch_size", "1", &["0"])]).await;
     let arguments: &Arguments<'_> = &[
         ("operation_id", "gen_random_uuid()", &[]),
         ("claim_no", "1", &[]),

@@ -143,7 +143,7 @@ async fn frozen_client_loses_its_key_after_the_idle_timeout() {
         let call = "oncekey.claim('acc-1', 'k', sha256('order'), idle_timeout => '50 ms')";
         frozen.execute("BEGIN").await;
         let claim: String = frozen.row(&format!("SELECT quote_literal(claim) FROM {call}")).await.get(0);
-        let is_ended = "SELECT open_claims = 0 FROM oncekey.stats()";
+        let is_ended = "SELECT open_claims = 0 FROM oncekey._stats()";
         wait_until("the timeout", async || retry.row(is_ended).await.get::<_, bool>(0).then_some(())).await;
         wait_until_free(&retry, "k").await;
         frozen.client.batch_execute(&complete(&claim)).await.expect_err("the server closed the connection");

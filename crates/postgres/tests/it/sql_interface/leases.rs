@@ -33,15 +33,15 @@ pub(super) fn resumable_call(key: &str, token: &str) -> String {
 
 /// `arguments` follow the lease, starting with the token.
 pub(super) fn resume_call(key: &str, arguments: &str) -> String {
-    format!("oncekey.resume({}, sha256('order'), '1 hour', {arguments})", operation_id(key))
+    format!("oncekey._resume({}, sha256('order'), '1 hour', {arguments})", operation_id(key))
 }
 
 fn lookup_call(key: &str, request: &str) -> String {
-    format!("oncekey.lookup({}, sha256('{request}'))", operation_id(key))
+    format!("oncekey._lookup({}, sha256('{request}'))", operation_id(key))
 }
 
 fn abandon_call(key: &str, token: &str) -> String {
-    format!("oncekey.abandon({}, {token})", operation_id(key))
+    format!("oncekey._abandon({}, {token})", operation_id(key))
 }
 
 impl SqlClient {
@@ -78,7 +78,7 @@ impl SqlClient {
         claim
     }
 
-    /// Like `lose`, for a resumable operation. Its series is `FIRST`.
+    /// Like `lose`, for a resumable operation. Its first token is `FIRST`.
     pub(super) async fn lose_resumable(&self, key: &str) -> String {
         let claim = self.granted(&resumable_call(key, FIRST)).await;
         self.pass(key, "1 hour").await;
@@ -367,8 +367,8 @@ async fn sweep_and_stats_follow_the_lease() {
         let figures = "(open_claims, unknown_records, failed_records)";
         for _ in ["before a sweep", "after it"] {
             let age = "oldest_claim_age_seconds BETWEEN 600 AND 900";
-            db.assert(&format!("{figures} = (1, 1, 1) AND {age} FROM oncekey.stats()")).await;
-            db.assert(&format!("{figures} = (0, 0, 0) FROM oncekey.stats('other')")).await;
+            db.assert(&format!("{figures} = (1, 1, 1) AND {age} FROM oncekey._stats()")).await;
+            db.assert(&format!("{figures} = (0, 0, 0) FROM oncekey._stats('other')")).await;
             db.assert("oncekey.sweep() = 0").await;
         }
         db.assert_record("live", "state = 'processing'").await;

@@ -12,6 +12,20 @@ use tokio_postgres::error::SqlState;
 use super::{Shop, TARGETS, claim_call, complete};
 use crate::fixture::{StoreExt, open_with_server_clock, options};
 
+/// A function without an underscore is a promise to applications.
+#[tokio::test]
+async fn only_documented_functions_look_public() {
+    let shop = Shop::open(TARGETS[0]).await;
+    let select = "SELECT array_agg(proname::text) FROM pg_proc \
+        WHERE pronamespace = 'oncekey'::regnamespace AND NOT proname ^@ '_'";
+    let names: Vec<String> = shop.connect().await.row(select).await.get(0);
+    let reference = oncekey_testkit::docs::read("docs/reference/sql.md");
+    for name in &names {
+        assert!(reference.contains(&format!("oncekey.{name}(")), "{name} is not in the reference");
+    }
+    assert_eq!(names.len(), 9, "{names:?}");
+}
+
 #[tokio::test]
 async fn role_needs_only_the_documented_grant() {
     const DENIED: &SqlState = &SqlState::INSUFFICIENT_PRIVILEGE;
@@ -33,19 +47,19 @@ async fn role_needs_only_the_documented_grant() {
         let (completed, released) = (db.place_order("k").await, db.place_order("released").await);
         db.execute("SET LOCAL search_path = pg_temp").await;
         db.execute(&format!("{}; SELECT oncekey.release({released})", complete(&completed))).await;
-        db.assert(&format!("oncekey.recipe(operation_id) = 'v3' FROM {}", claim_call("k", "order"))).await;
+        db.assert(&format!("oncekey._recipe(operation_id) = 'v3' FROM {}", claim_call("k", "order"))).await;
         let leased = "oncekey.claim('acc-1', 'leased', sha256(''), lease => '1 hour', resumable => true)";
         db.assert(&format!("oncekey.finish(claim, 'unknown') FROM {leased}")).await;
-        let call = format!("{leased} AS found, oncekey.resume(operation_id, sha256(''), '1 hour') AS next");
+        let call = format!("{leased} AS found, oncekey._resume(operation_id, sha256(''), '1 hour') AS next");
         db.assert(&format!("oncekey.finish(next.claim, 'released') FROM {call}")).await;
-        db.assert("result = 'free' FROM oncekey.lookup(gen_random_uuid(), sha256(''))").await;
-        db.assert("NOT oncekey.complete_series(gen_random_uuid(), gen_random_uuid(), 200, '', '')").await;
-        db.assert("NOT oncekey.bind_step(gen_random_uuid(), gen_random_uuid(), '1 day')").await;
+        db.assert("result = 'free' FROM oncekey._lookup(gen_random_uuid(), sha256(''))").await;
+        db.assert("NOT oncekey._complete_any_attempt(gen_random_uuid(), gen_random_uuid(), 200, '', '')").await;
+        db.assert("NOT oncekey._bind_step(gen_random_uuid(), gen_random_uuid(), '1 day')").await;
         db.assert("NOT oncekey.resolve(gen_random_uuid(), 1, 'failed', 'no order', 'ada')").await;
-        db.assert("count(*) = 0 FROM oncekey.list_unknown(), oncekey.report_unknown('default')").await;
-        db.assert("oncekey.abandon(gen_random_uuid(), gen_random_uuid())").await;
-        db.assert(&format!("oncekey.schema_version() = {}", sql::VERSION)).await;
-        db.execute("SELECT oncekey.sweep(), oncekey.stats(); COMMIT").await;
+        db.assert("count(*) = 0 FROM oncekey.list_unknown(), oncekey._report_unknown('default')").await;
+        db.assert("oncekey._abandon(gen_random_uuid(), gen_random_uuid())").await;
+        db.assert(&format!("oncekey._schema_version() = {}", sql::VERSION)).await;
+        db.execute("SELECT oncekey.sweep(), oncekey._stats(); COMMIT").await;
         db.assert_rows(2, 1).await;
 
         for statement in [
@@ -82,17 +96,17 @@ async fn stats_cover_open_claims_and_records() {
         let shop = Shop::open(target).await;
         let (db, running) = (shop.connect().await, shop.connect().await);
         let figures = "(open_claims, oldest_claim_age_seconds, completed_records, sweep_lag_seconds)";
-        db.assert(&format!("{figures} = (0, 0, 0, 0) AND size_bytes > 0 FROM oncekey.stats()")).await;
+        db.assert(&format!("{figures} = (0, 0, 0, 0) AND size_bytes > 0 FROM oncekey._stats()")).await;
         db.commit_order("done").await;
         db.expire("done").await;
         running.begin("READ COMMITTED").await;
         running.place_order("open").await;
         let busy =
             "open_claims = 1 AND oldest_claim_age_seconds < 60 AND completed_records = 1 AND sweep_lag_seconds >= 60";
-        db.assert(&format!("{busy} FROM oncekey.stats()")).await;
-        db.assert("(open_claims, completed_records) = (0, 0) FROM oncekey.stats('other')").await;
+        db.assert(&format!("{busy} FROM oncekey._stats()")).await;
+        db.assert("(open_claims, completed_records) = (0, 0) FROM oncekey._stats('other')").await;
         running.execute("ROLLBACK").await;
-        db.assert("open_claims = 0 FROM oncekey.stats()").await;
+        db.assert("open_claims = 0 FROM oncekey._stats()").await;
     }
 }
 
@@ -108,8 +122,8 @@ async fn another_schema_has_its_own_functions_and_records() {
         db.assert_error(&format!("SELECT {call}"), &SqlState::INVALID_TRANSACTION_TERMINATION).await;
         db.assert(&format!("billing.release(claim) FROM {call}")).await;
         db.assert(&format!("billing.complete_text(claim, 201, '{{}}', 'oncekey.order') FROM {call}")).await;
-        db.assert(&format!("body = 'oncekey.order' AND billing.recipe(operation_id) = 'v3' FROM {call}")).await;
-        db.assert("billing.sweep() = 0 AND completed_records = 1 FROM billing.stats()").await;
+        db.assert(&format!("body = 'oncekey.order' AND billing._recipe(operation_id) = 'v3' FROM {call}")).await;
+        db.assert("billing.sweep() = 0 AND completed_records = 1 FROM billing._stats()").await;
         let listed = open_with_server_clock(&url).await.list(&Filter::default(), None, 10).await.unwrap();
         assert_eq!(listed.records.len(), 1);
     }

@@ -1,4 +1,4 @@
-//! Resumable operations, whose attempts form a series that any of them can complete.
+//! Resumable operations, which any of their attempts can complete.
 
 use oncekey_store::{ActionResult, Resolution};
 use oncekey_testkit::store::{Actions as _, samples};
@@ -7,15 +7,15 @@ use super::leases::{FIRST, SECOND, lease_call, only_id, operation_id, resumable_
 use super::{ISOLATION_LEVELS, Shop, TARGETS, claim_call};
 use crate::fixture::{Target, open_with_server_clock};
 
-pub(super) fn complete_series_call(key: &str, series: &str, body: &str) -> String {
-    format!("oncekey.complete_series({}, {series}, 201, '', '{body}')", operation_id(key))
+pub(super) fn complete_any_attempt_call(key: &str, first_token: &str, body: &str) -> String {
+    format!("oncekey._complete_any_attempt({}, {first_token}, 201, '', '{body}')", operation_id(key))
 }
 
 #[tokio::test]
-async fn every_attempt_learns_the_series_of_the_first() {
+async fn every_attempt_learns_the_first_token() {
     let shop = Shop::open(Target::Postgres15).await;
     let db = shop.connect().await;
-    let is_granted = format!("result = 'claimed' AND series = {FIRST}");
+    let is_granted = format!("result = 'claimed' AND first_token = {FIRST}");
     for _ in ["the call", "its repetition"] {
         db.assert(&format!("{is_granted} FROM {}", resumable_call("k", FIRST))).await;
     }
@@ -35,12 +35,12 @@ async fn every_attempt_learns_the_series_of_the_first() {
 async fn at_most_once_operation_is_never_resumed() {
     let shop = Shop::open(Target::Postgres15).await;
     let db = shop.connect().await;
-    db.assert(&format!("series IS NULL FROM {}", lease_call("k", "order", FIRST))).await;
+    db.assert(&format!("first_token IS NULL FROM {}", lease_call("k", "order", FIRST))).await;
     db.assert_result(&resume_call("k", FIRST), "in_progress").await;
     db.pass("k", "1 hour").await;
     db.assert_result(&resumable_call("k", SECOND), "unknown").await;
     db.assert_result(&resume_call("k", SECOND), "unknown").await;
-    db.assert(&format!("NOT {}", complete_series_call("k", FIRST, "late"))).await;
+    db.assert(&format!("NOT {}", complete_any_attempt_call("k", FIRST, "late"))).await;
 }
 
 #[tokio::test]
@@ -57,10 +57,10 @@ async fn first_success_of_any_attempt_completes_the_operation() {
                     db.assert(&format!("oncekey.finish({second}, 'unknown')")).await;
                 }
                 db.begin(isolation).await;
-                db.assert(&complete_series_call(&key, FIRST, "first")).await;
+                db.assert(&complete_any_attempt_call(&key, FIRST, "first")).await;
                 db.execute("COMMIT").await;
 
-                db.assert(&format!("NOT {}", complete_series_call(&key, FIRST, "second"))).await;
+                db.assert(&format!("NOT {}", complete_any_attempt_call(&key, FIRST, "second"))).await;
                 for outcome in ["unknown", "failed", "released"] {
                     db.assert(&format!("NOT oncekey.finish({second}, '{outcome}')")).await;
                 }
@@ -75,7 +75,7 @@ async fn late_success_never_changes_a_later_use_of_the_key() {
     let shop = Shop::open(Target::Postgres15).await;
     let db = shop.connect().await;
     for ending in ["failed", "released", "expired"] {
-        for (kind, series) in [("resumable", SECOND), ("at-most-once", "NULL")] {
+        for (kind, first_token) in [("resumable", SECOND), ("at-most-once", "NULL")] {
             let key = format!("{ending}-{kind}");
             let claim = db.lose_resumable(&key).await;
             if ending == "expired" {
@@ -89,8 +89,9 @@ async fn late_success_never_changes_a_later_use_of_the_key() {
             } else {
                 db.granted(&lease_call(&key, "order", SECOND)).await;
             }
-            db.assert(&format!("NOT {}", complete_series_call(&key, FIRST, "late"))).await;
-            db.assert_record(&key, &format!("state = 'processing' AND series IS NOT DISTINCT FROM {series}")).await;
+            db.assert(&format!("NOT {}", complete_any_attempt_call(&key, FIRST, "late"))).await;
+            db.assert_record(&key, &format!("state = 'processing' AND first_token IS NOT DISTINCT FROM {first_token}"))
+                .await;
         }
     }
 }
@@ -114,11 +115,11 @@ async fn no_attempt_changes_a_resolved_operation() {
             let record = async || db.row("SELECT k::text FROM oncekey.idempotency_keys AS k").await.get::<_, String>(0);
             let resolved = record().await;
 
-            db.assert(&format!("NOT {}", complete_series_call("k", FIRST, "late"))).await;
+            db.assert(&format!("NOT {}", complete_any_attempt_call("k", FIRST, "late"))).await;
             for outcome in ["'completed', 201, '{}', 'late'", "'unknown'", "'released'"] {
                 db.assert(&format!("NOT oncekey.finish({claim}, {outcome})")).await;
             }
-            db.execute(&format!("SELECT oncekey.abandon({}, {FIRST})", operation_id("k"))).await;
+            db.execute(&format!("SELECT oncekey._abandon({}, {FIRST})", operation_id("k"))).await;
             db.assert_result(&resume_call("k", SECOND), "in_progress").await;
             assert_eq!(record().await, resolved, "{resolver}: {arguments}");
             db.execute("TRUNCATE oncekey.idempotency_keys, oncekey.idempotency_abandoned").await;

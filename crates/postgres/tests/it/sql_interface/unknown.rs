@@ -5,14 +5,14 @@ use oncekey_testkit::store::samples;
 use tokio_postgres::error::SqlState;
 
 use super::leases::{FIRST, SECOND, lease_call, only_id, operation_id, resumable_call, resume_call};
-use super::resumable::complete_series_call;
+use super::resumable::complete_any_attempt_call;
 use super::{ISOLATION_LEVELS, Shop, TARGETS, claim_call, complete};
 use crate::fixture::{SqlClient, Target, open_with_server_clock};
 
 const AS_FAILED: &str = "'failed', 'no such order', 'ada'";
 const AS_COMPLETED: &str = r#"'completed', 'order exists', 'ada', 201, '{"Content-Type": "text/plain"}', 'resolved'"#;
 const WITH_ERRORS: &str = "oncekey.list_unknown(include_errors => true)";
-const REPORT: &str = "oncekey.report_unknown('default')";
+const REPORT: &str = "oncekey._report_unknown('default')";
 
 impl SqlClient {
     /// Returns `KEY: CAUSE` for each row that a call returns, in its order.
@@ -139,7 +139,7 @@ async fn resolution_loses_to_a_concurrent_change() {
             operator.begin(isolation).await;
             let resolve = operator.resolve_call(&key, AS_FAILED).await;
             let (call, result) = match change {
-                "late-outcome" => (complete_series_call(&key, FIRST, "late"), "completed"),
+                "late-outcome" => (complete_any_attempt_call(&key, FIRST, "late"), "completed"),
                 "later-attempt" => (resume_call(&key, SECOND), "in_progress"),
                 _ => (rival.resolve_call(&key, AS_COMPLETED).await, "completed"),
             };
@@ -264,15 +264,15 @@ async fn each_operation_is_reported_once_and_to_its_own_namespace() {
         let (db, rival) = (shop.connect().await, shop.connect().await);
         db.make_records().await;
         db.begin("READ COMMITTED").await;
-        assert_eq!(db.causes("oncekey.report_unknown('default', 1)").await, ["lapsed: owner lost"]);
+        assert_eq!(db.causes("oncekey._report_unknown('default', 1)").await, ["lapsed: owner lost"]);
         rival.begin("READ COMMITTED").await;
-        assert_eq!(rival.causes("oncekey.report_unknown('default', 1)").await, ["swept: owner lost"]);
+        assert_eq!(rival.causes("oncekey._report_unknown('default', 1)").await, ["swept: owner lost"]);
         assert_eq!(rival.causes(REPORT).await, ["ended: timeout"]);
         rival.execute("COMMIT").await;
         db.execute("COMMIT; SELECT oncekey.sweep()").await;
         assert!(db.causes(REPORT).await.is_empty());
-        db.assert("pg_current_xact_id_if_assigned() IS NULL FROM (SELECT count(*) FROM oncekey.report_unknown('default')) AS none").await;
-        assert_eq!(db.causes("oncekey.report_unknown('other')").await.len(), 2);
+        db.assert("pg_current_xact_id_if_assigned() IS NULL FROM (SELECT count(*) FROM oncekey._report_unknown('default')) AS none").await;
+        assert_eq!(db.causes("oncekey._report_unknown('other')").await.len(), 2);
 
         // A retry that is lost too is news.
         db.assert(&db.resolve_call("lapsed", AS_FAILED).await).await;
@@ -295,13 +295,13 @@ async fn resumable_operation_is_reported_and_counted_after_15_minutes() {
     db.pass("slow-first-attempt", "20 minutes").await;
     assert_eq!(db.causes("oncekey.list_unknown()").await, ["idle: timeout"]);
     assert!(db.causes(REPORT).await.is_empty());
-    db.assert("unknown_records = 0 FROM oncekey.stats()").await;
+    db.assert("unknown_records = 0 FROM oncekey._stats()").await;
 
     for key in ["idle", "retrying"] {
         db.pass(key, "1 minute").await;
         assert_eq!(db.causes(REPORT).await, [format!("{key}: timeout")]);
     }
-    db.assert("unknown_records = 2 FROM oncekey.stats()").await;
+    db.assert("unknown_records = 2 FROM oncekey._stats()").await;
 
     db.granted(&resume_call("idle", SECOND)).await;
     db.pass("idle", "1 hour").await;

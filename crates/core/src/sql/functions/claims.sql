@@ -1,0 +1,322 @@
+-- Claims (protocol rules Q2 and Q3).
+--
+-- A claim without a lease lives in one transaction, together with the application's writes. A claim
+-- with a lease is committed first, and is finished later by whoever has its token. Every transaction
+-- that makes a claim holds an advisory lock on the operation, so that others notice it without waiting.
+
+-- Returns whether `_abandon` has been called for a claim. The caller holds the operation's advisory lock.
+-- Raises a serialization failure if that call is newer than the transaction's snapshot.
+CREATE FUNCTION oncekey._is_abandoned(id uuid, token uuid) RETURNS boolean LANGUAGE plpgsql AS $$
+#variable_conflict use_variable
+BEGIN
+    IF current_setting('transaction_isolation') = 'read committed' THEN
+        PERFORM FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token;
+        RETURN FOUND;
+    END IF;
+    -- Only an insert notices a row that the snapshot does not show.
+    INSERT INTO oncekey.idempotency_abandoned VALUES (id, token, 'infinity') ON CONFLICT DO NOTHING;
+    IF NOT FOUND THEN
+        RETURN true;
+    END IF;
+    DELETE FROM oncekey.idempotency_abandoned AS a WHERE a.id = id AND a.token = token;
+    RETURN false;
+END
+$$;
+
+-- Inserts the record of a new claim in place of `replaced`, whose ID is null if there is none. Returns
+-- false instead of waiting if another transaction is using the record, or has changed it.
+--
+-- No other transaction ever sees a claim without a lease. So its row gets the state and the expiry that it
+-- will have when it commits, and adding the response changes no index.
+CREATE FUNCTION oncekey._insert_claim(
+    id uuid, replaced oncekey.idempotency_keys, namespace text, scope text, key text, fingerprint bytea, recipe text,
+    ttl interval, route text, method text, path text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval
+) RETURNS boolean LANGUAGE plpgsql AS $$
+#variable_conflict use_variable
+DECLARE
+    started timestamptz := clock_timestamp();
+    created timestamptz;
+    attempts integer;
+    deadline timestamptz;
+    lease_micros bigint;
+    expires timestamptz;
+BEGIN
+    -- The insert would wait for another transaction's insert. This lock detects one without waiting.
+    IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(id, 0)) THEN
+        RETURN false;
+    ELSIF lease IS NULL THEN
+        -- The margin is for the work. If that takes longer, `_complete_raw` moves the expiry.
+        expires := started + ttl + least(ttl / 1000, '1 second');
+    ELSIF oncekey._is_abandoned(id, token) THEN
+        RETURN false;
+    ELSE
+        deadline := started + lease;
+        lease_micros := (date_part('epoch', lease) * 1e6)::bigint;
+    END IF;
+    IF replaced.id IS NOT NULL THEN
+        DELETE FROM oncekey.idempotency_keys AS k WHERE k.id = (
+            SELECT unchanged.id FROM oncekey.idempotency_keys AS unchanged
+            WHERE unchanged.id = id AND unchanged.token = replaced.token AND unchanged.state = replaced.state
+            FOR UPDATE SKIP LOCKED);
+        IF NOT FOUND THEN
+            RETURN false;
+        ELSIF oncekey._state(replaced, started) = 'failed' THEN
+            created := replaced.created_at;
+            attempts := replaced.attempts + 1;
+        END IF;
+    END IF;
+    INSERT INTO oncekey.idempotency_keys (
+        id, claim_no, created_at, started_at, deadline, expires_at, claim_ttl_micros, ttl_micros, unknown_ttl_micros,
+        attempts, transactional, state, token, owner, namespace, scope_source, scope, idempotency_key, fingerprint,
+        recipe, route, method, path
+    ) VALUES (
+        id, nextval('oncekey.idempotency_claims'), coalesce(created, started), started, coalesce(deadline, started),
+        expires, coalesce(lease_micros, 0), date_part('epoch', ttl) * 1e6, date_part('epoch', unknown_ttl) * 1e6,
+        coalesce(attempts, 1), lease IS NULL, CASE WHEN lease IS NULL THEN 'completed' ELSE 'processing' END,
+        uuid_send(token), '\x00000000000000000000000000000000', namespace, 'sql', scope, key, fingerprint,
+        recipe, route, method, path
+    ) ON CONFLICT DO NOTHING;
+    IF NOT FOUND THEN
+        RETURN false;
+    ELSIF lease IS NOT NULL THEN
+        RETURN oncekey._commit_durably() AND oncekey._limit_idle_time(least(idle_timeout, lease));
+    END IF;
+    -- Without the limit, a frozen client would hold the key for as long as its connection lasts. The second
+    -- lock blocks nobody. It tells `_stats`, which cannot see the row, when the claim was made.
+    RETURN oncekey._limit_idle_time(idle_timeout) AND pg_try_advisory_xact_lock_shared(
+        hashtext('oncekey.' || namespace), date_part('epoch', started - timestamptz '2026-01-01Z')::integer) IS NOT NULL;
+END
+$$;
+
+-- Claims a key, or returns the reason why it cannot be claimed.
+CREATE FUNCTION oncekey.claim(
+    scope text, key text, fingerprint bytea, ttl interval DEFAULT '48 hours', namespace text DEFAULT 'default',
+    route text DEFAULT '', method text DEFAULT '', path text DEFAULT '', recipe text DEFAULT 'v3',
+    idle_timeout interval DEFAULT '10 minutes', lease interval DEFAULT NULL, token uuid DEFAULT gen_random_uuid(),
+    unknown_ttl interval DEFAULT '30 days', resumable boolean DEFAULT false,
+    OUT result text, OUT claim text, OUT operation_id uuid, OUT status integer, OUT headers jsonb, OUT body bytea,
+    OUT claim_age_seconds float8, OUT lease_left_seconds float8, OUT first_token uuid
+) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    existing oncekey.idempotency_keys;
+    checked timestamptz;
+    is_claimed boolean;
+BEGIN
+    -- `IS NOT TRUE` also rejects null.
+    IF (length(scope) BETWEEN 1 AND 255 AND scope !~ E'[\\x01-\\x1f\\x7f-\\x9f]') IS NOT TRUE THEN
+        PERFORM oncekey._reject('scope', '1 to 255 characters, without control characters');
+    ELSIF (length(key) BETWEEN 1 AND 255 AND key !~ '[^!-~]') IS NOT TRUE THEN
+        PERFORM oncekey._reject('key', '1 to 255 visible ASCII characters');
+    ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
+        PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
+    ELSIF (ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
+        PERFORM oncekey._reject('ttl', 'between 1 millisecond and 100 years');
+    ELSIF (length(namespace) BETWEEN 1 AND 64 AND namespace !~ '[^A-Za-z0-9._-]') IS NOT TRUE THEN
+        PERFORM oncekey._reject('namespace', '1 to 64 characters from A-Z a-z 0-9 . _ -');
+    ELSIF (length(route) <= 1024) IS NOT TRUE THEN
+        PERFORM oncekey._reject('route', 'at most 1,024 characters');
+    ELSIF (length(method) <= 1024) IS NOT TRUE THEN
+        PERFORM oncekey._reject('method', 'at most 1,024 characters');
+    ELSIF (length(path) <= 1024) IS NOT TRUE THEN
+        PERFORM oncekey._reject('path', 'at most 1,024 characters');
+    ELSIF (recipe = 'v3' OR recipe ~ '^v3( (headers|ignore)=[!-~]+)+$') IS NOT TRUE THEN
+        PERFORM oncekey._reject('recipe', 'a fingerprint recipe, such as v3');
+    ELSIF (idle_timeout BETWEEN '1 millisecond' AND '24 days') IS NOT TRUE THEN
+        PERFORM oncekey._reject('idle_timeout', 'between 1 millisecond and 24 days');
+    ELSIF lease NOT BETWEEN '1 millisecond' AND '24 days' THEN
+        PERFORM oncekey._reject('lease', 'between 1 millisecond and 24 days');
+    ELSIF token IS NULL THEN
+        PERFORM oncekey._reject('token', 'a random UUID');
+    ELSIF (unknown_ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
+        PERFORM oncekey._reject('unknown_ttl', 'between 1 millisecond and 100 years');
+    ELSIF resumable IS NULL OR resumable AND lease IS NULL THEN
+        PERFORM oncekey._reject('resumable', 'false, or true for a claim with a lease');
+    END IF;
+    operation_id := oncekey._operation_id(namespace, scope, key);
+
+    -- If the insert fails, the record may have been committed after the first read, so read it again.
+    FOR pass IN 1..2 LOOP
+        SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
+        IF FOUND THEN
+            checked := clock_timestamp();
+            result := oncekey._result(existing, fingerprint, checked);
+            EXIT WHEN result <> 'free';
+        END IF;
+        result := 'in_progress';
+
+        IF current_setting('transaction_isolation') = 'read committed' THEN
+            is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe, ttl,
+                route, method, path, idle_timeout, lease, token, unknown_ttl);
+        ELSE
+            -- The snapshot may be too old to show the record. The caller's next transaction will see it.
+            -- Catching an error takes a subtransaction, which is why the other branch does without.
+            BEGIN
+                is_claimed := oncekey._insert_claim(operation_id, existing, namespace, scope, key, fingerprint, recipe,
+                    ttl, route, method, path, idle_timeout, lease, token, unknown_ttl);
+            EXCEPTION WHEN serialization_failure THEN
+                RETURN;
+            END;
+        END IF;
+        EXIT WHEN is_claimed;
+    END LOOP;
+
+    IF is_claimed AND resumable THEN
+        -- `_insert_claim` leaves this out, so that other claims do not pay for it. The operation inherits nothing
+        -- from a failed record, whose age would shorten its retry window.
+        first_token := token;
+        UPDATE oncekey.idempotency_keys AS k SET first_token = token, created_at = k.started_at, attempts = 1
+        WHERE k.id = operation_id;
+    ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
+        IF lease IS NOT NULL AND existing.token = uuid_send(token) THEN
+            -- The caller never learned that its claim was committed. The standbys may not have it yet.
+            is_claimed := oncekey.confirm() IS NOT NULL;
+            first_token := existing.first_token;
+        ELSE
+            claim_age_seconds := date_part('epoch', checked - existing.started_at);
+            lease_left_seconds := date_part('epoch', existing.deadline - checked);
+        END IF;
+    END IF;
+    IF is_claimed THEN
+        result := 'claimed';
+        claim := CASE WHEN lease IS NULL THEN 'sql:' || operation_id ELSE 'lease:' || operation_id || ':' || token END;
+    ELSIF result = 'completed' THEN
+        status := existing.response_status;
+        headers := oncekey._decode_headers(existing.response_head);
+        body := existing.response_body;
+    END IF;
+END
+$$;
+
+-- Like `claim`, but cheaper, and only for the usual case: a key that has no record, and valid arguments.
+-- Returns whether it has claimed the key. If not, it has changed nothing, and `claim` tells why.
+CREATE FUNCTION oncekey._claim_new(
+    scope text, key text, fingerprint bytea, ttl interval, namespace text, route text, method text, path text,
+    recipe text, idle_timeout interval, lease interval, token uuid, unknown_ttl interval
+) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    id uuid := oncekey._operation_id(namespace, scope, key);
+BEGIN
+    PERFORM FROM oncekey.idempotency_keys AS k WHERE k.id = id;
+    -- These are the checks of `claim` that keep a record readable. The table refuses nulls.
+    IF NOT FOUND AND current_setting('transaction_isolation') = 'read committed'
+        AND concat_ws(E'\n', scope, key, namespace, recipe)
+            ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3(?: (?:headers|ignore)=[!-~]+)*$'
+        AND greatest(length(scope), octet_length(key)) <= 255 AND octet_length(namespace) <= 64
+        AND length(fingerprint) = 32 AND length(route || method || path) <= 1024
+        AND least(ttl, unknown_ttl, lease, idle_timeout) >= '1 millisecond'
+        AND greatest(ttl, unknown_ttl) <= '100 years' AND greatest(lease, idle_timeout) <= '24 days'
+    THEN
+        RETURN oncekey._insert_claim(id, NULL::oncekey.idempotency_keys, namespace, scope, key, fingerprint, recipe, ttl,
+            route, method, path, idle_timeout, lease, token, unknown_ttl);
+    END IF;
+    RETURN false;
+END
+$$;
+
+-- Returns what `claim` would return, but `free` instead of claiming. Its lock keeps others from claiming
+-- a free key, so call it in a short transaction of its own.
+CREATE FUNCTION oncekey._lookup(
+    operation_id uuid, fingerprint bytea, OUT result text, OUT status integer, OUT headers jsonb, OUT body bytea,
+    OUT claim_age_seconds float8, OUT lease_left_seconds float8
+) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+    existing oncekey.idempotency_keys;
+    checked timestamptz;
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
+        PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
+    END IF;
+    -- The transaction that held the lock may have committed after the first read, so read again.
+    FOR pass IN 1..2 LOOP
+        SELECT * INTO existing FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id;
+        checked := clock_timestamp();
+        result := CASE WHEN FOUND THEN oncekey._result(existing, fingerprint, checked) ELSE 'free' END;
+        EXIT WHEN result <> 'free';
+        IF NOT pg_try_advisory_xact_lock_shared(uuid_hash_extended(operation_id, 0)) THEN
+            result := 'in_progress';
+            RETURN;
+        END IF;
+    END LOOP;
+    IF result = 'completed' THEN
+        status := existing.response_status;
+        headers := oncekey._decode_headers(existing.response_head);
+        body := existing.response_body;
+    ELSIF result = 'in_progress' AND oncekey._is_leased(existing, checked) THEN
+        claim_age_seconds := date_part('epoch', checked - existing.started_at);
+        lease_left_seconds := date_part('epoch', existing.deadline - checked);
+    END IF;
+END
+$$;
+
+-- Returns the recipe of a record's fingerprint, or null if there is no record. A client whose settings
+-- have changed uses it to compute a retry's fingerprint in the same way as the first request's.
+CREATE FUNCTION oncekey._recipe(operation_id uuid) RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    END IF;
+    RETURN (SELECT k.recipe FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id AND k.scope_source = 'sql');
+END
+$$;
+
+-- Undoes a claim with a lease under which nothing has run, such as one whose commit was never acknowledged.
+-- Returns false if a transaction may still commit that claim, so that the call must be repeated.
+CREATE FUNCTION oncekey._abandon(operation_id uuid, token uuid) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    finished timestamptz := clock_timestamp();
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF token IS NULL THEN
+        PERFORM oncekey._reject('token', 'the token that was passed to oncekey.claim');
+    ELSIF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
+        RETURN false;
+    END IF;
+    -- The call that makes the claim may still be on its way.
+    INSERT INTO oncekey.idempotency_abandoned VALUES (operation_id, token, finished + interval '1 day') ON CONFLICT DO NOTHING;
+    DELETE FROM oncekey.idempotency_abandoned AS a WHERE a.ctid = ANY (ARRAY(
+        SELECT expired.ctid FROM oncekey.idempotency_abandoned AS expired WHERE expired.expires_at <= finished
+        ORDER BY expired.expires_at LIMIT 100 FOR UPDATE SKIP LOCKED));
+    -- A sweep may have marked the claim as unknown. In a first attempt, nothing else can have run.
+    DELETE FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token)
+        AND (k.state = 'processing' AND k.cause IS NULL OR k.state = 'unknown' AND k.attempts = 1 AND k.cause = 'owner lost');
+    -- A resumed operation becomes unknown again, and the claim does not count as an attempt. The new token ends it.
+    UPDATE oncekey.idempotency_keys AS k
+    SET state = 'unknown', attempts = k.attempts - 1, token = uuid_send(gen_random_uuid()), completed_at = finished,
+        expires_at = finished + k.unknown_ttl_micros * interval '1 microsecond'
+    WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state = 'processing';
+    RETURN true;
+END
+$$;
+
+-- Keeps a transaction from committing a claim without a lease that it has neither completed nor released.
+CREATE FUNCTION oncekey._require_outcome() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+BEGIN
+    -- Either outcome replaces this version of the row.
+    PERFORM FROM oncekey.idempotency_keys AS k WHERE k.ctid = NEW.ctid;
+    IF FOUND THEN
+        RAISE invalid_transaction_termination
+            USING MESSAGE = 'oncekey: a transaction that holds a claim cannot commit until it has called oncekey.complete or oncekey.release',
+            HINT = 'Call oncekey.claim in an explicit transaction, and commit once, after oncekey.complete. '
+                'On a transactional route, remove the commit from the handler, or make the route at-most-once.';
+    END IF;
+    RETURN NULL;
+END
+$$;
+
+CREATE CONSTRAINT TRIGGER require_outcome AFTER INSERT ON oncekey.idempotency_keys DEFERRABLE INITIALLY DEFERRED
+    FOR EACH ROW WHEN (NEW.expires_at IS NOT NULL AND NEW.completed_at IS NULL) EXECUTE FUNCTION oncekey._require_outcome();
+
+REVOKE ALL ON FUNCTION
+    oncekey._is_abandoned, oncekey._insert_claim, oncekey.claim, oncekey._claim_new, oncekey._lookup, oncekey._recipe,
+    oncekey._abandon, oncekey._require_outcome
+FROM PUBLIC;

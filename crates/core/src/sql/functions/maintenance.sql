@@ -1,0 +1,82 @@
+-- Expiry, gauges and the schema's version.
+
+-- Deletes up to `batch_size` expired records of any namespace and returns their number. It first marks
+-- claims whose lease has passed as unknown, which gives them a time to expire.
+CREATE FUNCTION oncekey.sweep(batch_size integer DEFAULT 1000) RETURNS integer
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+    started timestamptz := clock_timestamp();
+    expired uuid[];
+BEGIN
+    IF batch_size IS NULL OR batch_size < 1 THEN
+        PERFORM oncekey._reject('batch_size', 'at least 1');
+    END IF;
+    UPDATE oncekey.idempotency_keys
+    SET state = 'unknown', cause = 'owner lost', completed_at = deadline,
+        expires_at = deadline + unknown_ttl_micros * interval '1 microsecond'
+    WHERE id = ANY (ARRAY(SELECT id FROM oncekey.idempotency_keys
+        WHERE state = 'processing' AND owner IS NOT NULL AND deadline <= started AND scope_source = 'sql'
+        ORDER BY deadline LIMIT batch_size FOR UPDATE SKIP LOCKED));
+    expired := ARRAY(SELECT id FROM oncekey.idempotency_keys WHERE expires_at <= started
+        ORDER BY expires_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
+    DELETE FROM oncekey.idempotency_queue WHERE id = ANY (expired);
+    DELETE FROM oncekey.idempotency_keys WHERE id = ANY (expired);
+    RETURN cardinality(expired) + oncekey._sweep_steps(batch_size - cardinality(expired), started);
+END
+$$;
+
+-- Returns the figures for a namespace's gauges. It samples about 500 pages of the table, so
+-- `completed_records` and `failed_records` are estimates for a larger one.
+CREATE FUNCTION oncekey._stats(
+    namespace text DEFAULT 'default',
+    OUT open_claims bigint, OUT oldest_claim_age_seconds float8, OUT completed_records bigint, OUT size_bytes bigint,
+    OUT sweep_lag_seconds float8, OUT unknown_records bigint, OUT failed_records bigint
+) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+#variable_conflict use_variable
+DECLARE
+    records regclass := 'oncekey.idempotency_keys';
+    sampled_share float8 := least(1, 500.0 * 8192 / greatest(pg_relation_size(records), 1));
+    checked timestamptz := clock_timestamp();
+BEGIN
+    IF namespace IS NULL THEN
+        PERFORM oncekey._reject('namespace', 'the name of a namespace');
+    END IF;
+    SELECT count(*), greatest(date_part('epoch', checked - timestamptz '2026-01-01Z') - min(objid::integer), 0)
+    INTO open_claims, oldest_claim_age_seconds
+    FROM pg_locks
+    WHERE locktype = 'advisory' AND classid = hashtext('oncekey.' || namespace)::oid AND objsubid = 2
+        AND database = (SELECT oid FROM pg_database WHERE datname = current_database());
+    -- Claims with a lease are in the table. One whose lease has passed is unknown, even before a sweep.
+    SELECT open_claims + count(*) FILTER (WHERE k.deadline > checked), count(*) FILTER (WHERE oncekey._needs_attention(k, checked)),
+        greatest(oldest_claim_age_seconds, date_part('epoch', checked - min(k.started_at) FILTER (WHERE k.deadline > checked)))
+    INTO open_claims, unknown_records, oldest_claim_age_seconds
+    FROM oncekey.idempotency_keys AS k
+    WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.namespace = namespace AND k.scope_source = 'sql';
+    -- `IS TRUE` keeps the planner on the index of unknown records.
+    SELECT unknown_records + count(*) INTO unknown_records
+    FROM oncekey.idempotency_keys AS k
+    WHERE k.state = 'unknown' AND (k.namespace = namespace AND oncekey._needs_attention(k, checked)) IS TRUE;
+    SELECT count(*) FILTER (WHERE k.state = 'completed') / sampled_share,
+        count(*) FILTER (WHERE k.state = 'failed') / sampled_share
+    INTO completed_records, failed_records
+    FROM oncekey.idempotency_keys AS k TABLESAMPLE SYSTEM (100 * sampled_share) WHERE k.namespace = namespace;
+    SELECT greatest(date_part('epoch', checked - min(expires_at)), 0) INTO sweep_lag_seconds FROM oncekey.idempotency_keys;
+    size_bytes := pg_total_relation_size(records);
+END
+$$;
+
+-- Returns the version of the schema, for clients that cannot read its tables.
+CREATE FUNCTION oncekey._schema_version() RETURNS integer
+LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+    SELECT version FROM oncekey.oncekey_schema
+$$;
+
+-- Returns the oldest version whose clients can still use the schema.
+CREATE FUNCTION oncekey._oldest_supported_version() RETURNS integer
+LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+    SELECT oldest_supported_version FROM oncekey.oncekey_schema
+$$;
+
+REVOKE ALL ON FUNCTION
+    oncekey.sweep, oncekey._stats, oncekey._schema_version, oncekey._oldest_supported_version
+FROM PUBLIC;

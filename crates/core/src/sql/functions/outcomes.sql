@@ -1,0 +1,222 @@
+-- The ways to end a claim (protocol rules Q4 and Q5).
+
+-- Returns the operation ID of a claim, which has one of three forms:
+--
+-- - `sql:ID`, from `claim`. It needs no secret, because only its own transaction can see the record.
+-- - `lease:ID:TOKEN`, from `claim` with a lease or from `_resume`.
+-- - `ID:MAX_RESPONSE_SIZE:DROPPED_HEADERS:PROOF`, from a gateway. The proof is the SHA-256 hash of the
+--   fencing token followed by everything before the proof. For a webhook, the hash of the request's
+--   body precedes the proof.
+CREATE FUNCTION oncekey._claimed_id(claim text) RETURNS uuid LANGUAGE plpgsql AS $$
+BEGIN
+    IF claim ~ '^sql:[0-9a-f-]+$' AND claim LIKE 'sql:________-____-____-____-____________'
+        AND length(replace(claim, '-', '')) = 36
+    THEN
+        RETURN substr(claim, 5)::uuid;
+    ELSIF claim ~ '^lease(:[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}){2}$' THEN
+        RETURN split_part(claim, ':', 2)::uuid;
+    ELSIF claim ~ '^[0-9a-f]+:[0-9]+:[^:]*(:[0-9a-f]+){1,2}$' AND strpos(claim, ':') = 33 AND length(split_part(claim, ':', -1)) = 64 THEN
+        RETURN left(claim, 32)::uuid;
+    END IF;
+    PERFORM oncekey._reject('claim', 'the unchanged claim from oncekey.claim, or the Oncekey-Claim header '
+        'that a gateway sends on a route with transactional = true');
+END
+$$;
+
+-- Returns the token in a claim with a lease, or null for another kind of claim.
+CREATE FUNCTION oncekey._claimed_token(claim text) RETURNS uuid LANGUAGE sql IMMUTABLE AS $$
+    SELECT CASE WHEN claim ^@ 'lease:' THEN right(claim, 36)::uuid END
+$$;
+
+-- Records a response whose headers the caller has already chosen and encoded. `token` is null for a claim
+-- without a lease. A null body is recorded as not stored. Returns false if the claim is no longer current.
+CREATE FUNCTION oncekey._complete_raw(operation_id uuid, token uuid, status integer, header_lines text, body bytea)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    finished timestamptz := clock_timestamp();
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
+        PERFORM oncekey._reject('status', 'between 200 and 599');
+    ELSIF (octet_length(header_lines) <= 65536
+        AND header_lines ~ E'^(?:[-!#$%&''*+.^_`|~0-9a-z]+:[^\\x01-\\x08\\x0a-\\x1f\\x7f]*\n)*$') IS NOT TRUE
+    THEN
+        PERFORM oncekey._reject('header_lines', 'at most 64 KiB of lines, each with a lower-case name, a colon, '
+            'a value without control characters and a line feed');
+    ELSIF status IN (204, 304) THEN
+        body := '';
+    END IF;
+    IF token IS NULL THEN
+        -- `_insert_claim` has set the state, and an expiry that is usually late enough. `IS TRUE` keeps the
+        -- planner from scanning the index of expiries, which looks as cheap while the table is empty.
+        UPDATE oncekey.idempotency_keys AS k
+        SET completed_at = finished, expires_at = greatest(k.expires_at, finished + k.ttl_micros * interval '1 microsecond'),
+            response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+        WHERE k.id = operation_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE;
+    ELSE
+        -- A claim with a lease can be completed late, as long as it has not been replaced, because that tells
+        -- what really happened. A resumable operation can safely run again, so an operator's `failed` stands.
+        UPDATE oncekey.idempotency_keys AS k
+        SET state = 'completed', cause = NULL,
+            completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
+            response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+        WHERE k.id = operation_id AND k.scope_source = 'sql' AND k.token = uuid_send(token) AND k.state <> 'completed'
+            AND (k.first_token IS NULL OR k.state <> 'failed');
+    END IF;
+    RETURN FOUND AND oncekey._commit_durably();
+END
+$$;
+
+-- Records the response for a gateway's claim, whose route decides what is kept. Returns false if the claim
+-- is no longer current.
+CREATE FUNCTION oncekey._complete_for_gateway(id uuid, claim text, status integer, headers jsonb, body bytea)
+RETURNS boolean LANGUAGE plpgsql AS $$
+#variable_conflict use_variable
+DECLARE
+    header_lines text := oncekey._encode_headers(headers, string_to_array(split_part(claim, ':', 3), '/'));
+    finished timestamptz := clock_timestamp();
+BEGIN
+    IF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
+        PERFORM oncekey._reject('status', 'between 200 and 599');
+    ELSIF status IN (204, 304) THEN
+        body := '';
+    ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
+        body := NULL;
+    END IF;
+    IF split_part(claim, ':', 5) <> '' THEN
+        header_lines := header_lines || 'oncekey-request-digest:' || split_part(claim, ':', 4) || E'\n';
+    END IF;
+    -- The row lock orders this update and a gateway's write that ends the attempt.
+    UPDATE oncekey.idempotency_keys AS k
+    SET state = 'completed', completed_at = finished, cause = NULL,
+        expires_at = finished + k.ttl_micros * interval '1 microsecond',
+        response_status = status, response_head = oncekey._encode_head(status, header_lines, body), response_body = body
+    WHERE k.id = id AND k.transactional AND k.state = 'processing'
+        AND sha256(k.token || convert_to(left(claim, -64), 'UTF8')) = decode(right(claim, 64), 'hex');
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+    PERFORM oncekey._limit_idle_time(interval '30 seconds');
+    RETURN oncekey._commit_durably();
+END
+$$;
+
+-- Records a response for any kind of claim. Returns false if the claim is no longer current.
+CREATE FUNCTION oncekey._complete(id uuid, claim text, status integer, headers jsonb, body bytea, dropped text[])
+RETURNS boolean LANGUAGE plpgsql AS $$
+#variable_conflict use_variable
+BEGIN
+    IF status >= 500 AND claim ^@ 'lease:' AND pg_current_xact_id_if_assigned() IS NOT NULL THEN
+        IF NOT oncekey._complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body) THEN
+            RETURN false;
+        END IF;
+        -- This error commits together with the caller's writes, so no operator may resolve it as failed.
+        UPDATE oncekey.idempotency_keys AS k SET transactional = true WHERE k.id = id;
+        RETURN true;
+    ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
+        RETURN oncekey._complete_raw(id, oncekey._claimed_token(claim), status, oncekey._encode_headers(headers, dropped), body);
+    END IF;
+    RETURN oncekey._complete_for_gateway(id, claim, status, headers, body);
+END
+$$;
+
+-- Records the response of a claimed operation. Returns true.
+CREATE FUNCTION oncekey.complete(
+    claim text, status integer, headers jsonb, body bytea, allow_empty boolean DEFAULT false
+) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+DECLARE
+    id uuid := oncekey._claimed_id(claim);
+BEGIN
+    IF body IS NULL THEN
+        PERFORM oncekey._reject('body', 'empty instead of null');
+    ELSIF allow_empty IS NULL THEN
+        PERFORM oncekey._reject('allow_empty', 'true or false');
+    ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
+        NULL; -- The other checks concern a gateway's claim.
+    ELSIF octet_length(body) > split_part(claim, ':', 2)::numeric THEN
+        PERFORM oncekey._reject('body', 'at most ' || split_part(claim, ':', 2) || ' bytes, the route''s max_response_size');
+    ELSIF NOT allow_empty AND pg_current_xact_id_if_assigned() IS NULL THEN
+        RAISE invalid_transaction_state USING MESSAGE = 'oncekey: this transaction has written nothing',
+            HINT = 'Call oncekey.complete in the same transaction as your writes, with autocommit off. '
+                'If the request needs no writes, pass allow_empty => true.';
+    END IF;
+    IF NOT oncekey._complete(id, claim, status, headers, body, ARRAY['set-cookie']) THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = 'oncekey: the claim is no longer current',
+            HINT = 'Roll back. If every request fails like this, check that you complete a claim in the transaction '
+                'that made it, or that the gateway uses this database and schema.';
+    END IF;
+    RETURN true;
+END
+$$;
+
+-- Like `complete`, for a body that is text. Passing text as `bytea` would interpret its backslashes.
+CREATE FUNCTION oncekey.complete_text(
+    claim text, status integer, headers jsonb, body text, allow_empty boolean DEFAULT false
+) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    RETURN oncekey.complete(claim, status, headers, convert_to(body, 'UTF8'), allow_empty);
+END
+$$;
+
+-- Ends a claim with any outcome: `completed`, `failed`, `unknown` or `released`. Returns false if the claim
+-- is no longer current. With a lease, the call can be repeated if its commit was not acknowledged. It
+-- then returns true, except for `released`, which leaves no record to recognize.
+CREATE FUNCTION oncekey.finish(
+    claim text, outcome text, status integer DEFAULT NULL, headers jsonb DEFAULT '{}', body bytea DEFAULT NULL,
+    cause text DEFAULT 'unspecified'
+) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    id uuid := oncekey._claimed_id(claim);
+    token bytea := uuid_send(oncekey._claimed_token(claim));
+    finished timestamptz := clock_timestamp();
+    is_finished boolean;
+BEGIN
+    IF outcome = 'completed' THEN
+        is_finished := oncekey._complete(id, claim, status, headers, body, ARRAY[]::text[]);
+    ELSIF outcome = 'released' THEN
+        DELETE FROM oncekey.idempotency_keys AS k
+        WHERE k.id = id AND k.scope_source = 'sql' AND (
+            claim ^@ 'sql:' AND k.completed_at IS NULL AND k.transactional
+            OR k.token = token AND k.state IN ('processing', 'unknown'));
+        RETURN FOUND;
+    ELSIF (outcome IN ('failed', 'unknown') AND token IS NOT NULL) IS NOT TRUE THEN
+        PERFORM oncekey._reject('outcome', 'completed or released, or for a claim with a lease also failed or unknown');
+    ELSIF (length(cause) <= 255) IS NOT TRUE THEN
+        PERFORM oncekey._reject('cause', 'at most 255 characters');
+    ELSE
+        UPDATE oncekey.idempotency_keys AS k
+        SET state = outcome, cause = CASE WHEN outcome = 'unknown' THEN cause END, completed_at = finished,
+            expires_at = finished
+                + CASE WHEN outcome = 'unknown' THEN k.unknown_ttl_micros ELSE k.ttl_micros END * interval '1 microsecond'
+        WHERE k.id = id AND k.scope_source = 'sql' AND k.token = token AND k.state IN ('processing', 'unknown');
+        is_finished := FOUND;
+    END IF;
+    IF is_finished THEN
+        RETURN true;
+    END IF;
+    RETURN EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = id AND k.token = token AND k.state = outcome);
+END
+$$;
+
+-- Gives up a claim, so that any request can use the key, and returns true. For a gateway's claim it does
+-- nothing and returns false, because the gateway goes by the response's status.
+CREATE FUNCTION oncekey.release(claim text) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    IF oncekey.finish(claim, 'released') THEN
+        RETURN true;
+    ELSIF split_part(claim, ':', 1) IN ('sql', 'lease') THEN
+        RAISE object_not_in_prerequisite_state USING MESSAGE = 'oncekey: the claim is no longer current',
+            HINT = 'Release a claim instead of completing it. Without a lease, do so in the transaction that made it.';
+    END IF;
+    RETURN false;
+END
+$$;
+
+REVOKE ALL ON FUNCTION
+    oncekey._claimed_id, oncekey._claimed_token, oncekey._complete_raw, oncekey._complete_for_gateway,
+    oncekey._complete, oncekey.complete, oncekey.complete_text, oncekey.finish, oncekey.release
+FROM PUBLIC;

@@ -1,0 +1,60 @@
+-- The stored form of a response's head.
+
+-- Converts a JSON object of headers to `name:value` lines, without the headers that are never recorded
+-- and those in `dropped`.
+CREATE FUNCTION oncekey._encode_headers(headers jsonb, dropped text[]) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    lines text := '';
+    header record;
+BEGIN
+    IF jsonb_typeof(headers) IS DISTINCT FROM 'object' THEN
+        PERFORM oncekey._reject('headers', 'a JSON object');
+    END IF;
+    FOR header IN
+        SELECT lower(member.key COLLATE "C") AS name, jsonb_typeof(line) AS type, line #>> '{}' AS value
+        FROM jsonb_each(headers) AS member, jsonb_array_elements('[]'::jsonb || member.value) AS line
+    LOOP
+        IF header.name !~ '^[-!#$%&''*+.^_`|~0-9a-z]+$' OR header.type <> 'string'
+            OR header.value ~ E'[\\x01-\\x08\\x0a-\\x1f\\x7f]'
+        THEN
+            PERFORM oncekey._reject('headers', 'an object of HTTP header names and strings or arrays of strings '
+                'without control characters, but it has the invalid header ' || to_json(header.name)::text);
+        END IF;
+        -- The gateway omits the same headers from the responses that it records.
+        CONTINUE WHEN header.name ^@ 'oncekey-' OR header.name ^@ 'proxy-' OR header.name = ANY (dropped)
+            OR header.name IN ('age', 'alt-svc', 'authentication-info', 'connection', 'content-length', 'date',
+                'idempotent-replayed', 'keep-alive', 'te', 'trailer', 'transfer-encoding', 'upgrade', 'www-authenticate');
+        lines := lines || header.name || ':' || btrim(header.value, E' \t') || E'\n';
+        IF octet_length(lines) > 65536 THEN
+            PERFORM oncekey._reject('headers', 'at most 64 KiB');
+        END IF;
+    END LOOP;
+    RETURN lines;
+END
+$$;
+
+-- Returns the stored form of a response's head, like `RecordedResponse::encode_head`.
+CREATE FUNCTION oncekey._encode_head(status integer, header_lines text, body bytea) RETURNS bytea LANGUAGE sql STABLE AS $$
+    SELECT convert_to(format(CASE WHEN body IS NULL THEN E'1 %s not-stored\n%s\n' ELSE E'1 %s stored\n%s\n' END, status, header_lines), 'UTF8')
+$$;
+
+-- Returns the headers of a stored head as a JSON object. A repeated header becomes an array. An operator's
+-- response may have trailers after the empty line, which are left out.
+CREATE FUNCTION oncekey._decode_headers(head bytea) RETURNS jsonb LANGUAGE plpgsql AS $$
+BEGIN
+    RETURN (
+        SELECT coalesce(jsonb_object_agg(name, CASE WHEN jsonb_array_length(lines) = 1 THEN lines -> 0 ELSE lines END), '{}')
+        FROM (
+            SELECT split_part(line, ':', 1) AS name, jsonb_agg(substr(line, strpos(line, ':') + 1) ORDER BY position) AS lines
+            FROM string_to_table(split_part(convert_from(head, 'UTF8'), E'\n\n', 1), E'\n')
+                WITH ORDINALITY AS head_lines (line, position)
+            WHERE position > 1
+            GROUP BY 1
+        ) AS headers
+    );
+END
+$$;
+
+REVOKE ALL ON FUNCTION
+    oncekey._encode_headers, oncekey._encode_head, oncekey._decode_headers
+FROM PUBLIC;

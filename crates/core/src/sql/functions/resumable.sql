@@ -1,0 +1,132 @@
+-- The Python package's resumable operations and their steps (protocol rules Q3 and Q4).
+
+-- Claims a resumable operation whose outcome is unknown. The result is `claimed`, `unknown` if the operation
+-- may not run again, or `in_progress` if the record is no longer unknown.
+CREATE FUNCTION oncekey._resume(
+    operation_id uuid, fingerprint bytea, lease interval, token uuid DEFAULT gen_random_uuid(),
+    retry_window interval DEFAULT '23 hours', OUT result text, OUT claim text, OUT first_token uuid
+) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    started timestamptz := clock_timestamp();
+    run_micros bigint;
+    existing oncekey.idempotency_keys;
+    found_result text;
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (length(fingerprint) = 32) IS NOT TRUE THEN
+        PERFORM oncekey._reject('fingerprint', '32 bytes, such as a SHA-256 hash');
+    ELSIF (lease BETWEEN '1 millisecond' AND '24 days') IS NOT TRUE THEN
+        PERFORM oncekey._reject('lease', 'between 1 millisecond and 24 days');
+    ELSIF token IS NULL THEN
+        PERFORM oncekey._reject('token', 'a random UUID');
+    ELSIF (retry_window BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
+        PERFORM oncekey._reject('retry_window', 'between 1 millisecond and 100 years');
+    END IF;
+    result := 'in_progress';
+    IF NOT pg_try_advisory_xact_lock(uuid_hash_extended(operation_id, 0)) THEN
+        RETURN;
+    ELSIF oncekey._is_abandoned(operation_id, token) THEN
+        RETURN;
+    END IF;
+    SELECT * INTO existing FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id AND k.scope_source = 'sql' FOR UPDATE SKIP LOCKED;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+
+    found_result := oncekey._result(existing, fingerprint, started);
+    IF found_result = 'in_progress' AND existing.token = uuid_send(token) AND existing.first_token IS NOT NULL THEN
+        -- The caller never learned that its claim was committed. The standbys may not have it yet.
+        PERFORM oncekey.confirm();
+    ELSIF found_result <> 'unknown' THEN
+        RETURN;
+    ELSIF existing.first_token IS NULL -- The first attempt never promised that its work is safe to repeat.
+        OR existing.created_at + retry_window <= started
+        OR existing.token = uuid_send(token) -- This call was delayed, and its attempt is over.
+    THEN
+        result := 'unknown';
+        RETURN;
+    ELSE
+        run_micros := date_part('epoch', lease) * 1e6;
+        UPDATE oncekey.idempotency_keys AS k
+        SET state = 'processing', token = uuid_send(token), transactional = false, attempts = k.attempts + 1,
+            cause = oncekey._cause(k, started),
+            claim_no = nextval('oncekey.idempotency_claims'), started_at = started, claim_ttl_micros = run_micros,
+            deadline = started + run_micros * interval '1 microsecond', completed_at = NULL, expires_at = NULL,
+            response_status = NULL, response_head = NULL, response_body = NULL
+        WHERE k.id = operation_id;
+    END IF;
+    PERFORM oncekey._commit_durably(), oncekey._limit_idle_time(lease);
+    result := 'claimed';
+    claim := 'lease:' || operation_id || ':' || token;
+    first_token := existing.first_token;
+END
+$$;
+
+-- Like `_complete_raw`, for the success of any attempt of a resumable operation, even if a later one has begun.
+-- Returns false if the operation that began with `first_token` has ended.
+CREATE FUNCTION oncekey._complete_any_attempt(operation_id uuid, first_token uuid, status integer, header_lines text, body bytea)
+RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    current_token uuid;
+BEGIN
+    IF first_token IS NULL THEN
+        PERFORM oncekey._reject('first_token', 'the first_token from oncekey.claim or oncekey._resume');
+    END IF;
+    SELECT encode(k.token, 'hex')::uuid INTO current_token FROM oncekey.idempotency_keys AS k
+    WHERE k.id = operation_id AND k.first_token = first_token AND k.state IN ('processing', 'unknown') FOR UPDATE;
+    -- A random token matches no record, but the other arguments are still checked.
+    RETURN oncekey._complete_raw(operation_id, coalesce(current_token, gen_random_uuid()), status, header_lines, body);
+END
+$$;
+
+-- Has sweeps delete the record `step_id` once that of `operation_id` is gone. If this database does not show the
+-- operation, the step is kept for `fallback_ttl` first. Returns false unless the transaction has claimed the step.
+CREATE FUNCTION oncekey._bind_step(step_id uuid, operation_id uuid, fallback_ttl interval) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    ttl interval := (SELECT k.ttl_micros * interval '1 microsecond' FROM oncekey.idempotency_keys AS k WHERE k.id = operation_id);
+BEGIN
+    IF step_id IS NULL THEN
+        PERFORM oncekey._reject('step_id', 'the operation ID from oncekey.claim');
+    ELSIF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.claim');
+    ELSIF (fallback_ttl BETWEEN '1 millisecond' AND '100 years') IS NOT TRUE THEN
+        PERFORM oncekey._reject('fallback_ttl', 'between 1 millisecond and 100 years');
+    END IF;
+    PERFORM FROM oncekey.idempotency_keys AS k
+    WHERE k.id = step_id AND (k.expires_at IS NOT NULL AND k.completed_at IS NULL) IS TRUE;
+    IF NOT FOUND THEN
+        RETURN false;
+    END IF;
+    INSERT INTO oncekey.idempotency_steps VALUES (step_id, operation_id, clock_timestamp() + coalesce(ttl, fallback_ttl))
+    ON CONFLICT (id) DO UPDATE SET check_at = excluded.check_at;
+    RETURN true;
+END
+$$;
+
+-- Deletes up to `batch_size` steps whose operation is gone, and returns how many. The others are checked again later.
+CREATE FUNCTION oncekey._sweep_steps(batch_size integer, at timestamptz) RETURNS integer LANGUAGE plpgsql AS $$
+DECLARE
+    due uuid[] := ARRAY(SELECT id FROM oncekey.idempotency_steps WHERE check_at <= at
+        ORDER BY check_at LIMIT batch_size FOR UPDATE SKIP LOCKED);
+    orphans uuid[];
+BEGIN
+    -- An operation that is still open can complete now, and then expires one `ttl` later.
+    UPDATE oncekey.idempotency_steps AS s SET check_at = least(k.expires_at, at + k.ttl_micros * interval '1 microsecond')
+    FROM oncekey.idempotency_keys AS k WHERE s.id = ANY (due) AND k.id = s.operation_id;
+    orphans := ARRAY(SELECT s.id FROM oncekey.idempotency_steps AS s
+        WHERE s.id = ANY (due) AND NOT EXISTS (SELECT FROM oncekey.idempotency_keys AS k WHERE k.id = s.operation_id));
+    DELETE FROM oncekey.idempotency_steps WHERE id = ANY (orphans);
+    DELETE FROM oncekey.idempotency_keys WHERE id = ANY (orphans);
+    RETURN cardinality(orphans);
+END
+$$;
+
+REVOKE ALL ON FUNCTION
+    oncekey._resume, oncekey._complete_any_attempt, oncekey._bind_step, oncekey._sweep_steps
+FROM PUBLIC;

@@ -1,0 +1,167 @@
+-- Finding and resolving operations whose outcome is in doubt (protocol rule Q6).
+
+-- Returns whether an operator should hear of a record at the time `at`. A retry is expected to finish a resumable
+-- operation, so that gets 15 minutes. It then counts during later attempts too, or constant retries would hide it.
+CREATE FUNCTION oncekey._needs_attention(k oncekey.idempotency_keys, at timestamptz) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+    SELECT (k.first_token IS NULL OR k.created_at + interval '15 minutes' <= at) AND CASE oncekey._state(k, at)
+        WHEN 'unknown' THEN true
+        WHEN 'processing' THEN k.first_token IS NOT NULL AND k.cause IS NOT NULL
+        ELSE false END
+$$;
+
+-- Returns a page of a namespace's unknown operations, and with `include_errors` also those with a recorded 5xx, in the
+-- order of their latest attempts. `after` is the last `claim_no` of the previous page.
+CREATE FUNCTION oncekey.list_unknown(
+    namespace text DEFAULT 'default', max_rows integer DEFAULT 1000, after bigint DEFAULT NULL,
+    include_errors boolean DEFAULT false
+) RETURNS TABLE (
+    operation_id uuid, scope text, route text, method text, path text, started_at timestamptz, attempts integer,
+    cause text, claim_no bigint, expires_at timestamptz, status integer, recorded_at timestamptz, is_committed boolean
+) LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+#variable_conflict use_variable
+DECLARE
+    checked timestamptz := clock_timestamp();
+    -- Copied records have negative numbers.
+    first_no bigint := coalesce(after + 1, -9223372036854775807);
+BEGIN
+    IF namespace IS NULL THEN
+        PERFORM oncekey._reject('namespace', 'the name of a namespace');
+    ELSIF (max_rows >= 1) IS NOT TRUE THEN
+        PERFORM oncekey._reject('max_rows', 'at least 1');
+    ELSIF include_errors IS NULL THEN
+        PERFORM oncekey._reject('include_errors', 'true or false');
+    END IF;
+    -- Each branch has its own index. The second finds the passed leases that no sweep has marked. The third reads all
+    -- finished records, because an index of errors would slow down every request.
+    RETURN QUERY (
+        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no,
+            k.expires_at, NULL::integer, NULL::timestamptz, false
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'unknown' AND k.claim_no >= first_no
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
+        ORDER BY k.claim_no LIMIT max_rows
+    ) UNION ALL (
+        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, oncekey._cause(k, checked), k.claim_no,
+            k.deadline + k.unknown_ttl_micros * interval '1 microsecond', NULL, NULL, false
+        FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.deadline <= checked AND k.claim_no >= first_no
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._state(k, checked) = 'unknown') IS TRUE
+    ) UNION ALL (
+        SELECT k.id, k.scope, k.route, k.method, k.path, k.started_at, k.attempts, 'recorded ' || k.response_status,
+            k.claim_no, k.expires_at, k.response_status, k.completed_at, k.transactional
+        FROM oncekey.idempotency_keys AS k
+        WHERE include_errors AND (k.state <> 'processing' OR k.owner IS NULL) AND k.claim_no >= first_no
+            AND (k.response_status >= 500 AND k.namespace = namespace AND k.scope_source = 'sql'
+                AND oncekey._state(k, checked) = 'completed') IS TRUE
+        ORDER BY k.claim_no LIMIT max_rows
+    ) ORDER BY 9 LIMIT max_rows;
+END
+$$;
+
+-- Gives an unknown operation or a recorded 5xx the outcome `completed` or `failed`, like `AdminAction::Resolve`.
+-- Returns false if it has got another attempt or outcome since `list_unknown` returned `claim_no` and `recorded_at`.
+CREATE FUNCTION oncekey.resolve(
+    operation_id uuid, claim_no bigint, outcome text, reason text, operator_name text, status integer DEFAULT NULL,
+    headers jsonb DEFAULT '{}', body bytea DEFAULT '', namespace text DEFAULT 'default', recorded_at timestamptz DEFAULT NULL
+) RETURNS boolean LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off AS $$
+#variable_conflict use_variable
+DECLARE
+    finished timestamptz := clock_timestamp();
+    head bytea;
+    subject jsonb;
+    is_committed boolean;
+BEGIN
+    IF operation_id IS NULL THEN
+        PERFORM oncekey._reject('operation_id', 'the operation ID from oncekey.list_unknown');
+    ELSIF claim_no IS NULL THEN
+        PERFORM oncekey._reject('claim_no', 'the claim_no from oncekey.list_unknown');
+    ELSIF (outcome IN ('completed', 'failed')) IS NOT TRUE THEN
+        PERFORM oncekey._reject('outcome', 'completed or failed');
+    ELSIF (length(reason) BETWEEN 1 AND 1000) IS NOT TRUE THEN
+        PERFORM oncekey._reject('reason', '1 to 1,000 characters');
+    ELSIF (length(operator_name) BETWEEN 1 AND 255) IS NOT TRUE THEN
+        PERFORM oncekey._reject('operator_name', '1 to 255 characters');
+    ELSIF namespace IS NULL THEN
+        PERFORM oncekey._reject('namespace', 'the name of a namespace');
+    ELSIF outcome = 'failed' THEN
+        IF status IS NOT NULL THEN
+            PERFORM oncekey._reject('status', 'omitted for the outcome failed, which has no response');
+        END IF;
+        body := NULL;
+    ELSIF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
+        PERFORM oncekey._reject('status', 'between 200 and 599');
+    ELSIF body IS NULL THEN
+        PERFORM oncekey._reject('body', 'empty instead of null');
+    ELSE
+        body := CASE WHEN status IN (204, 304) THEN '' ELSE body END;
+        head := oncekey._encode_head(status, oncekey._encode_headers(headers, ARRAY[]::text[]), body);
+    END IF;
+
+    -- If another transaction changes the record first, the conditions are checked again, or the statement fails.
+    -- `failed` keeps the token, so that a late success can still prevent a second execution.
+    UPDATE oncekey.idempotency_keys AS k
+    SET state = outcome, cause = NULL, completed_at = finished, expires_at = finished + k.ttl_micros * interval '1 microsecond',
+        token = CASE WHEN outcome = 'failed' THEN k.token ELSE uuid_send(gen_random_uuid()) END,
+        response_status = status, response_head = head, response_body = body
+    WHERE k.id = operation_id AND k.namespace = namespace AND k.scope_source = 'sql' AND k.claim_no = claim_no
+        AND CASE WHEN recorded_at IS NULL THEN oncekey._state(k, finished) = 'unknown'
+            ELSE oncekey._state(k, finished) = 'completed' AND k.response_status >= 500 AND k.completed_at = recorded_at END
+    RETURNING jsonb_build_object('id', k.id, 'namespace', k.namespace, 'scope_source', k.scope_source, 'scope', k.scope,
+        'key', k.idempotency_key, 'route', k.route), k.transactional
+    INTO subject, is_committed;
+    IF NOT FOUND THEN
+        RETURN false;
+    ELSIF is_committed AND outcome = 'failed' THEN
+        -- The error undoes the update.
+        PERFORM oncekey._reject('outcome', 'completed, since the application committed this response in its own '
+            'transaction and a retry would repeat those writes; give a 4xx if you have undone them');
+    END IF;
+    -- This is the form of `AuditEntry::encode`. Its time equals the record's, which lets an operator correct it.
+    INSERT INTO oncekey.idempotency_audit (created_at, id, namespace, entry)
+    VALUES (finished, operation_id, namespace, jsonb_build_object(
+        'operator', jsonb_build_object('name', operator_name, 'via', 'sql', 'address', NULL, 'reason', reason,
+            'call_id', left(encode(sha256(uuid_send(gen_random_uuid())), 'hex'), 16)),
+        'change', jsonb_build_object('kind', 'record', 'subject', subject,
+            'before', CASE WHEN recorded_at IS NULL THEN 'unknown' ELSE 'completed' END, 'after', outcome, 'response_status', status)));
+    RETURN oncekey._commit_durably();
+END
+$$;
+
+-- Returns up to `batch_size` operations of a namespace that need an operator, and marks them, so that no other
+-- call returns them. It neither depends on sweeps nor waits for other transactions.
+--
+-- Only a plain index scan marks the entries of finished claims as dead. A bitmap scan would read them all each time.
+CREATE FUNCTION oncekey._report_unknown(namespace text, batch_size integer DEFAULT 100)
+RETURNS TABLE (operation_id uuid, route text, cause text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
+#variable_conflict use_variable
+DECLARE
+    checked timestamptz := clock_timestamp();
+    due uuid[];
+BEGIN
+    IF namespace IS NULL THEN
+        PERFORM oncekey._reject('namespace', 'the name of a namespace');
+    ELSIF (batch_size >= 1) IS NOT TRUE THEN
+        PERFORM oncekey._reject('batch_size', 'at least 1');
+    END IF;
+    -- Claims come first. A sweep between the two statements then cannot move a record out of sight.
+    due := ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'processing' AND k.owner IS NOT NULL AND k.reported IS NULL
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
+        ORDER BY k.deadline LIMIT batch_size FOR UPDATE SKIP LOCKED);
+    due := due || ARRAY(SELECT k.id FROM oncekey.idempotency_keys AS k
+        WHERE k.state = 'unknown' AND k.reported IS NULL
+            AND (k.namespace = namespace AND k.scope_source = 'sql' AND oncekey._needs_attention(k, checked)) IS TRUE
+        ORDER BY k.claim_no LIMIT batch_size - cardinality(due) FOR UPDATE SKIP LOCKED);
+    IF cardinality(due) > 0 THEN
+        RETURN QUERY UPDATE oncekey.idempotency_keys AS k SET reported = true WHERE k.id = ANY (due)
+            RETURNING k.id, k.route, oncekey._cause(k, checked);
+    END IF;
+END
+$$;
+
+REVOKE ALL ON FUNCTION
+    oncekey._needs_attention, oncekey.list_unknown, oncekey.resolve, oncekey._report_unknown
+FROM PUBLIC;
