@@ -32,8 +32,33 @@ jobs:
           fi
       - run: .ci/run
 
+  # Only the `oncekey` crate promises an API. That includes the types that it takes from the other crates, which the
+  # tool does not follow. So those crates are checked too, and a finding in them is a matter for review.
+  semver:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: ./.github/actions/setup
+      - name: Look for an earlier release
+        id: earlier
+        run: |
+          echo "exists=$(git tag --list 'v*' --no-contains HEAD | head -1)" >> "$GITHUB_OUTPUT"
+      - name: Check that the version number allows the library's changes
+        if: steps.earlier.outputs.exists != ''
+        run: |
+          cargo install --locked cargo-semver-checks@0.51.0
+          cargo semver-checks --package oncekey --all-features
+      - name: List the changes to the crates behind it
+        if: steps.earlier.outputs.exists != ''
+        continue-on-error: true
+        run: cargo semver-checks --all-features --package=oncekey-{core,store,postgres,sqlite,redis}
+
   packages:
-    needs: test
+    needs: [test, semver]
     strategy:
       matrix:
         include:

@@ -149,9 +149,10 @@ mod _core {
             drop_headers: Vec<String>,
             key_header: &str,
         ) -> PyResult<Self> {
-            let drop_headers = parse_all("drop_headers", &drop_headers)?;
-            let mut policy =
-                RecordingPolicy { store_set_cookie, drop_headers, trust_outcome: true, ..RecordingPolicy::default() };
+            let mut policy = RecordingPolicy::default();
+            policy.drop_headers = parse_all("drop_headers", &drop_headers)?;
+            policy.store_set_cookie = store_set_cookie;
+            policy.trust_outcome = true;
             merge_status_lists(
                 replace_list(&mut policy.unknown_status, unknown_status),
                 replace_list(&mut policy.retry_status, retry_status),

@@ -18,6 +18,7 @@ pub struct Namespace(Arc<str>);
 /// The namespace is not 1 to 64 characters from `A-Z a-z 0-9 . _ -`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a namespace must be 1 to 64 characters from A-Z a-z 0-9 . _ -")]
+#[non_exhaustive]
 pub struct InvalidNamespace;
 
 impl Namespace {
@@ -148,6 +149,7 @@ pub struct OperationId([u8; 16]);
 /// The text is not a hyphenated UUID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("an operation ID must be a UUID like 0f0e0d0c-0b0a-8908-8706-050403020100")]
+#[non_exhaustive]
 pub struct InvalidOperationId;
 
 impl OperationId {

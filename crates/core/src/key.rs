@@ -11,6 +11,7 @@ const MAX_LENGTH: usize = 255;
 
 /// The key format that a route accepts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum KeyFormat {
     /// Any valid [`Key`].
     #[default]

@@ -13,6 +13,7 @@ use crate::{Key, KeyError, KeyFormat, Scope};
 /// The location of a key, or of one part of a composite key. It is written as `header:NAME`,
 /// `query:NAME`, `form:NAME`, `json:POINTER` or `body`.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum KeySource {
     /// A request header.
     Header(HeaderName),
@@ -24,6 +25,7 @@ pub enum KeySource {
 
 /// An error from parsing a [`KeySource`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum KeySourceError {
     /// The text has no known prefix.
     #[error("it must be `body` or start with `header:`, `query:`, `form:` or `json:`")]
@@ -36,6 +38,7 @@ pub enum KeySourceError {
     Field(#[from] FieldError),
 }
 
+#[doc(hidden)]
 impl KeySource {
     /// Returns the header that this source reads, if any.
     pub const fn header(&self) -> Option<&HeaderName> {

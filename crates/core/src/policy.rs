@@ -18,8 +18,10 @@ pub use unknown::{GuaranteeLimit, OnUnknown, RecoveryAction};
 
 /// The policy of a route, shared by all its requests.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub struct Policy {
     /// The route's configured path, or `*` if there is none. Used as the route label in records and metrics.
+    #[doc(hidden)]
     pub route: Arc<str>,
     /// Record lifetimes and timeouts.
     pub timing: Timing,
@@ -38,11 +40,13 @@ pub struct Policy {
     /// the upstream or its providers may have forgotten the key.
     pub retry_window: Duration,
     /// Whether the application commits its response by calling `oncekey.complete` (protocol rules X1 to X6).
+    #[doc(hidden)]
     pub transactional: bool,
 }
 
 /// A route's record lifetimes and timeouts.
 #[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
 pub struct Timing {
     /// How long a record is retained after it becomes `completed` or `failed`.
     pub ttl: Duration,
@@ -58,11 +62,13 @@ pub struct Timing {
     /// Time limit for an execution, up to the last byte of the response (or its headers, if streamed).
     pub upstream_timeout: Duration,
     /// Time limit for connecting to the upstream.
+    #[doc(hidden)]
     pub connect_timeout: Duration,
     /// How long the first response may be delayed while it is being recorded.
     pub record_timeout: Duration,
 }
 
+#[doc(hidden)]
 impl Timing {
     /// Returns how long a request may wait for anything but an execution, such as its own body.
     pub fn wait_limit(&self) -> Duration {
@@ -84,6 +90,7 @@ impl Timing {
 /// Controls how upstream responses are classified and recorded.
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each flag is an independent setting")]
+#[non_exhaustive]
 pub struct RecordingPolicy {
     /// Statuses that are delivered and free the key for any request, leaving no record.
     pub release_status: StatusSet,
@@ -240,6 +247,7 @@ pub enum ResponseClass {
     Unknown,
 }
 
+#[doc(hidden)]
 impl RecordingPolicy {
     /// Classifies a response by its status (protocol rules E7, E8 and E13).
     ///

@@ -78,8 +78,10 @@ pub struct Schema(Box<str>);
 /// The name is not a lower-case SQL identifier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a schema name must be 1 to 63 characters from a-z 0-9 _ and must not start with a digit")]
+#[non_exhaustive]
 pub struct InvalidSchema;
 
+#[doc(hidden)]
 impl Schema {
     /// Rewrites a statement that names its objects as `oncekey.NAME` so that it uses this schema.
     pub fn qualify<'a>(&self, statement: &'a str) -> Cow<'a, str> {

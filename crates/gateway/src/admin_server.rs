@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use metrics_exporter_prometheus::PrometheusHandle;
-use oncekey::Observers;
-use oncekey::engine::Engine;
+use oncekey::internal::Engine;
+use oncekey::internal::Observers;
 use oncekey_core::{OperationId, Timestamp};
 use oncekey_store::Clock;
 use tokio::net::TcpListener;

@@ -5,8 +5,8 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::Observers;
-use oncekey::engine::{self, Engine, ShutdownSignal};
+use oncekey::internal::Observers;
+use oncekey::internal::{Engine, ShutdownSignal};
 use oncekey_proxy::server::SharedHandler;
 use oncekey_proxy::tls::{self, Tls};
 use oncekey_store::SystemClock;
@@ -172,7 +172,8 @@ impl Node {
         let store = store_factory::open_for_gateway(settings, keys, has_proxy && settings.auto_migrate, retry).await?;
         let guarantee = retry.run(|| store.guarantee()).await?;
         let guarantees = Arc::new(GuaranteeMonitor::new(store.clone(), guarantee, settings, routes)?);
-        let options = engine::Settings { sweeps: has_proxy, ..engine_settings(settings) };
+        let mut options = engine_settings(settings);
+        options.sweeps = has_proxy;
         let engine = retry.run(|| Engine::start(store.clone(), Arc::new(SystemClock), options)).await?;
         let observers = Observers::default();
         admin.enable_api(settings, &engine, &observers, &guarantees, Arc::new(SystemClock), has_proxy);

@@ -1,6 +1,5 @@
 //! Derives the options of the server and the engine from the configuration.
 
-use oncekey::engine;
 use oncekey_proxy::server::ServerOptions;
 
 use crate::config::Settings;
@@ -17,22 +16,21 @@ pub(crate) fn body_budget(settings: &Settings) -> u64 {
     settings.max_buffer_size.value / MEMORY_SHARES * (MEMORY_SHARES - ENGINE_SHARES)
 }
 
-pub(crate) fn engine_settings(settings: &Settings) -> engine::Settings {
+pub(crate) fn engine_settings(settings: &Settings) -> oncekey::Settings {
     let share = settings.max_buffer_size.value / MEMORY_SHARES;
-    engine::Settings {
-        lease: settings.lease.value,
-        replay_cache_ttl: settings.replay_cache_ttl.value,
-        cache_bytes: share,
-        store_timeout: settings.store_timeout.value,
-        record_retry_timeout: settings.record_retry_timeout.value,
-        unrecorded_bytes: usize::try_from(share).unwrap_or(usize::MAX),
-        max_inflight: settings.max_inflight.value as usize,
-        max_waiters_total: settings.max_waiters_total.value as usize,
-        max_queue_size: settings.max_queue_size.value,
-        sweeps: true,
-        sweep_interval: settings.sweep_interval.value,
-        sweep_batch_size: settings.sweep_batch_size.value,
-    }
+    let mut engine = oncekey::Settings::default();
+    engine.lease = settings.lease.value;
+    engine.replay_cache_ttl = settings.replay_cache_ttl.value;
+    engine.cache_bytes = share;
+    engine.store_timeout = settings.store_timeout.value;
+    engine.record_retry_timeout = settings.record_retry_timeout.value;
+    engine.unrecorded_bytes = usize::try_from(share).unwrap_or(usize::MAX);
+    engine.max_inflight = settings.max_inflight.value as usize;
+    engine.max_waiters_total = settings.max_waiters_total.value as usize;
+    engine.max_queue_size = settings.max_queue_size.value;
+    engine.sweep_interval = settings.sweep_interval.value;
+    engine.sweep_batch_size = settings.sweep_batch_size.value;
+    engine
 }
 
 pub(crate) fn server_options(settings: &Settings) -> ServerOptions {

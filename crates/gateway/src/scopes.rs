@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use http::header::AUTHORIZATION;
 use http::request;
-use oncekey::{InvalidScope, Routes, ScopeExtractor};
+use oncekey::internal::Routes;
+use oncekey::{InvalidScope, ScopeExtractor};
 use oncekey_core::Scope;
 use oncekey_proxy::server::TlsInfo;
 

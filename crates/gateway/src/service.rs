@@ -4,8 +4,9 @@
 use std::sync::{Arc, Once};
 
 use http::header::COOKIE;
-use oncekey::engine::{Engine, NotExecuted};
-use oncekey::{Cors, IdempotencyLayer, Observers};
+use oncekey::internal::Observers;
+use oncekey::internal::{Engine, NotExecuted};
+use oncekey::{Cors, IdempotencyLayer};
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{Endpoint, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};

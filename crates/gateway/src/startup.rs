@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::Request;
-use oncekey::engine::{self, Engine, ShutdownSignal};
+use oncekey::internal::{Engine, ShutdownSignal};
 use oncekey_proxy::Drain;
 use oncekey_proxy::server::{self, ClientBody, Handler, HandlerSource, HttpService, ServiceFuture, SharedHandler};
 use oncekey_proxy::tls::Tls;
@@ -22,7 +22,8 @@ use crate::traces::Traced;
 
 /// Starts an engine that treats the store as unavailable.
 pub(crate) async fn engine_without_store(settings: &Settings) -> Result<Engine, Error> {
-    let options = engine::Settings { sweeps: false, ..engine_settings(settings) };
+    let mut options = engine_settings(settings);
+    options.sweeps = false;
     Ok(Engine::start(UnopenedStore::new(settings), Arc::new(SystemClock), options).await?)
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::engine::ShutdownSignal;
+use oncekey::internal::ShutdownSignal;
 use oncekey_postgres::{PostgresOptions, PostgresStore};
 use oncekey_redis::{RedisLocks, RedisOptions, RedisStore};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};

@@ -36,7 +36,6 @@ const DEFAULT_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(70);
 /// use std::time::Duration;
 ///
 /// use axum::{Router, routing::post};
-/// # use oncekey_store::MemoryStore;
 /// # use oncekey::*;
 ///
 /// # #[tokio::main(flavor = "current_thread")]
@@ -133,7 +132,6 @@ impl Oncekey {
 ///
 /// ```
 /// # use std::time::Duration;
-/// # use oncekey_store::MemoryStore;
 /// # use oncekey::*;
 ///
 /// # #[tokio::main(flavor = "current_thread")]
@@ -186,21 +184,22 @@ impl OncekeyBuilder {
         Self { auth: Some(auth), ..self }
     }
 
-    /// Sets the lease, store timeout and concurrency limits, which all routes share.
-    pub fn settings(self, settings: Settings) -> Self {
-        Self { settings, ..self }
+    /// Edits the lease, store timeout and concurrency limits, which all routes share.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use oncekey::{MemoryStore, Oncekey, ScopeExtractor};
+    /// # let builder = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization());
+    /// let builder = builder.settings(|settings| settings.lease = Duration::from_secs(5));
+    /// ```
+    pub fn settings(mut self, edit: impl FnOnce(&mut Settings)) -> Self {
+        edit(&mut self.settings);
+        self
     }
 
     /// Limits the total memory for buffered request and response bodies. Defaults to 256 MiB.
     pub fn max_buffer_size(self, bytes: u64) -> Self {
         Self { max_buffer_size: bytes, ..self }
-    }
-
-    /// Limits the approximate total size of queued requests. Further ones are rejected as `overloaded`.
-    /// Defaults to 1 GiB. A later call to [`settings`](Self::settings) replaces this value.
-    pub fn max_queue_size(mut self, bytes: u64) -> Self {
-        self.settings.max_queue_size = bytes;
-        self
     }
 
     /// Adds CORS headers to replays and generated responses, which bypass any middleware inside the layer.
@@ -221,7 +220,6 @@ impl OncekeyBuilder {
     ///
     /// ```
     /// use axum::{Router, routing::post};
-    /// # use oncekey_store::MemoryStore;
     /// # use oncekey::*;
     ///
     /// # #[tokio::main(flavor = "current_thread")]

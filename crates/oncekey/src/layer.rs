@@ -33,20 +33,21 @@ use crate::telemetry::spans::RequestSpan;
 
 /// Adds idempotency to a service. Clones share the engine, routes and memory budget.
 ///
-/// Applications get one from [`Oncekey::layer`](crate::Oncekey::layer). The methods on this type
-/// are for servers that manage their own engine and replace routes at run time, like the gateway.
+/// Applications get one from [`Oncekey::layer`](crate::Oncekey::layer).
 #[derive(Clone)]
 pub struct IdempotencyLayer {
     pub(crate) shared: Arc<LayerState>,
 }
 
+/// For the gateway, which manages its own engine and replaces routes at run time.
+#[doc(hidden)]
 impl IdempotencyLayer {
     /// Creates a layer without routes that buffers at most `max_buffer_size` bytes of bodies. This
     /// registers metrics, so install the metrics recorder first.
     ///
     /// ```
     /// # use std::sync::Arc;
-    /// # use oncekey::engine::{Engine, Settings};
+    /// # use oncekey::internal::{Engine, Routes};
     /// # use oncekey_store::{MemoryStore, StoreHandle, SystemClock};
     /// # use oncekey::*;
     /// # #[tokio::main(flavor = "current_thread")]
@@ -265,6 +266,7 @@ where
 {
     /// Returns the callback for [`Engine::spawn_workers`].
     /// It runs queued operations on the inner service with this layer's routes.
+    #[doc(hidden)]
     pub fn rebuild_fn(&self) -> RebuildFn {
         let (shared, inner) = (Arc::clone(&self.shared), self.inner.clone());
         Arc::new(move |reserved| rebuild_call(Arc::clone(&shared), inner.clone(), reserved))

@@ -81,7 +81,7 @@
 //!
 //! # Tracing
 //!
-//! The layer emits `tracing` spans with the target [`SPAN_TARGET`](engine::SPAN_TARGET) as
+//! The layer emits `tracing` spans with the target [`SPAN_TARGET`] as
 //! children of the current span. It also fills in `oncekey.route`, `oncekey.outcome` and
 //! `oncekey.operation_id` if the current span declares them. Use [`ReplaySpan`] to link a replay to
 //! the original execution.
@@ -96,6 +96,8 @@
 //! - `redis`: the Redis store, which has a weaker guarantee, and Redis locks in front of PostgreSQL.
 //! - `encryption`: encrypts recorded responses and fingerprints in any store.
 //!
+//! Items that the documentation does not show serve the gateway, and may change in any release.
+//!
 //! All features except `axum` compile C code (SQLite or cryptography). The memory
 //! store is always available.
 
@@ -103,7 +105,7 @@
 // shutdown, limiter, body, engine, route, telemetry, response, request, service, layer, builder.
 mod body;
 mod builder;
-pub mod engine;
+mod engine;
 mod future;
 mod layer;
 mod limiter;
@@ -116,30 +118,36 @@ mod telemetry;
 
 pub use body::{BodyError, RequestBody, ResponseBody};
 pub use builder::{BuildError, Oncekey, OncekeyBuilder};
-pub use engine::{Attempt, NotExecuted, Settings};
+pub use engine::{Attempt, NotExecuted, SPAN_TARGET, Settings};
 pub use layer::{Idempotency, IdempotencyLayer};
-pub use oncekey_core::{Namespace, OperationId, State};
-pub use oncekey_store::{MemoryStore, StoreError, StoreHandle, SystemClock};
+pub use oncekey_core::{InvalidNamespace, InvalidOperationId, Namespace, OperationId, State, TraceContext};
+pub use oncekey_store::{MemoryStore, StoreError, StoreHandle};
 pub use request::auth::ForwardAuth;
-pub use request::key::Inspection;
-pub use response::cors::{AllowedOrigin, Cors, InvalidOriginError};
-pub use response::{problem_response, show_problem_as_page};
+pub use response::cors::{AllowedOrigin, Cors, InvalidOrigin};
 pub use route::scope::{InvalidScope, ScopeExtractor};
-pub use route::table::{RouteError, Routes};
+pub use route::table::RouteError;
 pub use route::{AsyncMode, ResponseOptions, Route};
-pub use telemetry::observers::{Observed, Observers};
 pub use telemetry::spans::ReplaySpan;
 
 /// Types for the less common options of routes.
 pub mod policy {
-    pub use crate::{AllowedOrigin, Cors, InvalidOriginError, ResponseOptions};
-    pub use oncekey_core::fingerprint::Field;
+    pub use oncekey_core::fingerprint::{Field, FieldError, RecipeError};
     pub use oncekey_core::policy::{OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
     pub use oncekey_core::problem::{ProblemFormat, Profile};
-    pub use oncekey_core::{KeyFormat, KeySource, Recipe, ScopeSource};
+    pub use oncekey_core::{KeyFormat, KeySource, KeySourceError, Recipe};
 }
 
-/// Encryption at rest for any store. See [`oncekey_store::encryption`] for what is encrypted.
+/// What the gateway needs besides the library's API. Like every hidden item, it may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::engine::*;
+    pub use crate::request::key::Inspection;
+    pub use crate::response::{problem_response, show_problem_as_page};
+    pub use crate::route::table::Routes;
+    pub use crate::telemetry::observers::{Observed, Observers};
+}
+
+/// Encryption at rest for any store. See [`StoreHandle::with_encryption`].
 #[cfg(feature = "encryption")]
 pub mod encryption {
     pub use oncekey_store::encryption::{Keys, KeysError, PlaintextPolicy};

@@ -20,7 +20,7 @@ const DEFAULT_MAX_REQUEST_SIZE: u64 = 1024 * 1024;
 ///
 /// In a path pattern, `{name}` matches one segment and `{*rest}` matches the remainder. If the
 /// layer is inside a nested axum router, a pattern may include or omit the prefix. If several routes
-/// match, the most specific one applies. Patterns and paths are [normalized](oncekey_core::normalize_path),
+/// match, the most specific one applies. Patterns and paths are normalized,
 /// so `/orders` also matches `/Orders/`.
 ///
 /// Invalid patterns and conflicting options are reported by
@@ -81,7 +81,8 @@ impl Route {
 
     /// Matches POST, PUT, PATCH and DELETE requests for a path pattern.
     pub fn at(path: &str) -> Self {
-        let policy = Policy { route: path.into(), ..Policy::default() };
+        let mut policy = Policy::default();
+        policy.route = path.into();
         Self { path: Some(path.into()), policy: Arc::new(policy), ..Self::all() }
     }
 
@@ -132,7 +133,7 @@ impl Route {
     /// ```
     /// # use oncekey::Route;
     /// let route = Route::post("/events").key_from(["json:/event".parse()?, "json:/object/id".parse()?]);
-    /// # Ok::<(), oncekey_core::KeySourceError>(())
+    /// # Ok::<(), oncekey::policy::KeySourceError>(())
     /// ```
     pub fn key_from(self, sources: impl IntoIterator<Item = KeySource>) -> Self {
         let key_from: Vec<_> = sources.into_iter().collect();
@@ -229,8 +230,7 @@ impl Route {
         })
     }
 
-    /// Edits the timeouts, limits and status rules that have no method of their own. Changes to
-    /// [`Policy::route`] are ignored, because a route is always named after its path.
+    /// Edits the timeouts, limits and status rules that have no method of their own.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -275,7 +275,8 @@ impl Route {
     }
 }
 
-/// # Accessors
+/// For the gateway, which shows and checks its configuration.
+#[doc(hidden)]
 impl Route {
     /// Returns the label used in records and metrics: the path pattern, or `*` for [`Route::all`].
     pub fn name(&self) -> &str {
@@ -385,7 +386,7 @@ pub enum AsyncMode {
 ///
 /// ```
 /// # use http::HeaderMap;
-/// # use oncekey_core::problem::{ProblemFormat, Profile};
+/// # use oncekey::policy::{ProblemFormat, Profile};
 /// # use oncekey::{ResponseOptions, Route};
 /// let options = ResponseOptions::new(ProblemFormat::new(Profile::Ietf), HeaderMap::new());
 /// let route = Route::post("/orders").response_options(options);

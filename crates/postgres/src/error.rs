@@ -14,6 +14,7 @@ use tokio_postgres::error::{Severity, SqlState};
 /// [`open`](crate::PostgresStore::open) and [`migrate`](crate::migrate) return it as the source of
 /// a `Misconfigured` error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SchemaError {
     /// Another program has a table with this name in the store's schema. The table is not modified.
     #[error(

@@ -67,6 +67,7 @@ impl PostgresOptions {
 
     /// Like [`from_url`](Self::from_url), with values for the parameters that the URL omits, such as
     /// `password`. The values are not percent-encoded. If a name is repeated, the last value applies.
+    #[doc(hidden)]
     pub fn from_url_with_defaults(url: &str, defaults: &[(&str, String)]) -> Result<Self, UrlError> {
         let (mut hosts, tls, schema) = url::parse(url, defaults)?;
         hosts.iter_mut().for_each(Self::set_defaults);
@@ -168,6 +169,7 @@ impl PostgresOptions {
     /// Uses `clock` instead of the server's clock. For tests only: nodes with separate clocks
     /// disagree about expiry.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_clock(mut self, clock: Arc<dyn Clock>) -> Self {
         self.clock = Some(clock);
         self

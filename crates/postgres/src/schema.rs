@@ -40,6 +40,7 @@ pub(crate) async fn identity(session: &Session) -> Result<String, PgError> {
 
 /// The result of [`migrate`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct MigrationReport {
     /// The previous schema version, or 0 if there was no schema.
     pub from: u32,

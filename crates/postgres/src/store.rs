@@ -85,6 +85,7 @@ impl PostgresStore {
     /// depend on the address or role, and survives a failover.
     ///
     /// Fails with `Misconfigured` if the role lacks permission to query it.
+    #[doc(hidden)]
     pub async fn identity(&self) -> Result<String, StoreError> {
         schema::identity(&self.scans).await.map_err(PgError::into_open_error)
     }

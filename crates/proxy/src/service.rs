@@ -1,7 +1,7 @@
 //! Joins the server to the upstream client through the idempotency layer.
 
 use http::Request;
-use oncekey::engine::Call;
+use oncekey::internal::Call;
 use oncekey::{Idempotency, IdempotencyLayer};
 use oncekey_store::ReservedOperation;
 use tower::{Layer as _, Service};

@@ -58,7 +58,7 @@ use http::uri::Authority;
 use http::{Method, Request, Response};
 use hyper::ext::ReasonPhrase;
 use oncekey::RequestBody;
-use oncekey::engine::{Attempt, NotExecuted};
+use oncekey::{Attempt, NotExecuted};
 use oncekey_store::Clock;
 use tokio::time::Instant;
 

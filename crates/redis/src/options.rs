@@ -225,6 +225,7 @@ impl RedisOptions {
 
     /// Uses `clock` instead of the server's clock. For tests only, since all nodes must share one clock.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_clock(mut self, clock: Arc<dyn Clock>) -> Self {
         self.clock = Some(clock);
         self
@@ -239,12 +240,14 @@ impl RedisOptions {
 
     /// Appends `subprefix` to the key prefix to get a separate key space. It must not contain braces.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_subprefix(mut self, subprefix: &str) -> Self {
         self.keys = self.keys.with_prefix(&format!("{}:{subprefix}", self.keys.prefix()));
         self
     }
 
     /// Returns `true` for a cluster, where some keys can be unavailable while others are served.
+    #[doc(hidden)]
     pub fn is_cluster(&self) -> bool {
         matches!(self.topology, Topology::Cluster(_))
     }

@@ -11,6 +11,7 @@ use rusqlite::ErrorCode;
 /// An incompatible database. [`open`](crate::SqliteStore::open) and [`migrate`](crate::migrate)
 /// return it as the source of a `Misconfigured` error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SchemaError {
     /// The file belongs to another program and was not modified.
     #[error("{0} is not a oncekey database")]

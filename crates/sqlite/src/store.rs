@@ -45,6 +45,7 @@ impl SqliteStore {
     /// Returns `Misconfigured` if the database is not writable, or with a
     /// [`SchemaError`](crate::SchemaError) source if it is missing or incompatible. Returns
     /// `NotApplied` if another process keeps it locked.
+    #[doc(hidden)]
     pub fn open(options: SqliteOptions, clock: Arc<dyn Clock>) -> Result<Self, StoreError> {
         Self::open_file(options, clock).map_err(Error::into_open_error)
     }
@@ -63,6 +64,7 @@ impl SqliteStore {
     }
 
     /// Returns the number of transactions that this store has committed, for measuring batching.
+    #[doc(hidden)]
     pub fn commits(&self) -> u64 {
         self.commits.load(Ordering::Relaxed)
     }

@@ -84,6 +84,7 @@ pub enum ActionResult {
     Unmatched,
 }
 
+#[doc(hidden)]
 impl StoreHandle {
     /// Applies a command to distinct records, each atomically with its audit entry.
     ///

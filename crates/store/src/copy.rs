@@ -33,6 +33,7 @@ pub(crate) fn is_completed_transaction(record: &Record) -> bool {
     record.state == State::Completed && (record.transactional || record.lifetimes.run.is_zero())
 }
 
+#[doc(hidden)]
 impl StoreHandle {
     /// Reads all records of the namespace, newest first. Fails with `Corrupt` instead of skipping a
     /// record. The store must be out of service.

@@ -4,6 +4,7 @@ use std::error::Error;
 
 /// A failed store call. The variant tells the caller how to recover, and the source gives the cause.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum StoreError {
     /// Nothing was written. The call can be retried unchanged.
     #[error("store operation was not applied: {0}")]
@@ -19,6 +20,7 @@ pub enum StoreError {
     Misconfigured(#[source] Box<dyn Error + Send + Sync>),
 }
 
+#[doc(hidden)]
 impl StoreError {
     /// Returns the `NotApplied` error for a claim with [`must_exist`](crate::Claim::must_exist) that found no record.
     pub fn record_missing() -> Self {

@@ -106,6 +106,7 @@ pub(crate) trait Cipher: Send + Sync {
     fn decrypt_operation(&self, reserved: &mut ReservedOperation) -> Result<(), Box<dyn Error>>;
 }
 
+#[doc(hidden)]
 impl StoreHandle {
     /// Creates a handle without encryption and locks.
     pub fn new(store: Arc<dyn Store>) -> Self {

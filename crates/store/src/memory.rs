@@ -28,6 +28,7 @@ pub struct MemoryStore {
 
 impl MemoryStore {
     /// Creates an empty store that uses `clock`.
+    #[doc(hidden)]
     pub fn new(clock: Arc<dyn Clock>) -> Self {
         let info = StoreInfo { namespace: Namespace::default(), location: "memory".to_owned(), sql_schema: None };
         Self { clock, info, table: Mutex::default() }

@@ -35,6 +35,7 @@ mod tier;
 #[cfg(feature = "tls")]
 pub mod tls;
 mod tools;
+mod update;
 mod upstream;
 mod wait;
 mod watchdog;

@@ -34,9 +34,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
     // A real API would take the account from its authentication middleware.
     let scope = ScopeExtractor::trusted_header("X-Account-Id");
     // After a crash, a retry executes once the old process's lease has expired.
-    let settings = Settings { lease, ..Settings::default() };
+    let set_lease = |settings: &mut Settings| settings.lease = lease;
     let oncekey =
-        Oncekey::builder(store, scope).route(route).settings(settings).workers(4, api.clone()).build().await?;
+        Oncekey::builder(store, scope).route(route).settings(set_lease).workers(4, api.clone()).build().await?;
     let app = api.layer(Extension(oncekey.clone())).layer(oncekey.layer());
 
     let listener = TcpListener::bind(("127.0.0.1", port)).await?;

@@ -40,10 +40,10 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     let route = Route::post("/payments").transactional();
     // A process counts as crashed after `lease` without a heartbeat.
-    let settings = Settings { lease, ..Settings::default() };
+    let set_lease = |settings: &mut Settings| settings.lease = lease;
     // A real API would take the account from its authentication middleware.
     let scope = ScopeExtractor::trusted_header("X-Account-Id");
-    let oncekey = Oncekey::builder(store, scope).route(route).settings(settings).build().await?;
+    let oncekey = Oncekey::builder(store, scope).route(route).settings(set_lease).build().await?;
     let app = Router::new().route("/payments", post(pay)).with_state(App { pool, provider }).layer(oncekey.layer());
 
     let listener = tokio::net::TcpListener::bind(("127.0.0.1", port)).await?;

@@ -15,6 +15,7 @@ use crate::KeyError;
 /// A value in the query or body, written as `json:POINTER`, `form:NAME` or `query:NAME`. The prefix
 /// `json:` is optional.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
 pub enum Field {
     /// A value in a JSON body.
     Json(Pointer),
@@ -26,6 +27,7 @@ pub enum Field {
 
 /// An error from parsing a [`Field`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum FieldError {
     /// Nothing follows `form:` or `query:`.
     #[error("the name is empty")]

@@ -49,6 +49,7 @@ pub(super) enum Encoding {
 
 /// An error from creating or parsing a [`Recipe`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum RecipeError {
     /// `Authorization` was listed. A retry with a refreshed token would look like a different operation.
     #[error("Authorization cannot be part of the fingerprint")]
@@ -92,12 +93,14 @@ impl Recipe {
     /// Excludes the query, headers and body, and normalizes the path. This suits webhooks, whose
     /// payload may change between deliveries of one event.
     #[must_use]
+    #[doc(hidden)]
     pub fn without_payload(self) -> Self {
         let settings = Settings { headers: Vec::new(), ..self.settings().clone() };
         Self { encoding: Encoding::WithoutPayload, ..self }.with_settings(settings)
     }
 
     /// Returns `query` as sent, without the ignored parameters.
+    #[doc(hidden)]
     pub fn retained_query(&self, query: &str) -> String {
         let is_ignored =
             |pair: &str| Pairs::parse(pair.as_bytes()).iter().any(|(name, _)| self.ignores_query_parameter(name));
@@ -105,6 +108,7 @@ impl Recipe {
     }
 
     /// Returns whether two queries, without their `?`, give the same fingerprint.
+    #[doc(hidden)]
     pub fn is_same_query(&self, first: &str, second: &str) -> bool {
         let [first, second] = [first, second]
             .map(|query| Pairs::parse(query.as_bytes()).without(|name| self.ignores_query_parameter(name)));

@@ -10,6 +10,7 @@ use crate::{GuaranteeLevel, Record, State, Timestamp};
 
 /// How a route handles unknown outcomes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum OnUnknown {
     /// Nothing is executed until an operator resolves the record or it expires.
     #[default]
@@ -29,6 +30,7 @@ pub enum RecoveryAction {
     Execute,
 }
 
+#[doc(hidden)]
 impl Policy {
     /// Chooses the action for a record whose effective state is unknown at the store time `now`.
     ///

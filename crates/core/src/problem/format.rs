@@ -10,6 +10,7 @@ pub const DEFAULT_TYPE_BASE: &str = "urn:oncekey:problem:";
 
 /// How a route formats its problems.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct ProblemFormat {
     /// The status profile.
     pub profile: Profile,
@@ -26,6 +27,7 @@ impl ProblemFormat {
     }
 
     /// The HTTP status of a code.
+    #[doc(hidden)]
     pub fn status(&self, code: Code) -> StatusCode {
         if code == Code::InProgress { self.in_progress } else { code.status(self.profile) }
     }

@@ -2,6 +2,7 @@
 
 /// The convention that a route's clients expect. It determines the status and body of problems.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Profile {
     /// The oncekey defaults.
     #[default]
@@ -18,6 +19,7 @@ pub enum Profile {
     JsonRpc,
 }
 
+#[doc(hidden)]
 impl Profile {
     /// All profiles.
     pub const ALL: [Self; 6] = [Self::Default, Self::Ietf, Self::Stripe, Self::YooKassa, Self::Webhook, Self::JsonRpc];

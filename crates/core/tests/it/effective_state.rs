@@ -188,10 +188,8 @@ fn retry_after_only_affects_unlisted_503() {
     let mut all = StatusSet::default();
     all.insert_class(5);
     let empty = StatusSet::default();
-    let recording = |retry: &StatusSet, unknown: &StatusSet| RecordingPolicy {
-        retry_status: retry.clone(),
-        unknown_status: unknown.clone(),
-        ..RecordingPolicy::default()
+    let recording = |retry: &StatusSet, unknown: &StatusSet| {
+        with!(RecordingPolicy::default(), retry_status = retry.clone(), unknown_status = unknown.clone())
     };
     assert_eq!(classes(&recording(&all, &empty)), [ResponseClass::Failed; 2]);
     assert_eq!(classes(&recording(&empty, &all)), [ResponseClass::Unknown; 2]);

@@ -2,6 +2,11 @@
 
 #![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
+// The test kit depends on this crate and takes long to build, so only its macro is borrowed.
+#[macro_use]
+#[path = "../../../testkit/src/update.rs"]
+mod update;
+
 mod codings;
 mod differences;
 mod effective_state;

@@ -85,7 +85,7 @@ fn omits_unset_members() {
 
 #[test]
 fn type_base_is_configurable() {
-    let format = ProblemFormat { type_base: "https://e.example/p/".to_owned(), ..ProblemFormat::default() };
+    let format = with!(ProblemFormat::default(), type_base = "https://e.example/p/".to_owned());
     assert_eq!(body_with(&Problem::new(Code::Overloaded), &format)["type"], "https://e.example/p/overloaded");
 }
 
@@ -101,8 +101,7 @@ fn in_progress_is_plain_json_only_for_202() {
     let problem = Problem::new(Code::InProgress).with_operation_id(id);
     let expected = json!({"detail": "Processing", "status": "processing", "operation_id": id.to_string()});
     let render = |in_progress: u16| {
-        let format =
-            ProblemFormat { in_progress: StatusCode::from_u16(in_progress).unwrap(), ..ProblemFormat::default() };
+        let format = with!(ProblemFormat::default(), in_progress = StatusCode::from_u16(in_progress).unwrap());
         (format.status(Code::InProgress).as_u16(), problem.media_type(&format), body_with(&problem, &format))
     };
     assert_eq!(render(202), (202, "application/json", expected));

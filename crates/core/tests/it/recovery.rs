@@ -16,7 +16,7 @@ use oncekey_core::{Cause, GuaranteeLevel, Record, State, Timestamp};
 use crate::effective_state::record;
 
 fn policy_with(on_unknown: OnUnknown) -> Policy {
-    Policy { on_unknown, max_attempts: 3, ..Policy::default() }
+    with!(Policy::default(), on_unknown = on_unknown, max_attempts = 3)
 }
 
 fn record_with(attempts: u32, state: State) -> Record {
@@ -75,7 +75,7 @@ fn reexecution_policies_limit_guarantee() {
     let level = |on_unknown| policy_with(on_unknown).guarantee_limits().first().map(|limit| limit.level);
     assert_eq!(level(OnUnknown::Hold), None);
     assert_eq!(level(OnUnknown::Retry), Some(GuaranteeLevel::BestEffort));
-    let open = Policy { fail_open: true, ..policy_with(OnUnknown::Retry) };
+    let open = with!(policy_with(OnUnknown::Retry), fail_open = true);
     let levels: Vec<_> = open.guarantee_limits().iter().map(|limit| limit.level).collect();
     assert_eq!(levels, [GuaranteeLevel::BestEffort; 2]);
 }
@@ -83,7 +83,7 @@ fn reexecution_policies_limit_guarantee() {
 #[test]
 fn status_list_takes_precedence_over_a_payment_challenge() {
     let headers = HeaderMap::from_iter([(http::header::WWW_AUTHENTICATE, "Payment".parse().unwrap())]);
-    let listed = RecordingPolicy { retry_status: StatusSet::new(&[402]), ..RecordingPolicy::default() };
+    let listed = with!(RecordingPolicy::default(), retry_status = StatusSet::new(&[402]));
     assert!(RecordingPolicy::default().is_payment_challenge(StatusCode::PAYMENT_REQUIRED, &headers));
     assert!(!listed.is_payment_challenge(StatusCode::PAYMENT_REQUIRED, &headers));
 }
@@ -95,7 +95,7 @@ fn outcome_header_must_be_trusted_and_valid() {
         for line in lines {
             headers.append("oncekey-outcome", line.parse().unwrap());
         }
-        RecordingPolicy { trust_outcome, ..RecordingPolicy::default() }.declared_class(&headers)
+        with!(RecordingPolicy::default(), trust_outcome = trust_outcome).declared_class(&headers)
     };
     let cases = [
         ("completed", ResponseClass::Completed),
@@ -118,8 +118,13 @@ fn outcome_header_must_be_trusted_and_valid() {
 fn executing_again_after_success_or_gateway_error_limits_guarantee() {
     let lowest_level = |release: &[u16], retry: &[u16], unknown: &[u16]| {
         let [release_status, retry_status, unknown_status] = [release, retry, unknown].map(StatusSet::new);
-        let recording = RecordingPolicy { release_status, retry_status, unknown_status, ..RecordingPolicy::default() };
-        Policy { recording, ..Policy::default() }.guarantee_limits().iter().map(|limit| limit.level).min()
+        let recording = with!(
+            RecordingPolicy::default(),
+            release_status = release_status,
+            retry_status = retry_status,
+            unknown_status = unknown_status
+        );
+        with!(Policy::default(), recording = recording).guarantee_limits().iter().map(|limit| limit.level).min()
     };
     for code in [200, 202, 299, 502, 504] {
         assert_eq!(lowest_level(&[code], &[], &[]), Some(GuaranteeLevel::BestEffort));

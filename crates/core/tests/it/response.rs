@@ -81,14 +81,14 @@ fn per_response_headers_are_not_recorded() {
 
 #[test]
 fn honors_store_set_cookie_and_drop_headers() {
-    let recording = RecordingPolicy {
-        store_set_cookie: true,
-        drop_headers: vec![HeaderName::from_static("x-trace"), HeaderName::from_static("etag")],
-        ..RecordingPolicy::default()
-    };
+    let recording = with!(
+        RecordingPolicy::default(),
+        store_set_cookie = true,
+        drop_headers = vec![HeaderName::from_static("x-trace"), HeaderName::from_static("etag")]
+    );
     let lines = [("Set-Cookie", "a=1"), ("X-Trace", "t"), ("Set-Cookie", "b=2"), ("ETag", "e")];
     assert_eq!(recorded(&lines, &recording), headers(&[("Set-Cookie", "a=1"), ("Set-Cookie", "b=2")]));
-    let recording = RecordingPolicy { drop_headers: vec![http::header::SET_COOKIE], ..recording };
+    let recording = with!(recording, drop_headers = vec![http::header::SET_COOKIE]);
     assert_eq!(recorded(&[("Set-Cookie", "a=1")], &recording), HeaderMap::new());
 }
 
@@ -255,15 +255,14 @@ fn drops_forbidden_trailers() {
         StatusCode::OK,
         &HeaderMap::new(),
         RecordedBody::Stored(Bytes::new()),
-        &RecordingPolicy { store_set_cookie: true, ..RecordingPolicy::default() },
+        &with!(RecordingPolicy::default(), store_set_cookie = true),
     );
     assert_eq!(response.with_trailers(&headers(&all), &RecordingPolicy::default()).trailers, headers(&retained));
 }
 
 #[test]
 fn trailers_are_filtered_like_headers() {
-    let recording =
-        RecordingPolicy { drop_headers: vec![HeaderName::from_static("x-trace")], ..RecordingPolicy::default() };
+    let recording = with!(RecordingPolicy::default(), drop_headers = vec![HeaderName::from_static("x-trace")]);
     let lines = [("Date", "d"), ("Age", "1"), ("Authentication-Info", "a"), ("X-Trace", "t"), ("X-Sum", "1")];
     let response =
         RecordedResponse::new(StatusCode::OK, &HeaderMap::new(), RecordedBody::Stored(Bytes::new()), &recording);

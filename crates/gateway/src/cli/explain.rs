@@ -14,7 +14,8 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use http::request;
-use oncekey::{Inspection, Route, Routes};
+use oncekey::Route;
+use oncekey::internal::{Inspection, Routes};
 use oncekey_core::fingerprint::{Body, CanonicalRequest, Difference, RequestParts};
 use oncekey_core::problem::{Code, Problem, ProblemFormat};
 use oncekey_core::{Identity, Namespace, Recipe};

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use http::HeaderName;
-use oncekey::{ResponseOptions, Route, RouteError, Routes};
+use oncekey::internal::Routes;
+use oncekey::{ResponseOptions, Route, RouteError};
 use oncekey_core::policy::{Policy, RecordingPolicy, Timing};
 use oncekey_core::problem::{ProblemFormat, Profile};
 use oncekey_core::{GuaranteeLevel, KeySource, Recipe};
@@ -106,36 +107,36 @@ fn route_config(top: &Settings, section: &RouteSection, settings: RouteSettings)
 }
 
 fn policy(route: &RouteSettings) -> Policy {
-    Policy {
-        route: route.path.as_deref().unwrap_or("*").into(),
-        timing: Timing {
-            ttl: route.ttl.value,
-            unknown_ttl: route.unknown_ttl.value,
-            duplicate_wait: route.duplicate_wait.value,
-            retry_after: route.retry_after,
-            response_timeout: route.response_timeout.map(|timeout| timeout.value),
-            upstream_timeout: route.upstream_timeout.value,
-            connect_timeout: route.connect_timeout.value,
-            record_timeout: route.record_timeout.value,
-        },
-        recording: RecordingPolicy {
-            release_status: route.release_status.clone(),
-            retry_status: route.retry_status.clone(),
-            unknown_status: route.unknown_status.clone(),
-            max_response_size: route.max_response_size.value,
-            stream: route.stream,
-            store_set_cookie: route.store_set_cookie,
-            preserve_accept_encoding: route.preserve_accept_encoding,
-            drop_headers: route.drop_headers.clone(),
-            trust_outcome: route.trust_outcome,
-        },
-        max_waiters_per_key: route.max_waiters_per_key.value as usize,
-        fail_open: route.fail_open,
-        on_unknown: route.on_unknown.value,
-        max_attempts: route.max_attempts.value,
-        retry_window: route.retry_window.value,
-        transactional: route.transactional,
-    }
+    let mut policy = Policy::default();
+    policy.route = route.path.as_deref().unwrap_or("*").into();
+    policy.max_waiters_per_key = route.max_waiters_per_key.value as usize;
+    policy.fail_open = route.fail_open;
+    policy.on_unknown = route.on_unknown.value;
+    policy.max_attempts = route.max_attempts.value;
+    policy.retry_window = route.retry_window.value;
+    policy.transactional = route.transactional;
+
+    let timing = &mut policy.timing;
+    timing.ttl = route.ttl.value;
+    timing.unknown_ttl = route.unknown_ttl.value;
+    timing.duplicate_wait = route.duplicate_wait.value;
+    timing.retry_after = route.retry_after;
+    timing.response_timeout = route.response_timeout.map(|timeout| timeout.value);
+    timing.upstream_timeout = route.upstream_timeout.value;
+    timing.connect_timeout = route.connect_timeout.value;
+    timing.record_timeout = route.record_timeout.value;
+
+    let recording = &mut policy.recording;
+    recording.release_status = route.release_status.clone();
+    recording.retry_status = route.retry_status.clone();
+    recording.unknown_status = route.unknown_status.clone();
+    recording.max_response_size = route.max_response_size.value;
+    recording.stream = route.stream;
+    recording.store_set_cookie = route.store_set_cookie;
+    recording.preserve_accept_encoding = route.preserve_accept_encoding;
+    recording.drop_headers.clone_from(&route.drop_headers);
+    recording.trust_outcome = route.trust_outcome;
+    policy
 }
 
 impl RouteSettings {

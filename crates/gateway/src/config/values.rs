@@ -234,7 +234,7 @@ pub(crate) fn type_base<'de, D: Deserializer<'de>, T: From<String>>(de: D) -> Re
 pub(crate) fn route_path<'de, D: Deserializer<'de>>(de: D) -> Result<Option<String>, D::Error> {
     deserialize_string(de, "a path starting with `/`; {name} matches one segment and {*rest} the remainder", |text| {
         // Splitting at the braces yields literal text and parameter names in turn.
-        oncekey::Routes::new(vec![oncekey::Route::at(text)]).map_err(|error| error.to_string())?;
+        oncekey::internal::Routes::new(vec![oncekey::Route::at(text)]).map_err(|error| error.to_string())?;
         Ok(Some(text.to_owned()))
     })
 }

@@ -1,7 +1,7 @@
 //! The server span for each request.
 
 use http::{Method, Request, Response};
-use oncekey::engine::SPAN_TARGET;
+use oncekey::SPAN_TARGET;
 use oncekey::{ReplaySpan, ResponseBody};
 use oncekey_proxy::ProxyService;
 use oncekey_proxy::server::{ClientBody, HttpService, ServiceFuture};

@@ -29,6 +29,7 @@ impl NotExecuted {
     }
 
     /// Searches `error` and its sources for a `NotExecuted`.
+    #[doc(hidden)]
     pub fn find<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<&'a Self> {
         std::iter::successors(Some(error), |error| error.source()).find_map(|error| error.downcast_ref())
     }

@@ -5,35 +5,39 @@ use std::time::Duration;
 /// A much longer timeout, such as `Duration::MAX`, would overflow a deadline.
 pub(crate) const MAX_TIMEOUT: Duration = Duration::from_hours(365 * 24);
 
-/// Settings shared by all routes. Per-route durations are in [`oncekey_core::policy::Timing`].
+/// Settings shared by all routes. Per-route durations are in [`Timing`](crate::policy::Timing).
 ///
 /// A duration of more than 365 days counts as 365 days.
 #[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
 pub struct Settings {
     /// How long a node's claims stay valid without a heartbeat. Heartbeats are sent three times per lease.
+    ///
+    /// After a crash, retries wait this long. A process that is paused or cut off from the store for longer is taken
+    /// for dead. Defaults to 30 seconds.
     pub lease: Duration,
-    /// How long a completed record may be replayed from memory. Zero disables the cache.
+    /// How long a completed record may be replayed from memory. Zero disables the cache. Defaults to 1 second.
     pub replay_cache_ttl: Duration,
-    /// The size limit of the replay cache in bytes.
+    /// The size limit of the replay cache in bytes. Defaults to 32 MiB.
     pub cache_bytes: u64,
-    /// The timeout for claims and other store calls.
+    /// The timeout for claims and other store calls. Defaults to 5 seconds.
     pub store_timeout: Duration,
-    /// How long to keep retrying an outcome write.
+    /// How long to keep retrying an outcome write. Defaults to 10 minutes.
     pub record_retry_timeout: Duration,
     /// The byte limit for outcomes that are still unrecorded after their response was sent. Further
-    /// outcomes are recorded without their body.
+    /// outcomes are recorded without their body. Defaults to 32 MiB.
     pub unrecorded_bytes: usize,
-    /// The maximum number of concurrent executions.
+    /// The maximum number of concurrent executions. Defaults to 4,096.
     pub max_inflight: usize,
-    /// The maximum number of waiters across all keys.
+    /// The maximum number of waiters across all keys. Defaults to 10,000.
     pub max_waiters_total: usize,
-    /// The approximate limit for the total size of queued requests, in bytes.
+    /// The approximate limit for the total size of queued requests, in bytes. Defaults to 1 GiB.
     pub max_queue_size: u64,
-    /// Whether this node sweeps. A sweep also ends the expired claims of other nodes.
+    /// Whether this process deletes expired records, and ends the expired claims of others. Defaults to true.
     pub sweeps: bool,
-    /// The interval between sweeps.
+    /// The interval between sweeps. Defaults to 1 minute.
     pub sweep_interval: Duration,
-    /// The number of records per sweep batch.
+    /// The number of records per sweep batch. Defaults to 1,000.
     pub sweep_batch_size: u32,
 }
 

@@ -221,11 +221,9 @@ mod tests {
 
     fn attempt(status: u16, given: &[Given]) -> (Policy, Granted, Settlement) {
         let is_takeover = given.contains(&Given::Takeover);
-        let policy = Policy {
-            transactional: given.contains(&Given::Transactional),
-            on_unknown: if is_takeover { OnUnknown::Retry } else { OnUnknown::Hold },
-            ..Policy::default()
-        };
+        let mut policy = Policy::default();
+        policy.transactional = given.contains(&Given::Transactional);
+        policy.on_unknown = if is_takeover { OnUnknown::Retry } else { OnUnknown::Hold };
         let claim = Granted {
             token: Token::from_bytes([1; 16]),
             number: if given.contains(&Given::LastAttempt) { policy.max_attempts } else { 1 + u32::from(is_takeover) },

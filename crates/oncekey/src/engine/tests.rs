@@ -67,7 +67,9 @@ impl Action {
 
 impl Route {
     fn ordinary(on_unknown: OnUnknown) -> Self {
-        let policy = Policy { on_unknown, max_attempts: 2, ..Policy::default() };
+        let mut policy = Policy::default();
+        policy.on_unknown = on_unknown;
+        policy.max_attempts = 2;
         Self { policy, is_queued: false, faults: 2, flaw: None }
     }
 

@@ -39,7 +39,6 @@ const FORWARDED_URI: HeaderName = HeaderName::from_static("x-forwarded-uri");
 ///
 /// ```
 /// # use http::Response;
-/// # use oncekey_store::MemoryStore;
 /// # use oncekey::*;
 /// let auth = ForwardAuth::new(|headers| async move {
 ///     let response = match headers.get("authorization") {

@@ -37,7 +37,7 @@ pub(crate) struct SharedFailure;
 /// ```
 /// # use oncekey::Cors;
 /// let cors = Cors::new(["https://shop.example".parse()?]).allow_credentials(true);
-/// # Ok::<_, oncekey::InvalidOriginError>(())
+/// # Ok::<_, oncekey::InvalidOrigin>(())
 /// ```
 #[derive(Clone, Debug)]
 #[must_use]
@@ -58,6 +58,7 @@ impl Cors {
     }
 
     /// Replaces the CORS headers of a response with those for a request from `origin`.
+    #[doc(hidden)]
     pub fn apply(&self, origin: Option<&HeaderValue>, headers: &mut HeaderMap) {
         self.replace(origin, headers, !headers.contains_key(REPLAYED));
     }
@@ -126,6 +127,7 @@ pub struct AllowedOrigin(HeaderValue);
 
 impl AllowedOrigin {
     /// Returns whether this is `*`.
+    #[doc(hidden)]
     pub fn is_any(&self) -> bool {
         self.0 == "*"
     }
@@ -134,14 +136,14 @@ impl AllowedOrigin {
 /// The text is neither `SCHEME://HOST[:PORT]` nor `*`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is not an origin, which has a scheme and a host but no path, trailing slash or wildcard")]
-pub struct InvalidOriginError(String);
+pub struct InvalidOrigin(String);
 
 impl FromStr for AllowedOrigin {
-    type Err = InvalidOriginError;
+    type Err = InvalidOrigin;
 
-    fn from_str(text: &str) -> Result<Self, InvalidOriginError> {
+    fn from_str(text: &str) -> Result<Self, InvalidOrigin> {
         let origin = if text == "*" { Some(text.to_owned()) } else { normalize_origin(&text.to_ascii_lowercase()) };
-        origin.and_then(|origin| origin.parse().ok()).map(Self).ok_or_else(|| InvalidOriginError(text.to_owned()))
+        origin.and_then(|origin| origin.parse().ok()).map(Self).ok_or_else(|| InvalidOrigin(text.to_owned()))
     }
 }
 

@@ -186,6 +186,7 @@ impl ScopeExtractor {
     /// `refresh` is called if a keyed request has no valid scope. If it returns a future, the request
     /// waits for it, and its scope is extracted once more. The future must limit its own duration.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_refresh<F>(mut self, refresh: F) -> Self
     where
         F: Fn(&request::Parts) -> Option<BoxFuture<'static, ()>> + Send + Sync + 'static,
@@ -209,6 +210,7 @@ impl ScopeExtractor {
     }
 
     /// Returns the source names, in the order they are tried.
+    #[doc(hidden)]
     pub fn sources(&self) -> impl Iterator<Item = &str> {
         self.sources.iter().map(|source| &*source.name)
     }
@@ -255,6 +257,7 @@ impl fmt::Debug for ScopeExtractor {
     }
 }
 
+#[doc(hidden)]
 impl From<ScopeSource> for ScopeExtractor {
     fn from(source: ScopeSource) -> Self {
         let name = source.to_string().into();

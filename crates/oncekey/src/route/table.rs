@@ -47,7 +47,8 @@ pub enum RouteError {
 /// A validated routing table, for [`IdempotencyLayer::with_routes`](crate::IdempotencyLayer::with_routes).
 ///
 /// ```
-/// # use oncekey::{Route, Routes};
+/// # use oncekey::internal::Routes;
+/// # use oncekey::{Route};
 /// let error = Routes::new(vec![Route::at("/orders"), Route::post("/orders")]).unwrap_err();
 /// assert_eq!(error.to_string(), "POST /orders is protected by two routes");
 /// ```

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
+mod api;
 mod engine;
 mod layer;
 #[cfg(all(feature = "encryption", feature = "postgres", feature = "redis", feature = "sqlite"))]

@@ -15,6 +15,7 @@ use oncekey_store::{ActionResult, Claim, Outcome, QueuedRequest, RetrySchedule, 
 use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::store::{Actions as _, existing_record, fenced, granted, samples, written};
+use oncekey_testkit::with;
 
 use crate::fixture::{SqlClient, StoreExt, Target, migrated, open_with_lock_timeout, retry_of};
 
@@ -45,11 +46,7 @@ async fn grant_transactional(store: &StoreHandle, key: &str) -> Claim {
 }
 
 fn policy() -> RecordingPolicy {
-    RecordingPolicy {
-        max_response_size: 8,
-        drop_headers: vec![HeaderName::from_static("x-secret")],
-        ..Default::default()
-    }
+    with!(RecordingPolicy::default(), max_response_size = 8, drop_headers = vec![HeaderName::from_static("x-secret")])
 }
 
 /// Returns the claim's header value as an SQL literal.

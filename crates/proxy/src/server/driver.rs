@@ -8,7 +8,7 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use oncekey::engine::{Pace, ShutdownSignal};
+use oncekey::internal::{Pace, ShutdownSignal};
 use tokio::sync::futures::Notified;
 use tokio::time::{Instant, Sleep};
 

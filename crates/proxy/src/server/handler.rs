@@ -7,7 +7,8 @@ use arc_swap::ArcSwap;
 use futures_util::future::BoxFuture;
 use http::header::ORIGIN;
 use http::{HeaderValue, Request, Response};
-use oncekey::{Cors, ResponseBody, ResponseOptions, Route, Routes, problem_response, show_problem_as_page};
+use oncekey::internal::{Routes, problem_response, show_problem_as_page};
+use oncekey::{Cors, ResponseBody, ResponseOptions, Route};
 use oncekey_core::problem::{Code, Problem, is_navigation};
 
 use super::body::ClientBody;

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use futures_util::future::join_all;
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use oncekey_store::Clock;
 use tokio::sync::Mutex;
 use tokio::time::timeout;

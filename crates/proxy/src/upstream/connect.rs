@@ -8,7 +8,7 @@ use std::{fmt, io};
 use http::uri::Scheme;
 use hyper::client::conn::http1::Builder;
 use hyper_util::rt::TokioIo;
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use oncekey_store::Clock;
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::{Instant, timeout_at};

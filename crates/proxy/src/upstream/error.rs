@@ -1,7 +1,7 @@
 //! Upstream errors, classified by whether the request may have been executed.
 
 use http::Request;
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use oncekey::{BodyError, RequestBody};
 
 /// A failure to get a complete response from the upstream.

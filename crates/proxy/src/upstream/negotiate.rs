@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use http::uri::Scheme;
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite};
 

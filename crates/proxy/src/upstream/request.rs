@@ -4,8 +4,8 @@ use http::header::{CONNECTION, CONTENT_LENGTH, EXPECT, HeaderValue, TE, TRANSFER
 use http::{Extensions, HeaderName, Method, Request, Version, request};
 use http_body::Body;
 use hyper::upgrade::OnUpgrade;
+use oncekey::Attempt;
 use oncekey::RequestBody;
-use oncekey::engine::Attempt;
 use oncekey_core::policy::OnUnknown;
 
 use super::options::KeyHeader;

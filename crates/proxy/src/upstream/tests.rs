@@ -31,7 +31,7 @@ use http_body::Frame;
 use http_body_util::BodyExt;
 use oncekey::RequestBody;
 use oncekey::ResponseBody;
-use oncekey::engine::{Attempt, Call, Engine, Execution, ExecutionMode, Failure, Handler, Settings};
+use oncekey::internal::{Attempt, Call, Engine, Execution, ExecutionMode, Failure, Handler, Settings};
 use oncekey_core::policy::Policy;
 use oncekey_core::record::Origin;
 use oncekey_core::{Fingerprint, Identity, Key, Namespace, Recipe, Scope, Timestamp};

@@ -11,7 +11,7 @@ use std::time::Duration;
 use http::{Extensions, HeaderValue, Request, Response};
 use hyper::body::Incoming;
 use oncekey::RequestBody;
-use oncekey::engine::{Attempt, NotExecuted};
+use oncekey::{Attempt, NotExecuted};
 use oncekey_store::Clock;
 use parking_lot::Mutex;
 use tokio::time::Instant;

@@ -22,6 +22,7 @@ const LENGTH_PREFIX_LEN: usize = size_of::<u64>();
 
 /// How to treat responses and queued requests stored before encryption was enabled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum PlaintextPolicy {
     /// Read them. An attacker with write access to the store can then forge an unencrypted record.
     #[default]
@@ -31,8 +32,10 @@ pub enum PlaintextPolicy {
 }
 
 impl StoreHandle {
-    /// Encrypts the store's data at rest with `keys`, in place of any earlier keys. See
-    /// [`encryption`](crate::encryption).
+    /// Encrypts the store's data at rest with `keys`, in place of any earlier keys.
+    ///
+    /// Responses, fingerprints and queued requests are encrypted. Scopes, keys, paths and statuses are not, because
+    /// stores use them to find records. A transactional route cannot use an encrypted store.
     #[must_use]
     pub fn with_encryption(self, keys: Arc<Keys>, plaintext: PlaintextPolicy) -> Self {
         self.with_cipher(Arc::new(RecordCipher { keys, plaintext }))

@@ -43,6 +43,7 @@ pub struct Keys {
 
 /// An invalid key list. Variants hold the zero-based index of the key, never the key itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum KeysError {
     /// The list is empty.
     #[error("at least one key is required")]
@@ -84,6 +85,7 @@ impl Keys {
     }
 
     /// Returns the ID of the key used for encryption.
+    #[doc(hidden)]
     pub const fn primary_id(&self) -> KeyId {
         self.primary.id
     }

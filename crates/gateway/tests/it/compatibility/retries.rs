@@ -7,7 +7,8 @@ use axum::extract::Path;
 use axum::routing::post;
 use futures_util::future::join_all;
 use http::{HeaderMap, StatusCode};
-use oncekey::{ResponseOptions, problem_response};
+use oncekey::ResponseOptions;
+use oncekey::internal::problem_response;
 use oncekey_core::problem::{Problem, ProblemFormat, Profile};
 
 use super::applications::LocalServer;

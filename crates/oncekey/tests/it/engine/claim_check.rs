@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::engine::Settings;
+use oncekey::internal::Settings;
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, State};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};
@@ -14,6 +14,7 @@ use oncekey_store::transfer::{CopyMarker, CopyStage};
 use oncekey_store::{ActionResult, Clock, Resolution, Store};
 use oncekey_testkit::TEST_TIMEOUT;
 use oncekey_testkit::store::{Actions as _, Fault, Gate, Op, samples};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{Fixture, PAST_LEASE, join, run_until_idle, send, settings, setup, spawn};
 use crate::engine::upstream::{Behavior, TestHandler, Upstream};
@@ -94,7 +95,7 @@ async fn retired_store_is_unavailable_and_never_fails_open() {
     let options = SqliteOptions::new(directory.path().join("old.db"));
     oncekey_sqlite::migrate(&options).expect("migrate");
     let store = Arc::new(SqliteStore::open(options, fixture.clock.clone()).expect("open"));
-    let engine = fixture.node_on(store.clone(), Settings { store_timeout: TEST_TIMEOUT, ..settings() }).await;
+    let engine = fixture.node_on(store.clone(), with!(settings(), store_timeout = TEST_TIMEOUT)).await;
     let marker = CopyMarker { stage: CopyStage::Retired, copy_id: 1, peer: "new.db".to_owned() };
     store.set_copy_marker(Some(&marker)).await.expect("retire");
     fixture.clock.advance(PAST_LEASE);
@@ -151,7 +152,7 @@ async fn revalidated_claim_cannot_be_taken_over() {
     let id = samples::identity("acc-1", "k").id();
     let resolved = fixture.store.resolve(id, Resolution::Failed).await;
     assert_eq!(resolved.expect("the store responds"), ActionResult::NotUnknown(State::Processing));
-    let retry_policy = Policy { on_unknown: OnUnknown::Retry, ..Policy::default() };
+    let retry_policy = with!(Policy::default(), on_unknown = OnUnknown::Retry);
     assert_eq!(send(&other, upstream.call_with_policy("k", retry_policy)).await, "in progress");
     sent.open();
     assert_eq!(join(first).await, "executed run 1");

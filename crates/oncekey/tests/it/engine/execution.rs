@@ -7,6 +7,7 @@ use std::time::Duration;
 use oncekey_core::EffectiveState;
 use oncekey_core::policy::{Policy, Timing};
 use oncekey_testkit::store::Op;
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{join, join_all, run_until_idle, send, setup, spawn, start_gated};
 use crate::engine::upstream::{Behavior, TestHandler};
@@ -83,7 +84,7 @@ async fn unlimited_durations_do_not_overflow() {
         connect_timeout: Duration::MAX,
         record_timeout: Duration::MAX,
     };
-    let call = || upstream.call_with_policy("k", Policy { timing, ..Policy::default() });
+    let call = || upstream.call_with_policy("k", with!(Policy::default(), timing = timing));
     let (first, gate) = start_gated(&engine, &upstream, call(), Behavior::COMPLETE).await;
     let waiter = spawn(&engine, call());
     run_until_idle().await;

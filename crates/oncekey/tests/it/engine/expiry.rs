@@ -5,9 +5,10 @@
 
 use std::time::Duration;
 
-use oncekey::engine::Settings;
+use oncekey::internal::Settings;
 use oncekey_core::EffectiveState;
 use oncekey_testkit::store::{Fault, Op, advance_time};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{join, run_until_idle, send, settings, setup, setup_with, spawn};
 use crate::engine::upstream::Behavior;
@@ -15,7 +16,7 @@ use crate::engine::upstream::Behavior;
 const TTL: Duration = Duration::from_hours(48);
 
 fn without_sweeps() -> Settings {
-    Settings { sweep_interval: Duration::from_hours(24 * 365), ..settings() }
+    with!(settings(), sweep_interval = Duration::from_hours(24 * 365))
 }
 
 #[tokio::test(start_paused = true)]
@@ -69,7 +70,7 @@ async fn delayed_store_response_does_not_disable_expiry() {
 
 #[tokio::test(start_paused = true)]
 async fn sweep_runs_in_batches_and_resumes_after_failure() {
-    let (fixture, upstream, engine) = setup_with(Settings { sweep_batch_size: 2, ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(with!(settings(), sweep_batch_size = 2)).await;
     for key in ["a", "b", "c", "d", "e"] {
         engine.run(upstream.call(key)).await;
     }

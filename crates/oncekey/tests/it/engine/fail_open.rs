@@ -4,9 +4,10 @@
 
 use std::time::Duration;
 
-use oncekey::engine::Settings;
+use oncekey::internal::Settings;
 use oncekey_core::EffectiveState;
 use oncekey_testkit::store::{Fault, Gate, Op, advance_time};
+use oncekey_testkit::with;
 use tokio::time::Instant;
 
 use crate::engine::fixture::{join, join_all, run_until_idle, send, settings, setup, spawn, start_gated};
@@ -101,7 +102,7 @@ async fn record_seen_while_waiting_never_fails_open() {
 async fn record_seen_while_awaiting_permit_never_fails_open() {
     let (fixture, upstream, engine) = setup().await;
     let node_store = fixture.store_handle();
-    let saturated_node = fixture.node_on(node_store.clone(), Settings { max_inflight: 1, ..settings() }).await;
+    let saturated_node = fixture.node_on(node_store.clone(), with!(settings(), max_inflight = 1)).await;
     let (original, running) = start_gated(&engine, &upstream, upstream.call("k"), Behavior::COMPLETE).await;
     let (other, busy) = start_gated(&saturated_node, &upstream, upstream.call("other"), Behavior::COMPLETE).await;
     let duplicate = spawn(&saturated_node, upstream.fail_open_call("k"));

@@ -6,12 +6,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::engine::{Call, CallResult, Engine, Failure, Reply, Settings};
+use oncekey::internal::{Call, CallResult, Engine, Failure, Reply, Settings};
 use oncekey_core::EffectiveState;
 use oncekey_core::policy::{Policy, Timing};
 use oncekey_core::response::RecordedBody;
 use oncekey_store::{ManualClock, MemoryStore, RecordSnapshot, Store};
 use oncekey_testkit::store::{FaultyStore, Gate, START, advance_time, samples};
+use oncekey_testkit::with;
 use tokio::task::JoinHandle;
 
 use crate::engine::upstream::{Behavior, Upstream};
@@ -79,13 +80,13 @@ impl Fixture {
 
 /// The built-in settings without the replay cache.
 pub(crate) fn settings() -> Settings {
-    Settings { replay_cache_ttl: Duration::ZERO, ..Settings::default() }
+    with!(Settings::default(), replay_cache_ttl = Duration::ZERO)
 }
 
 /// A policy whose waiters outlast `upstream_timeout`.
 pub(crate) fn long_wait_policy() -> Policy {
-    let timing = Timing { duplicate_wait: Duration::from_mins(30), ..Timing::default() };
-    Policy { timing, ..Policy::default() }
+    let timing = with!(Timing::default(), duplicate_wait = Duration::from_mins(30));
+    with!(Policy::default(), timing = timing)
 }
 
 /// Runs a call in its own task, as a connection would.

@@ -6,6 +6,7 @@ use oncekey_core::EffectiveState;
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_store::{Claim, Store};
 use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, granted};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{Fixture, long_wait_policy, send, settings, setup, spawn, start_gated};
 use crate::engine::upstream::Behavior;
@@ -45,7 +46,7 @@ async fn unacknowledged_retry_returns_to_failed() {
 #[tokio::test(start_paused = true)]
 async fn late_takeover_returns_to_unknown() {
     let (fixture, upstream, engine) = setup().await;
-    let call = || upstream.call_with_policy("k", Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
+    let call = || upstream.call_with_policy("k", with!(Policy::default(), on_unknown = OnUnknown::Retry));
     upstream.push(Behavior::Disconnect);
     engine.run(call()).await;
     // Let the first claim call through, so that it finds the unknown record. The second call, which

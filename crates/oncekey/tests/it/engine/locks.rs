@@ -7,12 +7,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use oncekey::engine::{Call, Engine, ExecutionMode};
+use oncekey::internal::{Call, Engine, ExecutionMode};
 use oncekey_core::OperationId;
 use oncekey_core::policy::{OnUnknown, Policy, Timing};
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{OperationLocks, QueuedRequest, StoreHandle};
 use oncekey_testkit::store::{Fault, Op, advance_time};
+use oncekey_testkit::with;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
@@ -131,7 +132,7 @@ async fn stale_lock_does_not_turn_a_retry_into_a_duplicate() {
         let (fixture, upstream) = (Fixture::new(), Upstream::new());
         let locks = MemoryLocks { loses_unlocks: true, ..MemoryLocks::default() };
         let [owner, peer] = nodes(&fixture, fixture.store.clone().into(), &locks).await;
-        let call = || upstream.call_with_policy("k", Policy { on_unknown: OnUnknown::Retry, ..long_wait_policy() });
+        let call = || upstream.call_with_policy("k", with!(long_wait_policy(), on_unknown = OnUnknown::Retry));
         upstream.push(behavior);
         owner.run(call()).await;
         assert_eq!(send(&peer, call()).await, "executed run 2");
@@ -168,7 +169,7 @@ async fn lock_does_not_hide_the_record() {
         owner.run(upstream.call("k")).await;
         locks.held.lock().values_mut().for_each(|lock| lock.expires += Duration::from_hours(1));
 
-        let policy = Policy { timing: Timing { duplicate_wait: wait, ..Timing::default() }, ..Policy::default() };
+        let policy = with!(Policy::default(), timing = with!(Timing::default(), duplicate_wait = wait));
         let started = Instant::now();
         assert_eq!(send(&peer, upstream.call_with_policy("k", policy)).await, "replay run 1");
         assert!(started.elapsed() < Duration::from_secs(2));
@@ -182,7 +183,7 @@ async fn expired_claim_is_taken_over_while_its_owner_reaches_the_locks() {
         let owner_store = fixture.store_handle();
         let [owner, _] = nodes(&fixture, owner_store.clone().into(), &locks).await;
         let [peer, _] = nodes(&fixture, fixture.store.clone().into(), &locks).await;
-        let call = || upstream.call_with_policy("k", Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
+        let call = || upstream.call_with_policy("k", with!(Policy::default(), on_unknown = OnUnknown::Retry));
         let _running = start_gated(&owner, &upstream, call(), Behavior::COMPLETE).await;
         owner_store.fail_always(failing, Fault::NotApplied);
         // Small steps let the heartbeats keep up.

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use oncekey::engine::Settings;
+use oncekey::internal::Settings;
 use oncekey_store::Resolution;
 use oncekey_testkit::store::{Actions as _, Fault, Log, Op, samples};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{PAST_DEADLINE, setup_with, start_gated};
 use crate::engine::upstream::Behavior;
@@ -16,7 +17,7 @@ const SCOPE: &str = "scope-canary";
 async fn logs_contain_no_keys_or_scopes() {
     let (log, _guard) = Log::capture();
     let (fixture, upstream, engine) =
-        setup_with(Settings { record_retry_timeout: Duration::from_secs(1), ..Settings::default() }).await;
+        setup_with(with!(Settings::default(), record_retry_timeout = Duration::from_secs(1))).await;
     let call = |suffix: &str| {
         let mut call = upstream.call(&format!("{KEY}-{suffix}"));
         call.identity = samples::identity(SCOPE, &format!("{KEY}-{suffix}"));

@@ -5,9 +5,10 @@
 
 use std::sync::Arc;
 
-use oncekey::engine::{Call, Settings};
+use oncekey::internal::{Call, Settings};
 use oncekey_core::{Fingerprint, Recipe};
 use oncekey_testkit::store::{Fault, Op};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{
     Fixture, join, join_all, long_wait_policy, run_until_idle, send, setup, spawn, start_gated,
@@ -58,7 +59,7 @@ async fn mismatch_is_rejected_in_every_state() {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
     for replay_cache_ttl in [std::time::Duration::ZERO, Settings::default().replay_cache_ttl] {
-        let engine = fixture.node_with(Settings { replay_cache_ttl, ..Settings::default() }).await;
+        let engine = fixture.node_with(with!(Settings::default(), replay_cache_ttl = replay_cache_ttl)).await;
         let cases = [
             ("completed", Behavior::COMPLETE),
             ("failed", Behavior::FAIL),

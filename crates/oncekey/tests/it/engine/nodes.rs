@@ -20,7 +20,7 @@ struct TwoNodes {
     upstream: Arc<Upstream>,
     gate: Gate,
     first: RunningCall,
-    other: oncekey::engine::Engine,
+    other: oncekey::internal::Engine,
 }
 
 async fn two_nodes(behavior: Behavior) -> TwoNodes {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use oncekey_core::policy::Policy;
 use oncekey_store::Store;
 use oncekey_testkit::store::{BrokenStore, Defect};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{
     Fixture, count, join, join_all, long_wait_policy, run_until_idle, settings, setup, spawn, start_gated,
@@ -15,7 +16,7 @@ use crate::engine::upstream::{Behavior, Upstream};
 async fn five_hundred_duplicates_execute_once() {
     let (_, upstream, engine) = setup().await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
-    let policy = Policy { max_waiters_per_key: 500, ..Policy::default() };
+    let policy = with!(Policy::default(), max_waiters_per_key = 500);
     let calls = (0..500).map(|_| spawn(&engine, upstream.call_with_policy("k", policy.clone()))).collect();
     gate.reached().await;
     run_until_idle().await;

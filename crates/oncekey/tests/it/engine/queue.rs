@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use oncekey::engine::{Call, Engine, ExecutionMode, Settings};
+use oncekey::internal::{Call, Engine, ExecutionMode, Settings};
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, Fingerprint, OwnerId, Recipe, State};
 use oncekey_store::{
     ActionResult, Clock as _, ExpectedRecord, QueuedRequest, ReservedOperation, Resolution, RetrySchedule, Store,
 };
 use oncekey_testkit::store::{Actions as _, Fault, Op, advance_time, granted, samples};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{
     Fixture, join, long_wait_policy, run_until_idle, send, settings, setup, setup_with, spawn,
@@ -81,7 +82,7 @@ async fn rejected_operation_ends_at_once_and_keeps_its_record() {
     // not show whether that attempt took effect, so the record must stay unknown.
     for follows_unknown in [false, true] {
         let (fixture, upstream, engine) = setup().await;
-        let policy = Arc::new(Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
+        let policy = Arc::new(with!(Policy::default(), on_unknown = OnUnknown::Retry));
         if follows_unknown {
             upstream.push(Behavior::Disconnect);
             engine.run(upstream.call("k")).await;
@@ -153,7 +154,7 @@ async fn retryable_response_is_retried_up_to_max_attempts() {
         upstream.push(Behavior::FAIL);
     }
     engine.run(enqueue_call(&upstream, "k")).await;
-    spawn_workers(&engine, &upstream, Policy { max_attempts: 3, ..Policy::default() });
+    spawn_workers(&engine, &upstream, with!(Policy::default(), max_attempts = 3));
     let elapsed = fixture.advance_until("k", EffectiveState::Failed).await;
     assert!(elapsed >= Duration::from_millis(1500), "backoff is too short: {elapsed:?}");
     assert_eq!(upstream.attempts(), [1, 2, 3]);
@@ -166,7 +167,7 @@ async fn retryable_response_is_retried_up_to_max_attempts() {
 
 #[tokio::test(start_paused = true)]
 async fn takeover_is_not_sent_if_it_waited_in_the_queue_past_the_retry_window() {
-    let policy = Policy { on_unknown: OnUnknown::Retry, retry_window: Duration::from_secs(10), ..Policy::default() };
+    let policy = with!(Policy::default(), on_unknown = OnUnknown::Retry, retry_window = Duration::from_secs(10));
     for (wait, final_state, runs) in [(5, EffectiveState::Completed, 2), (10, EffectiveState::Unknown, 1)] {
         let (fixture, upstream, engine) = setup().await;
         upstream.push(Behavior::Disconnect);
@@ -190,7 +191,7 @@ async fn unreachable_upstream_uses_no_attempts() {
         upstream.push(Behavior::Refuse);
     }
     engine.run(enqueue_call(&upstream, "k")).await;
-    spawn_workers(&engine, &upstream, Policy { max_attempts: 2, ..Policy::default() });
+    spawn_workers(&engine, &upstream, with!(Policy::default(), max_attempts = 2));
     fixture.advance_until("k", EffectiveState::Completed).await;
     assert_eq!(upstream.attempts(), [1; 21]);
 }
@@ -210,7 +211,7 @@ async fn operation_of_dead_worker_follows_policy() {
         let dead = samples::retry(&samples::identity("acc-1", "k"), samples::owner(), replaces);
         assert_eq!(granted(&fixture.store.claim(dead).await), 1);
         spawn_workers_with(&engine, &upstream, move |call| Call {
-            policy: Arc::new(Policy { on_unknown, ..Policy::default() }),
+            policy: Arc::new(with!(Policy::default(), on_unknown = on_unknown)),
             ..call
         });
         fixture.advance_until("k", final_state).await;
@@ -238,7 +239,7 @@ async fn unknown_outcome_discards_queued_request() {
 async fn enqueue_on_unknown_record_follows_policy() {
     for (on_unknown, expected, runs) in [(OnUnknown::Hold, "unknown", 1), (OnUnknown::Retry, "accepted", 2)] {
         let (fixture, upstream, engine) = setup().await;
-        let policy = Policy { on_unknown, ..Policy::default() };
+        let policy = with!(Policy::default(), on_unknown = on_unknown);
         upstream.push(Behavior::Disconnect);
         engine.run(upstream.call_with_policy("k", policy.clone())).await;
         fixture.advance(Duration::from_secs(1)).await;
@@ -392,7 +393,7 @@ async fn failed_enqueue_is_not_accepted() {
 
 #[tokio::test(start_paused = true)]
 async fn draining_node_starts_no_operations() {
-    let (fixture, upstream, engine) = setup_with(Settings { lease: Duration::from_secs(5), ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(with!(settings(), lease = Duration::from_secs(5))).await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
     engine.run(enqueue_call(&upstream, "a")).await;
     spawn_workers(&engine, &upstream, Policy::default());
@@ -440,7 +441,7 @@ fn enqueue_in_scope(upstream: &Arc<Upstream>, scope: &str, key: &str) -> Call {
 /// Each request has two bytes, so the queue holds eight. One scope may fill seven eighths of it.
 #[tokio::test(start_paused = true)]
 async fn backlog_is_bounded_and_leaves_room_for_other_scopes() {
-    let settings = Settings { max_queue_size: 16, ..settings() };
+    let settings = with!(settings(), max_queue_size = 16);
     let (fixture, upstream, engine) = setup_with(settings).await;
     // Pause the write of `k0`, to check that a request uses queue space before it is stored.
     let gate = fixture.store.hold_before(Op::Enqueue);
@@ -520,8 +521,12 @@ async fn node_that_was_paused_during_a_copy_accepts_nothing() {
 async fn unconfirmed_requeue_does_not_cancel_the_operation() {
     for fault in [Fault::ReplyLost, Fault::RequestLost] {
         let record_retry_timeout = Duration::from_secs(1);
-        let (fixture, upstream, engine) =
-            setup_with(Settings { record_retry_timeout, store_timeout: record_retry_timeout, ..settings() }).await;
+        let (fixture, upstream, engine) = setup_with(with!(
+            settings(),
+            record_retry_timeout = record_retry_timeout,
+            store_timeout = record_retry_timeout
+        ))
+        .await;
         upstream.push(Behavior::Refuse);
         fixture.store.fail_always(Op::Reschedule, fault.clone());
         assert_eq!(send(&engine, enqueue_call(&upstream, "k")).await, "accepted");
@@ -584,7 +589,7 @@ async fn change_to_an_expired_claim_has_one_result_whether_or_not_a_requeue_prec
 
             let change = async {
                 if op == Op::Claim {
-                    let policy = Policy { on_unknown: OnUnknown::Retry, ..Policy::default() };
+                    let policy = with!(Policy::default(), on_unknown = OnUnknown::Retry);
                     assert_eq!(send(&engine, upstream.call_with_policy("k", policy)).await, "executed run 1");
                 } else {
                     assert_eq!(fixture.store.resolve(id, Resolution::Failed).await.unwrap(), ActionResult::Done);

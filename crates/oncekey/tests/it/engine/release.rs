@@ -3,6 +3,7 @@
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{Cause, EffectiveState, State};
 use oncekey_testkit::store::{Fault, Op};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{join, run_until_idle, send, setup, spawn, start_gated};
 use crate::engine::upstream::{Behavior, Upstream};
@@ -51,7 +52,7 @@ async fn rejected_or_unsent_retry_leaves_outcome_unknown() {
         (Behavior::Refuse, "unknown, recoverable", 1),
     ] {
         let (fixture, upstream, engine) = setup().await;
-        let call = || upstream.call_with_policy("k", Policy { on_unknown: OnUnknown::Retry, ..Policy::default() });
+        let call = || upstream.call_with_policy("k", with!(Policy::default(), on_unknown = OnUnknown::Retry));
         upstream.push(Behavior::Disconnect);
         upstream.push(behavior);
         engine.run(call()).await;

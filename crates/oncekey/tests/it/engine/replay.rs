@@ -4,9 +4,10 @@
 
 use std::time::Duration;
 
-use oncekey::engine::Settings;
+use oncekey::internal::Settings;
 use oncekey_store::ActionResult;
 use oncekey_testkit::store::{Actions as _, Op, advance_time, samples};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{join, run_until_idle, send, setup, setup_with, spawn};
 
@@ -51,7 +52,7 @@ async fn purge_reaches_other_nodes_within_replay_cache_ttl() {
 
 #[tokio::test(start_paused = true)]
 async fn cached_record_is_not_replayed_after_expiry() {
-    let settings = Settings { replay_cache_ttl: Duration::from_mins(1), ..Settings::default() };
+    let settings = with!(Settings::default(), replay_cache_ttl = Duration::from_mins(1));
     let (fixture, upstream, engine) = setup_with(settings).await;
     engine.run(upstream.call("k")).await;
     // Cache the record two seconds before its default lifetime of 48 hours ends.

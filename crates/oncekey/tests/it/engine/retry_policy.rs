@@ -7,11 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metrics_util::debugging::{DebugValue, DebuggingRecorder};
-use oncekey::engine::Call;
+use oncekey::internal::Call;
 use oncekey_core::policy::{OnUnknown, Policy, ResponseClass, Timing};
 use oncekey_core::{EffectiveState, State};
 use oncekey_store::{ActionResult, Clock, Resolution, Store};
 use oncekey_testkit::store::{Actions as _, Fault, Gate, Op, advance_time};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{
     Fixture, PAST_LEASE, RunningCall, count, join, join_all, run_until_idle, send, settings, setup, spawn, start_gated,
@@ -21,7 +22,7 @@ use crate::engine::upstream::{Behavior, Upstream, open_gate};
 const SECOND: Duration = Duration::from_secs(1);
 
 fn retry_policy() -> Policy {
-    Policy { on_unknown: OnUnknown::Retry, ..Policy::default() }
+    with!(Policy::default(), on_unknown = OnUnknown::Retry)
 }
 
 fn call(upstream: &Arc<Upstream>) -> Call {
@@ -45,7 +46,7 @@ async fn retry_executes_after_unknown_outcome() {
 #[tokio::test(start_paused = true)]
 async fn retry_is_held_after_the_retry_window() {
     let (fixture, upstream, engine) = setup().await;
-    let call = || upstream.call_with_policy("k", Policy { retry_window: 10 * SECOND, ..retry_policy() });
+    let call = || upstream.call_with_policy("k", with!(retry_policy(), retry_window = 10 * SECOND));
     upstream.push(Behavior::Disconnect);
     assert_eq!(send(&engine, call()).await, "unknown, recoverable");
 
@@ -103,7 +104,7 @@ struct StalledOwner {
     upstream: Arc<Upstream>,
     gate: Gate,
     first: RunningCall,
-    rival: oncekey::engine::Engine,
+    rival: oncekey::internal::Engine,
 }
 
 async fn stalled_owner() -> StalledOwner {
@@ -140,7 +141,7 @@ async fn metrics_count_store_calls_takeovers_and_fenced_writes() {
     gate.open();
     join(first).await;
     fixture.clock.advance(Duration::from_hours(48));
-    oncekey::engine::sweep(&rival.store(), fixture.clock.now(), 10).await.expect("the store responds");
+    oncekey::internal::sweep(&rival.store(), fixture.clock.now(), 10).await.expect("the store responds");
 
     let snapshot = recorder.snapshotter().snapshot().into_vec();
     for (name, op, expected) in [
@@ -232,8 +233,8 @@ async fn outcome_between_read_and_takeover_wins() {
 async fn live_owner_is_not_taken_over_before_deadline() {
     let fixture = Fixture::new();
     let upstream = Upstream::new();
-    let timing = Timing { upstream_timeout: Duration::from_hours(2), ..Timing::default() };
-    let call = || upstream.call_with_policy("k", Policy { timing, ..retry_policy() });
+    let timing = with!(Timing::default(), upstream_timeout = Duration::from_hours(2));
+    let call = || upstream.call_with_policy("k", with!(retry_policy(), timing = timing));
     let (owner, rival) = (fixture.node().await, fixture.node().await);
     let (first, gate) = start_gated(&owner, &upstream, call(), Behavior::COMPLETE).await;
     for _ in 0..60 {

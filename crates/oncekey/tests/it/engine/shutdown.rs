@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use oncekey::engine::Settings;
+use oncekey::internal::Settings;
 use oncekey_core::{EffectiveState, State};
 use oncekey_testkit::store::{Fault, Gate, Op, advance_time};
+use oncekey_testkit::with;
 
 use crate::engine::fixture::{
     Fixture, join, join_all, run_until_idle, send, settings, setup, setup_with, spawn, start_gated,
@@ -62,7 +63,7 @@ async fn released_lease_leaves_unrecorded_outcome_unknown() {
 
 #[tokio::test(start_paused = true)]
 async fn shutdown_timeout_rejects_calls_awaiting_permit() {
-    let (fixture, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(with!(settings(), max_inflight = 1)).await;
     upstream.push(Behavior::Hang);
     let hanging = spawn(&engine, upstream.call("a"));
     run_until_idle().await;

@@ -6,10 +6,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::engine::Settings;
+use oncekey::internal::Settings;
 use oncekey_core::{EffectiveState, State};
 use oncekey_store::{Clock, Resolution, Store};
 use oncekey_testkit::store::{Actions as _, BrokenStore, Defect, Fault, Op, advance_time, samples};
+use oncekey_testkit::with;
 use tokio::time::Instant;
 
 use crate::engine::fixture::{
@@ -59,8 +60,14 @@ async fn failed_write_responds_after_timeout_and_retries() {
 #[tokio::test(start_paused = true)]
 async fn endless_durations_do_not_overflow() {
     let [lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval] = [Duration::MAX; 5];
-    let endless =
-        Settings { lease, replay_cache_ttl, store_timeout, record_retry_timeout, sweep_interval, ..settings() };
+    let endless = with!(
+        settings(),
+        lease = lease,
+        replay_cache_ttl = replay_cache_ttl,
+        store_timeout = store_timeout,
+        record_retry_timeout = record_retry_timeout,
+        sweep_interval = sweep_interval
+    );
     let (_fixture, upstream, engine) = setup_with(endless).await;
     assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     assert_eq!(send(&engine, upstream.call("k")).await, "replay run 1");
@@ -77,8 +84,7 @@ async fn hung_write_responds_and_retries() {
 
 #[tokio::test(start_paused = true)]
 async fn outcome_over_byte_limit_is_recorded_without_body() {
-    let (fixture, upstream, engine) =
-        setup_with(Settings { unrecorded_bytes: "run 1".len(), ..Settings::default() }).await;
+    let (fixture, upstream, engine) = setup_with(with!(Settings::default(), unrecorded_bytes = "run 1".len())).await;
     fixture.store.fail_always(Op::Finish, Fault::NotApplied);
     // Both writes fail, and `unrecorded_bytes` has room for only one of the two bodies.
     let calls = vec![spawn(&engine, upstream.call("a")), spawn(&engine, upstream.call("b"))];
@@ -93,7 +99,7 @@ async fn outcome_over_byte_limit_is_recorded_without_body() {
 
 #[tokio::test(start_paused = true)]
 async fn retry_without_body_preserves_already_written_body() {
-    let (fixture, upstream, engine) = setup_with(Settings { unrecorded_bytes: 0, ..Settings::default() }).await;
+    let (fixture, upstream, engine) = setup_with(with!(Settings::default(), unrecorded_bytes = 0)).await;
     // The first write stores the body but is never acknowledged. The zero byte limit makes the engine
     // retry without the body, which must not erase the stored one.
     fixture.store.hold_after(Op::Finish);
@@ -105,7 +111,7 @@ async fn retry_without_body_preserves_already_written_body() {
 #[tokio::test(start_paused = true)]
 async fn abandoned_outcome_becomes_unknown() {
     let (fixture, upstream, engine) =
-        setup_with(Settings { record_retry_timeout: Duration::from_mins(1), ..settings() }).await;
+        setup_with(with!(settings(), record_retry_timeout = Duration::from_mins(1))).await;
     fixture.store.fail_always(Op::Finish, Fault::NotApplied);
     assert_eq!(send(&engine, upstream.call("k")).await, "executed run 1");
     advance_time(Duration::from_secs(70)).await;
@@ -161,7 +167,7 @@ async fn late_outcome_is_recorded_without_takeover() {
 
 #[tokio::test(start_paused = true)]
 async fn first_write_finishes_when_retries_are_disabled() {
-    let (fixture, upstream, engine) = setup_with(Settings { record_retry_timeout: Duration::ZERO, ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(with!(settings(), record_retry_timeout = Duration::ZERO)).await;
     let recording = fixture.store.hold_before(Op::Finish);
     let first = spawn(&engine, upstream.call("k"));
     recording.reached().await;

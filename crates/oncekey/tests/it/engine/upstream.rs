@@ -11,13 +11,14 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use http::Response;
 use oncekey::ResponseBody;
-use oncekey::engine::{
+use oncekey::internal::{
     Attempt, Call, Classified, Execution, ExecutionMode, Failure, Handler, NotExecuted, ResponseStream,
 };
 use oncekey_core::policy::{Policy, ResponseClass, Timing};
 use oncekey_core::record::Origin;
 use oncekey_core::{Cause, Fingerprint, Recipe};
 use oncekey_testkit::store::{Gate, samples};
+use oncekey_testkit::with;
 use parking_lot::Mutex;
 
 /// The behavior of one execution.
@@ -119,7 +120,7 @@ impl Upstream {
     /// Returns a call that fails open. `gate` holds its response.
     pub(crate) fn gated_fail_open_call(self: &Arc<Self>, key: &str, gate: &Gate) -> Call {
         let handler = Box::new(TestHandler { gate: gate.clone(), ..self.handler() });
-        Call { handler, ..self.call_with_policy(key, Policy { fail_open: true, ..Policy::default() }) }
+        Call { handler, ..self.call_with_policy(key, with!(Policy::default(), fail_open = true)) }
     }
 
     pub(crate) fn mismatched_call(self: &Arc<Self>, key: &str) -> Call {

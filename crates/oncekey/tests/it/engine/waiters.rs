@@ -5,9 +5,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::engine::{Call, Settings};
+use oncekey::internal::{Call, Settings};
 use oncekey_core::policy::{Policy, Timing};
 use oncekey_testkit::store::{Gate, Op, advance_time, samples};
+use oncekey_testkit::with;
 use tokio::time::Instant;
 
 use crate::engine::fixture::{
@@ -31,9 +32,9 @@ async fn duplicate_times_out_after_wait() {
 async fn execution_continues_after_response_timeout() {
     let (_, upstream, engine) = setup().await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
-    let timing = Timing { response_timeout: Some(Duration::from_mins(1)), ..Timing::default() };
+    let timing = with!(Timing::default(), response_timeout = Some(Duration::from_mins(1)));
     assert_eq!(
-        send(&engine, upstream.call_with_policy("k", Policy { timing, ..Policy::default() })).await,
+        send(&engine, upstream.call_with_policy("k", with!(Policy::default(), timing = timing))).await,
         "in progress"
     );
     gate.open();
@@ -46,7 +47,7 @@ async fn execution_continues_after_response_timeout() {
 async fn per_key_waiter_limit_is_enforced() {
     let (_, upstream, engine) = setup().await;
     let gate = upstream.push_gated(Behavior::COMPLETE);
-    let policy = Policy { max_waiters_per_key: 3, ..Policy::default() };
+    let policy = with!(Policy::default(), max_waiters_per_key = 3);
     let call = || spawn(&engine, upstream.call_with_policy("k", policy.clone()));
     let first = call();
     gate.reached().await;
@@ -61,7 +62,7 @@ async fn per_key_waiter_limit_is_enforced() {
 
 #[tokio::test(start_paused = true)]
 async fn global_waiter_limit_excludes_cancelled_waiters() {
-    let (_, upstream, engine) = setup_with(Settings { max_waiters_total: 2, ..settings() }).await;
+    let (_, upstream, engine) = setup_with(with!(settings(), max_waiters_total = 2)).await;
     let gates = ["a", "b"].map(|_| upstream.push_gated(Behavior::COMPLETE));
     let firsts = vec![spawn(&engine, upstream.call("a")), spawn(&engine, upstream.call("b"))];
     run_until_idle().await;
@@ -107,10 +108,10 @@ async fn leader_drops_its_request_before_recording() {
 
 #[tokio::test(start_paused = true)]
 async fn call_without_permit_is_overloaded() {
-    let (fixture, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
+    let (fixture, upstream, engine) = setup_with(with!(settings(), max_inflight = 1)).await;
     let (running, gate) = start_gated(&engine, &upstream, upstream.call("a"), Behavior::COMPLETE).await;
-    let timing = Timing { response_timeout: Some(Duration::from_secs(3)), ..Timing::default() };
-    let policy = Policy { timing, ..Policy::default() };
+    let timing = with!(Timing::default(), response_timeout = Some(Duration::from_secs(3)));
+    let policy = with!(Policy::default(), timing = timing);
     assert_eq!(send(&engine, upstream.call_with_policy("b", policy)).await, "overloaded");
     assert!(fixture.snapshot("b").await.is_none());
     gate.open();
@@ -120,7 +121,7 @@ async fn call_without_permit_is_overloaded() {
 
 #[tokio::test(start_paused = true)]
 async fn limits_can_change_during_execution() {
-    let narrow = Settings { max_inflight: 1, max_waiters_total: 0, ..settings() };
+    let narrow = with!(settings(), max_inflight = 1, max_waiters_total = 0);
     let (fixture, upstream, engine) = setup_with(narrow).await;
     let gates = ["a", "b"].map(|_| upstream.push_gated(Behavior::COMPLETE));
     let a = spawn(&engine, upstream.call("a"));
@@ -130,7 +131,7 @@ async fn limits_can_change_during_execution() {
     run_until_idle().await;
     assert!(fixture.snapshot("b").await.is_none(), "there is only one permit");
 
-    engine.reconfigure(&Settings { max_inflight: 2, max_waiters_total: 1, ..narrow });
+    engine.reconfigure(&with!(narrow, max_inflight = 2, max_waiters_total = 1));
     gates[1].reached().await;
     let waiter = spawn(&engine, upstream.call("a"));
     run_until_idle().await;
@@ -138,7 +139,7 @@ async fn limits_can_change_during_execution() {
 
     // Lowering the limits interrupts nothing. When `a` ends, `b` alone fills the new limit, so `c` must
     // keep waiting.
-    engine.reconfigure(&Settings { max_inflight: 1, ..narrow });
+    engine.reconfigure(&with!(narrow, max_inflight = 1));
     let c = spawn(&engine, upstream.call("c"));
     gates[0].open();
     assert_eq!(join_all(vec![a, waiter]).await, ["executed run 1", "waited run 1"]);
@@ -150,23 +151,23 @@ async fn limits_can_change_during_execution() {
 
 #[tokio::test(start_paused = true)]
 async fn new_sweep_interval_applies_immediately() {
-    let slow = Settings { sweep_interval: Duration::from_hours(24), ..settings() };
+    let slow = with!(settings(), sweep_interval = Duration::from_hours(24));
     let (fixture, upstream, engine) = setup_with(slow).await;
     run_until_idle().await;
-    let timing = Timing { ttl: Duration::from_secs(1), ..Timing::default() };
-    let policy = Policy { timing, ..Policy::default() };
+    let timing = with!(Timing::default(), ttl = Duration::from_secs(1));
+    let policy = with!(Policy::default(), timing = timing);
     engine.run(upstream.call_with_policy("a", policy)).await;
     fixture.clock.advance(Duration::from_secs(2));
     advance_time(Duration::from_mins(10)).await;
     assert!(fixture.snapshot("a").await.is_some(), "no sweep has run");
-    engine.reconfigure(&Settings { sweep_interval: Duration::from_secs(1), ..slow });
+    engine.reconfigure(&with!(slow, sweep_interval = Duration::from_secs(1)));
     advance_time(Duration::from_secs(2)).await;
     assert!(fixture.snapshot("a").await.is_none());
 }
 
 #[tokio::test(start_paused = true)]
 async fn one_permit_serves_many_keys_and_handover() {
-    let (_, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
+    let (_, upstream, engine) = setup_with(with!(settings(), max_inflight = 1)).await;
     let (first, gate) = start_gated(&engine, &upstream, upstream.call("a"), Behavior::Refuse).await;
     let waiter = spawn(&engine, upstream.call("a"));
     let others: Vec<_> = ["b", "c", "d"].map(|key| spawn(&engine, upstream.call(key))).into();
@@ -179,7 +180,7 @@ async fn one_permit_serves_many_keys_and_handover() {
 
 #[tokio::test(start_paused = true)]
 async fn existing_record_is_served_without_execution_permit() {
-    let (_, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
+    let (_, upstream, engine) = setup_with(with!(settings(), max_inflight = 1)).await;
     engine.run(upstream.call("done")).await;
     let (running, gate) = start_gated(&engine, &upstream, upstream.call("a"), Behavior::COMPLETE).await;
     let (replay, mismatch) = (spawn(&engine, upstream.call("done")), spawn(&engine, upstream.mismatched_call("done")));
@@ -193,7 +194,7 @@ async fn existing_record_is_served_without_execution_permit() {
 
 #[tokio::test(start_paused = true)]
 async fn call_waits_five_seconds_for_permit() {
-    let (_, upstream, engine) = setup_with(Settings { max_inflight: 1, ..settings() }).await;
+    let (_, upstream, engine) = setup_with(with!(settings(), max_inflight = 1)).await;
     let _running = start_gated(&engine, &upstream, upstream.call("a"), Behavior::COMPLETE).await;
     let started = Instant::now();
     assert_eq!(send(&engine, upstream.call("b")).await, "overloaded");
@@ -207,7 +208,7 @@ fn in_other_scope(call: Call) -> Call {
 /// One in every 128 permits is kept for other scopes.
 #[tokio::test(start_paused = true)]
 async fn one_scope_cannot_take_all_permits() {
-    let (_, upstream, engine) = setup_with(Settings { max_inflight: 128, ..settings() }).await;
+    let (_, upstream, engine) = setup_with(with!(settings(), max_inflight = 128)).await;
     let _gates: Vec<_> = (0..127).map(|_| upstream.push_gated(Behavior::COMPLETE)).collect();
     let _calls: Vec<_> = (0..130).map(|number| spawn(&engine, upstream.call(&format!("k-{number}")))).collect();
     advance_time(Duration::from_secs(1)).await;
@@ -216,7 +217,7 @@ async fn one_scope_cannot_take_all_permits() {
 
 #[tokio::test(start_paused = true)]
 async fn one_scope_cannot_take_all_waiter_slots() {
-    let (_, upstream, engine) = setup_with(Settings { max_waiters_total: 4, ..settings() }).await;
+    let (_, upstream, engine) = setup_with(with!(settings(), max_waiters_total = 4)).await;
     let gates = ["acc-1", "acc-2"].map(|_| upstream.push_gated(Behavior::COMPLETE));
     // Each scope sends one call that executes and four duplicates. The first scope gets three of
     // the four waiter slots.

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use http::Response;
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use tokio::time::Instant;
 
 use crate::layer::bodies::{TestBody, full};

@@ -4,7 +4,7 @@
 //! the `Oncekey-Unguarded` header.
 
 use http::{HeaderName, Request, Response};
-use oncekey::engine::{Attempt, NotExecuted};
+use oncekey::{Attempt, NotExecuted};
 use oncekey_testkit::store::{Fault, Op};
 
 use crate::layer::bodies::full;

@@ -14,7 +14,7 @@ use http_body_util::{BodyExt, Full};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
-use oncekey::engine::Attempt;
+use oncekey::Attempt;
 use oncekey::{Oncekey, RequestBody, ScopeExtractor};
 use oncekey_store::MemoryStore;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

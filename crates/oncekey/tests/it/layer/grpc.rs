@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use oncekey::engine::Attempt;
+use oncekey::Attempt;
 use oncekey::{Oncekey, Route};
 use oncekey_core::State;
 use oncekey_store::{MemoryStore, Store};

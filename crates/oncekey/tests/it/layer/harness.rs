@@ -11,10 +11,11 @@ use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use http_body_util::BodyExt;
 use metrics_util::debugging::{DebugValue, DebuggingRecorder, Snapshotter};
-use oncekey::engine::{Engine, Settings};
+use oncekey::internal::Routes;
+use oncekey::internal::{Engine, Settings};
 use oncekey::{
     BodyError, ForwardAuth, Idempotency, IdempotencyLayer, Oncekey, OncekeyBuilder, RequestBody, ResponseBody, Route,
-    Routes, ScopeExtractor,
+    ScopeExtractor,
 };
 use oncekey_core::policy::Policy;
 use oncekey_core::{Identity, Key, Namespace, OperationId, Scope, State};

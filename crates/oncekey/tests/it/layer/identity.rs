@@ -1,7 +1,8 @@
 //! Who a request belongs to, and the headers that say so.
 
 use http::{HeaderMap, Request};
-use oncekey::{AsyncMode, InvalidScope, ResponseOptions, Route, RouteError, Routes, ScopeExtractor};
+use oncekey::internal::Routes;
+use oncekey::{AsyncMode, InvalidScope, ResponseOptions, Route, RouteError, ScopeExtractor};
 
 use crate::layer::bodies::{TestBody, full};
 use crate::layer::harness::*;

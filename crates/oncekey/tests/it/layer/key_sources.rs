@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use http::Request;
-use oncekey::{Inspection, Route, Routes};
+use oncekey::Route;
+use oncekey::internal::{Inspection, Routes};
 use oncekey_core::Namespace;
 
 use crate::layer::bodies::{TestBody, from_chunks, full, gzip};

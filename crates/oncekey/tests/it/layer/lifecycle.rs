@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use http::Method;
-use oncekey::{AsyncMode, BuildError, Idempotency, Oncekey, Route, RouteError, Routes, ScopeExtractor};
+use oncekey::internal::Routes;
+use oncekey::{AsyncMode, BuildError, Idempotency, Oncekey, Route, RouteError, ScopeExtractor};
 use oncekey_core::State;
 use oncekey_core::policy::Policy;
 use oncekey_store::{MemoryStore, StoreHandle};

@@ -1,7 +1,7 @@
 //! How the result of an execution affects its record and retries.
 
 use http::Response;
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use oncekey_core::State;
 use oncekey_core::policy::{OnUnknown, StatusSet};
 

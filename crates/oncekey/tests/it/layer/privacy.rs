@@ -3,7 +3,7 @@
 //! Each secret contains a *canary*, a distinctive string that the test searches for in the output.
 
 use http::{Request, Response};
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use oncekey_testkit::store::{Fault, Log, Op};
 
 use crate::layer::bodies::{TestBody, from_chunks, full};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use http::{Request, Response};
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use oncekey_testkit::store::{Fault, Op};
 use serde_json::{Value, json};
 

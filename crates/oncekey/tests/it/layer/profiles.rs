@@ -5,7 +5,8 @@
 
 use http::{Request, Response};
 use metrics_util::debugging::DebugValue;
-use oncekey::{AsyncMode, Route, RouteError, Routes, ScopeExtractor};
+use oncekey::internal::Routes;
+use oncekey::{AsyncMode, Route, RouteError, ScopeExtractor};
 use oncekey_core::Recipe;
 use oncekey_core::problem::Profile;
 

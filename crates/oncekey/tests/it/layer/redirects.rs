@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{Request, Response};
-use oncekey::engine::{Engine, Settings};
+use oncekey::internal::{Engine, Settings};
 use oncekey::{AsyncMode, Route};
 use oncekey_core::policy::Timing;
 use oncekey_store::{AdminAction, Filter, Store as _};

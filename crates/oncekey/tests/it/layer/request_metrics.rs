@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use http::{Request, Response};
 use metrics_util::debugging::{DebugValue, Snapshotter};
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use oncekey_core::problem::Code;
 use oncekey_testkit::by_tier;
 use oncekey_testkit::store::{Fault, Op, advance_time};

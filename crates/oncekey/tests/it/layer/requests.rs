@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::{HeaderName, Request, Response};
 use http_body_util::BodyExt;
-use oncekey::engine::{Attempt, NotExecuted};
+use oncekey::{Attempt, NotExecuted};
 use oncekey::{BodyError, RequestBody};
 use tower::{Layer, ServiceExt};
 

@@ -6,6 +6,7 @@
 use http::{HeaderMap, HeaderValue, StatusCode};
 use oncekey::ResponseOptions;
 use oncekey_core::problem::{ProblemFormat, Profile};
+use oncekey_testkit::with;
 
 use crate::layer::bodies::full;
 use crate::layer::harness::*;
@@ -33,7 +34,7 @@ async fn route_overrides_in_progress_status() {
     for profile in [Profile::Default, Profile::Ietf, Profile::Stripe] {
         for status in [202, 409, 423, 425, 503] {
             let in_progress = StatusCode::from_u16(status).unwrap();
-            let response = duplicate(with_format(ProblemFormat { in_progress, ..ProblemFormat::new(profile) })).await;
+            let response = duplicate(with_format(with!(ProblemFormat::new(profile), in_progress = in_progress))).await;
             assert_eq!((response.status().as_u16(), problem(&response)), (status, Some("in-progress")));
             assert_eq!(header_values(&response, "Retry-After"), ["2"]);
             let media_type = if status == 202 { "application/json" } else { "application/problem+json" };

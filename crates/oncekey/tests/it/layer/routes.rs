@@ -1,7 +1,8 @@
 //! Route matching and validation.
 
 use http::{Method, Request};
-use oncekey::{Route, RouteError, Routes, ScopeExtractor};
+use oncekey::internal::Routes;
+use oncekey::{Route, RouteError, ScopeExtractor};
 use oncekey_store::Store;
 
 use crate::layer::bodies::full;

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use http::{Request, Response};
-use oncekey::engine::NotExecuted;
-use oncekey::{BodyError, RequestBody, Route, RouteError, Routes};
+use oncekey::NotExecuted;
+use oncekey::internal::Routes;
+use oncekey::{BodyError, RequestBody, Route, RouteError};
 use oncekey_testkit::store::Op;
 use tower::{Layer, ServiceExt, service_fn};
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::StatusCode;
-use oncekey::engine::{Call, CallResult, Engine, ExecutionMode, Handler as _, Settings};
+use oncekey::internal::{Call, CallResult, Engine, ExecutionMode, Handler as _, Settings};
 use oncekey_core::policy::{OnUnknown, Policy, Timing};
 use oncekey_core::record::Origin;
 use oncekey_core::{Namespace, OperationId, Recipe};
@@ -21,6 +21,7 @@ use oncekey_store::{
     QueuedRequest, RecordSnapshot, ReservedOperation, Resolution, StoreHandle,
 };
 use oncekey_testkit::store::{Actions as _, START, advance_time, samples};
+use oncekey_testkit::with;
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 
@@ -130,8 +131,7 @@ impl<'a> Cluster<'a> {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build().expect("start runtime");
         let connection = Arc::new(Connection::new(self.open_store(node), Arc::clone(&self.network)));
         // The replay cache may serve a purged response for a moment, which the model does not allow.
-        let settings =
-            Settings { lease: LEASE, replay_cache_ttl: Duration::ZERO, cache_bytes: 0, ..Settings::default() };
+        let settings = with!(Settings::default(), lease = LEASE, replay_cache_ttl = Duration::ZERO, cache_bytes = 0);
         let starting = runtime.spawn(Engine::start(Arc::clone(&connection), self.backend.clock.clone(), settings));
         while !starting.is_finished() {
             run_until_idle(&runtime);
@@ -472,13 +472,13 @@ fn new_call(connection: &Arc<Connection>, request: Request) -> Call {
         identity: key.identity(),
         fingerprint: handler.fingerprint(&Recipe::default()),
         origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
-        policy: Arc::new(Policy {
-            timing: Timing { ttl: TTL, unknown_ttl: UNKNOWN_TTL, ..Timing::default() },
-            on_unknown: if key.route == Route::RetriesUnknown { OnUnknown::Retry } else { OnUnknown::Hold },
-            transactional: key.route == Route::Transactional,
-            max_attempts: MAX_ATTEMPTS,
-            ..Policy::default()
-        }),
+        policy: Arc::new(with!(
+            Policy::default(),
+            timing = with!(Timing::default(), ttl = TTL, unknown_ttl = UNKNOWN_TTL),
+            on_unknown = if key.route == Route::RetriesUnknown { OnUnknown::Retry } else { OnUnknown::Hold },
+            transactional = key.route == Route::Transactional,
+            max_attempts = MAX_ATTEMPTS
+        )),
         handler,
         mode: ExecutionMode::Immediate,
         timers: Arc::default(),

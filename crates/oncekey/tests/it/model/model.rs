@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use http::StatusCode;
-use oncekey::engine::Reply;
+use oncekey::internal::Reply;
 use oncekey_core::{EffectiveState, OwnerId, RecordedResponse, Timestamp, Token, effective_state};
 use oncekey_store::{QueuedRequest, RecordSnapshot};
 use oncekey_testkit::store::samples;

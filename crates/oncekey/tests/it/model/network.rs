@@ -11,7 +11,7 @@ use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use http::{Response, StatusCode};
 use oncekey::ResponseBody;
-use oncekey::engine::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
+use oncekey::internal::{Attempt, Classified, Execution, Failure, Handler, NotExecuted};
 use oncekey_core::policy::ResponseClass;
 use oncekey_core::{
     Cause, Event, Fingerprint, OperationId, OwnerId, Recipe, RecordedResponse, Scope, State, Timestamp, Token,

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use h2::client::{Builder, SendRequest};
 use h2::{Ping, PingPong};
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use oncekey_store::Clock;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};

@@ -5,7 +5,7 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use parking_lot::Mutex;
 use tokio::sync::{MutexGuard, Notify};
 use tokio::time::{Instant, timeout_at};

@@ -1,6 +1,6 @@
 //! HTTP/1 connection failures, reuse and retries.
 
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use oncekey_testkit::free_address;
 use tokio::net::{TcpSocket, TcpStream};
 

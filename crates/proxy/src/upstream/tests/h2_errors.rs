@@ -1,7 +1,7 @@
 //! Classification of HTTP/2 errors as "not executed" or "outcome unknown".
 
 use h2::Reason;
-use oncekey::engine::NotExecuted;
+use oncekey::NotExecuted;
 use oncekey_testkit::CloseMode;
 
 use super::*;
