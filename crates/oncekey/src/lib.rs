@@ -91,15 +91,16 @@
 //! - `axum` (default): extractors, and the full path inside nested axum routers. Without it, the
 //!   layer matches and fingerprints only the path after the router's prefix.
 //! - `sqlite`: the embedded store.
-//! - `postgres`: a store shared by multiple nodes.
-//! - `sqlx`: claims in sqlx transactions.
+//! - `postgres`: a store shared by multiple nodes, transactional routes and queue consumers.
+//! - `sqlx`: `postgres`, and support for sqlx's transactions. Other libraries need no feature.
 //! - `redis`: the Redis store, which has a weaker guarantee, and Redis locks in front of PostgreSQL.
+//! - `aws-lc-rs`: the cryptography for TLS to PostgreSQL and Redis. Leave it off if your application has another
+//!   rustls provider, such as `ring`, and install that as the process's default before you open a store.
 //! - `encryption`: encrypts recorded responses and fingerprints in any store.
 //!
-//! Items that the documentation does not show serve the gateway, and may change in any release.
+//! `sqlite`, `aws-lc-rs` and `encryption` compile C code. The memory store is always available.
 //!
-//! All features except `axum` compile C code (SQLite or cryptography). The memory
-//! store is always available.
+//! Items that this documentation does not show serve the gateway, and may change in any release.
 
 // Each module imports only the modules before it in this order:
 // shutdown, limiter, body, engine, route, telemetry, response, request, service, layer, builder.

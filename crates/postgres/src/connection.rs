@@ -24,7 +24,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
 use tokio_postgres::config::LoadBalanceHosts;
 use tokio_postgres::error::{DbError, Severity};
-use tokio_postgres::{AsyncMessage, Client, Config, Connection, Row, SimpleQueryMessage, SimpleQueryRow};
+use tokio_postgres::{AsyncMessage, Client, Config, Connection, NoTls, Row, SimpleQueryMessage, SimpleQueryRow};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tokio_util::task::TaskTracker;
 
@@ -39,7 +39,7 @@ const SCAN_TIMEOUT: Duration = Duration::from_mins(10);
 /// Connection settings and background tasks shared by all sessions.
 pub(crate) struct Server {
     options: PostgresOptions,
-    tls: MakeRustlsConnect,
+    tls: Option<MakeRustlsConnect>,
     tasks: TaskTracker,
     /// Connections of earlier generations are retired.
     generation: watch::Sender<u64>,
@@ -73,7 +73,7 @@ pub(crate) struct Session {
 
 impl Server {
     pub(crate) fn new(options: PostgresOptions) -> Result<Arc<Self>, PgError> {
-        let tls = tls::connector(&options.tls)?;
+        let tls = tls::connector(&options)?;
         let is_random = options.hosts[0].get_load_balance_hosts() == LoadBalanceHosts::Random;
         let preferred_host = usize::from(if is_random { RandomState::new().hash_one(()).to_le_bytes()[0] } else { 0 });
         let (generation, preferred_host) = (watch::Sender::new(0), AtomicUsize::new(preferred_host));
@@ -135,9 +135,16 @@ impl Server {
         short_queries: bool,
         warned: &Arc<AtomicBool>,
     ) -> Result<OpenConnection, PgError> {
-        let (client, connection) = host.connect(self.tls.clone()).await?;
+        let client = if let Some(tls) = &self.tls {
+            let (client, connection) = host.connect(tls.clone()).await?;
+            self.tasks.spawn(drive(connection, warned.clone()));
+            client
+        } else {
+            let (client, connection) = host.connect(NoTls).await?;
+            self.tasks.spawn(drive(connection, warned.clone()));
+            client
+        };
         let generation = *self.generation.borrow();
-        self.tasks.spawn(drive(connection, warned.clone()));
         let prepared = if short_queries {
             StatementCache::set_up(&client).await?.map(Arc::new)
         } else {

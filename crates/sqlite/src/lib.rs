@@ -26,6 +26,9 @@
 //! - A listing filtered by scope, key or route scans all records newer than its last result.
 //! - Opening, migrating and dropping the store block the calling thread.
 
+#[cfg(not(unix))]
+compile_error!("the SQLite store needs Unix; on this platform, use the `postgres` or `redis` feature");
+
 mod audit_log;
 mod connection;
 mod error;

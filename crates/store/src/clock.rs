@@ -25,6 +25,7 @@ impl Clock for SystemClock {
         Timestamp::from_micros(i64::try_from(since_epoch.as_micros()).unwrap_or(i64::MAX))
     }
 
+    #[cfg(unix)]
     fn elapsed(&self) -> Duration {
         // `Instant` stops during suspend on Linux, which would extend a lease. `CLOCK_BOOTTIME`
         // keeps running.
@@ -34,6 +35,14 @@ impl Clock for SystemClock {
         let clock = rustix::time::ClockId::Monotonic;
         let time = rustix::time::clock_gettime(clock);
         Duration::new(u64::try_from(time.tv_sec).unwrap_or(0), u32::try_from(time.tv_nsec).unwrap_or(0))
+    }
+
+    /// On Windows, `Instant` reads the performance counter, which keeps running during suspend.
+    #[cfg(not(unix))]
+    #[expect(clippy::disallowed_methods, reason = "all monotonic reads go through here")]
+    fn elapsed(&self) -> Duration {
+        static ORIGIN: std::sync::LazyLock<std::time::Instant> = std::sync::LazyLock::new(std::time::Instant::now);
+        ORIGIN.elapsed()
     }
 }
 

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, aws_lc_rs, verify_tls13_signature_with_raw_key};
+use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, SignatureVerificationAlgorithm, UnixTime};
 use rustls::server::ParsedCertificate;
@@ -64,10 +64,26 @@ fn file_error(path: &Path, reason: impl Display) -> TlsError {
     TlsError(format!("{}: {reason}", path.display()))
 }
 
+const NO_PROVIDER: &str = "rustls has no cryptography provider; install one first, for example with \
+    `rustls::crypto::ring::default_provider().install_default()`, or enable oncekey's feature `aws-lc-rs`. \
+    To connect without TLS, add `?sslmode=disable` to a PostgreSQL URL, or use `redis://`";
+
+/// Returns the provider that the process has installed, or else that of the feature `aws-lc-rs`.
+///
+/// The choice is the application's. If we enabled a provider in rustls and it enabled the other one, its own
+/// `ClientConfig::builder()` would panic.
+pub fn provider() -> Option<Arc<CryptoProvider>> {
+    let installed = CryptoProvider::get_default().cloned();
+    #[cfg(feature = "aws-lc-rs")]
+    let installed = installed.or_else(|| Some(Arc::new(rustls::crypto::aws_lc_rs::default_provider())));
+    installed
+}
+
 impl TlsOptions {
-    /// Builds a client configuration. Blocks on file I/O, and fails if a file is unreadable or invalid.
+    /// Builds a client configuration. Blocks on file I/O, and fails if a file is unreadable or invalid,
+    /// or if there is no [`provider`].
     pub fn client_config(&self) -> Result<ClientConfig, TlsError> {
-        let provider = Arc::new(aws_lc_rs::default_provider());
+        let provider = provider().ok_or_else(|| TlsError(NO_PROVIDER.to_owned()))?;
         let trust = match &self.roots {
             _ if self.verification == Verification::Disabled => Trust::Any,
             None => Trust::System(Box::new(rustls_platform_verifier::Verifier::new(provider.clone())?)),

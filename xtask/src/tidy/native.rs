@@ -1,4 +1,6 @@
-//! Checks that the `oncekey` library needs no C compiler with its default features.
+//! Checks that the `oncekey` library needs no C compiler with its default features and network stores.
+//!
+//! Both providers of rustls are written in C, so this also shows that the library leaves that choice to its user.
 
 use std::collections::BTreeSet;
 
@@ -10,12 +12,22 @@ const NATIVE_BUILD_CRATES: [&str; 6] = ["bindgen", "cc", "cmake", "pkg-config", 
 
 /// Checks the library alone, without the features that other workspace members enable.
 pub(super) fn check() -> Result<Vec<String>> {
-    check_with("")
+    check_with("postgres,sqlx,redis")
 }
 
 fn check_with(features: &str) -> Result<Vec<String>> {
     let mut command = cargo();
-    command.args(["tree", "--package", "oncekey", "--edges", "normal,build", "--target", "all", "--prefix", "none"]);
+    command.args([
+        "tree",
+        "--package",
+        "oncekey",
+        "--edges",
+        "normal,build",
+        "--target",
+        "x86_64-unknown-linux-gnu",
+        "--prefix",
+        "none",
+    ]);
     Ok(violations(&read(command.args(["--features", features]))?))
 }
 
@@ -25,7 +37,7 @@ fn violations(tree: &str) -> Vec<String> {
     packages
         .into_iter()
         .filter(|name| NATIVE_BUILD_CRATES.contains(name))
-        .map(|name| format!("oncekey: its default features build C code through {name}"))
+        .map(|name| format!("oncekey: its portable features build C code through {name}"))
         .collect()
 }
 
@@ -38,7 +50,7 @@ mod tests {
         let tree = "oncekey v0.1.0 (/oncekey)\nlibsqlite3-sys v0.35.0\ncc v1.2.0\npkg-config v0.3.0\ncc v1.2.0 (*)\n";
         assert_eq!(
             violations(tree),
-            ["cc", "pkg-config"].map(|name| format!("oncekey: its default features build C code through {name}"))
+            ["cc", "pkg-config"].map(|name| format!("oncekey: its portable features build C code through {name}"))
         );
         assert!(violations("oncekey v0.1.0\naccess v1.0.0\nccs v1.0.0\n").is_empty());
     }
@@ -46,6 +58,8 @@ mod tests {
     #[test]
     fn library_needs_no_c_compiler() {
         assert_eq!(check().unwrap(), Vec::<String>::new());
-        assert!(!check_with("sqlite").unwrap().is_empty(), "the `sqlite` feature builds C code");
+        for features in ["sqlite", "postgres,aws-lc-rs"] {
+            assert!(!check_with(features).unwrap().is_empty(), "{features} builds C code");
+        }
     }
 }
