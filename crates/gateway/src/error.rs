@@ -56,7 +56,7 @@ impl From<StoreError> for Error {
             StoreError::Misconfigured(_) if needs_migration(&error) => Self::unavailable(error),
             StoreError::Misconfigured(_) => Self::usage(error),
             StoreError::NotApplied(_) | StoreError::MayHaveBeenApplied(_) => Self::unavailable(error),
-            StoreError::Corrupt(_) => Self::failed(error),
+            _ => Self::failed(error),
         }
     }
 }

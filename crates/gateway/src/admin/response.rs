@@ -44,11 +44,9 @@ impl From<StoreError> for ApiError {
         tracing::warn!(%error, "store call failed in admin request");
         let detail = match error {
             StoreError::NotApplied(_) => "The store is unavailable and nothing was changed; try again.",
-            StoreError::MayHaveBeenApplied(_) => {
-                "The store failed or timed out, and a change may have been applied; check the record before retrying."
-            }
             StoreError::Corrupt(_) => "The record is unreadable, and is never treated as absent; see the log.",
             StoreError::Misconfigured(_) => "The store is misconfigured; see the log. Retrying will not help.",
+            _ => "The store failed or timed out, and a change may have been applied; check the record before retrying.",
         };
         let is_permanent = matches!(error, StoreError::Corrupt(_) | StoreError::Misconfigured(_));
         Self::new(

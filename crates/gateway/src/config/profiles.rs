@@ -18,7 +18,6 @@ use crate::config::settings::RouteSettings;
 fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Entry)> {
     let empty_list = || Value::Array(Vec::new());
     let values: Vec<(_, Value)> = match profile {
-        Profile::Default | Profile::Ietf => Vec::new(),
         Profile::Stripe => vec![("scope", vec!["stripe-account", "authorization"].into())],
         Profile::YooKassa => vec![("key_header", "Idempotence-Key".into()), ("scope", vec!["authorization"].into())],
         Profile::JsonRpc => {
@@ -35,6 +34,7 @@ fn profile_settings(profile: Profile) -> impl Iterator<Item = (&'static str, Ent
             ("on_unknown", "retry".into()),
             ("async", "never".into()),
         ],
+        _ => Vec::new(),
     };
     values.into_iter().map(move |(name, value)| (name, Entry { value, source: ConfigSource::Profile(profile.name()) }))
 }

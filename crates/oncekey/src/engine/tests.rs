@@ -175,7 +175,7 @@ impl Model for Route {
         ];
         properties.push(match self.policy.on_unknown {
             OnUnknown::Hold => Property::always("at_most_one_effect", |_, world: &World| world.effects.len() <= 1),
-            OnUnknown::Retry => Property::sometimes("second effect", |_, world: &World| world.effects.len() == 2),
+            _ => Property::sometimes("second effect", |_, world: &World| world.effects.len() == 2),
         });
         if self.policy.transactional {
             properties.push(Property::always("effect_commits_with_response", |_, world: &World| {

@@ -34,7 +34,6 @@ impl Route {
     pub fn profile(mut self, profile: Profile) -> Self {
         self.response_options.format = ProblemFormat::new(profile);
         match profile {
-            Profile::Default | Profile::Ietf | Profile::Stripe => self,
             Profile::YooKassa => self.key_header(HeaderName::from_static("idempotence-key")),
             Profile::JsonRpc => self.release_status(&[400, 404, 406, 415]),
             Profile::Webhook => {
@@ -48,6 +47,7 @@ impl Route {
                     policy.retry_window = Duration::MAX;
                 })
             }
+            _ => self,
         }
     }
 

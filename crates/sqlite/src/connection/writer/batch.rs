@@ -199,9 +199,9 @@ impl BatchRunner {
 /// get its message.
 fn fail_all(jobs: Vec<Box<dyn Job>>, error: StoreError) {
     let make_error = match &error {
-        StoreError::MayHaveBeenApplied(_) => StoreError::MayHaveBeenApplied,
         StoreError::Corrupt(_) => StoreError::Corrupt,
         StoreError::NotApplied(_) | StoreError::Misconfigured(_) => StoreError::NotApplied,
+        _ => StoreError::MayHaveBeenApplied,
     };
     let message = std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string);
     let mut error = Some(error);
