@@ -1,36 +1,37 @@
-//! The PostgreSQL store. See `oncekey-postgres` for its guarantees.
+//! The PostgreSQL store, and operations that take effect exactly once.
 //!
-//! # Exactly once
+//! oncekey can record a response in your own transaction, so that your rows and the response commit together or
+//! not at all. You begin and commit that transaction as usual, with any library that has a [`Transaction`].
 //!
-//! A [`Claim`] records a response in your own transaction, so that your rows and the response commit
-//! together or not at all. There are two ways to get one:
-//!
-//! - The handler of a transactional route takes it from the request. See [`Claim::commit`].
+//! - The handler of a [transactional route](crate::Route::transactional) takes a [`Claim`] from the request.
 //! - A queue consumer, or any other code without the layer, calls [`Operation::claim`].
-//!
-//! Both work with tokio-postgres and deadpool, and with sqlx if the `sqlx` feature is enabled.
 
 mod claim;
-mod driver;
 mod error;
 mod operation;
+mod transaction;
 
 use std::sync::Arc;
 
 pub use claim::Claim;
-pub use driver::Transaction;
 pub use error::Error;
-pub use oncekey_core::sql::Schema;
+pub use oncekey_core::sql::{InvalidSchema, Schema};
 pub use oncekey_postgres::{
     MigrationReport, PostgresOptions, PostgresStore, SchemaError, UrlError, migrate, migration_sql,
 };
 use oncekey_store::StoreError;
-pub use operation::{ClaimResult, Operation, sweep};
+pub use operation::{ClaimResult, Operation, OperationClaim};
+pub use transaction::Transaction;
 
 /// Creates or migrates the tables and opens the store.
 ///
 /// The URL has the form `postgres://USER@HOST/DATABASE?sslmode=verify-full`. Requires a Tokio
 /// runtime for the store's background tasks.
+///
+/// # Errors
+///
+/// [`StoreError::Misconfigured`] if the URL, the role or the schema is unusable, or if the URL allows TLS and rustls has
+/// no provider (see the feature `aws-lc-rs`). Any other variant means that the server is unavailable.
 ///
 /// ```no_run
 /// # async fn run() -> Result<(), oncekey::StoreError> {

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-pub use oncekey_redis::{MigrationReport, RedisLocks, RedisOptions, RedisStore, migrate};
+use oncekey_redis::RedisLocks;
+pub use oncekey_redis::{MigrationReport, RedisOptions, RedisStore, UrlError, migrate};
 use oncekey_store::StoreError;
 
 /// Opens the store at `url`. Requires a Tokio runtime to drive the connections.

@@ -254,7 +254,7 @@ impl Route {
     }
 
     /// Lets the handler commit its response together with its rows, in its own PostgreSQL transaction.
-    /// The handler calls `oncekey::postgres::Claim::commit`, or passes the `Oncekey-Claim` request header
+    /// The handler calls `oncekey::postgres::Claim::complete`, or passes the `Oncekey-Claim` request header
     /// to the SQL function `oncekey.complete`. This is the gateway's `transactional = true`.
     ///
     /// It implies [`require_key`](Self::require_key) and needs an unencrypted PostgreSQL store. It cannot be

@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-pub use oncekey_sqlite::{MigrationReport, SchemaError, SqliteOptions, SqliteStore, migrate};
+use oncekey_sqlite::migrate;
+pub use oncekey_sqlite::{SchemaError, SqliteOptions, SqliteStore};
 use oncekey_store::{StoreError, SystemClock};
 
 /// Creates or migrates the database at `path` and opens it.
@@ -16,7 +17,11 @@ use oncekey_store::{StoreError, SystemClock};
 /// # Ok(()) }
 /// ```
 pub fn open(path: impl Into<PathBuf>) -> Result<Arc<SqliteStore>, StoreError> {
-    let options = SqliteOptions::new(path);
+    open_with(SqliteOptions::new(path))
+}
+
+/// Like [`open`], with options such as a namespace.
+pub fn open_with(options: SqliteOptions) -> Result<Arc<SqliteStore>, StoreError> {
     migrate(&options)?;
     Ok(Arc::new(SqliteStore::open(options, Arc::new(SystemClock))?))
 }

@@ -1,40 +1,63 @@
-//! An axum application that places each order once. See the README for usage.
+//! A shop that places each order exactly once.
 
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
 
+use axum::extract::State;
 use axum::http::StatusCode;
-use axum::routing::post;
-use axum::{Extension, Router};
-use oncekey::{Attempt, Oncekey, Route, ScopeExtractor};
+use axum::response::{IntoResponse, Response};
+use axum::{Json, Router, routing::post};
+use oncekey::postgres::{Claim, Error};
+use oncekey::{Oncekey, Route, ScopeExtractor};
+use serde::{Deserialize, Serialize};
+use sqlx::PgPool;
 
-static ORDERS: AtomicU32 = AtomicU32::new(0);
+#[derive(Deserialize)]
+struct NewOrder {
+    item: String,
+}
+
+#[derive(Serialize)]
+struct Order {
+    id: i32,
+    item: String,
+}
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let mut arguments = std::env::args().skip(1);
-    let address = arguments.next().unwrap_or_else(|| "127.0.0.1:3000".to_owned());
-    let database = arguments.next().unwrap_or_else(|| "orders.db".to_owned());
+    tracing_subscriber::fmt::init();
+    let url = std::env::var("DATABASE_URL")?;
+    let pool = PgPool::connect(&url).await?;
+    sqlx::raw_sql("CREATE TABLE IF NOT EXISTS orders (id SERIAL, item TEXT NOT NULL)").execute(&pool).await?;
 
-    let store = oncekey::sqlite::open(database)?;
-    // A real API would take the account from its authentication middleware.
-    let scope = ScopeExtractor::trusted_header("X-Account-Id");
-    let oncekey = Oncekey::builder(store, scope).route(Route::post("/orders")).build().await?;
-    let app = Router::new().route("/orders", post(place)).layer(oncekey.layer());
+    let store = oncekey::postgres::open(&url).await?; // 1. Create oncekey's tables.
+    // 2. Each account has its own keys. A real application takes the account from its authentication.
+    let oncekey = Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account"))
+        .route(Route::post("/orders").transactional())
+        .settings(|settings| settings.lease = Duration::from_secs(5))
+        .build()
+        .await?;
 
-    let listener = tokio::net::TcpListener::bind(address).await?;
-    eprintln!("listening on http://{}", listener.local_addr()?);
-    axum::serve(listener, app).with_graceful_shutdown(shutdown_signal()).await?;
+    let app = Router::new().route("/orders", post(create_order).get(list_orders)).with_state(pool);
+    let app = app.layer(oncekey.layer()); // 3. Protect the route.
+
+    let listener = tokio::net::TcpListener::bind(std::env::var("ADDRESS")?).await?;
+    axum::serve(listener, app).with_graceful_shutdown(async { _ = tokio::signal::ctrl_c().await }).await?;
     oncekey.shutdown().await;
     Ok(())
 }
 
-/// Places an order. `attempt` is present only if the request has an idempotency key.
-async fn place(attempt: Option<Extension<Attempt>>) -> (StatusCode, String) {
-    let order = ORDERS.fetch_add(1, Ordering::Relaxed) + 1;
-    let attempt = attempt.map(|Extension(attempt)| format!(" by attempt {} of {}", attempt.number, attempt.id));
-    (StatusCode::CREATED, format!("order {order} placed{}\n", attempt.unwrap_or_default()))
+async fn create_order(State(pool): State<PgPool>, claim: Claim, Json(new): Json<NewOrder>) -> Result<Response, Error> {
+    let mut tx = pool.begin().await?;
+    let insert = sqlx::query_scalar("INSERT INTO orders (item) VALUES ($1) RETURNING id");
+    let id = insert.bind(&new.item).fetch_one(&mut *tx).await?;
+    tokio::time::sleep(Duration::from_secs(3)).await; // This gives you time to kill the server.
+
+    let response = (StatusCode::CREATED, Json(Order { id, item: new.item })).into_response();
+    let response = claim.complete(&mut tx, response).await?; // 4. Save the response in the same transaction.
+    tx.commit().await?;
+    Ok(response)
 }
 
-async fn shutdown_signal() {
-    let _ = tokio::signal::ctrl_c().await;
+async fn list_orders(State(pool): State<PgPool>) -> Result<Json<Vec<String>>, Error> {
+    Ok(Json(sqlx::query_scalar("SELECT item FROM orders ORDER BY id").fetch_all(&pool).await?))
 }

@@ -1,51 +1,85 @@
-//! Runs the scenario from the README.
+//! Follows the tutorial: runs its commands in one shell, and compares their output.
 
 #![expect(clippy::unwrap_used, reason = "test helpers may panic")]
 
-use std::net::SocketAddr;
+use std::fmt::Write as _;
 use std::path::Path;
 use std::process::Command;
 
-use oncekey_testkit::{Client, Process, TempDir, TestRequest};
-use oncekey_verify::{Status, Verifier};
+use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_testkit::{TempDir, docs, free_address, wait_until};
 
-async fn start(dir: &Path) -> (Process, Client) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_example-axum"));
-    let process = Process::start(command.arg("127.0.0.1:0").arg(dir.join("orders.db"))).unwrap();
-    let line = process.stderr().wait_for("listening on http://").await.unwrap();
-    let address: SocketAddr = line.rsplit('/').next().unwrap().parse().unwrap();
-    (process, Client::new(address))
+const END: &str = "-- end of the command --";
+
+/// The reader waits for a moment. These wait for the events themselves, so that a busy machine changes nothing.
+const PRELUDE: &str = r#"
+exec 2>&1
+trap 'kill -9 $server 2> /dev/null' EXIT
+sleep() { touch ordering; until [ -e inserted ] || ! [ -e ordering ]; do command sleep 0.05; done; }
+curl() { command curl --no-progress-meter --noproxy '*' --max-time 120 "$@"; }
+wait_for_server() { until curl -o /dev/null "http://$ADDRESS/" 2> /dev/null; do kill -0 $server || exit; done; }
+"#;
+
+const INSERTED: &str = "DO $$ BEGIN ASSERT EXISTS (SELECT FROM pg_stat_activity \
+    WHERE datname = current_database() AND state = 'idle in transaction' AND query ^@ 'INSERT INTO orders'); END $$";
+
+fn samples(language: &str) -> Vec<String> {
+    let samples = docs::samples().into_iter().filter(|sample| sample.page == "docs/tutorials/axum.md");
+    samples.filter(|sample| sample.language == language).map(|sample| sample.code).collect()
+}
+
+/// Returns whether `output` is the printed text, in which a line with `...` stands for any lines.
+fn is_as_printed(output: &str, printed: &str) -> bool {
+    // The shell reports the killed server whenever it notices.
+    let mut lines = output.lines().filter(|line| !line.contains(" Killed "));
+    let mut may_skip = false;
+    let has_each_line =
+        printed.lines().all(|expected| match (expected, std::mem::replace(&mut may_skip, expected == "...")) {
+            ("...", _) => true,
+            (_, true) => lines.any(|line| line == expected),
+            (_, false) => lines.next() == Some(expected),
+        });
+    has_each_line && lines.all(str::is_empty)
+}
+
+#[test]
+fn tutorial_shows_this_program() {
+    assert_eq!(samples("rust"), [include_str!("../src/main.rs")]);
 }
 
 #[tokio::test]
-async fn order_is_placed_once_across_restart() {
-    let dir = TempDir::new().unwrap();
-    let (mut process, client) = start(dir.path()).await;
-    let first = client.post("/orders", "acc-1", "order-7", "tea").await.unwrap();
-    assert!(first.body.starts_with(b"order 1 placed by attempt 1 of "), "{first:?}");
-    assert_eq!((first.status.as_u16(), first.is_replay()), (201, false));
-    let retry = client.post("/orders", "acc-1", "order-7", "tea").await.unwrap();
-    assert_eq!(retry.status, first.status);
-    assert!(retry.is_replay());
-    assert_eq!(retry.body, first.body);
-    let other = client.post("/orders", "acc-1", "order-7", "coffee").await.unwrap();
-    assert_eq!((other.status.as_u16(), other.problem()), (409, Some("key-reused")));
-    let keyless = client.call(&TestRequest::post("/orders")).await.unwrap();
-    assert_eq!(&keyless.body[..], b"order 2 placed\n");
+async fn tutorial_works_as_printed() {
+    let database = POSTGRES_15.database().await.unwrap();
+    let console = samples("console").concat();
+    let console = console
+        .replace("postgres://tutorial:secret@127.0.0.1:5432/tutorial", &format!("'{}'", POSTGRES_15.url(&database)))
+        .replace("127.0.0.1:8000", &free_address().unwrap().to_string())
+        .replace("target/debug/shop", &format!("'{}'", env!("CARGO_BIN_EXE_shop")));
+    let console = format!("\n{}", console.trim_end());
+    let steps: Vec<_> = console.split("\n$ ").skip(1).map(|step| step.split_once('\n').unwrap_or((step, ""))).collect();
+    let mut script = PRELUDE.to_owned();
+    for (command, _) in &steps {
+        let wait = if command.ends_with("server=$!") { "wait_for_server" } else { "" };
+        writeln!(script, "{command}\n{wait}\necho '{END}'").unwrap();
+    }
 
-    process.kill9().await.unwrap();
-    let (_process, client) = start(dir.path()).await;
-    let after_restart = client.post("/orders", "acc-1", "order-7", "tea").await.unwrap();
-    assert_eq!((after_restart.is_replay(), &after_restart.body), (true, &first.body));
+    let directory = TempDir::new().unwrap();
+    let mut shell = Command::new("bash");
+    shell.args(["-c", &script]).current_dir(directory.path());
+    let shell = tokio::task::spawn_blocking(move || shell.output().unwrap());
+    signal_insert(directory.path(), &database).await;
+    let printed = String::from_utf8(shell.await.unwrap().stdout).unwrap();
+
+    let outputs: Vec<_> = printed.split_terminator(&format!("{END}\n")).collect();
+    assert!(outputs.len() >= steps.len() && steps.len() > 5, "{printed}");
+    for ((command, expected), output) in steps.iter().zip(outputs) {
+        assert!(is_as_printed(output, expected), "{command}\n{output}");
+    }
 }
 
-#[tokio::test]
-async fn example_passes_verify() {
-    let dir = TempDir::new().unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_example-axum"));
-    let process = Process::start(command.arg("127.0.0.1:0").arg(dir.path().join("orders.db"))).unwrap();
-    let line = process.stderr().wait_for("listening on http://").await.unwrap();
-    let address = line.rsplit('/').next().unwrap();
-    let report = Verifier::builder(format!("http://{address}/orders")).build().unwrap().run().await;
-    assert_eq!((report.checks[0].status, report.count(Status::Fail)), (Status::Pass, 0), "{report}");
+/// Ends the shell's `sleep` once the handler has inserted its row.
+async fn signal_insert(directory: &Path, database: &str) {
+    wait_until("the second order", async || directory.join("ordering").exists().then_some(())).await;
+    wait_until("its insert", async || POSTGRES_15.execute(database, INSERTED).await.ok()).await;
+    std::fs::write(directory.join("inserted"), "").unwrap();
 }

@@ -46,12 +46,15 @@ async fn place(
     let operation_id = claim.operation_id().to_string();
     let content = serde_json::to_string(&order).expect("an order serializes to JSON");
 
-    let mut client = pool.get().await?;
-    let transaction = client.transaction().await?;
+    let mut client = pool.get().await.map_err(Error::database)?;
+    let mut transaction = client.transaction().await?;
     let insert = "INSERT INTO orders (account_id, operation_id, content) VALUES ($1, $2, $3) RETURNING order_id";
     let insert = transaction.prepare_cached(insert).await?;
     let order_id = transaction.query_one(&insert, &[&account_id, &operation_id, &content]).await?.try_get(0)?;
-    claim.commit(transaction, PlacedOrder { order_id, account_id, order, status: "created" }.created()).await
+    let response = PlacedOrder { order_id, account_id, order, status: "created" }.created();
+    let response = claim.complete(&mut *transaction, response).await?;
+    transaction.commit().await?;
+    Ok(response)
 }
 
 /// Looks up an order. Orders of other accounts return 404.

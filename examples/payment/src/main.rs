@@ -74,7 +74,7 @@ async fn pay(State(app): State<App>, claim: Claim, Json(order): Json<Order>) -> 
     // Everything that the provider receives is the same on every attempt, so the card is charged once.
     // No database connection is held during the call.
     let operation = claim.operation_id();
-    let key = operation.step_key("charge");
+    let key = claim.derive_key("charge");
     let charge = match app.provider.charge(&key, &operation.to_string(), order.amount, &order.card).await {
         Ok(charge) => charge.id,
         // After a 5xx without a commit, a retry executes again.
@@ -83,11 +83,14 @@ async fn pay(State(app): State<App>, claim: Claim, Json(order): Json<Order>) -> 
     let (state, status) =
         if charge.is_some() { ("paid", StatusCode::CREATED) } else { ("declined", StatusCode::PAYMENT_REQUIRED) };
 
-    let mut client = app.pool.get().await?;
-    let transaction = client.transaction().await?;
+    let mut client = app.pool.get().await.map_err(postgres::Error::database)?;
+    let mut transaction = client.transaction().await?;
     let insert = "INSERT INTO payments (amount, state, charge) VALUES ($1, $2, $3) RETURNING id";
     let payment = transaction.query_one(insert, &[&order.amount, &state, &charge]).await?.try_get(0)?;
-    claim.commit(transaction, (status, Json(Payment { payment, charge })).into_response()).await
+    let response = (status, Json(Payment { payment, charge })).into_response();
+    let response = claim.complete(&mut *transaction, response).await?;
+    transaction.commit().await?;
+    Ok(response)
 }
 
 #[expect(clippy::disallowed_methods, reason = "all environment access goes through this function")]

@@ -1,121 +1,119 @@
-//! Completes or releases a claim in the application's transaction (protocol rules X2, Q4 and Q5).
+//! Completes a transactional route's claim in the application's transaction (protocol rule X2).
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::engine::Attempt;
 use bytes::Bytes;
-use http::{Extensions, HeaderMap, Response};
+use http::{Extensions, HeaderMap, HeaderValue, Response};
 use http_body::Body;
 use http_body_util::BodyExt as _;
 use oncekey_core::OperationId;
 use oncekey_core::sql::Schema;
 
-use super::driver::{Param, Transaction};
 use super::error::{BoxError, Error};
+use super::transaction::{Expression, Transaction};
+use crate::engine::Attempt;
 
-/// The right to record the response of an operation.
+/// Takes the claim, the status, the headers as JSON, and the body.
+pub(super) const COMPLETE: &str = "boolsend(oncekey.complete(convert_from($1, 'UTF8'), \
+    convert_from($2, 'UTF8')::integer, convert_from($3, 'UTF8')::jsonb, $4, allow_empty => true))";
+
+/// The right to record the response of a request on a [transactional route](crate::Route::transactional).
 ///
-/// On a transactional route, it is an axum extractor. Other frameworks use
-/// [`from_extensions`](Self::from_extensions). Without the layer, it comes from
-/// [`Operation::claim`](super::Operation::claim).
-#[must_use = "the transaction must complete the claim before it commits"]
+/// It is an axum extractor. Other frameworks use [`from_extensions`](Self::from_extensions).
+#[must_use = "a success must be recorded with `complete`"]
 pub struct Claim {
-    value: String,
-    operation_id: OperationId,
+    header: HeaderValue,
+    attempt: Attempt,
     schema: Schema,
     allow_empty: bool,
 }
 
 impl Claim {
-    pub(super) fn new(value: String, operation_id: OperationId, schema: Schema) -> Self {
-        Self { value, operation_id, schema, allow_empty: false }
-    }
-
-    /// Returns the claim of a request on a transactional route, or [`Error::NoClaim`].
+    /// Returns the claim of a request.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::NoClaim`] if the request has not passed through the layer, on a transactional route.
     pub fn from_extensions(extensions: &Extensions) -> Result<Self, Error> {
         let attempt = extensions.get::<Attempt>().ok_or(Error::NoClaim)?;
         let (header, schema) = attempt.claim_header().zip(attempt.sql_schema()).ok_or(Error::NoClaim)?;
-        Ok(Self::new(String::from_utf8_lossy(header.as_bytes()).into_owned(), attempt.id, schema.clone()))
+        Ok(Self { header, attempt: attempt.clone(), schema: schema.clone(), allow_empty: false })
     }
 
-    /// Returns the operation ID, which is the same for every attempt. [`OperationId::step_key`] derives
-    /// idempotency keys for other services from it.
+    /// Returns the operation ID, which is the same for every attempt.
     pub fn operation_id(&self) -> OperationId {
-        self.operation_id
+        self.attempt.id
     }
 
-    /// Accepts a transaction that has written nothing. On a route, that is otherwise an error, because
-    /// it usually means that the handler wrote its rows on another connection.
+    /// Returns an idempotency key for a call to another service. See [`Attempt::derive_key`].
+    pub fn derive_key(&self, name: &str) -> String {
+        self.attempt.derive_key(name)
+    }
+
+    /// Accepts a transaction that has written nothing. That is otherwise an error, because it usually means that
+    /// the handler wrote its rows on another connection.
     pub fn allow_empty(self) -> Self {
         Self { allow_empty: true, ..self }
     }
 
-    /// Records `response` in `transaction`, commits, and returns the response for the handler to send.
+    /// Records `response` in `transaction` and returns it. Commit the transaction, and then send the response.
     ///
-    /// The response is final whatever its status, and retries get a replay. Its body is read into
-    /// memory, and trailers are dropped. To respond without committing, drop the transaction instead.
+    /// Once committed, the response is final whatever its status, and retries get a replay. Its body is read into
+    /// memory, and trailers are dropped. To respond without committing, roll the transaction back instead.
     ///
-    /// If the future is dropped, the transaction either commits with the response or rolls back.
+    /// The layer looks for the commit on a connection of its own. If there was none, for example because only a
+    /// savepoint was released, the client gets 500 `not-committed` instead of a success, and its retry executes again.
     ///
-    #[cfg_attr(feature = "axum", doc = "```")]
-    #[cfg_attr(not(feature = "axum"), doc = "```ignore")]
+    /// # Errors
+    ///
+    /// [`Error::NoWrites`] or [`Error::NotInTransaction`] if `transaction` is not the one that wrote your rows, and
+    /// [`Error::Database`] if the attempt has ended or the body exceeds the route's `max_response_size`. After any
+    /// error, or if the future is dropped, roll back.
+    ///
+    /// # Example
+    ///
+    #[cfg_attr(all(feature = "axum", feature = "sqlx"), doc = "```")]
+    #[cfg_attr(not(all(feature = "axum", feature = "sqlx")), doc = "```ignore")]
     /// use axum::extract::State;
     /// use axum::http::StatusCode;
     /// use axum::response::{IntoResponse, Response};
-    /// use deadpool_postgres::Pool;
     /// use oncekey::postgres::{Claim, Error};
+    /// use sqlx::PgPool;
     ///
-    /// async fn create_order(State(pool): State<Pool>, claim: Claim, sku: String) -> Result<Response, Error> {
-    ///     let mut client = pool.get().await?;
-    ///     let transaction = client.transaction().await?;
-    ///     transaction.execute("INSERT INTO orders (sku) VALUES ($1)", &[&sku]).await?;
-    ///     claim.commit(transaction, StatusCode::CREATED.into_response()).await
+    /// async fn create_order(State(pool): State<PgPool>, claim: Claim, sku: String) -> Result<Response, Error> {
+    ///     let mut tx = pool.begin().await?;
+    ///     sqlx::query("INSERT INTO orders (sku) VALUES ($1)").bind(sku).execute(&mut *tx).await?;
+    ///     let response = claim.complete(&mut tx, StatusCode::CREATED.into_response()).await?;
+    ///     tx.commit().await?;
+    ///     Ok(response)
     /// }
-    /// # let _: axum::routing::MethodRouter<Pool> = axum::routing::post(create_order);
+    /// # let _: axum::routing::MethodRouter<PgPool> = axum::routing::post(create_order);
     /// ```
-    pub async fn commit<B>(self, mut transaction: impl Transaction, response: Response<B>) -> Result<Response<B>, Error>
+    pub async fn complete<B>(
+        self,
+        transaction: &mut impl Transaction,
+        response: Response<B>,
+    ) -> Result<Response<B>, Error>
     where
         B: Body<Error: Into<BoxError>> + From<Bytes>,
     {
         let (head, body) = response.into_parts();
         let body = body.collect().await.map_err(|error| Error::InvalidResponse(error.into()))?.to_bytes();
-        let response = Response::from_parts(head, body);
-        self.complete(&mut transaction, &response).await?;
-        transaction.commit_transaction().await?;
-        Ok(response.map(B::from))
-    }
-
-    /// Records `response` in `transaction`, which the caller must then commit.
-    pub async fn complete(
-        self,
-        transaction: &mut impl Transaction,
-        response: &Response<impl AsRef<[u8]>>,
-    ) -> Result<(), Error> {
-        const COMPLETE: &str =
-            "SELECT oncekey.complete($1, $2::integer, $3::jsonb, $4, $5::boolean)::text, NULL::bytea";
-        let (status, headers) = (response.status(), encode_headers(response.headers())?);
-        let params = [
-            Param::Text(&self.value),
-            Param::Text(status.as_str()),
-            Param::Text(&headers),
-            Param::Bytes(response.body().as_ref()),
-            Param::Text(if self.allow_empty { "true" } else { "false" }),
-        ];
-        transaction.fetch_row(&self.schema.qualify(COMPLETE), &params).await.map(drop)
-    }
-
-    /// Lets `transaction` commit without a record, so that a retry executes again.
-    ///
-    /// This does nothing on a route, where the status of the handler's response decides.
-    pub async fn release(self, transaction: &mut impl Transaction) -> Result<(), Error> {
-        const RELEASE: &str = "SELECT oncekey.release($1)::text, NULL::bytea";
-        transaction.fetch_row(&self.schema.qualify(RELEASE), &[Param::Text(&self.value)]).await.map(drop)
+        let headers = encode_headers(&head.headers)?;
+        let params = [self.header.as_bytes(), head.status.as_str().as_bytes(), headers.as_bytes(), &body];
+        let complete = Expression { sql: COMPLETE, schema: &self.schema, params: &params };
+        if self.allow_empty {
+            complete.in_transaction(transaction).await?;
+        } else {
+            complete.after_writes(transaction).await?;
+        }
+        Ok(Response::from_parts(head, body.into()))
     }
 }
 
 /// Returns a JSON object with an array of values for each name.
-fn encode_headers(headers: &HeaderMap) -> Result<String, Error> {
+pub(super) fn encode_headers(headers: &HeaderMap) -> Result<String, Error> {
     let mut object = BTreeMap::<_, Vec<_>>::new();
     for (name, value) in headers {
         let value = str::from_utf8(value.as_bytes())
@@ -126,9 +124,9 @@ fn encode_headers(headers: &HeaderMap) -> Result<String, Error> {
 }
 
 impl fmt::Debug for Claim {
-    /// Omits the claim's value, which allows its holder to record a response.
+    /// Omits the header, which allows its holder to record a response.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Claim").field("operation_id", &self.operation_id).finish_non_exhaustive()
+        f.debug_struct("Claim").field("attempt", &self.attempt).finish_non_exhaustive()
     }
 }
 

@@ -2,60 +2,54 @@
 
 pub(super) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
-/// An error from [`Claim`](super::Claim), [`Operation`](super::Operation) or [`sweep`](super::sweep).
+/// An error from a [`Claim`](super::Claim) or an [`Operation`](super::Operation). Roll the transaction back.
 ///
-/// Drop the transaction afterwards. Only after [`Error::Commit`] may it have committed. If you call the
-/// driver's `commit` yourself, wrap its error in that variant, because `?` gives [`Error::Database`].
-///
-/// Errors of the drivers convert to this type. An axum handler can return it, which logs it and
-/// responds with 500. On a transactional route, the client then gets the committed response if there
-/// is one. Otherwise it gets the 500, and its retry executes again.
+/// An axum handler can return it, which logs it with `tracing` and responds with 500. On a transactional route, the
+/// client then gets the committed response if there is one. Otherwise it gets the 500, and its retry executes again.
+/// Errors of sqlx and tokio-postgres convert to this type, so that such a handler can use `?` throughout.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
     /// The request has no claim.
     #[error("the request has no claim; put the handler behind the layer, on a route with `Route::transactional`")]
     NoClaim,
+    /// The [`Transaction`](super::Transaction) is a pool, or a connection outside a transaction.
+    #[error("oncekey was given a pool, or a connection outside a transaction; begin a transaction and pass that")]
+    NotInTransaction,
+    /// The rows of a route's handler cannot commit together with its response, because they are not in this transaction.
+    #[error(
+        "oncekey was not given a transaction that has written anything; pass the one that writes your rows, \
+         or call `Claim::allow_empty` if the request needs no writes"
+    )]
+    NoWrites,
     /// The response's body failed, or one of its header values is not UTF-8.
     #[error("cannot record the response")]
     InvalidResponse(#[source] BoxError),
-    /// A statement failed, or no connection was available. The source is the driver's error.
+    /// A statement failed. The source is the database library's error, which `downcast_ref` returns.
+    ///
+    /// Its SQLSTATE is `55000` if the claim is no longer current, `22023` for an invalid argument, and `40001` if the
+    /// transaction can be run again.
     #[error("a database call failed")]
     Database(#[source] BoxError),
-    /// `COMMIT` failed or was not acknowledged. The source is the driver's error.
-    #[error("the commit was not confirmed")]
-    Commit(#[source] BoxError),
 }
 
 impl Error {
-    /// Returns the SQLSTATE code if the server reported the error. For example, `40001` means that the
-    /// transaction can be run again, and `55000` that the claim is no longer current.
-    pub fn sqlstate(&self) -> Option<String> {
-        let (Self::Database(source) | Self::Commit(source)) = self else { return None };
-        #[cfg(feature = "sqlx")]
-        if let Some(error) = source.downcast_ref::<sqlx::Error>() {
-            return Some(error.as_database_error()?.code()?.into_owned());
-        }
-        Some(source.downcast_ref::<tokio_postgres::Error>()?.code()?.code().to_owned())
+    /// Wraps an error of any database library, as in `pool.get().await.map_err(Error::database)?`.
+    pub fn database(error: impl Into<BoxError>) -> Self {
+        Self::Database(error.into())
     }
 }
 
 impl From<tokio_postgres::Error> for Error {
     fn from(error: tokio_postgres::Error) -> Self {
-        Self::Database(error.into())
-    }
-}
-
-impl From<deadpool_postgres::PoolError> for Error {
-    fn from(error: deadpool_postgres::PoolError) -> Self {
-        Self::Database(error.into())
+        Self::database(error)
     }
 }
 
 #[cfg(feature = "sqlx")]
 impl From<sqlx::Error> for Error {
     fn from(error: sqlx::Error) -> Self {
-        Self::Database(error.into())
+        Self::database(error)
     }
 }
 

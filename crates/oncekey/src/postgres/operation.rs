@@ -1,18 +1,22 @@
 //! Claims keys in the application's transaction, without the layer (protocol rules Q1 to Q8).
 
+use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::Response;
-use oncekey_core::Namespace;
 use oncekey_core::sql::Schema;
+use oncekey_core::{Namespace, OperationId};
 use sha2::{Digest as _, Sha256};
 
-use super::claim::Claim;
-use super::driver::{Param, Row, Transaction};
+use super::claim::{COMPLETE, encode_headers};
 use super::error::{BoxError, Error};
+use super::transaction::{Expression, Transaction};
 
 /// Work that must take effect once, such as handling a queue message.
+///
+/// The schema must be installed, for example with [`migrate`](super::migrate). Unless the layer or a gateway uses it too,
+/// run `SELECT oncekey.sweep()` regularly, which deletes expired records.
 ///
 /// ```
 /// use http::Response;
@@ -24,19 +28,17 @@ use super::error::{BoxError, Error};
 ///         ClaimResult::Claimed(claim) => {
 ///             transaction.execute("INSERT INTO invoices (content) VALUES ($1)", &[&payload]).await?;
 ///             claim.complete(&mut transaction, &Response::new("sent")).await?;
-///             transaction.commit().await.map_err(|error| Error::Commit(error.into()))?;
+///             transaction.commit().await?;
 ///         }
 ///         // A redelivery. The commit waits until synchronous standbys have the first delivery's writes.
-///         ClaimResult::Completed(_) | ClaimResult::CompletedWithoutBody(_) => {
-///             transaction.commit().await.map_err(|error| Error::Commit(error.into()))?;
-///         }
+///         ClaimResult::Completed(_) | ClaimResult::CompletedWithoutBody(_) => transaction.commit().await?,
 ///         ClaimResult::InProgress => { /* deliver it again later */ }
 ///         ClaimResult::KeyReused | ClaimResult::Unknown => { /* move it to the dead-letter queue */ }
 ///     }
 ///     Ok(())
 /// }
 /// ```
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 #[must_use]
 pub struct Operation {
     scope: String,
@@ -48,12 +50,12 @@ pub struct Operation {
     schema: Schema,
 }
 
-/// The result of [`Operation::claim`].
+/// The result of [`Operation::claim`]. It is exhaustive, because no default is safe for a result that you do not know.
 #[derive(Debug)]
 #[must_use]
 pub enum ClaimResult {
     /// The transaction holds the key. It cannot commit until it has completed or released the claim.
-    Claimed(Claim),
+    Claimed(OperationClaim),
     /// The operation has already taken effect, with this response. Commit before you act on it: that waits until
     /// the synchronous standbys have the operation.
     Completed(Response<Bytes>),
@@ -108,41 +110,56 @@ impl Operation {
 
     /// Claims the key for `transaction`, without waiting for any other transaction. A rollback or a
     /// lost connection frees the key, and so does leaving the transaction idle for ten minutes.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::NotInTransaction`] for a pool or an idle connection, and [`Error::Database`] if a statement fails.
+    /// After any error, or if the future is dropped, roll back.
     pub async fn claim(&self, transaction: &mut impl Transaction) -> Result<ClaimResult, Error> {
-        // Each header becomes pairs of its name and one value. A repeated header is an array.
-        const CLAIM: &str = "SELECT jsonb_build_array(result, claim, operation_id, status, ARRAY(
+        // The value is a line of JSON, followed by the body. Each header becomes pairs of its name and one value.
+        const CLAIM: &str = r"(
+            SELECT convert_to(jsonb_build_array(result, claim, operation_id, status, body IS NOT NULL, ARRAY(
                 SELECT jsonb_build_array(header.key, line)
                 FROM jsonb_each(headers) AS header, jsonb_array_elements('[]'::jsonb || header.value) AS line
-            ))::text, CASE WHEN result = 'completed' AND oncekey.confirm() IS NOT NULL THEN body END
-            FROM oncekey.claim($1, $2, $3, $4::interval, $5, $6)";
+            ))::text || E'\n', 'UTF8')
+                || coalesce(CASE WHEN result = 'completed' AND oncekey.confirm() IS NOT NULL THEN body END, '')
+            FROM oncekey.claim(convert_from($1, 'UTF8'), convert_from($2, 'UTF8'), $3,
+                convert_from($4, 'UTF8')::interval, convert_from($5, 'UTF8'), convert_from($6, 'UTF8'))
+        )";
         let ttl = format!("{} milliseconds", self.ttl.as_millis());
         let params = [
-            Param::Text(&self.scope),
-            Param::Text(&self.key),
-            Param::Bytes(&self.fingerprint),
-            Param::Text(&ttl),
-            Param::Text(self.namespace.as_str()),
-            Param::Text(&self.route),
+            self.scope.as_bytes(),
+            self.key.as_bytes(),
+            &self.fingerprint,
+            ttl.as_bytes(),
+            self.namespace.as_str().as_bytes(),
+            self.route.as_bytes(),
         ];
-        let row = transaction.fetch_row(&self.schema.qualify(CLAIM), &params).await?;
-        self.decode(row).map_err(Error::Database)
+        let claim = Expression { sql: CLAIM, schema: &self.schema, params: &params };
+        self.decode(claim.in_transaction(transaction).await?.into()).map_err(Error::Database)
     }
 
-    fn decode(&self, (json, body): Row) -> Result<ClaimResult, BoxError> {
-        type Columns = (String, Option<String>, String, Option<u16>, Vec<(String, String)>);
-        let (result, claim, operation_id, status, headers): Columns = serde_json::from_str(&json)?;
+    fn decode(&self, mut value: Bytes) -> Result<ClaimResult, BoxError> {
+        type Columns = (String, Option<String>, String, Option<u16>, bool, Vec<(String, String)>);
+        let line_end = value.iter().position(|byte| *byte == b'\n').ok_or("the claim's result is incomplete")?;
+        let body = value.split_off(line_end + 1);
+        let (result, claim, operation_id, status, has_body, headers): Columns = serde_json::from_slice(&value)?;
         Ok(match (result.as_str(), claim, status) {
-            ("claimed", Some(claim), _) => {
-                ClaimResult::Claimed(Claim::new(claim, operation_id.parse()?, self.schema.clone()))
-            }
+            ("claimed", Some(value), _) => ClaimResult::Claimed(OperationClaim {
+                value,
+                operation_id: operation_id.parse()?,
+                scope: self.scope.clone(),
+                schema: self.schema.clone(),
+            }),
             ("completed", _, Some(status)) => {
                 let mut response = Response::builder().status(status);
                 for (name, value) in headers {
                     response = response.header(name, value);
                 }
-                match body {
-                    Some(body) => ClaimResult::Completed(response.body(body.into())?),
-                    None => ClaimResult::CompletedWithoutBody(response.body(())?),
+                if has_body {
+                    ClaimResult::Completed(response.body(body)?)
+                } else {
+                    ClaimResult::CompletedWithoutBody(response.body(())?)
                 }
             }
             ("in_progress", ..) => ClaimResult::InProgress,
@@ -153,14 +170,69 @@ impl Operation {
     }
 }
 
-/// Deletes up to `batch_size` expired records of all namespaces, commits, and returns their number.
-/// Repeat it while that number is `batch_size`.
+impl fmt::Debug for Operation {
+    /// Omits the scope and key to keep them out of logs.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Operation")
+            .field("namespace", &self.namespace)
+            .field("route", &self.route)
+            .finish_non_exhaustive()
+    }
+}
+
+/// A key that a transaction holds, from [`Operation::claim`].
 ///
-/// Call this regularly, unless the layer or a gateway uses the same schema.
-pub async fn sweep(mut transaction: impl Transaction, schema: &Schema, batch_size: u32) -> Result<u32, Error> {
-    const SWEEP: &str = "SELECT oncekey.sweep($1::integer)::text, NULL::bytea";
-    let (deleted, _) = transaction.fetch_row(&schema.qualify(SWEEP), &[Param::Text(&batch_size.to_string())]).await?;
-    let deleted = deleted.parse::<u32>().map_err(|error| Error::Database(error.into()))?;
-    transaction.commit_transaction().await?;
-    Ok(deleted)
+/// PostgreSQL refuses to commit that transaction until it has completed or released the claim.
+#[must_use = "the transaction must complete or release the claim before it commits"]
+pub struct OperationClaim {
+    value: String,
+    operation_id: OperationId,
+    scope: String,
+    schema: Schema,
+}
+
+impl OperationClaim {
+    /// Returns the operation ID, which is the same for every attempt.
+    pub fn operation_id(&self) -> OperationId {
+        self.operation_id
+    }
+
+    /// Returns an idempotency key for a call to another service. See [`Attempt::derive_key`](crate::Attempt::derive_key).
+    pub fn derive_key(&self, name: &str) -> String {
+        self.operation_id.derive_key(&self.scope, name)
+    }
+
+    /// Records `response` in `transaction`, for later claims of the key. Commit afterwards.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::Database`] if `transaction` is not the one that made the claim. After any error, or if the future is
+    /// dropped, roll back.
+    pub async fn complete(
+        self,
+        transaction: &mut impl Transaction,
+        response: &Response<impl AsRef<[u8]>>,
+    ) -> Result<(), Error> {
+        let (status, headers) = (response.status(), encode_headers(response.headers())?);
+        let params = [self.value.as_bytes(), status.as_str().as_bytes(), headers.as_bytes(), response.body().as_ref()];
+        self.end(transaction, COMPLETE, &params).await
+    }
+
+    /// Lets `transaction` commit without a record, so that a retry executes again. It fails like
+    /// [`complete`](Self::complete).
+    pub async fn release(self, transaction: &mut impl Transaction) -> Result<(), Error> {
+        self.end(transaction, "boolsend(oncekey.release(convert_from($1, 'UTF8')))", &[self.value.as_bytes()]).await
+    }
+
+    /// No other transaction can see the claim, so the server refuses those itself.
+    async fn end(&self, transaction: &mut impl Transaction, sql: &str, params: &[&[u8]]) -> Result<(), Error> {
+        let sql = format!("SELECT {} AS result", self.schema.qualify(sql));
+        transaction.query_bytes(&sql, params).await.map(drop).map_err(Error::database)
+    }
+}
+
+impl fmt::Debug for OperationClaim {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("OperationClaim").field("operation_id", &self.operation_id).finish_non_exhaustive()
+    }
 }

@@ -42,7 +42,9 @@ async fn create_order(
         signals.executing.add_permits(1);
         signals.resume.acquire().await.unwrap().forget();
     }
-    claim.commit(transaction, StatusCode::CREATED.into_response()).await
+    let response = claim.complete(&mut transaction, StatusCode::CREATED.into_response()).await?;
+    transaction.commit().await?;
+    Ok(response)
 }
 
 fn order(account: &str, item: String) -> TestRequest {

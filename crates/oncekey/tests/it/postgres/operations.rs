@@ -1,15 +1,16 @@
-//! `Operation`, `Claim` and `sweep` without the layer, on each driver.
+//! `Operation` without the layer, on each driver.
 
 use std::time::Duration;
 
 use deadpool_postgres::{Manager, Pool};
 use http::{HeaderValue, Response};
-use oncekey::postgres::{Claim, ClaimResult, Error, Operation, Schema, Transaction, sweep};
+use oncekey::postgres::{ClaimResult, Error, Operation, OperationClaim, Schema, Transaction};
 use oncekey_testkit::shared::POSTGRES_15;
 use oncekey_testkit::wait_until;
 use tokio_postgres::NoTls;
+use tokio_postgres::error::SqlState;
 
-const BODY: &[u8] = b"\0\xff\\x00";
+const BODY: &[u8] = b"\n\0\xff\\x00";
 
 /// Returns the URL of a new database that has only the schema `custom`.
 async fn database() -> String {
@@ -30,7 +31,7 @@ fn operation(key: &str, payload: &str) -> Operation {
     Operation::new("acc-1", key, payload).schema(schema()).route("invoices")
 }
 
-async fn claim(operation: &Operation, transaction: &mut impl Transaction) -> Claim {
+async fn claim(operation: &Operation, transaction: &mut impl Transaction) -> OperationClaim {
     match operation.claim(transaction).await.unwrap() {
         ClaimResult::Claimed(claim) => claim,
         other => panic!("expected a claim: {other:?}"),
@@ -38,22 +39,27 @@ async fn claim(operation: &Operation, transaction: &mut impl Transaction) -> Cla
 }
 
 /// Takes one key through every result. `first` and `second` are open transactions.
-async fn assert_results(mut first: impl Transaction, mut second: impl Transaction) {
+async fn assert_results<T: Transaction>(mut first: T, commit: impl AsyncFnOnce(T), second: &mut impl Transaction) {
     let invoice = operation("k", "invoice");
     let claim = claim(&invoice, &mut first).await;
-    assert!(matches!(invoice.claim(&mut second).await.unwrap(), ClaimResult::InProgress));
+    assert!(matches!(invoice.claim(second).await.unwrap(), ClaimResult::InProgress));
 
     let response = Response::builder().status(201).header("Link", "b").header("Link", "a").header("X-Name", "é");
-    let sent = claim.commit(first, response.body(axum::body::Body::from(BODY)).unwrap()).await.unwrap();
-    let ClaimResult::Completed(replay) = invoice.claim(&mut second).await.unwrap() else { panic!("expected a replay") };
+    let sent = response.body(BODY).unwrap();
+    claim.complete(&mut first, &sent).await.unwrap();
+    commit(first).await;
+    let ClaimResult::Completed(replay) = invoice.claim(second).await.unwrap() else { panic!("expected a replay") };
     assert_eq!((replay.status(), replay.headers(), &replay.body()[..]), (sent.status(), sent.headers(), BODY));
-    assert_eq!(axum::body::to_bytes(sent.into_body(), usize::MAX).await.unwrap(), BODY);
 
-    assert!(matches!(operation("k", "other").claim(&mut second).await.unwrap(), ClaimResult::KeyReused));
-    let elsewhere = invoice.namespace("other".parse().unwrap()).claim(&mut second).await.unwrap();
+    assert!(matches!(operation("k", "other").claim(second).await.unwrap(), ClaimResult::KeyReused));
+    let elsewhere = invoice.namespace("other".parse().unwrap()).claim(second).await.unwrap();
     assert!(matches!(elsewhere, ClaimResult::Claimed(_)));
-    let invalid = operation("not a key", "").claim(&mut second).await.unwrap_err();
-    assert_eq!(invalid.sqlstate().as_deref(), Some("22023"));
+    let invalid = operation("not a key", "").claim(second).await.unwrap_err();
+    let is_about_key = |source: &dyn std::error::Error| format!("{source:?}").contains("visible ASCII");
+    assert!(
+        matches!(&invalid, Error::Database(source) if source.is::<T::Error>() && is_about_key(&**source)),
+        "{invalid:?}"
+    );
 }
 
 #[tokio::test]
@@ -61,13 +67,15 @@ async fn tokio_postgres_reports_each_result() {
     let pool = pool(&database().await);
     let (mut first, mut second) = (pool.get().await.unwrap(), pool.get().await.unwrap());
     let unpooled = tokio_postgres::Client::transaction(&mut first).await.unwrap();
-    assert_results(unpooled, second.transaction().await.unwrap()).await;
+    let commit = async |transaction: tokio_postgres::Transaction| transaction.commit().await.unwrap();
+    assert_results(unpooled, commit, &mut *second.transaction().await.unwrap()).await;
 }
 
 #[tokio::test]
 async fn sqlx_reports_each_result() {
     let pool = sqlx::PgPool::connect(&database().await).await.unwrap();
-    assert_results(pool.begin().await.unwrap(), pool.begin().await.unwrap()).await;
+    let commit = async |transaction: sqlx::PgTransaction| transaction.commit().await.unwrap();
+    assert_results(pool.begin().await.unwrap(), commit, &mut pool.begin().await.unwrap()).await;
 }
 
 #[tokio::test]
@@ -77,7 +85,7 @@ async fn outcomes_of_claims_with_a_lease_are_reported() {
         let claim = format!("custom.claim('acc-1', '{outcome}', sha256('invoice'), lease => '1 hour')");
         client.batch_execute(&format!("SELECT custom.finish(claim, '{outcome}', 201) FROM {claim}")).await.unwrap();
     }
-    let mut transaction = client.transaction().await.unwrap();
+    let mut transaction = tokio_postgres::Client::transaction(&mut client).await.unwrap();
     let result = operation("unknown", "invoice").claim(&mut transaction).await.unwrap();
     assert!(matches!(result, ClaimResult::Unknown), "{result:?}");
     let result = operation("completed", "invoice").claim(&mut transaction).await.unwrap();
@@ -89,31 +97,32 @@ async fn key_is_free_unless_its_response_is_committed() {
     let mut client = pool(&database().await).get().await.unwrap();
     let invoice = operation("k", "invoice");
 
-    let mut transaction = client.transaction().await.unwrap();
+    let mut transaction = tokio_postgres::Client::transaction(&mut client).await.unwrap();
     let operation_id = claim(&invoice, &mut transaction).await.operation_id();
-    let forgotten = Error::from(transaction.commit().await.unwrap_err());
-    assert_eq!(forgotten.sqlstate().as_deref(), Some("2D000"));
+    let forgotten = transaction.commit().await.unwrap_err();
+    assert_eq!(forgotten.code(), Some(&SqlState::INVALID_TRANSACTION_TERMINATION));
 
-    let mut transaction = client.transaction().await.unwrap();
+    let mut transaction = tokio_postgres::Client::transaction(&mut client).await.unwrap();
     claim(&invoice, &mut transaction).await.release(&mut transaction).await.unwrap();
     transaction.commit().await.unwrap();
 
-    let mut transaction = client.transaction().await.unwrap();
+    let mut transaction = tokio_postgres::Client::transaction(&mut client).await.unwrap();
     claim(&invoice, &mut transaction).await.complete(&mut transaction, &Response::new("sent")).await.unwrap();
     transaction.rollback().await.unwrap();
 
-    let mut transaction = client.transaction().await.unwrap();
+    let mut transaction = tokio_postgres::Client::transaction(&mut client).await.unwrap();
     let binary = Response::builder().header("X-Name", HeaderValue::from_bytes(b"\xff").unwrap());
-    let response = binary.body(axum::body::Body::empty()).unwrap();
-    let error = claim(&invoice, &mut transaction).await.commit(transaction, response).await.unwrap_err();
+    let response = binary.body("").unwrap();
+    let error = claim(&invoice, &mut transaction).await.complete(&mut transaction, &response).await.unwrap_err();
+    transaction.rollback().await.unwrap();
     assert!(matches!(error, Error::InvalidResponse(_)), "{error:?}");
 
-    let mut transaction = client.transaction().await.unwrap();
+    let mut transaction = tokio_postgres::Client::transaction(&mut client).await.unwrap();
     assert_eq!(claim(&invoice, &mut transaction).await.operation_id(), operation_id);
 }
 
 #[tokio::test]
-async fn sweep_deletes_only_expired_records() {
+async fn record_expires_after_its_ttl() {
     let pool = sqlx::PgPool::connect(&database().await).await.unwrap();
     let mut transaction = pool.begin().await.unwrap();
     for operation in [operation("kept", ""), operation("expired", "").ttl(Duration::from_millis(1))] {
@@ -121,9 +130,34 @@ async fn sweep_deletes_only_expired_records() {
     }
     transaction.commit().await.unwrap();
     let deleted = wait_until("an expired record", async || {
-        Some(sweep(pool.begin().await.unwrap(), &schema(), 10).await.unwrap()).filter(|deleted| *deleted > 0)
+        let sweep = sqlx::query_scalar::<_, i32>("SELECT custom.sweep()");
+        Some(sweep.fetch_one(&pool).await.unwrap()).filter(|deleted| *deleted > 0)
     });
     assert_eq!(deleted.await, 1);
     let remaining = sqlx::query_as::<_, (String, String)>("SELECT idempotency_key, route FROM custom.idempotency_keys");
     assert_eq!(remaining.fetch_all(&pool).await.unwrap(), [("kept".to_owned(), "invoices".to_owned())]);
+}
+
+/// A batch can give each message a savepoint. Its record then shares the fate of its rows.
+#[tokio::test]
+async fn record_in_a_savepoint_lasts_only_if_the_outer_transaction_commits() {
+    let pool = sqlx::PgPool::connect(&database().await).await.unwrap();
+    let invoice = operation("k", "invoice");
+    for commits in [false, true] {
+        let mut batch = pool.begin().await.unwrap();
+        let mut savepoint = sqlx::Acquire::begin(&mut batch).await.unwrap();
+        claim(&invoice, &mut savepoint).await.complete(&mut savepoint, &Response::new("")).await.unwrap();
+        savepoint.commit().await.unwrap();
+        if commits { batch.commit().await.unwrap() } else { batch.rollback().await.unwrap() }
+    }
+    let result = invoice.claim(&mut pool.begin().await.unwrap()).await.unwrap();
+    assert!(matches!(&result, ClaimResult::Completed(replay) if replay.body().is_empty()), "{result:?}");
+}
+
+/// The Python package gives the same key for this scope, key and name, so a consumer can move between the two.
+#[tokio::test]
+async fn derived_key_is_that_of_the_python_package() {
+    let pool = sqlx::PgPool::connect(&database().await).await.unwrap();
+    let claim = claim(&operation("k", ""), &mut pool.begin().await.unwrap()).await;
+    assert_eq!(claim.derive_key("charge"), "b5833197-456a-4b97-8296-5f207aafb5c6");
 }

@@ -1,4 +1,4 @@
-//! `Claim::commit` in the handler of a transactional route.
+//! `Claim::complete` in the handler of a transactional route.
 
 use axum::Router;
 use axum::body::Body;
@@ -9,7 +9,7 @@ use axum::routing::post;
 use oncekey::postgres::{Claim, Error};
 use oncekey::{Oncekey, Route, ScopeExtractor};
 use oncekey_testkit::shared::POSTGRES_15;
-use sqlx::PgPool;
+use sqlx::{Acquire as _, PgPool};
 use tower::ServiceExt as _;
 
 /// The unique constraint is checked only by `COMMIT`.
@@ -28,11 +28,22 @@ async fn create_order(State(pool): State<PgPool>, mut claim: Claim, item: String
     }
     match item.as_str() {
         "rejected" => return Ok(StatusCode::CONFLICT.into_response()),
+        "forgotten-commit" => return claim.complete(&mut transaction, StatusCode::CREATED.into_response()).await,
+        "savepoint" => {
+            let mut savepoint = transaction.begin().await?;
+            let response = claim.complete(&mut savepoint, StatusCode::CREATED.into_response()).await?;
+            savepoint.commit().await?;
+            return Ok(response);
+        }
+        "rolled-back-savepoint" => transaction.begin().await?.rollback().await?,
         "allowed-no-writes" => claim = claim.allow_empty(),
         "ignored-error" => drop(sqlx::query("SELECT 1 / 0").execute(&mut *transaction).await.unwrap_err()),
         _ => {}
     }
-    claim.commit(transaction, (StatusCode::CREATED, [("Location", "/orders/1")], item).into_response()).await
+    let response = (StatusCode::CREATED, [("Location", "/orders/1")], item).into_response();
+    let response = claim.complete(&mut transaction, response).await?;
+    transaction.commit().await?;
+    Ok(response)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -49,11 +60,14 @@ async fn rows_and_response_commit_together_or_not_at_all() {
     for (path, item, status, is_recorded, rows) in [
         ("/orders", "tea", 201, true, 1),
         ("/orders", "allowed-no-writes", 201, true, 0),
+        ("/orders", "rolled-back-savepoint", 201, true, 1),
+        ("/orders", "forgotten-commit", 500, false, 0),
+        ("/orders", "savepoint", 500, false, 0),
         ("/orders", "rejected", 409, true, 0),
         ("/orders", "no-writes", 500, false, 0),
         ("/orders", "ignored-error", 500, false, 0),
         ("/orders", "failed-commit", 500, false, 0),
-        ("/ordinary", "no-claim", 500, true, 0),
+        ("/at-most-once", "no-claim", 500, true, 0),
     ] {
         for is_retry in [false, true] {
             let request = Request::post(path).header("Idempotency-Key", item).header("Authorization", "Bearer a");
