@@ -55,3 +55,14 @@ def describe(error: BaseException) -> str:
     """Describes a driver's error in one line. Further lines may have a statement's parameters."""
     first_line = str(error).partition("\n")[0]
     return f"{type(error).__name__}: {first_line}".removesuffix(": ")
+
+
+def describe_cause(cause: str) -> str:
+    """Explains the stored cause of an unknown outcome. Its wording is the gateway's, which shares the records."""
+    if cause.startswith("upstream status "):
+        return f"the response had the status {cause.removeprefix('upstream status ')}"
+    return {
+        "owner lost": "the process crashed, or the request took too long",
+        "handler failed": "the request was interrupted, or an error followed its response",
+        "reported by upstream": "the response did not confirm a result",
+    }.get(cause, cause)

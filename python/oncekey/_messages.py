@@ -12,7 +12,7 @@ Headers = list[tuple[bytes, bytes]]
 Outcome = Literal["completed", "failed", "released", "unknown"]
 
 STREAM_GRACE_SECONDS = 60
-"""How long a streamed response that is being recorded may go on after its client has left."""
+"""How long a streamed response that is being recorded may go on after the client disconnects."""
 
 
 @dataclass

@@ -52,7 +52,7 @@ class UnknownOperation:
     """How many attempts have begun."""
 
     cause: str
-    """Why the outcome is unknown, such as `owner lost` after a crash, or `recorded 500`."""
+    """The stored reason, for programs: `recorded 500`, or one of the causes that the gateway's records have too."""
 
     status: int | None
     """The recorded 5xx that retries get, or None if there is no response."""
@@ -124,7 +124,7 @@ def resolve(
     After `failed`, the next retry executes, so a mistake causes a duplicate. After a refund, use `completed` with a
     4xx, because a retry could reuse the refunded payment and place an unpaid order.
 
-    It returns False if the operation has got another outcome or attempt since it was listed, or has expired.
+    It returns False if the operation has received another outcome or attempt since it was listed, or has expired.
 
     `reason` and `operator` go into the audit log. The default operator is the user of this process. `namespace` and
     `schema` default to those of the listing. If `database` has a transaction open, the resolution commits with that.

@@ -187,7 +187,7 @@ def test_mail_after_the_commit_is_sent_at_most_once(database: Database) -> None:
     def send_reminder(invoice_id: int) -> None:
         sent.append(invoice_id)
         if invoice_id == 8:
-            raise TimeoutError("the mail may have been accepted")
+            raise TimeoutError("the email may have been accepted")
 
     engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
     names: dict[str, Any] = {"oncekey": oncekey, "engine": engine, "send_reminder": send_reminder}

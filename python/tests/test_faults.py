@@ -386,7 +386,8 @@ def test_unknown_outcome_of_a_killed_worker_is_logged_once(database: Database, k
         server.signal(signal.SIGKILL)
     database.pass_time("key", "5 minutes")
     ((operation_id,),) = database.execute("SELECT id FROM oncekey.idempotency_keys")
-    message = f"operation {operation_id} on /at-most-once has an unknown outcome (owner lost)"
+    cause = "the process crashed, or the request took too long"
+    message = f"operation {operation_id} on /at-most-once has an unknown outcome ({cause})"
     with Server.start(database, kind, namespace="other") as other:
         database.wait_for_record("key", "unknown")  # The first sweep does not wait for its interval.
         with Server.start(database, kind, sweep_interval=None, sentry=True) as first:

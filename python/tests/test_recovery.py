@@ -121,7 +121,7 @@ def place_order(server: Server, failure: str) -> Result:
     assert clock.pauses, f"{failure} did not make the client retry"
     assert failure == "outage" or not is_pending(), f"{failure} did not happen"
     assert failure != "deadlock" or "deadlock detected" in server.log()
-    # An attempt that its client has left could still add an order. This lock waits for it.
+    # An attempt whose client has disconnected could still add an order. This lock waits for it.
     database.execute("BEGIN; LOCK TABLE entries IN SHARE MODE; COMMIT")
     orders = [row[0] for row in database.execute("SELECT id FROM entries WHERE tag = %s", key)]
     assert order_id is None or order_id in orders

@@ -116,5 +116,5 @@ class AsyncpgPool(Pool):
         return AsyncpgConnection(await self._pool.acquire())
 
     async def release(self, connection: Connection, *, has_failed: bool = False) -> None:
-        # The pool resets the connection, and would lose it for good if the server never answered.
+        # The pool resets the connection, and would lose it permanently if the server never answered.
         await self._pool.release(connection.native, timeout=_RESET_SECONDS)

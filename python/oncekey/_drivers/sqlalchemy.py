@@ -332,7 +332,7 @@ class CoreConnection(_SqlalchemyConnection):
 
     def _refuse_commit(self, connection: sqlalchemy.Connection) -> None:
         self.misuse = TransactionError(COMMIT_ADVICE)
-        # After a commit has failed, SQLAlchemy takes the transaction for ended and would not roll it back.
+        # After a commit has failed, SQLAlchemy considers the transaction ended and would not roll it back.
         connection.invalidate()
         raise self.misuse
 

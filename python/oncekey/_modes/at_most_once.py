@@ -19,7 +19,7 @@ from oncekey._modes.settle import Decision, Ending, settle
 from oncekey._store.base import Write
 from oncekey._store.functions import Found, Identity
 
-# The outcomes under their names in `oncekey_requests_total`.
+# The label of each outcome in `oncekey_requests_total`.
 _METRIC_OUTCOMES = {"completed": "executed", "failed": "failed", "released": "failed", "unknown": "unknown"}
 
 
@@ -109,7 +109,8 @@ class AtMostOnceExecution(Execution):
             await self._call_store("claim", lambda own: self._try_claim(own, claim))
         decision = self._decide(response, ending)
         if decision.outcome == "unknown":
-            self._log_unknown(claim.identity.operation_id, f"{decision.cause}; {ending.value}", response)
+            reason = ending.value if response is None else f"{ending.value} (status {response.status})"
+            self._log_unknown(claim.identity.operation_id, reason, response)
         self._count(_METRIC_OUTCOMES[decision.outcome])
         await self.store.write(self._record(claim, decision, response))
         if claim.unanswered and decision.outcome in ("failed", "released"):
@@ -123,7 +124,7 @@ class AtMostOnceExecution(Execution):
         # The write may wait in memory for a long time, so it keeps only what it needs.
         operation_id, token = claim.identity.operation_id, claim.token
         functions, settings = self.store.functions, self.settings
-        # A resumable attempt that fails may well have been overtaken by the next one.
+        # A resumable attempt that fails has often been replaced by the next one, so that is not reported.
         must_be_current = decision.outcome != "released" and claim.series is None
 
         async def write(connection: Connection) -> bool:

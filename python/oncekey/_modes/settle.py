@@ -11,7 +11,7 @@ There are four outcomes. A response's status gives the first guess, which `settl
 
 `Mode.TRANSACTIONAL` is a route that asks for it. `Mode.ATOMIC_REQUESTS` is a view under `ONCEKEY["TRANSACTIONAL"]`.
 
-Nothing here does I/O or knows a framework. `tests/test_settle.py` has the rules as a table.
+Nothing here does I/O or knows a framework. `docs/reference/retries.md` has the rules as tables.
 """
 
 from enum import Enum
@@ -29,7 +29,7 @@ class Ending(Enum):
     `READ_ONLY`, `CONFLICTED` and `RENDERING_FAILED` arise only under `Mode.ATOMIC_REQUESTS`.
     """
 
-    RETURNED = "the handler's response says so"
+    RETURNED = "the handler's response does not show whether it took effect"
     """Under `Mode.ATOMIC_REQUESTS`, it means that Django would have committed.
 
     A stream must also have come to its end, with or without its client. That is not needed if the work is done before
@@ -56,7 +56,7 @@ class Ending(Enum):
     """FastAPI's validation refused the request, or Django's `login_required` did under `ONCEKEY["PATHS"]`."""
 
     INTERRUPTED = "the handler was cancelled, or its response did not come to an end"
-    """There is no response. Or a stream raised, or was still running a minute after its client had left."""
+    """There is no response. Or a stream raised, or was still running a minute after the client disconnected."""
 
     REPLACED = "middleware replaced the handler's success with an error, so it may have rolled back"
     """The client got no response, or another status than the handler's that is 400 or above."""
@@ -78,7 +78,7 @@ class Decision(NamedTuple):
     """Whether the response ends the operation whatever its other attempts did."""
 
     cause: str = ""
-    """Why the outcome is unknown, in the words of `docs/operations/unknown-outcomes.md`."""
+    """Why the outcome is unknown, as it is stored. People read `describe_cause` of it."""
 
 
 _HANDLER_FAILED = Decision("unknown", cause="handler failed")

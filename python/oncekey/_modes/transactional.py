@@ -31,7 +31,7 @@ class _AbortedError(Exception):
 class TransactionalExecution(Execution):
     _connection: Connection
     _gateway_claim: str | None = None
-    _is_open = False  # Whether the transaction is.
+    _is_open = False  # Whether the transaction is open.
 
     async def _claim(self, scope: object, connection: Connection | None) -> Found | None:
         assert connection is not None
@@ -159,7 +159,7 @@ class TransactionalExecution(Execution):
     async def _finish_claim(self, record: Response | None) -> None:
         functions = self.store.functions
         if self._gateway_claim is not None and record is not None:
-            # Without a record, the gateway goes by the response's status.
+            # Without a record, the gateway decides by the response's status.
             if not await functions.complete_for_gateway(self._connection, self._gateway_claim, record, self.settings):
                 raise ProblemError("not-committed")
         elif self._identity is not None:

@@ -53,7 +53,7 @@ class Wait:
     def take_place(self, identity: Identity) -> Iterator[None]:
         """Counts the request as a waiter. Raises `TooManyWaitersError` at a limit."""
         with _lock:
-            # One scope may take half of the places, so that it cannot keep all others from waiting.
+            # One scope may use half of the limit, so that it cannot keep all others from waiting.
             taken = max(_by_scope.total(), 2 * _by_scope[identity.scope])
             if taken >= self._settings.max_waiters_total:
                 raise TooManyWaitersError

@@ -32,7 +32,7 @@ class Attempt:
     def __init__(self, settings: Settings, identity: Identity | None) -> None:
         self.settings = settings
         self._identity = identity
-        self._names: set[str] = set()  # Of the steps that are running or have returned.
+        self._names: set[str] = set()  # The steps that are running or have returned.
         self._lock = threading.Lock()
 
     def restart(self) -> None:
@@ -86,7 +86,7 @@ class _StepCall(Call):
         self._fallback_ttl = min(route.retry_window + route.lease + route.unknown_ttl + route.ttl, LONGEST_RETENTION)
 
     async def _begin(self, connection: Connection) -> None:
-        # In a request, authentication or a look at an attribute has usually begun a session's transaction.
+        # In a request, authentication or reading an attribute has usually begun a session's transaction.
         is_open = connection.in_transaction()
         if is_open and not await connection.has_only_read():
             raise TransactionError(

@@ -196,7 +196,7 @@ class Store(ABC):
                 if await self.call("complete", write.work, is_atomic=True):
                     self._remove(write)
             except (StoreError, ConfigurationError):
-                # The fault may be this write's own, so the others go first next time.
+                # This write itself may cause the error, so the others go first next time.
                 with self._backlog_lock:
                     self._backlog.rotate(-1)
                 return

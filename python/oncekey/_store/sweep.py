@@ -6,7 +6,7 @@ from typing import Any
 
 from oncekey import _metrics
 from oncekey._drivers.base import Connection
-from oncekey._errors import describe, logger, sqlstate
+from oncekey._errors import describe, describe_cause, logger, sqlstate
 from oncekey._store.functions import Functions, Stats
 
 _BATCH_SIZE = 1000
@@ -54,7 +54,8 @@ async def report_unknown(transact: Transact, functions: Functions, namespace: st
         for _ in range(_MAX_BATCHES):
             operations = await transact(lambda connection: functions.report_unknown(connection, namespace, _BATCH_SIZE))
             for operation in operations:
-                _alert(_UNKNOWN_OUTCOME, operation["operation_id"], operation["route"], operation["cause"])
+                cause = describe_cause(operation["cause"])
+                _alert(_UNKNOWN_OUTCOME, operation["operation_id"], operation["route"], cause)
             if len(operations) < _BATCH_SIZE:
                 break
     except Exception as error:

@@ -1,7 +1,7 @@
 """Idempotency keys for Django, Django REST Framework and django-ninja.
 
 Add `oncekey.django` to `INSTALLED_APPS` and `oncekey.django.IdempotencyMiddleware` to the end of `MIDDLEWARE`,
-and run `migrate`. Then mark views with `idempotent` or `IdempotentMixin`, or list their paths in the settings.
+and run `migrate`. Then give views `@idempotent` or `IdempotentMixin`, or list their paths in the settings.
 
 The setting `ONCEKEY` is a dictionary of `oncekey.Options` in upper case. It can also have:
 

@@ -53,7 +53,7 @@ class AtomicRequestExecution(TransactionalExecution):
     _connection: DjangoConnection
     _savepoint = _Savepoint.AWAITED
     _savepoint_name = ""
-    _has_statement_failed = False  # Whether the latest one has. The driver refuses some without asking PostgreSQL.
+    _has_statement_failed = False  # The latest one. The driver can refuse it without asking PostgreSQL.
     _has_rendering_failed = False
     _is_false_success = False
     _may_have_written_elsewhere = False  # To another database, whose locks are gone by the time of the response.
@@ -104,7 +104,7 @@ class AtomicRequestExecution(TransactionalExecution):
 
     def _release(self, execute: Callable[..., Any], sql: str, *arguments: Any) -> Any:
         if self._connection.is_aborted():
-            # The view has caught a database error. Django's COMMIT would roll back without a word, and so does this.
+            # The view has caught a database error. Django's COMMIT would roll back silently, and so does this.
             self._savepoint = _Savepoint.ABORTED
             return execute(f"ROLLBACK TO SAVEPOINT {self._savepoint_name}", *arguments)
         execute(sql, *arguments)

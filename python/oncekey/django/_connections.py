@@ -23,7 +23,7 @@ from oncekey._drivers.django import DjangoConnection, forget_outer_blocks, note_
 from oncekey._store.base import IDLE_SECONDS, Store, Work, Write
 from oncekey.django._settings import Configuration, configuration
 
-# A server that loads the application before it forks has done so by then.
+# By then, a server that preloads the application has forked its workers.
 _IDLE_START_SECONDS = 10
 
 _creation_lock = threading.Lock()

@@ -30,7 +30,7 @@ _NO_CALLER = (
     'ONCEKEY["SCOPE"] found no caller with an ID; make that function authenticate as the view does, '
     "use the scope `visitor` and have guests load a page first"
 )
-_BYPASSED = "another middleware answered from `process_view`, so Django skipped oncekey's; mark the view"
+_BYPASSED = "another middleware answered from `process_view`, so Django skipped oncekey's; decorate the view"
 
 
 class IdempotencyMiddleware:
@@ -159,7 +159,7 @@ class IdempotencyMiddleware:
             _metrics.requests.labels(route, "no_scope").inc()
         if route not in self._reported_routes and configuration().settings.enabled:
             self._reported_routes.add(route)
-            # A listed path that protects nothing looks as if it did, so an error tracker should hear of it.
+            # The path is listed and so looks protected. This is an error, so that error trackers report it.
             level = logging.ERROR if omission in (_NO_CALLER, _BYPASSED) else logging.WARNING
             message = '%s ran unprotected, because %s, or add the path to ONCEKEY["EXEMPT_PATHS"]'
             logger.log(level, message, route, omission)

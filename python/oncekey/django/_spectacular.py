@@ -32,7 +32,7 @@ class _KeySchema(AutoSchema):
 class _KeyExtension(OpenApiViewExtension):
     target_class = "rest_framework.views.APIView"
     match_subclasses = True
-    priority = -100  # Only one extension applies to a view, and any other knows it better.
+    priority = -100  # Only one extension applies to a view, and a more specific one should win.
 
     def view_replacement(self) -> Any:
         view_class: Any = self.target

@@ -27,7 +27,7 @@ from oncekey.django._connections import get_store
 from oncekey.django._settings import configuration
 from oncekey.django._streams import Stream
 
-STATE = "oncekey_state"  # The attribute of a request.
+STATE = "oncekey_state"  # The attribute of a request that holds its state.
 
 NON_ATOMIC_ADVICE = (
     "Exempt it from ATOMIC_REQUESTS: put @transaction.non_atomic_requests above a function's other decorators, or "
@@ -61,7 +61,7 @@ class RequestState(Slot):
     """Why `ONCEKEY["PATHS"]` leaves a request with a key unprotected."""
 
     is_bypassed = True
-    """Whether neither `process_view` nor a marked view has seen the request."""
+    """Whether neither `process_view` nor a decorated view has seen the request."""
 
     _execution: Execution | None = None
     _ending = Ending.RETURNED
@@ -224,7 +224,7 @@ class RequestState(Slot):
         return execution.has_claim and getattr(getattr(self._request, "session", None), "modified", False)
 
     def drain(self) -> None:
-        """Runs a streamed response that Django will not send, because its client has left."""
+        """Runs a streamed response that Django will not send, because the client has disconnected."""
         if self._stream is not None:
             self._stream.drain()
 

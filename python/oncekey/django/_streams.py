@@ -1,6 +1,6 @@
 """Keeps a streamed response inside its operation, and records it when it ends.
 
-Django produces the pieces after every middleware has returned, and stops when the client leaves. The stream may be
+Django produces the pieces after every middleware has returned, and stops when the client disconnects. The stream may be
 the part that does the work, so one that is being recorded goes on without its client.
 """
 
@@ -56,7 +56,7 @@ class Stream:
             finally:
                 close()
 
-        # `close` is the only sign that a WSGI client has left. It closes the view's iterator first, and has no hook.
+        # `close` is the only sign that a WSGI client disconnected. It closes the view's iterator first, with no hook.
         response.close = drain_and_close  # type: ignore[method-assign]
         _serving.stream = self
         request_started.connect(_forget_stream)
@@ -115,7 +115,7 @@ class Stream:
             await sync_to_async(self._finish)(Ending.RETURNED)
 
     async def _arelay(self) -> AsyncIterator[bytes]:
-        """Produces the pieces in another task, because Django cancels this one when the client leaves."""
+        """Produces the pieces in another task, because Django cancels this one when the client disconnects."""
         self._is_being_produced = True
         queue: asyncio.Queue[bytes | Exception | None] = asyncio.Queue(1)
         has_left = asyncio.Event()
@@ -172,7 +172,7 @@ class Stream:
             run_sync(self._execution.finish(self._record, ending))
 
     def _log_failure(self) -> None:
-        logger.exception("the response of %s failed after its client had left", self._execution.route)
+        logger.exception("the response of %s failed after the client had disconnected", self._execution.route)
 
 
 def _forget_stream(**_: object) -> None:
@@ -180,11 +180,11 @@ def _forget_stream(**_: object) -> None:
 
 
 def _drain_unsent_stream(**_: object) -> None:
-    """Django never closes a response that other middleware has dropped, or was handling when the client left."""
+    """Django never closes a response that other middleware has dropped, or was handling during a disconnect."""
     stream: Stream | None = getattr(_serving, "stream", None)
     _forget_stream()
     if stream is not None and stream.needs_draining:
         stream.drain()
         for connection in connections.all(initialized_only=True):
             if not connection.in_atomic_block:  # Only a test has one.
-                connection.close_if_unusable_or_obsolete()  # Django's own cleanup came before.
+                connection.close_if_unusable_or_obsolete()  # Django's own cleanup has already run.

@@ -142,7 +142,7 @@ class Protection:
 
 
 def idempotent(*, scope: ScopeFunction | None = None, **options: Unpack[ViewOptions]) -> Callable[[ViewT], ViewT]:
-    """Makes a view execute each operation at most once, or with `transactional=True` exactly once.
+    """Runs a view at most once for each key, or with `transactional=True` commits its writes exactly once.
 
     `scope` gets the request and returns the `oncekey.Scope` that owns the key, or None to refuse the request.
     The default is `ONCEKEY["SCOPE"]`.

@@ -19,6 +19,7 @@ from django.template.response import TemplateResponse
 from django.urls import URLPattern, re_path, reverse
 
 import oncekey
+from oncekey._errors import describe_cause
 from oncekey.django._settings import configuration
 
 __all__ = ["UnknownOperation", "UnknownOperationAdmin"]
@@ -26,12 +27,12 @@ __all__ = ["UnknownOperation", "UnknownOperationAdmin"]
 _PAGE_SIZE = 100
 
 _STALE = (
-    "Nothing was changed. Since that page was loaded, operation {id} has got an outcome, or another attempt has "
+    "Nothing was changed. Since that page was loaded, operation {id} has received an outcome, or another attempt has "
     "begun. If it is listed here, check it again."
 )
 _RESOLVED = {
-    "completed": "Operation {id} is completed. Retries get your response.",
-    "failed": "Operation {id} is failed. The next retry executes it.",
+    "completed": "Operation {id} is resolved as completed. Retries get your response.",
+    "failed": "Operation {id} is resolved as failed. The next retry executes it.",
 }
 
 if TYPE_CHECKING:
@@ -140,7 +141,7 @@ class UnknownOperationAdmin(_ModelAdmin):
         except oncekey.ConfigurationError as error:
             return self._render(request, "oncekey/unknown_operations.html", {**context, "error": error})
         query = request.GET.get("q", "").strip()
-        found = [(operation, _version(operation)) for operation in operations if _matches(operation, query)]
+        found = [(each, _version(each), describe_cause(each.cause)) for each in operations if _matches(each, query)]
         page = Paginator(found, _PAGE_SIZE).get_page(request.GET.get("page"))
         context |= {"page": page, "query": query, "include_errors": include_errors}
         return self._render(request, "oncekey/unknown_operations.html", context)
@@ -171,6 +172,7 @@ class UnknownOperationAdmin(_ModelAdmin):
         context = {
             "title": f"Resolve as {outcome}",
             "operation": operation,
+            "cause": describe_cause(operation.cause),
             "outcome": outcome,
             "form": form,
             "needs_key": config.covers(request.path_info) and config.settings.requires_key("POST"),

@@ -9,7 +9,7 @@ idempotency.init_app(app)
 async def create_refund(refund: NewRefund, db: Db) -> Refund: ...
 
 
-@app.post("/orders", dependencies=[Depends(idempotency.transactional(get_db))])  # exactly once
+@app.post("/orders", dependencies=[Depends(idempotency.transactional(get_db))])  # its writes commit once
 async def create_order(order: NewOrder, db: Db) -> Order: ...
 
 
@@ -104,11 +104,14 @@ class Idempotency(Dependency):
     def transactional(
         self, get_db: Callable[..., Any], /, *, scope: ScopeDependency | None = None, **options: Unpack[RouteOptions]
     ) -> Callable[..., Any]:
-        """Returns a dependency that makes a route execute each operation exactly once.
+        """Returns a dependency that commits a route's writes exactly once, together with its response.
 
         `get_db` is the dependency from which the handler gets its SQLAlchemy session or connection, or its asyncpg
         or psycopg connection. The handler runs in one transaction on that, and must not commit. oncekey commits
         it together with the response, before it sends the response and before any background task runs.
+
+        A retry runs the handler again after a crash, a 5xx, a 401, 403, 408, 425 or 429. Its writes have then been
+        rolled back, except after a 401 or 403 that it returned instead of raising.
 
         This does not suit a handler that releases a lock, queues a task or calls a provider after its writes.
         """

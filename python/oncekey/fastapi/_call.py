@@ -112,7 +112,7 @@ class RouteCall:
                 self.state.note_error(error)
             if self.handler is not Handler.SKIPPED or not isinstance(error, Exception):
                 raise
-            # The route is only unwinding, and its client is owed the recorded response.
+            # The route is only unwinding, and the client must get the recorded response.
             logger.warning("a dependency failed while its handler was being skipped", exc_info=True)
 
     async def _answer(self) -> Response | None:

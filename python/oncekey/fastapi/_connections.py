@@ -86,7 +86,7 @@ class LoopStore(Store):
         self._queue = asyncio.Semaphore(settings.max_connections)
         self._threads = anyio.CapacityLimiter(_MAX_THREADS)
         self._admissions = asyncio.Semaphore(_admission_limit())
-        self._calls: set[asyncio.Task[Any]] = set()  # Those that were given up, until they end.
+        self._calls: set[asyncio.Task[Any]] = set()  # Cancelled calls that have not ended yet.
         self._first_sweep_seconds = first_sweep_seconds
         self._maintenance = asyncio.create_task(self._maintain_until_stopped(), context=Context()) if pool else None
 
@@ -155,7 +155,7 @@ class LoopStore(Store):
 
     async def _run_in_turn(self, op: str, work: Work[T]) -> T:
         assert self._pool is not None
-        # A record passes the queue of claims. Its client has been answered, so a crash would block that key.
+        # A record does not wait behind claims, because a crash before it is written would block its key.
         async with nullcontext() if op == "complete" else self._queue, self._places:
             step = self._watchdog.run(self._pool, work)
             return await (step if self._pool.is_async else self._finish_in_thread(step))

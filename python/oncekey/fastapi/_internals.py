@@ -39,7 +39,7 @@ Parameters = tuple[Sequence[Any], str]
 
 
 def require_fastapi() -> None:
-    # Before, a dependency closed its session before the response was ready to be recorded.
+    # In older versions, a dependency closed its session before the response was ready to be recorded.
     if tuple(map(int, fastapi.__version__.split(".")[:2])) < (0, 118):
         raise ConfigurationError(f"oncekey needs FastAPI 0.118 or later, not {fastapi.__version__}")
 

@@ -188,7 +188,7 @@ class RouteTable:
         self.app = app
         self.protected: list[ProtectedRoute] = []
         self.mounted_apps: list[FastAPI] = []
-        self.parent: RouteTable | None = None  # That of the application in which this one is mounted.
+        self.parent: RouteTable | None = None  # The table of the application in which this one is mounted.
         # A router can be included several times, so one of its routes can have several entries.
         self._entries: dict[int, list[tuple[Route, ProtectedRoute | None]]] = {}
         self._with_admission: list[ProtectedRoute] = []

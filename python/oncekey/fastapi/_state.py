@@ -31,7 +31,7 @@ _POLL_SECONDS = 0.05
 class Phase(Enum):
     BEFORE_HANDLER = auto()  # No handler has been allowed to run.
     IN_ROUTE = auto()  # The handler, its response, its tasks or its dependencies' exit code is running.
-    IN_MIDDLEWARE = auto()  # The route has returned, and the application's middleware has yet to.
+    IN_MIDDLEWARE = auto()  # The route has returned, but the application's middleware has not.
 
 
 class RequestState(Slot):
@@ -154,7 +154,7 @@ class RequestState(Slot):
             watching.cancel()
 
     async def _next_message(self) -> Message | None:
-        """Returns None if the client has left."""
+        """Returns None if the client has disconnected."""
         async with self._receiving:
             if self._left_at is None:
                 message = await self._receive()

@@ -127,6 +127,18 @@ class Page(TestCase):
             self.assertNotContains(response, "secret-key")
             self.assertNotContains(response, "/<script>")
 
+    def test_causes_are_explained_without_the_gateways_terms(self) -> None:
+        for url in (LIST, f"{self.url}failed/"):
+            self.assertContains(self.client.get(url), "The process crashed, or the request took too long")
+        explanations = {
+            "upstream status 502": "The response had the status 502",
+            "reported by upstream": "The response did not confirm a result",
+        }
+        mark_unknown = "UPDATE oncekey.idempotency_keys SET state = 'unknown', completed_at = now(), cause = %s"
+        for cause, explanation in explanations.items():
+            sql(f"{mark_unknown}, expires_at = now() + interval '1 day'", cause)
+            self.assertContains(self.client.get(LIST), explanation)
+
     @override_settings(USE_THOUSAND_SEPARATOR=True)
     def test_list_has_pages_and_a_search(self) -> None:
         sql("SELECT setval('oncekey.idempotency_claims', 1000000)")

@@ -50,7 +50,8 @@ pub enum Code {
 pub enum Retry {
     /// Retry the request unchanged.
     SameKey,
-    /// Fix the request and use a new key.
+    /// Fix the request. Despite the name, keep the key unless it is missing or invalid, because an earlier
+    /// request with that key may have been executed.
     NewKey,
     /// Retrying will not help.
     Never,

@@ -1,6 +1,6 @@
 //! Decides how an attempt ends: what is written to the record, and what the calls receive.
 //!
-//! Both functions are pure. They cover ordinary, queued and transactional attempts.
+//! Both functions are pure. They cover at-most-once, queued and transactional attempts.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -207,7 +207,7 @@ impl World {
         } else {
             settle_fenced(&route.policy, granted, settlement, &REQUEST.fingerprint, self.store.read().as_ref())
         };
-        // An ordinary route may give its own caller a response that was not recorded. That is no replay.
+        // An at-most-once route may give its own caller a response that was not recorded. That is no replay.
         if !is_shared && !route.policy.transactional {
             return Step::Idle;
         }

@@ -203,7 +203,7 @@ async fn stale_lock_does_not_accept_an_operation() {
     upstream.push(Behavior::RELEASE);
     owner.run(upstream.call("k")).await;
 
-    // The leader's client leaves while it waits for the lock, so the leader stores nothing.
+    // The leader's client disconnects while it waits for the lock, so the leader stores nothing.
     let leader = spawn(&peer, upstream.call_with_policy("k", long_wait_policy()));
     run_until_idle().await;
     leader.abort();
