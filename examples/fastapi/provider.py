@@ -62,6 +62,24 @@ async def list_payment_intents() -> dict[str, Any]:
     return {"object": "list", "data": list(intents.values()), "has_more": False}
 
 
+@app.get("/v1/payment_intents/search")
+async def search_payment_intents(query: str) -> dict[str, Any]:
+    """Understands only the query `metadata['payment_id']:'ID'`."""
+    payment_id = query.removeprefix("metadata['payment_id']:").strip("'")
+    found = [intent for intent in intents.values() if intent["metadata"]["payment_id"] == payment_id]
+    return {"object": "search_result", "data": found, "has_more": False}
+
+
+@app.post("/v1/payment_intents/{intent_id}/cancel")
+async def cancel_payment_intent(intent_id: str) -> JSONResponse:
+    intent = intents[intent_id]
+    if intent["status"] in ("succeeded", "canceled"):
+        status, body = invalid_request("payment_intent_unexpected_state", f"The payment is {intent['status']}.")
+        return JSONResponse(body, status)
+    intent["status"] = "canceled"
+    return JSONResponse(intent)
+
+
 @app.get("/v1/payment_intents/{intent_id}")
 async def find_payment_intent(intent_id: str) -> dict[str, Any]:
     return intents[intent_id]

@@ -46,7 +46,7 @@ NAMES = {
     **dict.fromkeys(["ModelViewSet", "NewRefund", "OrderRow", "Refund"], "Any"),
     **dict.fromkeys(["current_account_id", "current_user", "get_db", "send_receipt"], "Any"),
     **dict.fromkeys(["create_invoice", "place_order", "save_order", "send_reminder"], "Any"),
-    **dict.fromkeys(["ApiKey", "bearer", "carrier", "logger", "order_id", "require_admin"], "Any"),
+    **dict.fromkeys(["ApiKey", "bank", "bearer", "carrier", "graphql_view", "logger", "require_admin"], "Any"),
     "idempotency": "oncekey.fastapi.Idempotency",
 }
 
@@ -115,12 +115,12 @@ def test_fastapi_sample_replays(page: Path, heading: str, path: str) -> None:
 
 def test_django_samples_replay_and_commit_the_job_with_the_order() -> None:
     url, guide = Database.create(install=False).url(), GUIDES / "django.md"
-    found = [*samples(guide, "Set up"), *samples(guide, "Mark a view"), *samples(CONSUMERS, "Work after the commit")]
-    found += samples(GUIDES / "python.md", "Resumable routes")
+    found = [*samples(guide, "Set up"), *samples(GUIDES / "python.md"), *samples(guide, "Decorate a view")]
+    found += [*samples(guide, "GraphQL"), *samples(CONSUMERS, "Work after the commit")]
     subprocess.run([sys.executable, APPS / "django_guide.py", url, *found, *samples(guide, "Tests")], check=True)
 
 
 def test_payment_samples_are_the_code_of_the_example() -> None:
-    example = (ROOT / "examples/fastapi/payments.py").read_text()
+    example = "".join((ROOT / "examples/fastapi" / name).read_text() for name in ("payments.py", "close_abandoned.py"))
     assert PAYMENT_SAMPLES
     assert [sample for sample in PAYMENT_SAMPLES if sample not in example] == []

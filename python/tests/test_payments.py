@@ -5,8 +5,11 @@ With `ONCEKEYTEST_TIER=full`, one test kills the worker in the middle of payment
 
 import asyncio
 import importlib.util
+import os
 import random
 import socket
+import subprocess
+import sys
 import threading
 import time
 from collections import Counter
@@ -24,7 +27,7 @@ import pytest
 import uvicorn
 from examples import EXAMPLES, IS_FULL, holding, kill, start_example, worker_id
 from fastapi.responses import JSONResponse
-from harness import TIMEOUT, Server, in_background, is_replay, problem, unique, wait_until
+from harness import PACKAGE, TIMEOUT, Server, in_background, is_replay, problem, unique, wait_until
 
 DECLINED_CARD = "pm_card_chargeDeclined"
 WAITING_METHODS = ["pm_card_authenticationRequired", "pm_bank_debit"]
@@ -511,6 +514,38 @@ def test_retry_after_the_provider_has_forgotten_its_key_charges_nothing(payment:
     payment.provider.module["results"].clear()
     assert problem(payment.retry_after("25 hours")) == (504, "outcome-unknown")
     assert (payment.effects(), payment.provider.calls) == ((["pending"], 1, 0), 1)
+
+
+def test_task_closes_abandoned_checkouts_unless_they_may_still_be_paid(payment: Payment) -> None:
+    server, provider = payment.server, payment.provider
+
+    def abandon(card: str, age: str, *, is_before: bool = False) -> Payment:
+        abandoned = Payment(server, provider, card)
+        with provider.interrupt(is_before=is_before) as wait_for_call:
+            request = in_background(abandoned.post)
+            wait_for_call()
+        assert request.result().status_code == 503
+        server.database.pass_time(abandoned.key, age)
+        return abandoned
+
+    ordered = abandon("pm_card_visa", "24 hours")
+    payment.lose_webhooks()
+    charged = abandon("pm_card_visa", "24 hours")
+    unsent = abandon("pm_card_visa", "24 hours", is_before=True)
+    waiting = abandon("pm_card_authenticationRequired", "24 hours")
+    recent = abandon("pm_card_authenticationRequired", "23 hours 1 minute")
+
+    environment = {"DATABASE_URL": server.database.url(), "PROVIDER_URL": provider.url, "PYTHONPATH": str(PACKAGE)}
+    task = [sys.executable, EXAMPLES / "fastapi/close_abandoned.py"]
+    subprocess.run(task, env=os.environ | environment, check=True, timeout=TIMEOUT)
+
+    ordered.assert_paid_once(ordered.post())
+    for closed in (unsent, waiting):
+        retry = closed.post()
+        assert (retry.status_code, is_replay(retry), closed.effects()) == (402, True, (["declined"], 0, 0))
+    assert [problem(kept.post()) for kept in (charged, recent)] == [(504, "outcome-unknown")] * 2
+    statuses = [intent["status"] for each in (waiting, charged, recent) for intent in each.intents()]
+    assert statuses == ["canceled", "succeeded", "requires_action"]
 
 
 def test_checker_sees_the_second_charge_of_a_provider_without_keys(payment: Payment) -> None:

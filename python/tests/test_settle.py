@@ -1,11 +1,13 @@
 """The rules that decide an outcome, without a database or a framework."""
 
+import re
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
 from oncekey._messages import Response
-from oncekey._modes.settle import Ending, settle
+from oncekey._modes.settle import Decision, Ending, settle
 from oncekey._options import Mode, Settings
 
 # A cell is an outcome. With "+", a transaction commits the handler's writes. With "!", the response ends the
@@ -79,3 +81,65 @@ def test_outcome_follows_from_the_mode_the_response_and_the_ending(row: list[str
 def test_routes_status_list_wins_over_the_applications(application: dict, route: dict, outcome: str) -> None:
     settings = Settings().update(application).for_route(route, Mode.AT_MOST_ONCE)
     assert settle(settings, Response(500, [], b""), None, Ending.RETURNED).outcome == outcome
+
+
+REFERENCE = Path(__file__).parents[2] / "docs/reference/retries.md"
+COLUMNS = {
+    "At-most-once": Mode.AT_MOST_ONCE,
+    "Resumable": Mode.RESUMABLE,
+    "Transactional": Mode.TRANSACTIONAL,
+    "Django setting": Mode.ATOMIC_REQUESTS,
+}
+
+
+def documented(heading: str) -> list[tuple[str, Mode, str]]:
+    """Returns the row's label, the mode and the text of each cell that a table of the reference has for Python."""
+    section = REFERENCE.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    head, *rows = (line.strip("| ").split(" | ") for line in section.splitlines() if line.startswith("| "))
+    cells = [(row[0], name, text) for row in rows for name, text in zip(head, row, strict=True)]
+    return [(label, COLUMNS[name], text) for label, name, text in cells if name in COLUMNS]
+
+
+def decisions(label: str, mode: Mode, *, has_progress: bool = False) -> list[Decision]:
+    """Settles each status or value of `Oncekey-Outcome` that a row's label names."""
+    settings = replace(Settings(), mode=mode)
+    ending = Ending.RAISED if label.startswith("Raises") else Ending.RETURNED
+    headers = [(b"retry-after", b"1")] if "Retry-After" in label else []
+    cases = [(int(status), None) for status in re.findall(r"\d{3}", label.replace("2xx", "200 201 204"))]
+    cases += [(200, declared) for declared in re.findall(r"`([a-z]+)`", label)]
+    return [
+        settle(settings, Response(status, headers, b""), declared, ending, has_progress=has_progress)
+        for status, declared in cases
+    ]
+
+
+def retry_result(decision: Decision, mode: Mode) -> str:
+    if decision.outcome == "completed":
+        return "Replay"
+    if decision.outcome == "unknown" and mode is not Mode.RESUMABLE:
+        return "Blocked"
+    return "Runs ²" if decision.commits else "Runs"
+
+
+@pytest.mark.parametrize("heading", ["After a response", "Override the status"])
+def test_reference_says_what_a_retry_gets(heading: str) -> None:
+    cells = documented(heading)
+    assert {mode for _, mode, _ in cells} == set(COLUMNS.values())
+    for label, mode, text in cells:
+        if text == "An error":
+            continue  # The execution raises it before it asks `settle`.
+        for has_progress in (False, True):
+            expected = "Runs" if has_progress and "¹" in text else text.rstrip(" ¹³")
+            results = {retry_result(each, mode) for each in decisions(label, mode, has_progress=has_progress)}
+            assert results == {expected}, (label, mode)
+
+
+def test_reference_says_which_writes_commit() -> None:
+    cells = documented("Which writes commit")
+    assert cells
+    for label, mode, text in cells:
+        results = {
+            "Roll back" if not each.commits else "Commit once" if each.outcome == "completed" else "Commit, and repeat"
+            for each in decisions(label, mode)
+        }
+        assert results == {text.strip("*")}, (label, mode)

@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import django
 from django.conf import settings
 from django.core.management import call_command
-from django.db import connection
+from django.db import DatabaseError, connection
 from django.http import HttpResponse, JsonResponse
 from django.test import Client
 from django.urls import path
@@ -63,17 +63,32 @@ def save_order(db: Any, request: Any) -> int:
     return Group.objects.create(name=request.POST["name"]).pk
 
 
+def graphql_view(request: Any) -> JsonResponse:
+    """Like a GraphQL library, it reports a resolver's exception with the status 200."""
+    data = {"order": save_order(connection, request)}
+    try:
+        with connection.cursor() as cursor:
+            cursor.execute(request.headers.get("X-Statement", "SELECT"))
+    except DatabaseError:
+        return JsonResponse({"data": data, "errors": ["database error"]})
+    return JsonResponse({"data": data, "errors": ["busy"]} if "X-Busy" in request.headers else {"data": data})
+
+
 views: dict[str, Any] = {"ModelViewSet": ModelViewSet, "login_required": login_required, "__name__": __name__}
 views |= {"HttpResponse": HttpResponse, "JsonResponse": JsonResponse}
 views |= {"save_order": save_order, "place_order": partial(save_order, connection)}
-views |= {"send_receipt": send_receipt, "carrier": Mock()}
+views |= {"send_receipt": send_receipt, "carrier": Mock(), "bank": Mock(), "logger": Mock()}
+views |= {"graphql_view": graphql_view}
 exec("\n".join(view_samples).replace(": ...", ": return HttpResponse(status=201)"), views)
 urlpatterns = [
     path("api/groups", Plain.as_view({"post": "create"})),
     path("api/orders", views["OrderViewSet"].as_view({"post": "create"}, serializer_class=GroupSerializer)),
     path("orders/<order_id>/pay", views["pay"]),
     path("shipments", views["ship"]),
-    path("orders", views["create_order"]),
+    path("orders", views["check_out"]),
+    path("plain-orders", views["create_order"]),
+    path("orders/<order_id>/refund", views["refund"]),
+    path("graphql", views["graphql"]),
 ]
 
 client = Client(raise_request_exception=False)
@@ -86,11 +101,12 @@ with connection.cursor() as cursor:
     assert (Group.objects.count(), ProcrastinateJob.objects.count()) == (0, 0)
     cursor.execute("ALTER TABLE oncekey.idempotency_keys DROP CONSTRAINT refuse")
 
-for target in ("/api/groups", "/api/orders", "/orders/1/pay", "/orders"):
+for target in ("/api/groups", "/api/orders", "/orders/1/pay", "/orders", "/plain-orders", "/orders/1/refund"):
     for replayed in (None, "true"):
         response = client.post(target, {"name": target}, headers={"Idempotency-Key": target})
         assert (response.status_code, response.get("Idempotent-Replayed")) == (201, replayed), response.content
 assert [job.args for job in ProcrastinateJob.objects.all()] == [{"order_id": Group.objects.get(name="/orders").pk}]
+views["bank"].refund.assert_called_once_with("1")
 views["test_retry_is_replayed"](SimpleNamespace(client=client))
 
 # The carrier's first answer is lost. The retry sends it the same order and key, and a third request is a replay.
@@ -100,3 +116,10 @@ responses = [client.post("/shipments", {"name": "parcel"}, headers={"Idempotency
 assert [response.status_code for response in responses] == [500, 201, 201]
 assert buy_label.call_args_list == [buy_label.call_args] * 2
 assert responses[2].json() == {"order": Group.objects.get(name="parcel").pk, "label": "label"}
+
+# A GraphQL error rolls the mutation back, and only the success is replayed.
+faults: list[dict[str, str]] = [{"X-Statement": "SELECT 1 / 0"}, {"X-Busy": "1"}, {}, {}]
+responses = [client.post("/graphql", {"name": "g"}, headers={"Idempotency-Key": "g", **fault}) for fault in faults]
+order = {"order": Group.objects.get(name="g").pk}
+results = [(each.status_code, each.json()["data"], each.get("Idempotent-Replayed")) for each in responses]
+assert results == [(200, None, None), (200, None, None), (200, order, None), (200, order, "true")], results
