@@ -16,7 +16,8 @@ mod _core {
     use oncekey_core::response::{RecordedBody, strip_reserved};
     use oncekey_core::sql::{self, Schema};
     use oncekey_core::{
-        Fingerprint, Identity, Key, KeyFormat, KeySource, Namespace, Problem, Recipe, RecordId, RecordedResponse, Scope,
+        Fingerprint, Identity, Key, KeyFormat, KeySource, Namespace, OperationId, Problem, Recipe, RecordedResponse,
+        Scope,
     };
     use pyo3::exceptions::PyValueError;
     use pyo3::prelude::*;
@@ -148,9 +149,10 @@ mod _core {
             drop_headers: Vec<String>,
             key_header: &str,
         ) -> PyResult<Self> {
-            let drop_headers = parse_all("drop_headers", &drop_headers)?;
-            let mut policy =
-                RecordingPolicy { store_set_cookie, drop_headers, trust_outcome: true, ..RecordingPolicy::default() };
+            let mut policy = RecordingPolicy::default();
+            policy.drop_headers = parse_all("drop_headers", &drop_headers)?;
+            policy.store_set_cookie = store_set_cookie;
+            policy.trust_outcome = true;
             merge_status_lists(
                 replace_list(&mut policy.unknown_status, unknown_status),
                 replace_list(&mut policy.retry_status, retry_status),
@@ -215,8 +217,8 @@ mod _core {
     }
 
     #[pyfunction]
-    fn derive_key(operation_id: &str, name: &str) -> PyResult<String> {
-        Ok(operation_id.parse::<RecordId>().map_err(invalid)?.step_key(name))
+    fn derive_key(operation_id: &str, scope: &str, name: &str) -> PyResult<String> {
+        Ok(operation_id.parse::<OperationId>().map_err(invalid)?.derive_key(scope, name))
     }
 
     #[pyfunction]

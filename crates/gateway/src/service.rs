@@ -4,8 +4,9 @@
 use std::sync::{Arc, Once};
 
 use http::header::COOKIE;
-use oncekey::engine::{Engine, NotExecuted};
-use oncekey::{Cors, IdempotencyLayer, Observers};
+use oncekey::internal::Observers;
+use oncekey::internal::{Engine, NotExecuted};
+use oncekey::{Cors, IdempotencyLayer};
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{Endpoint, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
@@ -40,7 +41,7 @@ impl ServiceFactory {
     pub(crate) fn spawn_workers(&self, engine: &Engine, workers: usize, current: &SharedHandler<Traced>) {
         let current = current.clone();
         self.workers_started.call_once(|| {
-            engine.spawn_workers(workers, Arc::new(move |reserved| current.get().service.inner.resume(reserved)));
+            engine.spawn_workers(workers, Arc::new(move |reserved| current.get().service.inner.rebuild_call(reserved)));
         });
     }
 

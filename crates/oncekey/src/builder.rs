@@ -4,11 +4,11 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::engine::{Engine, ResumeFn, Settings};
+use crate::engine::{Engine, RebuildFn, Settings};
 use bytes::Bytes;
 use http::{Request, Response, request};
 use http_body::Body;
-use oncekey_core::{RecordId, State};
+use oncekey_core::{OperationId, State};
 use oncekey_store::{StoreError, StoreHandle, SystemClock};
 use tower::util::MapRequest;
 use tower::{Layer as _, Service};
@@ -36,7 +36,6 @@ const DEFAULT_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(70);
 /// use std::time::Duration;
 ///
 /// use axum::{Router, routing::post};
-/// # use oncekey_store::MemoryStore;
 /// # use oncekey::*;
 ///
 /// # #[tokio::main(flavor = "current_thread")]
@@ -110,7 +109,11 @@ impl Oncekey {
     ///     }
     /// }
     /// ```
-    pub async fn operation_state(&self, request: &request::Parts, id: RecordId) -> Result<Option<State>, StoreError> {
+    pub async fn operation_state(
+        &self,
+        request: &request::Parts,
+        id: OperationId,
+    ) -> Result<Option<State>, StoreError> {
         self.layer.shared.operation_state(request, id).await
     }
 
@@ -129,7 +132,6 @@ impl Oncekey {
 ///
 /// ```
 /// # use std::time::Duration;
-/// # use oncekey_store::MemoryStore;
 /// # use oncekey::*;
 ///
 /// # #[tokio::main(flavor = "current_thread")]
@@ -161,10 +163,10 @@ pub struct OncekeyBuilder {
 enum Workers {
     Unset,
     OtherProcess,
-    Local { count: usize, resume: Box<MakeResumeFn> },
+    Local { count: usize, rebuild: Box<MakeRebuildFn> },
 }
 
-type MakeResumeFn = dyn FnOnce(&IdempotencyLayer) -> ResumeFn + Send;
+type MakeRebuildFn = dyn FnOnce(&IdempotencyLayer) -> RebuildFn + Send;
 
 impl OncekeyBuilder {
     /// Adds a route. Requests that match no route pass through unprotected. If no route is added,
@@ -182,21 +184,22 @@ impl OncekeyBuilder {
         Self { auth: Some(auth), ..self }
     }
 
-    /// Sets the lease, store timeout and concurrency limits, which all routes share.
-    pub fn settings(self, settings: Settings) -> Self {
-        Self { settings, ..self }
+    /// Edits the lease, store timeout and concurrency limits, which all routes share.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use oncekey::{MemoryStore, Oncekey, ScopeExtractor};
+    /// # let builder = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization());
+    /// let builder = builder.settings(|settings| settings.lease = Duration::from_secs(5));
+    /// ```
+    pub fn settings(mut self, edit: impl FnOnce(&mut Settings)) -> Self {
+        edit(&mut self.settings);
+        self
     }
 
     /// Limits the total memory for buffered request and response bodies. Defaults to 256 MiB.
     pub fn max_buffer_size(self, bytes: u64) -> Self {
         Self { max_buffer_size: bytes, ..self }
-    }
-
-    /// Limits the approximate total size of queued requests. Further ones are rejected as `overloaded`.
-    /// Defaults to 1 GiB. A later call to [`settings`](Self::settings) replaces this value.
-    pub fn max_queue_size(mut self, bytes: u64) -> Self {
-        self.settings.max_queue_size = bytes;
-        self
     }
 
     /// Adds CORS headers to replays and generated responses, which bypass any middleware inside the layer.
@@ -217,7 +220,6 @@ impl OncekeyBuilder {
     ///
     /// ```
     /// use axum::{Router, routing::post};
-    /// # use oncekey_store::MemoryStore;
     /// # use oncekey::*;
     ///
     /// # #[tokio::main(flavor = "current_thread")]
@@ -239,8 +241,8 @@ impl OncekeyBuilder {
         R: Body<Data = Bytes> + Send + 'static,
         R::Error: Into<BodyError>,
     {
-        let resume = Box::new(move |layer: &IdempotencyLayer| layer.layer(service).resume());
-        let workers = if count == 0 { Workers::Unset } else { Workers::Local { count, resume } };
+        let rebuild = Box::new(move |layer: &IdempotencyLayer| layer.layer(service).rebuild_fn());
+        let workers = if count == 0 { Workers::Unset } else { Workers::Local { count, rebuild } };
         Self { workers, ..self }
     }
 
@@ -316,8 +318,8 @@ impl OncekeyBuilder {
             .with_forward_auth(self.auth)
             .with_cors(self.cors)
             .with_routes(routes)?;
-        if let Workers::Local { count, resume } = self.workers {
-            engine.spawn_workers(count, resume(&layer));
+        if let Workers::Local { count, rebuild } = self.workers {
+            engine.spawn_workers(count, rebuild(&layer));
         }
         Ok(Oncekey { layer, shutdown_timeout: self.shutdown_timeout })
     }

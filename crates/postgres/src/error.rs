@@ -5,7 +5,7 @@
 use std::error::Error;
 use std::sync::Arc;
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::StoreError;
 use tokio_postgres::error::{Severity, SqlState};
 
@@ -14,6 +14,7 @@ use tokio_postgres::error::{Severity, SqlState};
 /// [`open`](crate::PostgresStore::open) and [`migrate`](crate::migrate) return it as the source of
 /// a `Misconfigured` error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SchemaError {
     /// Another program has a table with this name in the store's schema. The table is not modified.
     #[error(
@@ -51,13 +52,6 @@ pub enum SchemaError {
         /// The version of this build.
         known: u32,
     },
-    /// A development build created the tables in a format that cannot be upgraded. They are not
-    /// modified.
-    #[error(
-        "schema {0} has records in an older format that cannot be upgraded; keep using the build that created \
-         them until they are no longer needed, then drop its tables, or use another database"
-    )]
-    Unsupported(String),
     /// The schema is missing, or needs an upgrade.
     #[error("schema version {found} is older than the required version {known}; run `oncekey migrate`")]
     Older {
@@ -78,7 +72,7 @@ pub(crate) enum PgError {
     #[error("{}", describe(.0))]
     Connect(Arc<tokio_postgres::Error>),
     #[error("record {id}: {reason}")]
-    Corrupt { id: RecordId, reason: &'static str },
+    Corrupt { id: OperationId, reason: &'static str },
     /// An invalid call or unexpected result.
     #[error("{0}")]
     Other(&'static str),

@@ -4,13 +4,14 @@
 
 use std::path::PathBuf;
 
-use oncekey_core::RecordId;
+use oncekey_core::OperationId;
 use oncekey_store::StoreError;
 use rusqlite::ErrorCode;
 
 /// An incompatible database. [`open`](crate::SqliteStore::open) and [`migrate`](crate::migrate)
 /// return it as the source of a `Misconfigured` error.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SchemaError {
     /// The file belongs to another program and was not modified.
     #[error("{0} is not a oncekey database")]
@@ -24,18 +25,6 @@ pub enum SchemaError {
         found: u32,
         /// The schema version of this build.
         supported: u32,
-    },
-    /// A development build created the database in a format that cannot be upgraded. It is not
-    /// modified.
-    #[error(
-        "{path} has schema version {found}, which a development build created and which cannot be upgraded; keep \
-         using that build until its records are no longer needed, then start with a new file"
-    )]
-    Unsupported {
-        /// The database file.
-        path: PathBuf,
-        /// The database's schema version.
-        found: u32,
     },
     /// The schema is missing.
     #[error("{path} has schema version {found}, but this version requires {supported}; run `oncekey migrate`")]
@@ -54,7 +43,7 @@ pub(crate) enum Error {
     #[error(transparent)]
     Sqlite(#[from] rusqlite::Error),
     #[error("record {id}: {reason}")]
-    Corrupt { id: RecordId, reason: &'static str },
+    Corrupt { id: OperationId, reason: &'static str },
     /// An error that is already in its final form.
     #[error(transparent)]
     Store(#[from] StoreError),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use oncekey_core::response::RecordedBody;
-use oncekey_core::{Fingerprint, RecordId, RecordedResponse, State, Token};
+use oncekey_core::{Fingerprint, OperationId, RecordedResponse, State, Token};
 
 use super::envelope::{AssociatedData, DecryptError};
 use super::keys::Keys;
@@ -22,6 +22,7 @@ const LENGTH_PREFIX_LEN: usize = size_of::<u64>();
 
 /// How to treat responses and queued requests stored before encryption was enabled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum PlaintextPolicy {
     /// Read them. An attacker with write access to the store can then forge an unencrypted record.
     #[default]
@@ -31,8 +32,10 @@ pub enum PlaintextPolicy {
 }
 
 impl StoreHandle {
-    /// Encrypts the store's data at rest with `keys`, in place of any earlier keys. See
-    /// [`encryption`](crate::encryption).
+    /// Encrypts the store's data at rest with `keys`, in place of any earlier keys.
+    ///
+    /// Responses, fingerprints and queued requests are encrypted. Scopes, keys, paths and statuses are not, because
+    /// stores use them to find records. A transactional route cannot use an encrypted store.
     #[must_use]
     pub fn with_encryption(self, keys: Arc<Keys>, plaintext: PlaintextPolicy) -> Self {
         self.with_cipher(Arc::new(RecordCipher { keys, plaintext }))
@@ -61,7 +64,7 @@ impl Cipher for RecordCipher {
     /// The status remains readable but is authenticated.
     fn encrypt_response(
         &self,
-        id: RecordId,
+        id: OperationId,
         token: Token,
         state: State,
         response: &RecordedResponse,
@@ -140,7 +143,7 @@ fn decrypt_response(
     }
 }
 
-fn decrypt_fingerprint(keys: &Keys, id: RecordId, encrypted: &[u8]) -> Result<Fingerprint, DecryptError> {
+fn decrypt_fingerprint(keys: &Keys, id: OperationId, encrypted: &[u8]) -> Result<Fingerprint, DecryptError> {
     let plaintext = keys.decrypt(&fingerprint_aad(id), encrypted)?;
     let (digest, recipe) = plaintext.split_first_chunk::<32>().ok_or(DecryptError::Malformed)?;
     let recipe = std::str::from_utf8(recipe).ok().and_then(|text| text.parse().ok()).ok_or(DecryptError::Malformed)?;
@@ -158,20 +161,20 @@ fn is_plaintext_request(error: DecryptError, stored: &[u8]) -> bool {
 }
 
 /// A fingerprint is bound only to the record ID, because it carries over between attempts.
-const fn fingerprint_aad(id: RecordId) -> AssociatedData<'static> {
+const fn fingerprint_aad(id: OperationId) -> AssociatedData<'static> {
     AssociatedData { purpose: "fingerprint", id, context: &[] }
 }
 
 /// A request is bound to the token of the claim that queued it, so that an earlier request cannot be
 /// substituted.
-fn with_request_aad<T>(id: RecordId, queue_token: Token, f: impl FnOnce(&AssociatedData<'_>) -> T) -> T {
+fn with_request_aad<T>(id: OperationId, queue_token: Token, f: impl FnOnce(&AssociatedData<'_>) -> T) -> T {
     f(&AssociatedData { purpose: "request", id, context: &[queue_token.as_bytes()] })
 }
 
 /// A response is bound to its status and to the record's token and state, so that the response of an
 /// earlier attempt cannot be substituted.
 fn with_response_aad<T>(
-    id: RecordId,
+    id: OperationId,
     token: Token,
     state: State,
     response: &RecordedResponse,

@@ -11,16 +11,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::StatusCode;
-use oncekey::engine::{Call, CallResult, Engine, ExecutionMode, Handler as _, Settings};
+use oncekey::internal::{Call, CallResult, Engine, ExecutionMode, Handler as _, Settings};
 use oncekey_core::policy::{OnUnknown, Policy, Timing};
 use oncekey_core::record::Origin;
-use oncekey_core::{Namespace, Recipe, RecordId};
+use oncekey_core::{Namespace, OperationId, Recipe};
 use oncekey_store::encryption::{Keys, PlaintextPolicy};
 use oncekey_store::{
     ActionResult, AdminAction, AdminCommand, Clock as _, Filter, FullRecord, ManualClock, MemoryStore, QueueEntry,
     QueuedRequest, RecordSnapshot, ReservedOperation, Resolution, StoreHandle,
 };
 use oncekey_testkit::store::{Actions as _, START, advance_time, samples};
+use oncekey_testkit::with;
 use parking_lot::Mutex;
 use tokio::runtime::{Builder, Runtime};
 
@@ -130,22 +131,21 @@ impl<'a> Cluster<'a> {
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build().expect("start runtime");
         let connection = Arc::new(Connection::new(self.open_store(node), Arc::clone(&self.network)));
         // The replay cache may serve a purged response for a moment, which the model does not allow.
-        let settings =
-            Settings { lease: LEASE, replay_cache_ttl: Duration::ZERO, cache_bytes: 0, ..Settings::default() };
+        let settings = with!(Settings::default(), lease = LEASE, replay_cache_ttl = Duration::ZERO, cache_bytes = 0);
         let starting = runtime.spawn(Engine::start(Arc::clone(&connection), self.backend.clock.clone(), settings));
         while !starting.is_finished() {
             run_until_idle(&runtime);
             self.run_store_calls();
         }
         let own_connection = Arc::clone(&connection);
-        let resume = move |reserved: &ReservedOperation| {
+        let rebuild = move |reserved: &ReservedOperation| {
             let key = key_of(reserved.snapshot.record.identity.id());
             let body = reserved.snapshot.record.fingerprint.digest()[0];
             Ok(new_call(&own_connection, Request { key, body, queued: Some(reserved.request.clone()) }))
         };
         let engine = runtime.block_on(async {
             let engine = starting.await.expect("join task").expect("start engine");
-            engine.spawn_workers(WORKERS, Arc::new(resume));
+            engine.spawn_workers(WORKERS, Arc::new(rebuild));
             engine
         });
         Node { engine, connection, runtime }
@@ -380,7 +380,7 @@ impl<'a> Cluster<'a> {
         self.apply(node, &ids, &AdminCommand { filter: Some(filter), ..samples::command(AdminAction::Purge) });
     }
 
-    fn apply(&self, node: usize, ids: &[RecordId], command: &AdminCommand) {
+    fn apply(&self, node: usize, ids: &[OperationId], command: &AdminCommand) {
         let store = self.store(node);
         let results = self.backend.call(store.apply(ids, command)).expect("apply");
         for (key, result) in ids.iter().copied().map(key_of).zip(results) {
@@ -424,7 +424,7 @@ impl<'a> Cluster<'a> {
 
     /// Returns a queued request as a worker would receive it. To leave the operation unreserved, this
     /// reserves a copy of it in another store.
-    async fn read_request(&self, node: usize, id: RecordId) -> Option<QueuedRequest> {
+    async fn read_request(&self, node: usize, id: OperationId) -> Option<QueuedRequest> {
         let store = self.store(node);
         let record = store.backend().get(id).await.ok()??.record;
         let queued = Some(QueueEntry { due: None, ..store.backend().queue_entry(id).await.ok()?? });
@@ -472,13 +472,13 @@ fn new_call(connection: &Arc<Connection>, request: Request) -> Call {
         identity: key.identity(),
         fingerprint: handler.fingerprint(&Recipe::default()),
         origin: Origin { route: "/orders".into(), method: "POST".into(), path: "/orders".into() },
-        policy: Arc::new(Policy {
-            timing: Timing { ttl: TTL, unknown_ttl: UNKNOWN_TTL, ..Timing::default() },
-            on_unknown: if key.route == Route::RetriesUnknown { OnUnknown::Retry } else { OnUnknown::Hold },
-            transactional: key.route == Route::Transactional,
-            max_attempts: MAX_ATTEMPTS,
-            ..Policy::default()
-        }),
+        policy: Arc::new(with!(
+            Policy::default(),
+            timing = with!(Timing::default(), ttl = TTL, unknown_ttl = UNKNOWN_TTL),
+            on_unknown = if key.route == Route::RetriesUnknown { OnUnknown::Retry } else { OnUnknown::Hold },
+            transactional = key.route == Route::Transactional,
+            max_attempts = MAX_ATTEMPTS
+        )),
         handler,
         mode: ExecutionMode::Immediate,
         timers: Arc::default(),
