@@ -160,6 +160,12 @@ pub struct Idempotency<S> {
     inner: S,
 }
 
+impl<S: fmt::Debug> fmt::Debug for Idempotency<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Idempotency").field("inner", &self.inner).finish_non_exhaustive()
+    }
+}
+
 impl<S, B, R> Service<Request<B>> for Idempotency<S>
 where
     S: Service<Request<RequestBody>, Response = Response<R>> + Clone + Send + 'static,

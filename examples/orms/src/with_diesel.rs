@@ -12,12 +12,15 @@ use diesel_async::{AsyncConnection, AsyncPgConnection, RunQueryDsl};
 use oncekey::postgres::{Claim, ClaimResult, Operation};
 
 pub use self::adapter::Diesel;
+use self::schema::orders;
 use crate::{AppError, Verdict};
 
-diesel::table! {
-    orders {
-        id -> Integer,
-        item -> Text,
+mod schema {
+    diesel::table! {
+        orders {
+            id -> Integer,
+            item -> Text,
+        }
     }
 }
 

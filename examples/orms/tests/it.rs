@@ -79,7 +79,7 @@ impl Shop {
     async fn assert_not_committed(&self, app: Router) {
         for _ in 0..2 {
             let (status, is_replay, body) = self.post(&app, "k", "").await;
-            assert!(status == 500 && !is_replay && body.contains("not-committed"), "{status} {body}");
+            assert!(status == 504 && !is_replay && body.contains("outcome-unknown"), "{status} {body}");
         }
         assert_eq!(self.rows().await, (0, 0));
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use http::HeaderName;
 use oncekey::internal::Routes;
 use oncekey::{ResponseOptions, Route, RouteError};
-use oncekey_core::policy::{Policy, RecordingPolicy, Timing};
+use oncekey_core::policy::Policy;
 use oncekey_core::problem::{ProblemFormat, Profile};
 use oncekey_core::{GuaranteeLevel, KeySource, Recipe};
 

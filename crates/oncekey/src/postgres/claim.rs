@@ -63,7 +63,7 @@ impl Claim {
     /// memory, and trailers are dropped. To respond without committing, roll the transaction back instead.
     ///
     /// The layer looks for the commit on a connection of its own. If there was none, for example because only a
-    /// savepoint was released, the client gets 500 `not-committed` instead of a success, and its retry executes again.
+    /// savepoint was released, it logs an error, and the client gets 504 `outcome-unknown` instead of a success.
     ///
     /// # Errors
     ///

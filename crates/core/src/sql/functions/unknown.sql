@@ -60,7 +60,7 @@ END
 $$;
 
 -- Gives an unknown operation or a recorded 5xx the outcome `completed` or `failed`, like `AdminAction::Resolve`.
--- Returns false if it has got another attempt or outcome since `list_unknown` returned `claim_no` and `recorded_at`.
+-- Returns false if it has had another attempt or outcome since `list_unknown` returned `claim_no` and `recorded_at`.
 CREATE FUNCTION oncekey.resolve(
     operation_id uuid, claim_no bigint, outcome text, reason text, operator_name text, status integer DEFAULT NULL,
     headers jsonb DEFAULT '{}', body bytea DEFAULT '', namespace text DEFAULT 'default', recorded_at timestamptz DEFAULT NULL

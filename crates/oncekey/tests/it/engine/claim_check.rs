@@ -5,7 +5,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::internal::Settings;
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, State};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};

@@ -74,16 +74,17 @@ async fn cancellation_in_any_phase_does_not_stop_execution() {
 #[tokio::test(start_paused = true)]
 async fn unlimited_durations_do_not_overflow() {
     let (_fixture, upstream, engine) = setup().await;
-    let timing = Timing {
-        ttl: Duration::MAX,
-        unknown_ttl: Duration::MAX,
-        duplicate_wait: Duration::MAX,
-        retry_after: Duration::MAX,
-        response_timeout: Some(Duration::MAX),
-        upstream_timeout: Duration::MAX,
-        connect_timeout: Duration::MAX,
-        record_timeout: Duration::MAX,
-    };
+    let timing = with!(
+        Timing::default(),
+        ttl = Duration::MAX,
+        unknown_ttl = Duration::MAX,
+        duplicate_wait = Duration::MAX,
+        retry_after = Duration::MAX,
+        response_timeout = Some(Duration::MAX),
+        upstream_timeout = Duration::MAX,
+        connect_timeout = Duration::MAX,
+        record_timeout = Duration::MAX
+    );
     let call = || upstream.call_with_policy("k", with!(Policy::default(), timing = timing));
     let (first, gate) = start_gated(&engine, &upstream, call(), Behavior::COMPLETE).await;
     let waiter = spawn(&engine, call());

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use oncekey::internal::{Call, Engine, ExecutionMode, Settings};
+use oncekey::internal::{Call, Engine, ExecutionMode};
 use oncekey_core::policy::{OnUnknown, Policy};
 use oncekey_core::{EffectiveState, Fingerprint, OwnerId, Recipe, State};
 use oncekey_store::{

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use oncekey::internal::Settings;
 use oncekey_core::{EffectiveState, State};
 use oncekey_testkit::store::{Fault, Gate, Op, advance_time};
 use oncekey_testkit::with;

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::internal::{Call, Settings};
+use oncekey::internal::Call;
 use oncekey_core::policy::{Policy, Timing};
 use oncekey_testkit::store::{Gate, Op, advance_time, samples};
 use oncekey_testkit::with;

@@ -281,7 +281,7 @@ async fn next_record_has_its_own_id_but_the_same_key() {
 async fn queued_request_for_the_location_can_be_polled_by_its_owner() {
     let harness = Setup::with_route(any_path().async_mode(AsyncMode::Always)).start(redirecting(&["/new"])).await;
     let worker = Engine::start(harness.store.clone(), harness.clock.clone(), Settings::default()).await.unwrap();
-    worker.spawn_workers(1, harness.service.resume());
+    worker.spawn_workers(1, harness.service.rebuild_fn());
     for (url, expected) in [("/old", "replay moved"), ("/new", "replay run 2")] {
         let accepted = harness.send(request(url, "order")).await;
         assert_eq!(accepted.status(), 202);
