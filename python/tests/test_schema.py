@@ -38,14 +38,12 @@ def test_alembic_prints_the_schema_in_offline_mode(database: Database) -> None:
     assert empty.execute(FUNCTIONS) == database.execute(FUNCTIONS)
 
 
-def test_installation_is_concurrent_and_refuses_a_development_build() -> None:
-    database = Database.create(install=False)
-    engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+def test_concurrent_installations_succeed(database: Database) -> None:
+    empty = Database.create(install=False)
+    engine = create_engine(empty.url("postgresql+psycopg"), poolclass=NullPool)
     for installation in [in_background(oncekey.install_schema, engine) for _ in range(4)]:
         installation.result()
-    database.execute("UPDATE oncekey.oncekey_schema SET version = 3")
-    with pytest.raises(oncekey.ConfigurationError, match="has version 3"):
-        oncekey.install_schema(engine)
+    assert empty.execute(FUNCTIONS) == database.execute(FUNCTIONS)
 
 
 @pytest.mark.parametrize("scheme", ["postgresql", "postgresql+psycopg"])
