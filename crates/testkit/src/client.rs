@@ -157,16 +157,18 @@ impl Client {
     /// Sends a request and reads the full response. Fails on a connection or protocol error, or
     /// after [`TEST_TIMEOUT`]. Dropping the future closes the connection.
     pub async fn call(&self, request: &TestRequest) -> io::Result<TestResponse> {
-        let exchange = async {
-            let mut connection = self.connect().await?;
-            let response = connection.sender.send_request(self.build(request)).await.map_err(io::Error::other)?;
-            let (head, body) = response.into_parts();
-            let body = body.collect().await.map_err(io::Error::other)?;
-            let trailers = body.trailers().cloned().unwrap_or_default();
-            *self.connection.lock() = Some(connection);
-            Ok(TestResponse { status: head.status, headers: head.headers, body: body.to_bytes(), trailers })
-        };
-        tokio::time::timeout(TEST_TIMEOUT, exchange).await?
+        tokio::time::timeout(TEST_TIMEOUT, self.call_without_timeout(request)).await?
+    }
+
+    /// Like [`call`](Self::call), for a request that stays open while the test does other work.
+    pub async fn call_without_timeout(&self, request: &TestRequest) -> io::Result<TestResponse> {
+        let mut connection = self.connect().await?;
+        let response = connection.sender.send_request(self.build(request)).await.map_err(io::Error::other)?;
+        let (head, body) = response.into_parts();
+        let body = body.collect().await.map_err(io::Error::other)?;
+        let trailers = body.trailers().cloned().unwrap_or_default();
+        *self.connection.lock() = Some(connection);
+        Ok(TestResponse { status: head.status, headers: head.headers, body: body.to_bytes(), trailers })
     }
 
     /// Takes the cached connection if it is still open, or opens a new one.

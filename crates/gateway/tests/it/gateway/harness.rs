@@ -147,9 +147,12 @@ impl Gateway {
     }
 
     /// Like [`Self::send`], but starts without being awaited. Dropping the future disconnects.
+    ///
+    /// The timeout starts when the future is awaited, so the test's work in between may take any time.
     pub(crate) fn send_in_background(&self, request: &TestRequest) -> impl Future<Output = TestResponse> + use<> {
-        let task = JoinSet::from_iter([self.send(request)]);
-        async move { task.join_all().await.remove(0) }
+        let (client, request) = (self.client(), request.clone());
+        let task = JoinSet::from_iter([async move { client.call_without_timeout(&request).await.expect("response") }]);
+        async move { tokio::time::timeout(TEST_TIMEOUT, task.join_all()).await.expect("response").remove(0) }
     }
 
     /// Sends raw bytes on a new connection and reads one response.

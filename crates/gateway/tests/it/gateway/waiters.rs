@@ -1,44 +1,24 @@
 //! Many duplicates of one slow request all get its response without delaying other keys.
 
 use futures_util::future::join_all;
-use oncekey_testkit::{CountingUpstream, TestResponse, raise_open_files};
-use tokio::task::JoinSet;
+use oncekey_testkit::raise_open_files;
 
-use super::harness::{Gateway, assert_problem, order, raw_order, setup};
-
-/// Sends a slow request and one more duplicate than the limit, `waiters`. The extra one gets
-/// `in-progress`, which proves that all the others are waiting. Returns the requests still pending.
-async fn fill_waiters(gateway: &Gateway, upstream: &CountingUpstream, waiters: usize) -> JoinSet<TestResponse> {
-    let mut clients = JoinSet::new();
-    let slow = order("slow").header("x-test-gate", "slow");
-    let before = upstream.total();
-    clients.spawn(gateway.send(&slow));
-    upstream.wait_for_requests(before + 1).await;
-    for _ in 0..=waiters {
-        clients.spawn(gateway.send(&slow));
-    }
-    let overflow = clients.join_next().await.expect("client").expect("join task");
-    assert_problem(&overflow, 503, "overloaded");
-    assert!(overflow.header("retry-after").is_some());
-    clients
-}
-
-/// Releases the slow request and asserts one original response, replayed to all other clients.
-async fn release_and_check(clients: JoinSet<TestResponse>, upstream: &CountingUpstream) {
-    upstream.open_gate("slow");
-    let responses = clients.join_all().await;
-    assert!(responses.iter().all(|response| response.status == 201 && response.body == responses[0].body));
-    assert_eq!(responses.iter().filter(|response| !response.is_replay()).count(), 1);
-    assert_eq!(upstream.executions("acc-1", "slow"), 1);
-}
+use super::harness::{assert_problem, order, raw_order, setup};
 
 #[tokio::test]
 async fn waiters_do_not_block_other_keys() {
     raise_open_files().expect("raise open file limit");
-    let settings = "[defaults]\nmax_waiters_per_key = 500\nduplicate_wait = \"50s\"\n";
-    let (upstream, gateway) = setup(settings).await;
-    let clients = fill_waiters(&gateway, &upstream, 500).await;
-    assert_eq!(clients.len(), 501);
+    // The duplicates must outwait all the other keys, however slow the machine is.
+    let (upstream, gateway) = setup("[defaults]\nmax_waiters_per_key = 500\nduplicate_wait = '1h'").await;
+    let slow = order("slow").header("x-test-gate", "slow");
+    let original = gateway.send_in_background(&slow);
+    upstream.wait_for_requests(1).await;
+    let duplicates: Vec<_> = (0..500).map(|_| gateway.send_in_background(&slow)).collect();
+    gateway.wait_for_metric("oncekey_waiters 500").await;
+    let overflow = gateway.send(&slow).await;
+    assert_problem(&overflow, 503, "overloaded");
+    assert!(overflow.header("retry-after").is_some());
+
     let send_other_keys = async |worker| {
         let client = gateway.client();
         for number in 0..100 {
@@ -47,7 +27,14 @@ async fn waiters_do_not_block_other_keys() {
         }
     };
     join_all((0..4).map(&send_other_keys)).await;
-    release_and_check(clients, &upstream).await;
+
+    upstream.open_gate("slow");
+    let original = original.await;
+    assert_eq!((original.status.as_u16(), original.is_replay()), (201, false));
+    for replay in join_all(duplicates).await {
+        assert_eq!((replay.status.as_u16(), replay.is_replay(), &replay.body), (201, true, &original.body));
+    }
+    assert_eq!(upstream.executions("acc-1", "slow"), 1);
     assert_eq!(upstream.total(), 401, "each other key executed once");
     gateway.stop().await;
 }
