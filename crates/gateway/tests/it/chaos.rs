@@ -6,6 +6,7 @@
 
 mod checker;
 mod clients;
+mod clock;
 mod history;
 mod nodes;
 mod stores;
@@ -17,7 +18,7 @@ use std::time::Duration;
 use fastrand::Rng;
 use futures_util::future::join_all;
 use oncekey_core::GuaranteeLevel::{self, AtMostOnce, AtMostOnceUntilFailover, BestEffort, ExactlyOnce};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use self::checker::{Check, Report};
 use self::clients::Clients;
@@ -27,7 +28,7 @@ use self::stores::{Cluster, Memory, Postgres, Redis, Sentinel, Sqlite, Standby, 
 use crate::exactly_once::application::Example;
 use crate::server::blocking;
 
-/// How long after the end of the faults every node must work again.
+/// How long after the end of the faults every node must work again. Deadlines use the [`clock`].
 const RECOVERY_TIME: Duration = Duration::from_secs(15);
 
 /// How long after that every operation must have ended.
@@ -78,7 +79,7 @@ impl Topology {
                 }
             };
             clients.place_orders_during(round, &mut client_rng).await;
-            let blocked = deployment.wait_for_records_to_end().await;
+            let blocked = deployment.wait_for_records_to_end(&history).await;
             let is_last = history.now().as_secs() >= seconds;
             // A lost record shows only when its key is sent again.
             clients.retry(if is_last { 0 } else { first_key }, blocked.is_empty()).await;
@@ -117,16 +118,6 @@ async fn inject_faults(stores: &[Arc<dyn Store>], deployment: &mut Deployment, h
 /// Returns a duration that is as likely to be shorter than the nodes' lease and timeouts as to be longer.
 fn fault_duration(rng: &mut Rng) -> Duration {
     Duration::from_millis(rng.u64(100..4000))
-}
-
-/// Polls `condition` for up to `limit`.
-async fn wait_at_most(limit: Duration, mut condition: impl AsyncFnMut() -> bool) {
-    let poll = async {
-        while !condition().await {
-            sleep(Duration::from_millis(250)).await;
-        }
-    };
-    let _ = timeout(limit, poll).await;
 }
 
 macro_rules! topologies {

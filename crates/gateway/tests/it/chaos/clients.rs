@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use oncekey_core::GuaranteeLevel;
 use oncekey_testkit::{Client, TestRequest};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::SETTLING_TIME;
 use super::history::{Event, History, Key, Seen};
@@ -51,7 +51,7 @@ impl Clients {
         let deadline = async {
             round.await;
             is_over.set(true);
-            sleep(SETTLING_TIME).await;
+            self.history.clock.sleep(SETTLING_TIME).await;
         };
         tokio::select! {
             () = orders => {}
@@ -78,7 +78,7 @@ impl Clients {
         let retry = async |key: Key| {
             let (request, rng) = (order("/orders", &key.to_string()), Rng::with_seed(key.number as u64));
             if is_patient {
-                let _ = timeout(SETTLING_TIME, self.run_client(key, &request, rng)).await;
+                self.history.clock.timeout(SETTLING_TIME, self.run_client(key, &request, rng)).await;
             } else {
                 self.send(key, &request, 0, Duration::from_millis(100)).await;
             }
@@ -122,10 +122,10 @@ impl Clients {
 
     async fn send(&self, key: Key, request: &TestRequest, node: usize, limit: Duration) -> Seen {
         let (sent, level) = (self.history.now(), self.nodes[node].level.get());
-        let seen = match timeout(limit, Client::new(self.nodes[node].address).call(request)).await {
-            Ok(Ok(response)) => Seen::new(&response),
-            Ok(Err(error)) => Seen::Nothing(error.to_string()),
-            Err(_) => Seen::Nothing("timed out".to_owned()),
+        let seen = match self.history.clock.timeout(limit, Client::new(self.nodes[node].address).call(request)).await {
+            Some(Ok(response)) => Seen::new(&response),
+            Some(Err(error)) => Seen::Nothing(error.to_string()),
+            None => Seen::Nothing("timed out".to_owned()),
         };
         let event = Event { node, time: sent..self.history.now(), level, seen: seen.clone() };
         self.history.log().keys.entry(key).or_default().push(event);

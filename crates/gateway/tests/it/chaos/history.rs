@@ -11,10 +11,13 @@ use oncekey_testkit::TestResponse;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
-/// A handle to the log. All times are measured from the start of the run.
+use super::clock::Clock;
+
+/// A handle to the log. Its times are real, and measured from the start of the run.
 #[derive(Clone)]
 pub(super) struct History {
     start: Instant,
+    pub(super) clock: Arc<Clock>,
     log: Arc<Mutex<Log>>,
 }
 
@@ -114,7 +117,7 @@ impl Display for Event {
 
 impl History {
     pub(super) fn new() -> Self {
-        Self { start: Instant::now(), log: Arc::default() }
+        Self { start: Instant::now(), clock: Arc::new(Clock::start()), log: Arc::default() }
     }
 
     pub(super) fn now(&self) -> Duration {

@@ -16,9 +16,10 @@ use oncekey_testkit::{
 use rustix::process::{Signal, kill_process};
 use tokio::time::{sleep, timeout};
 
+use super::clock::poll_until;
 use super::history::{History, Seen};
 use super::stores::Store;
-use super::{RECOVERY_TIME, SETTLING_TIME, fault_duration, wait_at_most};
+use super::{RECOVERY_TIME, SETTLING_TIME, fault_duration};
 use crate::exactly_once::Sql;
 use crate::exactly_once::application::Example;
 
@@ -187,7 +188,7 @@ impl Deployment {
     pub(super) async fn wait_for_recovery(&self, history: &History) -> Vec<String> {
         let (start, executions) = (history.now(), self.upstream.total());
         let mut slow_nodes: Vec<_> = (0..NODES).collect();
-        wait_at_most(RECOVERY_TIME, async || {
+        let have_recovered = async || {
             let (log, requests) = (history.log(), self.upstream.requests_after(executions));
             let events = log.keys.values().flatten().filter(|event| event.time.start >= start);
             let served = events.filter(|event| matches!(event.seen, Seen::Created { is_replay: false, .. }));
@@ -198,8 +199,8 @@ impl Deployment {
                 !served.clone().any(|event| event.node == node) || (!has_dequeued && self.example.is_none())
             });
             slow_nodes.is_empty()
-        })
-        .await;
+        };
+        history.clock.wait_at_most(RECOVERY_TIME, have_recovered).await;
         let mut log = history.log();
         log.slowest_recovery = log.slowest_recovery.max(history.now().saturating_sub(start));
         let describe = |node: usize| {
@@ -212,13 +213,15 @@ impl Deployment {
 
     /// Returns the keys whose records are still `processing` after [`SETTLING_TIME`]. An application has
     /// no admin API, so only a retry shows that one of its keys is blocked.
-    pub(super) async fn wait_for_records_to_end(&self) -> Vec<String> {
+    pub(super) async fn wait_for_records_to_end(&self, history: &History) -> Vec<String> {
         let mut blocked = Vec::new();
-        wait_at_most(SETTLING_TIME, async || {
+        let have_ended = async || {
             let mut keys = Vec::new();
             for admin in self.nodes.iter().filter_map(|node| node.program.admin) {
                 let request = TestRequest::get("/api/v1/records?state=processing&limit=1000");
-                let listing = Client::new(admin).call(&request).await.ok().map(|response| response.json());
+                // A node that is still starting does not answer in JSON.
+                let response = Client::new(admin).call(&request).await.ok().filter(|response| response.status == 200);
+                let listing = response.map(|response| response.json());
                 let Some(records) = listing.as_ref().and_then(|listing| listing["records"].as_array()) else {
                     continue;
                 };
@@ -226,8 +229,8 @@ impl Deployment {
             }
             blocked = keys;
             blocked.is_empty()
-        })
-        .await;
+        };
+        history.clock.wait_at_most(SETTLING_TIME, have_ended).await;
         blocked
     }
 
@@ -249,7 +252,7 @@ impl Deployment {
 
 /// Waits for a while and chooses a fault, unless the round ends first.
 async fn next_fault<F: Copy>(faults: &[F], rng: &mut Rng, is_over: &Cell<bool>) -> Option<(F, Duration)> {
-    wait_at_most(Duration::from_millis(rng.u64(..14_000)), async || is_over.get()).await;
+    let _ = timeout(Duration::from_millis(rng.u64(..14_000)), poll_until(async || is_over.get())).await;
     (!is_over.get()).then(|| (faults[rng.usize(..faults.len())], fault_duration(rng)))
 }
 
