@@ -9,11 +9,31 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
+use tokio::task::JoinSet;
 
 use crate::server::{Request, Server, response};
 
-/// The verifier derives its timing from this duration, so the handler has to take real time.
+/// The verifier derives its timing from this duration, so the handler has to take time.
 const HANDLER_TIME: Duration = Duration::from_millis(60);
+
+/// Lets the runtime's clock advance one millisecond at a time, and only when no task has work to do. The result
+/// must be kept until the test ends.
+///
+/// The verifier disconnects halfway through the handler. In real time, a busy machine may not run the test
+/// until both timers have expired, and the disconnect then comes too late to reveal a fault.
+pub(crate) fn steady_clock() -> JoinSet<()> {
+    const STEP: Duration = Duration::from_millis(1);
+    tokio::time::pause();
+    // A paused clock jumps to the next timer, so there must always be a near one.
+    JoinSet::from_iter([async {
+        let mut interval = tokio::time::interval(STEP);
+        loop {
+            interval.tick().await;
+            // Gives the kernel time to deliver what has been sent.
+            std::thread::sleep(STEP / 4);
+        }
+    }])
+}
 
 /// Variations that are all legitimate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -177,9 +197,6 @@ impl Api {
                 self.fault,
                 Fault::DisconnectReleasesKey | Fault::DisconnectUsuallyReleasesKey | Fault::DisconnectLocksKey
             );
-        // This fault depends on the order of disconnects, so none of them may miss the handler.
-        let handler_time =
-            if self.fault == Fault::DisconnectUsuallyReleasesKey { 4 * HANDLER_TIME } else { HANDLER_TIME };
         tokio::select! {
             biased;
             _ = stream.read_u8(), if is_cancellable => {
@@ -195,7 +212,7 @@ impl Api {
                 }
                 return Vec::new();
             }
-            () = tokio::time::sleep(handler_time) => {}
+            () = tokio::time::sleep(HANDLER_TIME) => {}
         }
         let mut state = self.state.lock();
         state.records.get_mut(&id).unwrap().order = Some(order);

@@ -13,7 +13,7 @@ use oncekey_verify::Status::{Fail, Inconclusive, Pass};
 use oncekey_verify::{Builder, Check, Finding, Profile, Report, Status, Verifier};
 use tokio::io::AsyncWriteExt as _;
 
-use api::{Api, Fault, Style};
+use api::{Api, Fault, Style, steady_clock};
 use server::{Server, response};
 
 fn verifier(server: &Server) -> Builder {
@@ -38,6 +38,7 @@ fn finding(report: &Report, check: Check) -> &Finding {
 
 #[tokio::test]
 async fn correct_servers_never_fail() {
+    let _clock = steady_clock();
     // Each style is listed with the checks that its responses cannot decide.
     let cases: [(Style, &[Check]); 11] = [
         (Style::Plain, &[]),
@@ -65,6 +66,7 @@ async fn correct_servers_never_fail() {
 
 #[tokio::test]
 async fn each_fault_fails_only_its_own_check() {
+    let _clock = steady_clock();
     let cases = [
         (Fault::ForgetsResponses, Check::Replay, "executed again"),
         (Fault::RejectsRetries, Check::Replay, "got 400 instead of the original"),
@@ -92,6 +94,7 @@ async fn each_fault_fails_only_its_own_check() {
 
 #[tokio::test]
 async fn unprotected_server_passes_nothing_whatever_it_returns() {
+    let _clock = steady_clock();
     let cases = [
         (Style::Volatile, Fail),
         (Style::Text, Fail),
@@ -111,6 +114,7 @@ async fn unprotected_server_passes_nothing_whatever_it_returns() {
 
 #[tokio::test]
 async fn identical_responses_are_inconclusive() {
+    let _clock = steady_clock();
     let server = Api::start(Style::Constant, Fault::None).await;
     let report = run(with_two_callers(&server)).await;
     assert_eq!((with_status(&report, Pass), report.count(Fail)), (vec![Check::KeyReused], 0), "{report}");
@@ -119,6 +123,7 @@ async fn identical_responses_are_inconclusive() {
 
 #[tokio::test]
 async fn scope_is_inconclusive_without_a_valid_second_caller() {
+    let _clock = steady_clock();
     let cases: [&[&str]; 3] = [
         &["Authorization: Bearer ann"],
         &["Authorization: Bearer ann", "X-Account-Id: shop"],
@@ -135,6 +140,7 @@ async fn scope_is_inconclusive_without_a_valid_second_caller() {
 
 #[tokio::test]
 async fn default_callers_reveal_shared_keys() {
+    let _clock = steady_clock();
     let server = Api::start(Style::NoAuthentication, Fault::GlobalKeys).await;
     let report = run(verifier(&server)).await;
     assert_eq!(with_status(&report, Fail), [Check::ScopeIsolation], "{report}");
@@ -143,6 +149,7 @@ async fn default_callers_reveal_shared_keys() {
 
 #[tokio::test]
 async fn one_late_disconnect_does_not_outweigh_repeated_executions() {
+    let _clock = steady_clock();
     let server = Api::start(Style::ConstantMarked, Fault::DisconnectUsuallyReleasesKey).await;
     let report = run(with_two_callers(&server)).await;
     assert_eq!(finding(&report, Check::Replay).status, Pass, "{report}");
@@ -151,6 +158,7 @@ async fn one_late_disconnect_does_not_outweigh_repeated_executions() {
 
 #[tokio::test]
 async fn required_header_does_not_hide_a_replay_without_credentials() {
+    let _clock = steady_clock();
     join_all([(Fault::None, Pass), (Fault::ReplaysBeforeAuthentication, Fail)].map(async |(fault, status)| {
         let server = Api::start(Style::RequiresTenant, fault).await;
         let report = run(with_two_callers(&server).header("X-Tenant-Id: shop")).await;
@@ -167,6 +175,7 @@ fn header_that_identifies_no_caller_cannot_be_repeated() {
 
 #[tokio::test]
 async fn id_derived_from_the_key_is_not_taken_for_a_leak() {
+    let _clock = steady_clock();
     let server = Api::start(Style::IdFromKey, Fault::None).await;
     let report = run(with_two_callers(&server)).await;
     assert_eq!((finding(&report, Check::ScopeIsolation).status, report.count(Fail)), (Inconclusive, 0), "{report}");
@@ -174,6 +183,7 @@ async fn id_derived_from_the_key_is_not_taken_for_a_leak() {
 
 #[tokio::test]
 async fn profile_requires_its_mismatch_status() {
+    let _clock = steady_clock();
     join_all([(Profile::Ietf, Pass), (Profile::Stripe, Fail)].map(async |(profile, status)| {
         let server = Api::start(Style::Plain, Fault::None).await;
         let report = run(with_two_callers(&server).profile(profile)).await;
@@ -184,6 +194,7 @@ async fn profile_requires_its_mismatch_status() {
 
 #[tokio::test]
 async fn request_without_an_amount_gets_an_extra_member() {
+    let _clock = steady_clock();
     let cases = [(Fault::None, Pass), (Fault::IgnoresBody, Inconclusive), (Fault::BodyInKey, Fail)];
     join_all(cases.map(async |(fault, status)| {
         let server = Api::start(Style::Plain, fault).await;
@@ -197,6 +208,7 @@ async fn request_without_an_amount_gets_an_extra_member() {
 
 #[tokio::test]
 async fn validation_error_is_not_taken_for_a_mismatch() {
+    let _clock = steady_clock();
     let server = Api::start(Style::FixedAmount, Fault::IgnoresBody).await;
     let report = run(with_two_callers(&server)).await;
     assert_eq!(finding(&report, Check::KeyReused).status, Inconclusive, "{report}");
@@ -271,6 +283,7 @@ async fn request_is_sent_with_new_keys_to_the_url() {
 
 #[tokio::test]
 async fn reports_agree_and_contain_no_credentials() {
+    let _clock = steady_clock();
     // The API echoes the caller's token in its responses.
     let server = Api::start(Style::Plain, Fault::IgnoresBody).await;
     let verifier = Verifier::builder(format!("{}?token=hunter2", server.url)).header("Authorization: Bearer ann");
