@@ -179,7 +179,7 @@ class Server:
 
     def signal(self, number: int) -> None:
         """Signals the server and its workers."""
-        with suppress(ProcessLookupError):
+        with suppress(ProcessLookupError, PermissionError):  # macOS raises the latter if only zombies are left.
             os.killpg(self.process.pid, number)
 
     def log(self) -> str:

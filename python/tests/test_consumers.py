@@ -23,8 +23,12 @@ import oncekey
 
 pytestmark = pytest.mark.filterwarnings("ignore:The ``noload`` loader strategy")  # In Celery's SQL transport
 
-# These only shorten the worker's waits.
+# These only shorten the worker's waits, and log the ID of its child.
 CELERY_SETTINGS = """\
+import os
+from celery.signals import worker_process_init
+
+worker_process_init.connect(lambda **_: os.write(2, b"child %d started\\n" % os.getpid()), weak=False)
 worker_lost_wait = 0.1
 task_annotations = {"*": {"retry_backoff_max": 0}}
 """
@@ -53,8 +57,7 @@ class Worker:
         return self.database.execute("SELECT id, order_id FROM invoices ORDER BY id")
 
     def kill_child(self) -> None:
-        (child,) = Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().split()
-        kill(int(child))
+        kill(int(re.findall(r"child (\d+) started", self.log.read_text())[-1]))
 
     def cut_connection(self) -> None:
         cut_connections(self.database)

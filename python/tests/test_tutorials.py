@@ -73,7 +73,7 @@ def test_tutorial_works_as_printed(framework: str, tmp_path: Path) -> None:
             with suppress(ProcessLookupError):
                 os.killpg(shell.pid, signal.SIGKILL)
     # The shell reports the killed server whenever it notices.
-    outputs = re.sub(r"\w+: line \d+: +\d+ Killed .*\n", "", printed).split(f"{END}\n")[:-1]
+    outputs = re.sub(r"\w+: line \d+: +\d+ Killed\b.*\n", "", printed).split(f"{END}\n")[:-1]
     assert len(outputs) == len(commands) > 5, printed
     for (command, expected), output in zip(commands, outputs, strict=True):
         pattern = re.escape(expected.strip()).replace(re.escape("\n...\n"), "\n(?:.*\n)*")

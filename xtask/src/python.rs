@@ -48,7 +48,7 @@ pub(crate) fn build() -> Result {
 
 /// Copies the library that Cargo has built to where Python imports it.
 pub(crate) fn place_extension() -> Result {
-    let library = built_file("lib_core.so")?;
+    let library = built_file(&format!("lib_core{}", std::env::consts::DLL_SUFFIX))?;
     // Overwriting the file in place would crash the processes that have loaded it.
     let temporary = directory().join(format!("oncekey/_core.{}.so", std::process::id()));
     fs::copy(&library, &temporary).map_err(|error| format!("cannot copy {}: {error}", library.display()))?;

@@ -53,7 +53,8 @@ pub(crate) async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
 /// the same port, or to get a refused connection.
 ///
 /// The port stays bound without listening, so the kernel never assigns it automatically. A server
-/// can still bind it explicitly with `SO_REUSEADDR`, which most servers set.
+/// can still bind it explicitly with `SO_REUSEADDR`, which most servers set. Only Linux allows that, so other
+/// systems get a port that is merely free now.
 pub fn free_address() -> io::Result<SocketAddr> {
     static RESERVED: Mutex<Vec<TcpSocket>> = Mutex::new(Vec::new());
     // Each reservation holds a descriptor, and a test run can exceed the default soft limit.
@@ -63,7 +64,9 @@ pub fn free_address() -> io::Result<SocketAddr> {
     socket.set_reuseaddr(true)?;
     socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
     let address = socket.local_addr()?;
-    RESERVED.lock().push(socket);
+    if cfg!(target_os = "linux") {
+        RESERVED.lock().push(socket);
+    }
     Ok(address)
 }
 
@@ -76,8 +79,10 @@ pub fn scratch_dir() -> io::Result<TempDir> {
 /// the new limit, or `None` if unlimited.
 pub fn raise_open_files() -> io::Result<Option<u64>> {
     let maximum = getrlimit(Resource::Nofile).maximum;
-    setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
-    Ok(maximum)
+    // macOS reports no hard limit, but may refuse more than its `OPEN_MAX`.
+    let current = if cfg!(target_os = "macos") { maximum.or(Some(10_240)) } else { maximum };
+    setrlimit(Resource::Nofile, Rlimit { current, maximum })?;
+    Ok(current)
 }
 
 /// Returns 16 random hexadecimal digits, for names that must be unique across test processes.

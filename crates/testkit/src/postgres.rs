@@ -271,6 +271,8 @@ impl PostgresServer {
     fn pg_ctl(&self, args: &[&str]) -> io::Result<()> {
         let data = self.watchdog.directory().join("data");
         let mut command = self.environment.command(&self.bin_dir.join("pg_ctl"))?;
+        // On macOS, the server refuses to start without a valid locale.
+        command.env("LC_ALL", "C");
         run(command.arg("-D").arg(data).arg("-l").arg(self.log_file()).args(["-w", "-t", "60", "-s"]).args(args))
     }
 }

@@ -1,6 +1,6 @@
 //! Stops a server when the test process exits, even after SIGKILL.
 //!
-//! A shell in a separate session reads from a pipe held by this process. When the pipe closes, the
+//! A shell in a separate process group reads from a pipe held by this process. When the pipe closes, the
 //! shell kills the server and removes its files.
 
 use std::io;
@@ -20,13 +20,20 @@ pub(crate) struct Watchdog {
 /// `$1` is the directory to remove and `$2` is the PID file. QUIT stops PostgreSQL immediately.
 /// Other servers need TERM, because background jobs ignore QUIT. CONT wakes a paused server.
 /// The status of `read` is ignored, because Pgpool-II's file has no final newline.
+///
+/// The work is done in the background, because the server may be a child that this process has yet to reap.
+/// A background job's stdin is `/dev/null`, so it gets the pipe as descriptor 3.
 const SCRIPT: &str = r#"
-read -r _
-pid=
-read -r pid < "$2"
-kill -QUIT "$pid" && kill -TERM "$pid" && kill -CONT "$pid"
-while kill -0 "$pid" 2> /dev/null; do sleep 0.25; done
-rm -rf "$1"
+trap '' HUP
+exec 3<&0
+{
+    read -r _ <&3
+    pid=
+    read -r pid < "$2"
+    kill -QUIT "$pid" && kill -TERM "$pid" && kill -CONT "$pid"
+    while kill -0 "$pid" 2> /dev/null; do sleep 0.25; done
+    rm -rf "$1"
+} &
 "#;
 
 impl Watchdog {
@@ -34,8 +41,8 @@ impl Watchdog {
     pub(crate) fn new(directory: TempDir, pid_file: &str) -> io::Result<Self> {
         let path = directory.keep();
         let pid_file = path.join(pid_file);
-        let mut command = Command::new("setsid");
-        command.args(["sh", "-c", SCRIPT, "watch"]).arg(&path).arg(pid_file).current_dir("/");
+        let mut command = Command::new("sh");
+        command.args(["-c", SCRIPT, "watch"]).arg(&path).arg(pid_file).current_dir("/");
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).process_group(0);
         Ok(Self { shell: command.spawn()?, directory: path })
     }

@@ -10,7 +10,6 @@ use super::{Postgres, PostgresServer, chown_to_server, run, unprivileged};
 use crate::watchdog::Watchdog;
 use crate::{block_until, free_address};
 
-const PGBOUNCER: &str = "/usr/sbin/pgbouncer";
 const PGPOOL: &str = "/usr/sbin/pgpool";
 
 /// A running pooler. It stops when this value is dropped or the process exits.
@@ -48,7 +47,7 @@ impl Pooler {
         }
         write(&watchdog, "users.txt", "\"postgres\" \"\"\n")?;
         let file = write(&watchdog, "pgbouncer.ini", &configuration)?;
-        run(unprivileged(Path::new(PGBOUNCER)).args(["-d", "-q"]).arg(file))?;
+        run(unprivileged(pgbouncer_program()).args(["-d", "-q"]).arg(file))?;
         block_until("PgBouncer to listen", || TcpStream::connect(address).is_ok())?;
         Ok(Self { address, watchdog })
     }
@@ -92,6 +91,12 @@ impl Pooler {
     }
 }
 
+/// Debian's directory is not on an ordinary user's `PATH`. Homebrew's is.
+fn pgbouncer_program() -> &'static Path {
+    let debian = Path::new("/usr/sbin/pgbouncer");
+    if debian.exists() { debian } else { Path::new("pgbouncer") }
+}
+
 fn watch_new_directory() -> io::Result<Watchdog> {
     let directory = crate::scratch_dir()?;
     chown_to_server(directory.path())?;
@@ -107,7 +112,7 @@ fn write(watchdog: &Watchdog, name: &str, content: &str) -> io::Result<PathBuf> 
 
 /// Returns whether PgBouncer is 1.21 or newer. Older versions reject `max_prepared_statements`.
 fn tracks_prepared_statements() -> io::Result<bool> {
-    let output = Command::new(PGBOUNCER).arg("--version").output()?;
+    let output = Command::new(pgbouncer_program()).arg("--version").output()?;
     let output = String::from_utf8_lossy(&output.stdout);
     let version = output.split_whitespace().nth(1).unwrap_or_default();
     let components: Vec<u32> = version.split('.').map_while(|part| part.parse().ok()).collect();
