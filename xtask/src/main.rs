@@ -9,6 +9,7 @@ mod bench;
 mod book;
 mod chaos;
 mod dist;
+mod facilities;
 mod fuzz;
 mod python;
 mod test;
@@ -52,6 +53,9 @@ Options of `test`:
                 features, versions, crashes or wagtail
   --keep-going  Continue after a failed step
 
+Tests that this machine's operating system cannot run are named in the summary. If the variable
+CI is set, they fail instead.
+
 Other arguments are passed to `cargo nextest run` and imply `--only tests`:
   cargo xtask test gateway::demo
   cargo xtask test -E 'package(oncekey-redis)'";
@@ -70,7 +74,7 @@ fn main() -> ExitCode {
             Ok(())
         }
         ["test", args @ ..] => match test::Options::parse(args) {
-            Ok(options) => test::run(&options),
+            Ok(options) => test::run(options),
             Err(message) => return usage_error(&message),
         },
         ["chaos", args @ ..] => match chaos::Options::parse(args) {

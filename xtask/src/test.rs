@@ -7,11 +7,15 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use crate::facilities::{self, Facility};
 use crate::workspace::{self, cargo, root};
 use crate::{Result, book, python, tidy, tools};
 
 /// Every step selects the same packages and features, so that all steps and tiers share one build.
 const WORKSPACE: [&str; 3] = ["--workspace", "--all-features", "--locked"];
+
+/// The test that the README invites its readers to run. It needs only PostgreSQL and Python.
+const README_TEST: &str = "keys_blocked_by_a_crash";
 
 const TESTS_PER_CORE: usize = 4;
 const MAX_PARALLEL_TESTS: usize = 64;
@@ -59,7 +63,7 @@ const STEPS: [Step; 14] = [
     Step {
         name: "build",
         tier: Tier::Quick,
-        run: |options| if options.is_python_only() { python::build() } else { build() },
+        run: |options| if options.builds_workspace() { build() } else { python::build() },
     },
     Step { name: "clippy", tier: Tier::Default, run: |_| clippy() },
     Step { name: "tests", tier: Tier::Quick, run: tests },
@@ -79,6 +83,8 @@ pub(crate) struct Options<'a> {
     only: Option<&'a str>,
     keep_going: bool,
     nextest_args: Vec<&'a str>,
+    /// The facility whose steps and tests are left out.
+    missing: Option<&'static Facility>,
 }
 
 impl<'a> Options<'a> {
@@ -119,6 +125,51 @@ impl<'a> Options<'a> {
         matches!(self.only, Some("python" | "versions" | "crashes" | "wagtail"))
     }
 
+    fn is_readme_test_only(&self) -> bool {
+        let mut filters = self.nextest_args.iter().filter(|arg| **arg != "--no-capture");
+        filters.next() == Some(&README_TEST) && filters.next().is_none()
+    }
+
+    fn builds_workspace(&self) -> bool {
+        !self.is_python_only() && self.can_run("tests")
+    }
+
+    fn can_run(&self, step: &str) -> bool {
+        self.missing.is_none_or(|facility| !facility.steps.contains(&step))
+    }
+
+    /// Returns whether the step `tests` is going to run.
+    fn runs_tests(&self) -> bool {
+        matches!(self.only, None | Some("tests")) && self.can_run("tests")
+    }
+
+    /// Returns the tests that need the missing facility.
+    fn skipped_tests(&self) -> &'static [&'static str] {
+        let may_include_them = self.runs_tests() && self.tier != Tier::Quick && !self.is_readme_test_only();
+        self.missing.filter(|_| may_include_them).map_or(&[], |facility| facility.tests)
+    }
+
+    /// Returns the user's arguments for nextest, followed by those that leave out [`Self::skipped_tests`].
+    fn nextest_args_with_skips(&self) -> Vec<&str> {
+        let mut args = self.nextest_args.clone();
+        for test in self.skipped_tests() {
+            if !args.contains(&"--") {
+                args.push("--");
+            }
+            args.extend(["--skip", test]);
+        }
+        args
+    }
+
+    /// Names the selected steps and tests that need the missing facility.
+    fn describe_not_run(&self) -> Option<String> {
+        let steps = STEPS.iter().filter(|step| self.includes(step) && !self.can_run(step.name));
+        let steps = steps.map(|step| format!("step {}", step.name));
+        let names: Vec<_> = steps.chain(self.skipped_tests().iter().map(|test| format!("test {test}"))).collect();
+        let reason = self.missing.filter(|_| !names.is_empty())?.reason;
+        Some(format!("NOT RUN, because {reason}:\n  {}", names.join("\n  ")))
+    }
+
     fn includes(&self, step: &Step) -> bool {
         match self.only {
             Some(name) if self.is_python_only() || ["clippy", "tests"].contains(&name) => {
@@ -131,16 +182,18 @@ impl<'a> Options<'a> {
 }
 
 /// Runs the selected steps and prints how long each one took.
-pub(crate) fn run(options: &Options) -> Result {
+pub(crate) fn run(options: Options) -> Result {
+    let options = &Options { missing: facilities::missing(), ..options };
+    let not_run = options.describe_not_run();
+    if options.only.is_some_and(|step| !options.can_run(step)) {
+        return Err(not_run.unwrap_or_default().into());
+    }
     // Install first, so that a password prompt or a missing package does not wait for the build.
-    if matches!(options.only, None | Some("tests")) {
-        match options.tier {
-            Tier::Quick => drop(tools::nextest()?),
-            Tier::Default | Tier::Full => tools::install_all()?,
-        }
+    if options.runs_tests() {
+        install_for_tests(options)?;
     }
     let mut results = Vec::new();
-    for step in STEPS.iter().filter(|step| options.includes(step)) {
+    for step in STEPS.iter().filter(|step| options.includes(step) && options.can_run(step.name)) {
         println!("== {} ==", step.name);
         #[expect(clippy::disallowed_methods, reason = "the duration is only displayed")]
         let start = Instant::now();
@@ -151,7 +204,21 @@ pub(crate) fn run(options: &Options) -> Result {
             break;
         }
     }
-    summarize(&results)
+    let result = summarize(&results);
+    if let Some(not_run) = not_run {
+        println!("{not_run}");
+    }
+    result
+}
+
+fn install_for_tests(options: &Options) -> Result {
+    if options.tier == Tier::Quick {
+        tools::nextest().map(drop)
+    } else if options.is_readme_test_only() {
+        tools::nextest().and_then(|_| tools::install_for_python())
+    } else {
+        tools::install_all()
+    }
 }
 
 fn summarize(results: &[(&str, Duration, Result)]) -> Result {
@@ -214,7 +281,8 @@ fn tests(options: &Options) -> Result {
     }
 
     let nextest = tools::nextest()?;
-    let command = if options.tier == Tier::Quick {
+    // A test that finds no shared server starts the one that it needs.
+    let command = if options.tier == Tier::Quick || options.is_readme_test_only() {
         Command::new(nextest)
     } else {
         // The build step puts this program of `oncekey-testkit` next to our own executable.
@@ -222,7 +290,7 @@ fn tests(options: &Options) -> Result {
         command.arg(report_dir.join("server-logs")).arg(nextest);
         command
     };
-    workspace::run(configure_nextest(command, profile).args(&options.nextest_args)).map_err(|error| {
+    workspace::run(configure_nextest(command, profile).args(options.nextest_args_with_skips())).map_err(|error| {
         let report = fs::read_to_string(report_dir.join("junit.xml")).unwrap_or_default();
         match rerun_commands(&report, options.tier).as_slice() {
             [] => error,
@@ -323,6 +391,42 @@ mod tests {
             let options = Options::parse(args).unwrap();
             let steps: Vec<_> = STEPS.iter().filter(|step| options.includes(step)).map(|step| step.name).collect();
             assert_eq!(steps.join(" "), expected, "{args:?}");
+        }
+    }
+
+    fn without(facility: &'static Facility, args: &[&'static str]) -> Options<'static> {
+        Options { missing: Some(facility), ..Options::parse(args).unwrap() }
+    }
+
+    #[test]
+    fn skipped_tests_are_named() {
+        let [first, second] = facilities::PRIVATE_MOUNTS.tests else { panic!("expected two tests") };
+        for args in [&["faults"][..], &["faults", "--"]] {
+            let options = without(&facilities::PRIVATE_MOUNTS, args);
+            assert_eq!(options.nextest_args_with_skips(), ["faults", "--", "--skip", first, "--skip", second]);
+            assert!(options.describe_not_run().unwrap().ends_with(&format!(":\n  test {first}\n  test {second}")));
+        }
+        for args in [&["--quick"][..], &["--only", "python"], &[README_TEST]] {
+            let options = without(&facilities::PRIVATE_MOUNTS, args);
+            assert_eq!((options.skipped_tests().len(), options.describe_not_run()), (0, None), "{args:?}");
+        }
+    }
+
+    #[test]
+    fn steps_that_need_linux_are_named() {
+        let options = without(&facilities::LINUX, &[]);
+        let expected = "NOT RUN, because they need Linux:\n  step clippy\n  step tests\n  step doctests";
+        assert_eq!(options.describe_not_run().unwrap(), expected);
+        assert!(!options.runs_tests() && !options.builds_workspace());
+        assert_eq!(without(&facilities::LINUX, &["--only", "python"]).describe_not_run(), None);
+    }
+
+    #[test]
+    fn only_the_command_in_the_readme_installs_less() {
+        assert!(include_str!("../../README.md").contains(&format!("`cargo xtask test {README_TEST}`")));
+        assert!(Options::parse(&[README_TEST]).unwrap().is_readme_test_only());
+        for args in [&[][..], &["chaos"], &[README_TEST, "chaos"]] {
+            assert!(!Options::parse(args).unwrap().is_readme_test_only(), "{args:?}");
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! Programs whose version matters come from conda-forge, because each distribution ships a different
 //! one. They are installed in a cache that all clones share and are linked into `target/test-tools`,
-//! where `oncekey-testkit` finds them. The remaining programs come from apt.
+//! where `oncekey-testkit` finds them. The remaining programs come from apt, which is all that needs root.
 
 use std::fs::{self, File};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -40,6 +40,7 @@ const NODE: &str = "nodejs=22";
 /// The test applications and their lock files.
 const APPS: &str = "crates/testkit/apps";
 
+#[derive(Clone, Copy)]
 struct SystemPackage {
     name: &'static str,
     /// A command that succeeds if the package is installed.
@@ -57,11 +58,13 @@ const LIBERATION: SystemPackage =
 
 const PROMTOOL: SystemPackage = SystemPackage { name: "prometheus", probe: &["promtool", "--version"] };
 
-const PGBOUNCER: SystemPackage = SystemPackage { name: "pgbouncer", probe: &["/usr/sbin/pgbouncer", "--version"] };
+const PGBOUNCER: SystemPackage =
+    SystemPackage { name: "pgbouncer", probe: &["sh", "-c", "PATH=/usr/sbin:$PATH pgbouncer --version"] };
 
+/// Runs PostgreSQL as another user if the tests run as root.
 const SETPRIV: SystemPackage = SystemPackage { name: "util-linux", probe: &["setpriv", "--version"] };
 
-const SYSTEM_PACKAGES: [SystemPackage; 10] = [
+const SYSTEM_PACKAGES: [SystemPackage; 9] = [
     PYTHON,
     SystemPackage { name: "curl", probe: &["curl", "--version"] },
     SystemPackage { name: "faketime", probe: &["faketime", "--version"] },
@@ -71,11 +74,10 @@ const SYSTEM_PACKAGES: [SystemPackage; 10] = [
     SystemPackage { name: "pgpool2", probe: &["/usr/sbin/pgpool", "--version"] },
     PROMTOOL,
     SystemPackage { name: "sqlite3", probe: &["sqlite3", "--version"] },
-    SETPRIV,
 ];
 
-/// Packages that start a service of the same name when they are installed. The tests run their own instances.
-const SERVICES: [&str; 2] = ["pgbouncer", "pgpool2"];
+/// Packages that start a service of the same name when they are installed. The tests use none of those.
+const SERVICES: [&str; 3] = ["pgbouncer", "pgpool2", "prometheus"];
 
 const PACKAGING_PACKAGES: [SystemPackage; 5] = [
     SystemPackage { name: "buildah", probe: &["buildah", "--version"] },
@@ -87,13 +89,12 @@ const PACKAGING_PACKAGES: [SystemPackage; 5] = [
 
 /// Installs everything that the default and full tiers need.
 pub(crate) fn install_all() -> Result {
-    apt_install(&SYSTEM_PACKAGES)?;
-    if !is_root() && !succeeds(&["unshare", "--user", "--map-root-user", "--mount", "true"]) {
-        eprintln!(
-            "warning: the PostgreSQL full-disk tests will fail, because user namespaces are unavailable; \
-             on Ubuntu, enable them with `sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0`"
-        );
+    if !cfg!(target_os = "linux") {
+        return Err("these tools need Linux; `cargo xtask test --only python` installs what it needs itself".into());
     }
+    // One list, so that the user sees it and types a password before the downloads begin.
+    let browser = if is_ubuntu() { None } else { Some(CHROMIUM) };
+    apt_install(&[&SYSTEM_PACKAGES, browser.as_slice(), root_packages()].concat())?;
     nextest()?;
     cargo_deny()?;
     install_servers()?;
@@ -146,11 +147,12 @@ pub(crate) fn install_mermaid() -> Result<PathBuf> {
 
 /// Installs the system packages that the Python package's tests need. It may ask for a password.
 pub(crate) fn install_pgbouncer() -> Result {
-    apt_install(&[PYTHON, PGBOUNCER, SETPRIV])
+    apt_install(&[&[PYTHON, PGBOUNCER], root_packages()].concat())
 }
 
-/// Installs the rest of what those tests need.
+/// Installs the oldest supported PostgreSQL, and the Python environment.
 pub(crate) fn install_for_python() -> Result {
+    apt_install(root_packages())?;
     let (name, spec) = SERVERS[0];
     conda_install(name, spec)?;
     install_python_apps().map(drop)
@@ -255,39 +257,57 @@ fn install_node_apps(node: &Path) -> Result<PathBuf> {
 
 /// Installs Debian's Chromium. Ubuntu has it only as a snap, so there it returns the directory of Playwright's build.
 fn install_browser(node: &Path, node_apps: &Path) -> Result<Option<PathBuf>> {
-    let is_ubuntu = fs::read_to_string("/etc/os-release").is_ok_and(|release| release.contains("ubuntu"));
-    if !is_ubuntu {
+    if !is_ubuntu() {
         return apt_install(&[CHROMIUM]).map(|()| None);
     }
     install_once("browsers", node_apps, |directory| {
-        let mut playwright = Command::new(node.join("bin/node"));
-        playwright
-            .arg(node_apps.join("node_modules/playwright-core/cli.js"))
-            .env("PLAYWRIGHT_BROWSERS_PATH", directory);
-        run(playwright.args(["install", "--with-deps", "--only-shell", "chromium"]))
+        let playwright = |arguments: &[&str]| {
+            let mut command = Command::new(node.join("bin/node"));
+            command.arg(node_apps.join("node_modules/playwright-core/cli.js")).args(arguments);
+            run(command.arg("chromium-headless-shell").env("PLAYWRIGHT_BROWSERS_PATH", directory))
+        };
+        // The dry run lists the missing packages, and fails if there are any.
+        if playwright(&["install-deps", "--dry-run"]).is_err() {
+            println!("Chromium needs these libraries and fonts. Playwright installs them with apt-get, as root.");
+            playwright(&["install-deps"])?;
+        }
+        playwright(&["install"])
     })
     .map(Some)
 }
 
-/// Installs the packages that are missing, as root or through sudo.
+fn is_ubuntu() -> bool {
+    fs::read_to_string("/etc/os-release").is_ok_and(|release| release.contains("ubuntu"))
+}
+
+fn root_packages() -> &'static [SystemPackage] {
+    if is_root() { &[SETPRIV] } else { &[] }
+}
+
+/// Names the packages that are missing, and then installs them as root or through sudo.
 fn apt_install(packages: &[SystemPackage]) -> Result {
     let missing: Vec<_> =
         packages.iter().filter(|package| !succeeds(package.probe)).map(|package| package.name).collect();
     if missing.is_empty() {
         return Ok(());
     }
+    let names = missing.join(" ");
     if !succeeds(&["apt-get", "--version"]) || !(is_root() || succeeds(&["sudo", "--version"])) {
-        return Err(
-            format!("apt-get or sudo is unavailable; install these packages manually: {}", missing.join(" ")).into()
-        );
+        let advice = "install these Debian packages, or your system's equivalents, and run the command again";
+        return Err(format!("apt-get or sudo is unavailable; {advice}: {names}").into());
+    }
+    let has_systemd = Path::new("/run/systemd/system").exists();
+    let services: Vec<_> = SERVICES.into_iter().filter(|service| has_systemd && missing.contains(service)).collect();
+    println!("These packages are missing, and will be installed with apt-get, as root: {names}");
+    if !services.is_empty() {
+        println!("The services that they start will be stopped and disabled: {}", services.join(" "));
     }
     let as_root = || Command::new(if is_root() { "env" } else { "sudo" });
     let apt_get = ["DEBIAN_FRONTEND=noninteractive", "apt-get", "--quiet"];
     run(as_root().args(apt_get).arg("update"))?;
     run(as_root().args(apt_get).args(["install", "--yes", "--no-install-recommends"]).args(&missing))?;
-    let has_systemd = Path::new("/run/systemd/system").exists();
-    for service in SERVICES.into_iter().filter(|service| has_systemd && missing.contains(service)) {
-        run(as_root().args(["systemctl", "disable", "--now", service]))?;
+    if !services.is_empty() {
+        run(as_root().args(["systemctl", "disable", "--now"]).args(services))?;
     }
     match packages.iter().find(|package| !succeeds(package.probe)) {
         Some(package) => Err(format!("installed {}, but `{}` fails", package.name, package.probe.join(" ")).into()),
@@ -371,10 +391,10 @@ fn cache_dir() -> Result<PathBuf> {
     Ok(base.join("oncekey-test-tools"))
 }
 
-fn is_root() -> bool {
+pub(crate) fn is_root() -> bool {
     read(Command::new("id").arg("-u")).is_ok_and(|id| id.trim() == "0")
 }
 
-fn succeeds(command: &[&str]) -> bool {
+pub(crate) fn succeeds(command: &[&str]) -> bool {
     read(Command::new(command[0]).args(&command[1..]).current_dir(root())).is_ok()
 }
