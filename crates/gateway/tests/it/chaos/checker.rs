@@ -74,10 +74,11 @@ pub(super) fn check(
     let mut summary =
         format!("{:.0?}, {} faults, {} failovers, ", history.now(), log.faults.len(), log.failovers.len());
     let (keys, recovery) = (log.keys.len(), log.slowest_recovery);
+    let stalled = history.now().saturating_sub(history.clock.now());
     let _ = write!(
         summary,
         "{keys} keys, {unknown} unknown, {errors} errors, {excused} lost as the level allows, \
-         recovery in {recovery:.1?}"
+         recovery in {recovery:.1?}, {stalled:.0?} without a core"
     );
     Report { seed: 0, violations, summary, faults: log.faults.clone() }
 }

@@ -66,7 +66,7 @@ impl Clients {
             loop {
                 let (key, request) = self.new_order(is_queued);
                 self.send(key, &request, node, REQUEST_TIMEOUT).await;
-                sleep(Duration::from_secs(1)).await;
+                self.history.clock.sleep(Duration::from_secs(1)).await;
             }
         };
         join_all((0..NODES).flat_map(|node| [probe(node, false), probe(node, true)])).await;
@@ -116,7 +116,8 @@ impl Clients {
                 seen if seen.is_final() => return,
                 _ => {}
             }
-            sleep(Duration::from_millis(rng.u64(..MAX_RETRY_DELAY_MS.min(400 * attempt)))).await;
+            // On a slow machine, retries at the usual rate would keep the nodes overloaded.
+            self.history.clock.sleep(Duration::from_millis(rng.u64(..MAX_RETRY_DELAY_MS.min(400 * attempt)))).await;
         }
     }
 

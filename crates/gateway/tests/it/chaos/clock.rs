@@ -1,4 +1,4 @@
-//! A clock for deadlines, which stands still while the machine does not run the test.
+//! A clock for deadlines and pauses, which stands still while the machine does not run the test.
 //!
 //! The nodes have the test's priority, so they wait for a core when it does. That time says nothing about
 //! them. A node that is stuck does not delay the test, and misses its deadline as it would in real time.
@@ -57,14 +57,13 @@ impl Clock {
     }
 
     /// Polls `condition` for up to `limit`.
-    pub(super) async fn wait_at_most(&self, limit: Duration, condition: impl AsyncFnMut() -> bool) {
-        self.timeout(limit, poll_until(condition)).await;
-    }
-}
-
-pub(super) async fn poll_until(mut condition: impl AsyncFnMut() -> bool) {
-    while !condition().await {
-        sleep(POLL_INTERVAL).await;
+    pub(super) async fn wait_at_most(&self, limit: Duration, mut condition: impl AsyncFnMut() -> bool) {
+        let poll = async {
+            while !condition().await {
+                self.sleep(POLL_INTERVAL).await;
+            }
+        };
+        self.timeout(limit, poll).await;
     }
 }
 

@@ -16,7 +16,6 @@ use oncekey_testkit::{
 use rustix::process::{Signal, kill_process};
 use tokio::time::{sleep, timeout};
 
-use super::clock::poll_until;
 use super::history::{History, Seen};
 use super::stores::Store;
 use super::{RECOVERY_TIME, SETTLING_TIME, fault_duration};
@@ -252,7 +251,12 @@ impl Deployment {
 
 /// Waits for a while and chooses a fault, unless the round ends first.
 async fn next_fault<F: Copy>(faults: &[F], rng: &mut Rng, is_over: &Cell<bool>) -> Option<(F, Duration)> {
-    let _ = timeout(Duration::from_millis(rng.u64(..14_000)), poll_until(async || is_over.get())).await;
+    let round_ends = async {
+        while !is_over.get() {
+            sleep(Duration::from_millis(250)).await;
+        }
+    };
+    let _ = timeout(Duration::from_millis(rng.u64(..14_000)), round_ends).await;
     (!is_over.get()).then(|| (faults[rng.usize(..faults.len())], fault_duration(rng)))
 }
 
