@@ -1,22 +1,24 @@
 //! Completes a transactional route's claim in the application's transaction (protocol rule X2).
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use bytes::Bytes;
-use http::{Extensions, HeaderMap, HeaderValue, Response};
+use http::{Extensions, HeaderName, HeaderValue, Response, StatusCode, response};
 use http_body::Body;
 use http_body_util::BodyExt as _;
 use oncekey_core::OperationId;
+use oncekey_core::response::{RecordedBody, RecordedResponse, strip_reserved};
 use oncekey_core::sql::Schema;
 
 use super::error::{BoxError, Error};
 use super::transaction::{Expression, Transaction};
 use crate::engine::Attempt;
+use crate::response::{REQUEST_DIGEST, header_value};
 
-/// Takes the claim, the status, the headers as JSON, and the body.
-pub(super) const COMPLETE: &str = "boolsend(oncekey.complete(convert_from($1, 'UTF8'), \
-    convert_from($2, 'UTF8')::integer, convert_from($3, 'UTF8')::jsonb, $4, allow_empty => true))";
+/// Takes the claim, the status, the encoded head and the body.
+const COMPLETE: &str = "boolsend(CASE \
+    WHEN oncekey._complete_attempt(convert_from($1, 'UTF8'), convert_from($2, 'UTF8')::integer, $3, $4) THEN true \
+    ELSE oncekey._reject_claim() END)";
 
 /// The right to record the response of a request on a [transactional route](crate::Route::transactional).
 ///
@@ -67,9 +69,9 @@ impl Claim {
     ///
     /// # Errors
     ///
-    /// [`Error::NoWrites`] or [`Error::NotInTransaction`] if `transaction` is not the one that wrote your rows, and
-    /// [`Error::Database`] if the attempt has ended or the body exceeds the route's `max_response_size`. After any
-    /// error, or if the future is dropped, roll back.
+    /// [`Error::NoWrites`] or [`Error::NotInTransaction`] if `transaction` is not the one that wrote your rows.
+    /// [`Error::InvalidResponse`] if the body exceeds the route's `max_response_size`, and [`Error::Database`] if the
+    /// attempt has ended. After any error, or if the future is dropped, roll back.
     ///
     /// # Example
     ///
@@ -100,8 +102,8 @@ impl Claim {
     {
         let (head, body) = response.into_parts();
         let body = body.collect().await.map_err(|error| Error::InvalidResponse(error.into()))?.to_bytes();
-        let headers = encode_headers(&head.headers)?;
-        let params = [self.header.as_bytes(), head.status.as_str().as_bytes(), headers.as_bytes(), &body];
+        let (stored_head, stored_body) = self.encode(&head, &body)?;
+        let params = [self.header.as_bytes(), head.status.as_str().as_bytes(), &stored_head, &stored_body];
         let complete = Expression { sql: COMPLETE, schema: &self.schema, params: &params };
         if self.allow_empty {
             complete.in_transaction(transaction).await?;
@@ -110,17 +112,27 @@ impl Claim {
         }
         Ok(Response::from_parts(head, body.into()))
     }
-}
 
-/// Returns a JSON object with an array of values for each name.
-pub(super) fn encode_headers(headers: &HeaderMap) -> Result<String, Error> {
-    let mut object = BTreeMap::<_, Vec<_>>::new();
-    for (name, value) in headers {
-        let value = str::from_utf8(value.as_bytes())
-            .map_err(|_| Error::InvalidResponse(format!("the value of the header {name} is not UTF-8").into()))?;
-        object.entry(name.as_str()).or_default().push(value);
+    /// Returns the stored forms of the head and the body.
+    fn encode(&self, head: &response::Parts, body: &Bytes) -> Result<(Vec<u8>, Bytes), Error> {
+        let recording = &self.attempt.policy.recording;
+        let (status, size, limit) = (head.status, body.len() as u64, recording.max_response_size);
+        if !(200..600).contains(&status.as_u16()) {
+            return Err(Error::InvalidResponse(format!("its status is {status}, and must be 200 to 599").into()));
+        }
+        if size > limit {
+            let reason = format!("its body has {size} bytes; raise the route's `max_response_size` from {limit}");
+            return Err(Error::InvalidResponse(reason.into()));
+        }
+        let has_no_body = matches!(status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED);
+        let body = if has_no_body { Bytes::new() } else { body.clone() };
+        let mut recorded = RecordedResponse::new(status, &head.headers, RecordedBody::Stored(body.clone()), recording);
+        strip_reserved(&mut recorded.headers, &HeaderName::from_static("idempotency-key"));
+        recorded
+            .headers
+            .extend(self.attempt.request_digest.iter().map(|digest| (REQUEST_DIGEST, header_value(digest))));
+        Ok((recorded.encode_head(), body))
     }
-    Ok(serde_json::json!(object).to_string())
 }
 
 impl fmt::Debug for Claim {

@@ -22,7 +22,7 @@ pub enum Error {
          or call `Claim::allow_empty` if the request needs no writes"
     )]
     NoWrites,
-    /// The response's body failed, or one of its header values is not UTF-8.
+    /// The response cannot be stored, for example because its body failed or is too large. The source says why.
     #[error("cannot record the response")]
     InvalidResponse(#[source] BoxError),
     /// A statement failed. The source is the database library's error, which `downcast_ref` returns.

@@ -1,15 +1,15 @@
 //! Claims keys in the application's transaction, without the layer (protocol rules Q1 to Q8).
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::Response;
+use http::{HeaderMap, Response};
 use oncekey_core::sql::Schema;
 use oncekey_core::{Namespace, OperationId};
 use sha2::{Digest as _, Sha256};
 
-use super::claim::{COMPLETE, encode_headers};
 use super::error::{BoxError, Error};
 use super::transaction::{Expression, Transaction};
 
@@ -213,6 +213,8 @@ impl OperationClaim {
         transaction: &mut impl Transaction,
         response: &Response<impl AsRef<[u8]>>,
     ) -> Result<(), Error> {
+        const COMPLETE: &str = "boolsend(oncekey.complete(convert_from($1, 'UTF8'), \
+            convert_from($2, 'UTF8')::integer, convert_from($3, 'UTF8')::jsonb, $4))";
         let (status, headers) = (response.status(), encode_headers(response.headers())?);
         let params = [self.value.as_bytes(), status.as_str().as_bytes(), headers.as_bytes(), response.body().as_ref()];
         self.end(transaction, COMPLETE, &params).await
@@ -229,6 +231,17 @@ impl OperationClaim {
         let sql = format!("SELECT {} AS result", self.schema.qualify(sql));
         transaction.query_bytes(&sql, params).await.map(drop).map_err(Error::database)
     }
+}
+
+/// Returns a JSON object with an array of values for each name.
+fn encode_headers(headers: &HeaderMap) -> Result<String, Error> {
+    let mut object = BTreeMap::<_, Vec<_>>::new();
+    for (name, value) in headers {
+        let value = str::from_utf8(value.as_bytes())
+            .map_err(|_| Error::InvalidResponse(format!("the value of the header {name} is not UTF-8").into()))?;
+        object.entry(name.as_str()).or_default().push(value);
+    }
+    Ok(serde_json::json!(object).to_string())
 }
 
 impl fmt::Debug for OperationClaim {

@@ -10,8 +10,8 @@ use crate::PostgresOptions;
 use crate::connection::{Server, Session};
 use crate::error::PgError;
 
-/// The functions that applications and the Python package call.
-const FUNCTIONS: [&str; 21] = [
+/// The functions that applications and our own libraries call.
+const FUNCTIONS: [&str; 22] = [
     "claim",
     "_claim_new",
     "_lookup",
@@ -20,6 +20,7 @@ const FUNCTIONS: [&str; 21] = [
     "complete",
     "complete_text",
     "_complete_raw",
+    "_complete_attempt",
     "_complete_any_attempt",
     "_bind_step",
     "finish",

@@ -35,12 +35,21 @@ async fn create_order(State(pool): State<PgPool>, mut claim: Claim, item: String
             savepoint.commit().await?;
             return Ok(response);
         }
+        "too-large" => return claim.complete(&mut transaction, "x".repeat(2 << 20).into_response()).await,
+        "ignored-stale-claim" => {
+            let replace =
+                "UPDATE custom.idempotency_keys SET token = uuid_send(gen_random_uuid()) WHERE idempotency_key = $1";
+            sqlx::query(replace).bind(&item).execute(&mut *transaction).await?;
+            let refusal = claim.complete(&mut transaction, StatusCode::CREATED.into_response()).await;
+            transaction.commit().await?;
+            return refusal;
+        }
         "rolled-back-savepoint" => transaction.begin().await?.rollback().await?,
         "allowed-no-writes" => claim = claim.allow_empty(),
         "ignored-error" => drop(sqlx::query("SELECT 1 / 0").execute(&mut *transaction).await.unwrap_err()),
         _ => {}
     }
-    let response = (StatusCode::CREATED, [("Location", "/orders/1")], item).into_response();
+    let response = (StatusCode::CREATED, [("Location", "/orders/1"), ("Set-Cookie", "a=1")], item).into_response();
     let response = claim.complete(&mut transaction, response).await?;
     transaction.commit().await?;
     Ok(response)
@@ -64,6 +73,8 @@ async fn rows_and_response_commit_together_or_not_at_all() {
         ("/orders", "forgotten-commit", 504, false, 0),
         ("/orders", "savepoint", 504, false, 0),
         ("/orders", "rejected", 409, true, 0),
+        ("/orders", "too-large", 500, false, 0),
+        ("/orders", "ignored-stale-claim", 500, false, 0),
         ("/orders", "no-writes", 500, false, 0),
         ("/orders", "ignored-error", 500, false, 0),
         ("/orders", "failed-commit", 500, false, 0),
@@ -76,6 +87,7 @@ async fn rows_and_response_commit_together_or_not_at_all() {
             assert_eq!((response.status().as_u16(), is_replay), (status, is_retry && is_recorded), "{item}");
             if status == 201 {
                 assert_eq!(response.headers()["Location"], "/orders/1");
+                assert_eq!(response.headers().contains_key("Set-Cookie"), !is_replay, "{item}");
                 assert_eq!(axum::body::to_bytes(response.into_body(), usize::MAX).await.unwrap(), item);
             }
         }
