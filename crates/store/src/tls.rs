@@ -64,8 +64,8 @@ fn file_error(path: &Path, reason: impl Display) -> TlsError {
     TlsError(format!("{}: {reason}", path.display()))
 }
 
-const NO_PROVIDER: &str = "rustls has no cryptography provider; install one first, for example with \
-    `rustls::crypto::ring::default_provider().install_default()`, or enable oncekey's feature `aws-lc-rs`. \
+const NO_PROVIDER: &str = "rustls has no cryptography provider; enable oncekey's feature `aws-lc-rs`, \
+    or call `install_default()` on the provider that your application uses before you open the store. \
     To connect without TLS, add `?sslmode=disable` to a PostgreSQL URL, or use `redis://`";
 
 /// Returns the provider that the process has installed, or else that of the feature `aws-lc-rs`.

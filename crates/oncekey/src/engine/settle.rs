@@ -66,7 +66,7 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
         Err(Failure::Lost(cause, _)) => Event::MarkUnknown(*cause),
         Ok(Classified { response, class, conclusive }) => match (class, response.status.as_u16()) {
             // A success without a commit: the application may have written outside its transaction.
-            (_, 200..300) if is_transactional && *conclusive => Event::MarkUnknown(Cause::NotCommitted),
+            _ if is_transactional && *conclusive => Event::MarkUnknown(Cause::NotCommitted),
             // By default a 401 or 403. Deleting the record frees the key. A queued operation keeps
             // its record, because its client got only a 202 and must be able to poll.
             (Released, _) if claim.is_queued => Event::Fail,

@@ -13,7 +13,7 @@ use oncekey_core::sql::Schema;
 use super::error::{BoxError, Error};
 use super::transaction::{Expression, Transaction};
 use crate::engine::Attempt;
-use crate::response::{REQUEST_DIGEST, header_value};
+use crate::response::{ClaimsSuccess, REQUEST_DIGEST, header_value};
 
 /// Takes the claim, the status, the encoded head and the body.
 const COMPLETE: &str = "boolsend(CASE \
@@ -65,7 +65,7 @@ impl Claim {
     /// memory, and trailers are dropped. To respond without committing, roll the transaction back instead.
     ///
     /// The layer looks for the commit on a connection of its own. If there was none, for example because only a
-    /// savepoint was released, it logs an error, and the client gets 504 `outcome-unknown` instead of a success.
+    /// savepoint was released, it logs an error, and the client gets 504 `outcome-unknown` instead of a 2xx or 3xx.
     ///
     /// # Errors
     ///
@@ -100,7 +100,7 @@ impl Claim {
     where
         B: Body<Error: Into<BoxError>> + From<Bytes>,
     {
-        let (head, body) = response.into_parts();
+        let (mut head, body) = response.into_parts();
         let body = body.collect().await.map_err(|error| Error::InvalidResponse(error.into()))?.to_bytes();
         let (stored_head, stored_body) = self.encode(&head, &body)?;
         let params = [self.header.as_bytes(), head.status.as_str().as_bytes(), &stored_head, &stored_body];
@@ -109,6 +109,9 @@ impl Claim {
             complete.in_transaction(transaction).await?;
         } else {
             complete.after_writes(transaction).await?;
+        }
+        if head.status.is_redirection() {
+            head.extensions.insert(ClaimsSuccess);
         }
         Ok(Response::from_parts(head, body.into()))
     }

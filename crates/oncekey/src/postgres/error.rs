@@ -22,14 +22,14 @@ pub enum Error {
          or call `Claim::allow_empty` if the request needs no writes"
     )]
     NoWrites,
-    /// The response cannot be stored, for example because its body failed or is too large. The source says why.
-    #[error("cannot record the response")]
+    /// The response cannot be stored, for example because its body failed or is too large.
+    #[error("cannot record the response: {0}")]
     InvalidResponse(#[source] BoxError),
     /// A statement failed. The source is the database library's error, which `downcast_ref` returns.
     ///
     /// Its SQLSTATE is `55000` if the claim is no longer current, `22023` for an invalid argument, and `40001` if the
     /// transaction can be run again.
-    #[error("a database call failed")]
+    #[error("a database call failed: {0}")]
     Database(#[source] BoxError),
 }
 

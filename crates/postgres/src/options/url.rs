@@ -93,7 +93,7 @@ fn split(url: &str) -> Result<Vec<(&str, String)>, UrlError> {
         parameters.push(match pair.split_once('=') {
             Some(("ssl", "true")) => ("sslmode", "require".to_owned()),
             Some((name, value)) if is_name(name) => (name, percent_decode(name, value)?),
-            _ => return Err(invalid("parameters must have the form NAME=VALUE")),
+            _ => return Err(invalid("parameters must have the form NAME=VALUE, with a name that libpq knows")),
         });
     }
     Ok(parameters)

@@ -29,6 +29,13 @@ async fn create_order(State(pool): State<PgPool>, mut claim: Claim, item: String
     match item.as_str() {
         "rejected" => return Ok(StatusCode::CONFLICT.into_response()),
         "forgotten-commit" => return claim.complete(&mut transaction, StatusCode::CREATED.into_response()).await,
+        "forgotten-commit-303" => return claim.complete(&mut transaction, StatusCode::SEE_OTHER.into_response()).await,
+        "committed-303" => {
+            let response = claim.complete(&mut transaction, StatusCode::SEE_OTHER.into_response()).await?;
+            transaction.commit().await?;
+            return Ok(response);
+        }
+        "rolled-back-409" => return claim.complete(&mut transaction, StatusCode::CONFLICT.into_response()).await,
         "savepoint" => {
             let mut savepoint = transaction.begin().await?;
             let response = claim.complete(&mut savepoint, StatusCode::CREATED.into_response()).await?;
@@ -71,6 +78,9 @@ async fn rows_and_response_commit_together_or_not_at_all() {
         ("/orders", "allowed-no-writes", 201, true, 0),
         ("/orders", "rolled-back-savepoint", 201, true, 1),
         ("/orders", "forgotten-commit", 504, false, 0),
+        ("/orders", "forgotten-commit-303", 504, false, 0),
+        ("/orders", "committed-303", 303, true, 1),
+        ("/orders", "rolled-back-409", 409, true, 0),
         ("/orders", "savepoint", 504, false, 0),
         ("/orders", "rejected", 409, true, 0),
         ("/orders", "too-large", 500, false, 0),
