@@ -103,6 +103,12 @@ impl Engine {
         Ok(Self { node: Node::start(store.into(), clock, settings.bounded()).await? })
     }
 
+    /// Returns whether `request` belongs to an attempt of this engine at the operation `id`.
+    pub(crate) fn is_executing(&self, request: &http::request::Parts, id: OperationId) -> bool {
+        let attempt = request.extensions.get::<Attempt>();
+        attempt.is_some_and(|attempt| attempt.id == id && Arc::ptr_eq(&attempt.lease, &self.node.lease))
+    }
+
     /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.
     ///
     /// A duplicate returns within the policy's `duplicate_wait`, and the call that executes returns within

@@ -98,7 +98,7 @@ impl KeyedExchange {
         Ok(response)
     }
 
-    /// Returns the complete request, and its identity unless it turns out to have no key.
+    /// Returns the complete request, and its identity unless it turns out to need no claim.
     async fn read(
         &mut self,
         mut head: Box<request::Parts>,
@@ -137,7 +137,10 @@ impl KeyedExchange {
             Some(scope) => scope?,
             None => self.authenticate(&mut request.head).await?,
         };
-        Ok((request, Some(Identity::new(self.route.layer.namespace.clone(), scope, key))))
+        let identity = Identity::new(self.route.layer.namespace.clone(), scope, key);
+        // If this layer was applied twice, a second claim would wait for the first, which waits for this call.
+        let is_claimed = self.route.layer.engine.is_executing(&request.head, identity.id());
+        Ok((request, (!is_claimed).then_some(identity)))
     }
 
     /// Makes every response echo the key.

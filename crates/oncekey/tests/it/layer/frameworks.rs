@@ -14,8 +14,7 @@ use http_body_util::{BodyExt, Full};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
-use oncekey::Attempt;
-use oncekey::{Oncekey, RequestBody, ScopeExtractor};
+use oncekey::{Attempt, Oncekey, RequestBody, ScopeExtractor};
 use oncekey_store::MemoryStore;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tower::{ServiceBuilder, ServiceExt};
@@ -66,8 +65,9 @@ async fn wraps_axum_router_route_and_handler() {
         Router::new().route("/b", post(create_order)).route_layer(oncekey.layer()).layer(runs()),
         Router::new().route("/c", post(create_order).layer(oncekey.layer()).get(|| async { "c" })).layer(runs()),
         Router::new().route("/d", post(create_order)).layer(ServiceBuilder::new().layer(oncekey.layer())).layer(runs()),
+        Router::new().route("/twice", post(create_order).layer(oncekey.layer())).layer(oncekey.layer()).layer(runs()),
     ];
-    for (app, path) in apps.iter().zip(["/a", "/b", "/c", "/d"]) {
+    for (app, path) in apps.iter().zip(["/a", "/b", "/c", "/d", "/twice"]) {
         let Reply { status, replayed, body } = send(app, order(path, Some(path.trim_matches('/')))).await;
         assert_eq!((status, replayed), (201, false));
         assert!(body.starts_with("run 1, attempt 1 of "), "{body}");
