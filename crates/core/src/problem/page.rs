@@ -11,7 +11,9 @@ pub const PAGE_MEDIA_TYPE: &str = "text/html; charset=utf-8";
 
 /// Returns whether a browser will show the response to this request as a page.
 pub fn is_navigation(request_headers: &HeaderMap) -> bool {
-    request_headers.get("sec-fetch-mode").is_some_and(|mode| mode == "navigate")
+    // A name given as a string would be parsed again for every request.
+    static SEC_FETCH_MODE: http::HeaderName = http::HeaderName::from_static("sec-fetch-mode");
+    request_headers.get(&SEC_FETCH_MODE).is_some_and(|mode| mode == "navigate")
 }
 
 /// Reloading sends the same key again, whereas a new form has a new one.
