@@ -11,7 +11,7 @@ from fastapi_orders import Account, NewOrder, create_app, created, identify, rep
 from orders import POOL_SIZE
 
 INSERT = "INSERT INTO orders (account_id, items, amount, currency) VALUES ($1, $2, $3, $4) RETURNING id"
-CLAIM, RECORD, FIND = orders.own_statements("$1", "$2", "$3", "$3", "$4", "$5")
+CLAIM, RECORD, FIND = orders.handwritten_statements("$1", "$2", "$3", "$3", "$4", "$5")
 
 
 async def open_state(stack):
@@ -38,7 +38,7 @@ async def commit_order(order: NewOrder, account_id: Account, db: Db) -> Response
         return await create_order(order, account_id, db)
 
 
-async def own_transactional(order: NewOrder, account_id: Account, db: Db, request: Request) -> Response:
+async def handwritten_transactional(order: NewOrder, account_id: Account, db: Db, request: Request) -> Response:
     key, request_hash = await identify(request)
     async with db.transaction():
         if not await db.fetchval(CLAIM, account_id, key, request_hash):
@@ -48,7 +48,7 @@ async def own_transactional(order: NewOrder, account_id: Account, db: Db, reques
         return response
 
 
-async def own_at_most_once(order: NewOrder, account_id: Account, db: Db, request: Request) -> Response:
+async def handwritten_at_most_once(order: NewOrder, account_id: Account, db: Db, request: Request) -> Response:
     key, request_hash = await identify(request)
     if not await db.fetchval(CLAIM, account_id, key, request_hash):
         return replay(request_hash, await db.fetchrow(FIND, account_id, key))
@@ -60,7 +60,7 @@ async def own_at_most_once(order: NewOrder, account_id: Account, db: Db, request
 endpoints = {
     "none": commit_order,
     "transactional": create_order,
-    "own-transactional": own_transactional,
-    "own-at-most-once": own_at_most_once,
+    "handwritten-transactional": handwritten_transactional,
+    "handwritten-at-most-once": handwritten_at_most_once,
 }
 app = create_app(orders.DATABASE_URL, get_connection, endpoints, open_state)

@@ -13,7 +13,9 @@ from psycopg.conninfo import conninfo_to_dict
 import orders
 from oncekey.django import idempotent
 
-CLAIM, RECORD, FIND = orders.own_statements("%(account)s", "%(key)s", "%(hash)s", "201", "%(location)s", "%(body)s")
+CLAIM, RECORD, FIND = orders.handwritten_statements(
+    "%(account)s", "%(key)s", "%(hash)s", "201", "%(location)s", "%(body)s"
+)
 
 orders.create_tables()
 options = conninfo_to_dict(orders.DATABASE_URL)
@@ -64,7 +66,7 @@ def create_order(request):
     )
 
 
-def with_own_keys(view):
+def with_handwritten_keys(view):
     def protected(request):
         request_hash = hashlib.sha256(request.body).digest()
         identity = {"account": current_account(request), "key": request.headers["Idempotency-Key"]}
@@ -88,7 +90,7 @@ views = {
     "none": commit_order,
     "transactional": idempotent(scope=current_account, transactional=True)(create_order),
     "at-most-once": idempotent(scope=current_account)(commit_order),
-    "own-transactional": transaction.atomic(with_own_keys(create_order)),
-    "own-at-most-once": with_own_keys(commit_order),
+    "handwritten-transactional": transaction.atomic(with_handwritten_keys(create_order)),
+    "handwritten-at-most-once": with_handwritten_keys(commit_order),
 }
 urlpatterns = [path("orders", views[orders.KEYS]), path("pid", lambda request: HttpResponse(orders.prepare_count()))]

@@ -4,7 +4,7 @@ Each one connects to `DATABASE_URL`. `KEYS` selects what protects its orders:
 
 - `none`;
 - `transactional` or `at-most-once`, the modes of oncekey;
-- `own-transactional` or `own-at-most-once`, the handwritten table `own_keys` with the same guarantee;
+- `handwritten-transactional` or `handwritten-at-most-once`, a table of keys with the same guarantee;
 - for FastAPI, also `fastapi-idempotency` or `idemgate`.
 
 None of them sweeps, because no record expires during a run.
@@ -26,11 +26,11 @@ TABLES = """
         id BIGSERIAL PRIMARY KEY, account_id TEXT NOT NULL, items JSONB NOT NULL, amount BIGINT NOT NULL,
         currency TEXT NOT NULL
     );
-    CREATE TABLE IF NOT EXISTS own_keys (
+    CREATE TABLE IF NOT EXISTS handwritten_keys (
         account_id TEXT, key TEXT, request_hash BYTEA NOT NULL, status INTEGER, location TEXT, body BYTEA,
         expires_at TIMESTAMPTZ NOT NULL DEFAULT now() + '48 hours', PRIMARY KEY (account_id, key)
     );
-    CREATE INDEX IF NOT EXISTS own_keys_expiry ON own_keys (expires_at)
+    CREATE INDEX IF NOT EXISTS handwritten_keys_expiry ON handwritten_keys (expires_at)
 """
 
 
@@ -51,12 +51,12 @@ def create_tables():
         oncekey.install_schema(connection)
 
 
-def own_statements(account, key, request_hash, status, location, body):
-    """Returns the statements that claim a key in `own_keys`, record its response and find it, given placeholders."""
+def handwritten_statements(account, key, request_hash, status, location, body):
+    """Returns the statements that claim a key, record its response and find it, given placeholders."""
     is_record = f"account_id = {account} AND key = {key}"
     return (
-        f"INSERT INTO own_keys (account_id, key, request_hash) VALUES ({account}, {key}, {request_hash}) "
+        f"INSERT INTO handwritten_keys (account_id, key, request_hash) VALUES ({account}, {key}, {request_hash}) "
         "ON CONFLICT DO NOTHING RETURNING true",
-        f"UPDATE own_keys SET status = {status}, location = {location}, body = {body} WHERE {is_record}",
-        f"SELECT request_hash, status, location, body FROM own_keys WHERE {is_record}",
+        f"UPDATE handwritten_keys SET status = {status}, location = {location}, body = {body} WHERE {is_record}",
+        f"SELECT request_hash, status, location, body FROM handwritten_keys WHERE {is_record}",
     )

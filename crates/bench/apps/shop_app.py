@@ -18,7 +18,9 @@ from psycopg.conninfo import conninfo_to_dict
 import orders
 from oncekey.django import idempotent
 
-CLAIM, RECORD, FIND = orders.own_statements("%(account)s", "%(key)s", "%(hash)s", "201", "%(location)s", "%(body)s")
+CLAIM, RECORD, FIND = orders.handwritten_statements(
+    "%(account)s", "%(key)s", "%(hash)s", "201", "%(location)s", "%(body)s"
+)
 
 TABLES = """
     CREATE TABLE shop_account (id BIGSERIAL PRIMARY KEY, token TEXT NOT NULL UNIQUE, is_active BOOLEAN NOT NULL);
@@ -146,7 +148,7 @@ def create_order(request):
     return Response(data, 201, headers={"Location": f"/orders/{order.pk}"})
 
 
-def with_own_keys(view):
+def with_handwritten_keys(view):
     def protected(request):
         request_hash = hashlib.sha256(request.body).digest()
         identity = {"account": current_account(request), "key": request.headers["Idempotency-Key"]}
@@ -171,8 +173,8 @@ protected_view = {
     "none": commit_order,
     "transactional": idempotent(scope=current_account, transactional=True)(create_order),
     "at-most-once": idempotent(scope=current_account)(commit_order),
-    "own-transactional": transaction.atomic(with_own_keys(create_order)),
-    "own-at-most-once": with_own_keys(commit_order),
+    "handwritten-transactional": transaction.atomic(with_handwritten_keys(create_order)),
+    "handwritten-at-most-once": with_handwritten_keys(commit_order),
 }[orders.KEYS]
 
 
@@ -183,4 +185,4 @@ def orders_view(request):
     return protected_view(request)
 
 
-urlpatterns = [path("orders", orders_view), path("pid", lambda request: HttpResponse(os.getpid()))]
+urlpatterns = [path("orders", orders_view), path("pid", lambda request: HttpResponse(orders.prepare_count()))]

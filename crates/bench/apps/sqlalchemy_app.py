@@ -12,7 +12,7 @@ import orders
 from fastapi_orders import Account, NewOrder, create_app, created, identify, replay
 from orders import POOL_SIZE
 
-CLAIM, RECORD, FIND = map(text, orders.own_statements(":account", ":key", ":hash", "201", ":location", ":body"))
+CLAIM, RECORD, FIND = map(text, orders.handwritten_statements(":account", ":key", ":hash", "201", ":location", ":body"))
 
 engine = create_async_engine(
     orders.DATABASE_URL.replace("postgres:", "postgresql+asyncpg:", 1), pool_size=POOL_SIZE, max_overflow=0
@@ -60,12 +60,12 @@ async def commit_order(order: NewOrder, account_id: Account, db: Db) -> Response
     return response
 
 
-async def with_own_keys(order: NewOrder, account_id: Account, db: Db, request: Request) -> Response:
+async def with_handwritten_keys(order: NewOrder, account_id: Account, db: Db, request: Request) -> Response:
     key, request_hash = await identify(request)
     identity = {"account": account_id, "key": key}
     if not await db.scalar(CLAIM, {**identity, "hash": request_hash}):
         return replay(request_hash, (await db.execute(FIND, identity)).one())
-    if orders.KEYS == "own-at-most-once":
+    if orders.KEYS == "handwritten-at-most-once":
         await db.commit()
         response = await commit_order(order, account_id, db)
     else:
@@ -78,7 +78,7 @@ async def with_own_keys(order: NewOrder, account_id: Account, db: Db, request: R
 endpoints = {
     "none": commit_order,
     "transactional": create_order,
-    "own-transactional": with_own_keys,
-    "own-at-most-once": with_own_keys,
+    "handwritten-transactional": with_handwritten_keys,
+    "handwritten-at-most-once": with_handwritten_keys,
 }
 app = create_app(engine, get_session, endpoints, open_state)

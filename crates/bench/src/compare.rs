@@ -6,11 +6,9 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep_until};
-
 use crate::Result;
 use crate::database::Database;
-use crate::load::{CACHE_EXPIRY, Clients, Keys, Load};
+use crate::load::{Clients, Keys, Load};
 use crate::server::Server;
 
 #[derive(Clone, Copy, Debug)]
@@ -21,87 +19,49 @@ pub(crate) struct Config {
     pub(crate) duration: Duration,
     /// How long a target receives requests before each trial.
     pub(crate) warm_up: Duration,
-    /// How many recorded keys are replayed once each.
-    pub(crate) cold_keys: u64,
 }
 
 /// The configuration for real measurements.
-pub(crate) const FULL: Config = Config {
-    rounds: 5,
-    clients: 128,
-    duration: Duration::from_secs(2),
-    warm_up: Duration::from_millis(200),
-    cold_keys: 30_000,
-};
+pub(crate) const FULL: Config =
+    Config { rounds: 5, clients: 128, duration: Duration::from_secs(2), warm_up: Duration::from_millis(200) };
 
 /// The configuration for a smoke test.
-pub(crate) const QUICK: Config = Config {
-    rounds: 1,
-    duration: Duration::from_millis(400),
-    warm_up: Duration::from_millis(100),
-    cold_keys: 2000,
-    ..FULL
-};
+pub(crate) const QUICK: Config =
+    Config { rounds: 1, duration: Duration::from_millis(400), warm_up: Duration::from_millis(100), ..FULL };
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Workload {
-    NoKey,
-    FirstExecution,
-    /// First executions in an open loop, at this many requests per second.
+    /// Each client sends its next request as soon as it has a response.
+    FullLoad,
+    /// An open loop, at this many requests per second.
     AtRate(f64),
-    /// Repeats a few keys, which the gateway serves from its replay cache.
-    HotReplay,
-    /// Replays each preloaded key once, so the gateway must read every record from the store.
-    ColdReplay,
-}
-
-/// Creates the records that the replay workloads use.
-pub(crate) async fn preload(gateway: &Server, config: &Config) -> Result {
-    Load::execute(Keys::HOT, Keys::HOT_COUNT).send(gateway.address, config.clients).await?;
-    Load::execute(Keys::COLD, config.cold_keys).send(gateway.address, config.clients).await?;
-    Ok(())
 }
 
 impl Config {
-    /// Runs one trial.
-    pub(crate) async fn measure(self, server: &Server, workload: Workload) -> Result<Sample> {
-        self.measure_with_database(server, &Database::Memory, workload).await
-    }
-
-    /// Runs one trial and also measures the CPU time of the database server.
-    pub(crate) async fn measure_with_database(
-        self,
-        server: &Server,
-        database: &Database,
-        workload: Workload,
-    ) -> Result<Sample> {
+    /// Runs one trial, in which every request has a new key.
+    pub(crate) async fn measure(self, server: &Server, database: &Database, workload: Workload) -> Result<Sample> {
         let mut clients = Clients::connect(server.address, self.clients).await?;
-        // Warming up with the cold keys would put them in the replay cache.
-        let warm_up = if matches!(workload, Workload::ColdReplay) { Workload::HotReplay } else { workload };
-        let warm_up = clients.send(self.load(warm_up, self.warm_up)).await?;
+        let warm_up = clients.send(workload.load(self.warm_up)).await?;
 
         let (cpu_before, database_cpu_before) = (server.process.cpu_time()?, database.cpu_time()?);
-        let measured = clients.send(self.load(workload, self.duration)).await?;
+        let measured = clients.send(workload.load(self.duration)).await?;
         Ok(Sample {
             per_second: measured.per_second(),
             p50: measured.latency_micros(0.5),
-            p99: measured.latency_micros(0.99),
             cpu: measured.micros_per_request(server.process.cpu_time()?.saturating_sub(cpu_before)),
             database_cpu: measured.micros_per_request(database.cpu_time()?.saturating_sub(database_cpu_before)),
             requests: warm_up.requests + measured.requests,
         })
     }
+}
 
-    fn load(self, workload: Workload, max_duration: Duration) -> Load {
-        let first_executions = Load::execute(Keys::fresh(), u64::MAX);
-        let load = match workload {
-            Workload::NoKey => Load { keys: None, ..first_executions },
-            Workload::FirstExecution => first_executions,
-            Workload::AtRate(rate) => Load { rate: Some(rate), ..first_executions },
-            Workload::HotReplay => Load::replay(Keys::HOT, u64::MAX),
-            Workload::ColdReplay => Load::replay(Keys::COLD, self.cold_keys),
+impl Workload {
+    fn load(self, max_duration: Duration) -> Load {
+        let rate = match self {
+            Self::FullLoad => None,
+            Self::AtRate(rate) => Some(rate),
         };
-        Load { max_duration, ..load }
+        Load { max_duration, rate, ..Load::execute(Keys::fresh(), u64::MAX) }
     }
 }
 
@@ -110,7 +70,6 @@ impl Config {
 pub(crate) struct Sample {
     pub(crate) per_second: f64,
     pub(crate) p50: f64,
-    pub(crate) p99: f64,
     /// The CPU time per request of the process that receives the requests.
     pub(crate) cpu: f64,
     /// The CPU time per request of the database server, or zero if there is none.
@@ -130,7 +89,6 @@ impl Series {
         Sample {
             per_second: median_of(|sample| sample.per_second),
             p50: median_of(|sample| sample.p50),
-            p99: median_of(|sample| sample.p99),
             cpu: median_of(|sample| sample.cpu),
             database_cpu: median_of(|sample| sample.database_cpu),
             requests: self.0.iter().map(|sample| sample.requests).sum(),
@@ -139,18 +97,12 @@ impl Series {
 
     /// Subtracts a field of `baseline` from this target's, round by round, and returns the median.
     pub(crate) fn median_difference(&self, baseline: &Self, field: fn(&Sample) -> f64) -> f64 {
-        Spread::of(self.0.iter().zip(&baseline.0).map(|(own, other)| field(own) - field(other))).median
+        Spread::of(self.0.iter().zip(&baseline.0).map(|(this, other)| field(this) - field(other))).median
     }
 
     /// Divides this target's throughput by that of `baseline`, round by round.
     pub(crate) fn throughput_ratios(&self, baseline: &Self) -> Spread {
-        Spread::of(self.0.iter().zip(&baseline.0).map(|(own, other)| own.per_second / other.per_second))
-    }
-
-    /// Divides the CPU time of this target and its database by that of `baseline`, round by round.
-    pub(crate) fn cpu_ratios(&self, baseline: &Self) -> Spread {
-        let total = |sample: &Sample| sample.cpu + sample.database_cpu;
-        Spread::of(self.0.iter().zip(&baseline.0).map(|(own, other)| total(own) / total(other)))
+        Spread::of(self.0.iter().zip(&baseline.0).map(|(this, other)| this.per_second / other.per_second))
     }
 }
 
@@ -159,7 +111,7 @@ impl Series {
 pub(crate) struct Spread {
     min: f64,
     /// The upper median, if the number of rounds is even.
-    pub(crate) median: f64,
+    median: f64,
     max: f64,
 }
 
@@ -181,7 +133,7 @@ impl Display for Spread {
 pub(crate) struct Comparison<N = &'static str> {
     config: Config,
     /// In the order of the targets.
-    pub(crate) series: Vec<(N, Series)>,
+    series: Vec<(N, Series)>,
 }
 
 impl<N: Copy + Display + PartialEq> Comparison<N> {
@@ -192,19 +144,14 @@ impl<N: Copy + Display + PartialEq> Comparison<N> {
         measure: impl AsyncFn(Config, &T) -> Result<Sample>,
     ) -> Result<Self> {
         let mut series: Vec<_> = targets.iter().map(|(name, _)| (*name, Series::default())).collect();
-        // A trial must not find records that the target's previous trial left in the replay cache.
-        let mut cache_expires_at = vec![Instant::now(); targets.len()];
         for round in 0..config.rounds {
             // Rotate the starting target to reduce ordering effects.
             for (index, (name, target)) in targets.iter().enumerate().cycle().skip(round).take(targets.len()) {
-                sleep_until(cache_expires_at[index]).await;
                 let sample = measure(config, target).await.map_err(|error| format!("{name}: {error}"))?;
-                cache_expires_at[index] = Instant::now() + CACHE_EXPIRY;
-                let Sample { per_second, p99, cpu, database_cpu, .. } = sample;
+                let Sample { per_second, cpu, database_cpu, .. } = sample;
                 eprintln!(
-                    "round {}: {name}: {per_second:.0} requests/s, p99 {:.1} ms, CPU {cpu:.0} + {database_cpu:.0} µs",
-                    round + 1,
-                    p99 / 1e3
+                    "round {}: {name}: {per_second:.0} requests/s, CPU {cpu:.0} + {database_cpu:.0} µs",
+                    round + 1
                 );
                 let (_, Series(samples)) = &mut series[index];
                 samples.push(sample);
@@ -213,13 +160,9 @@ impl<N: Copy + Display + PartialEq> Comparison<N> {
         Ok(Self { config, series })
     }
 
-    /// Returns the results of a target, if it was measured.
-    pub(crate) fn find(&self, name: N) -> Option<&Series> {
-        self.series.iter().find(|(other, _)| *other == name).map(|(_, series)| series)
-    }
-
     pub(crate) fn get(&self, name: N) -> &Series {
-        self.find(name).expect("the target was measured")
+        let (_, series) = self.series.iter().find(|(other, _)| *other == name).expect("the target was measured");
+        series
     }
 
     /// Describes the method of measurement.

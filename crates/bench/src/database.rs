@@ -13,8 +13,7 @@ use crate::{Result, workspace};
 pub(crate) const POSTGRES_SETTINGS: &str =
     "fsync = on\nsynchronous_commit = on\nshared_buffers = 256MB\nmax_wal_size = 2GB\n";
 
-/// Rewrites of the append-only file are disabled. They would run during the trials of other targets,
-/// and the file's size would no longer show how much was written.
+/// Rewrites of the append-only file are disabled, because they would run during the trials of other targets.
 const REDIS_SETTINGS: &str = "appendonly yes\nappendfsync everysec\nauto-aof-rewrite-percentage 0\n";
 
 /// Each target has its own PostgreSQL server, so it can use the default database.
@@ -30,7 +29,6 @@ pub(crate) enum Store {
 
 impl Store {
     pub(crate) const ALL: [Self; 4] = [Self::Memory, Self::Sqlite, Self::Postgres, Self::Redis];
-    pub(crate) const PERSISTENT: [Self; 3] = [Self::Sqlite, Self::Postgres, Self::Redis];
 }
 
 impl fmt::Display for Store {
@@ -57,7 +55,7 @@ pub(crate) enum Database {
 pub(crate) struct Usage {
     /// The size of the whole database, including indexes and free space. For Redis, this is memory.
     pub(crate) size: f64,
-    /// The amount written to PostgreSQL's write-ahead log or Redis's append-only file.
+    /// The amount written to PostgreSQL's write-ahead log.
     pub(crate) log: f64,
 }
 
@@ -88,6 +86,10 @@ impl Database {
             Self::Postgres(server) => server.url(POSTGRES_DATABASE),
             Self::Redis(server) => server.url(),
         }
+    }
+
+    pub(crate) fn postgres(&self) -> Result<&PostgresServer> {
+        if let Self::Postgres(server) = self { Ok(server) } else { Err("the store must be PostgreSQL".into()) }
     }
 
     /// Returns the server's address, or `None` for an embedded store.
@@ -124,14 +126,14 @@ impl Database {
                 Ok(Usage { size: size as f64, log: log as f64 })
             }
             Self::Redis(server) => {
-                let info = server.command(&["INFO", "memory", "persistence"])?;
+                let info = server.command(&["INFO", "memory"])?;
                 let field = |name: &str| -> Result<f64> {
                     let value = info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
                     Ok(value.ok_or_else(|| format!("Redis does not report {name}"))?.parse()?)
                 };
                 // The buffers of clients and of the append-only file do not hold records.
                 let size = field("used_memory")? - field("mem_clients_normal")? - field("mem_aof_buffer")?;
-                Ok(Usage { size, log: field("aof_current_size")? })
+                Ok(Usage { size, log: f64::NAN })
             }
         }
     }

@@ -20,9 +20,6 @@ use tokio::time::{Instant, timeout};
 use crate::Result;
 use crate::upstream::ORDER;
 
-/// Slightly longer than `replay_cache_ttl`, the lifetime of an entry in the gateway's replay cache.
-pub(crate) const CACHE_EXPIRY: Duration = Duration::from_millis(1200);
-
 /// A target fails if it completes no request for this long.
 const STALL_TIMEOUT: Duration = Duration::from_mins(1);
 
@@ -33,8 +30,8 @@ const REQUEST_HEAD: &str =
     "POST /orders HTTP/1.1\r\nhost: bench\r\ncontent-type: application/json\r\nx-account-id: acc-1\r\n";
 const REQUEST_BODY: &str = r#"{"items":[{"sku":"SKU-1","qty":2}],"amount":1200,"currency":"EUR"}"#;
 
-/// The end of a Python application's response, which starts with the order ID.
-const PYTHON_RESPONSE_SUFFIX: &[u8] = br#""qty":2}],"amount":1200,"currency":"EUR","status":"created"}"#;
+/// The end of an application's response, which starts with the order ID.
+const APPLICATION_RESPONSE_SUFFIX: &[u8] = br#""qty":2}],"amount":1200,"currency":"EUR","status":"created"}"#;
 
 /// A reproducible sequence of idempotency keys that look like random UUIDs.
 #[derive(Clone, Copy, Debug)]
@@ -49,13 +46,11 @@ impl Keys {
     /// A few keys that recur so often that the gateway replays them from memory.
     pub(crate) const HOT: Self = Self { id: 0, period: Self::HOT_COUNT };
     pub(crate) const HOT_COUNT: u64 = 64;
-    /// Keys that are recorded in advance and then read from the store.
-    pub(crate) const COLD: Self = Self { id: 1, period: u64::MAX };
 
     /// Returns keys that no earlier request has used.
     pub(crate) fn fresh() -> Self {
-        // The IDs 0 and 1 belong to `HOT` and `COLD`.
-        static NEXT_ID: AtomicU64 = AtomicU64::new(2);
+        // The ID 0 belongs to `HOT`.
+        static NEXT_ID: AtomicU64 = AtomicU64::new(1);
         Self { id: NEXT_ID.fetch_add(1, Ordering::Relaxed), period: u64::MAX }
     }
 
@@ -240,7 +235,7 @@ fn check_response(bytes: &[u8], expect_replay: bool) -> Result<bool> {
     if body.len() < body_length {
         return Ok(false);
     }
-    let is_known_body = body == ORDER.as_bytes() || body.ends_with(PYTHON_RESPONSE_SUFFIX);
+    let is_known_body = body == ORDER.as_bytes() || body.ends_with(APPLICATION_RESPONSE_SUFFIX);
     let is_replay = header("idempotent-replayed").is_some();
     if response.code == Some(201) && is_known_body && is_replay == expect_replay {
         Ok(true)
@@ -278,7 +273,7 @@ mod tests {
     #[test]
     fn open_loop_schedule_ignores_how_late_the_client_is() {
         let second = Duration::from_secs(1);
-        let load = Load { rate: Some(100.0), max_duration: second, ..Load::execute(Keys::COLD, u64::MAX) };
+        let load = Load { rate: Some(100.0), max_duration: second, ..Load::execute(Keys::HOT, u64::MAX) };
         assert_eq!(load.due(50, 10 * second), Some(second / 2));
         assert_eq!(load.due(100, Duration::ZERO), None);
     }

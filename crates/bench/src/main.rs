@@ -1,17 +1,19 @@
-//! `cargo xtask bench`: measures oncekey against baselines. `docs/benchmarks.md` describes the method.
+//! `cargo xtask bench`: measures oncekey against simpler alternatives. `docs/benchmarks.md` describes the method.
 //!
 //! This program generates the load. It also starts copies of itself as the upstream and as the
-//! baseline proxy, which is called the floor.
+//! baseline, a minimal proxy.
 
 #![allow(clippy::print_stdout, reason = "results are printed to stdout")]
 #![allow(clippy::cast_precision_loss, reason = "counts, sizes and microseconds are far below 2^52")]
 
+mod baseline;
 mod callgrind;
 mod compare;
 mod database;
-mod floor;
 mod format;
 mod load;
+mod protection;
+mod python;
 mod report;
 mod scenarios;
 mod server;
@@ -21,7 +23,7 @@ mod upstream;
 mod workspace;
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -30,9 +32,8 @@ use tokio::runtime::Builder;
 
 use self::compare::Config;
 use self::report::Report;
-use self::target::Programs;
 
-/// The floor uses the same allocator as the gateway.
+/// The baseline uses the same allocator as the gateway.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -48,14 +49,11 @@ struct Arguments {
     #[command(subcommand)]
     command: Option<Command>,
     /// The scenarios to run.
-    #[arg(default_values = ["instructions", "latency", "floor", "replay", "memory", "python"])]
+    #[arg(default_values = ["instructions", "latency", "baseline", "layer", "memory"])]
     scenarios: Vec<Scenario>,
     /// Measure this gateway binary instead of building one.
     #[arg(long, value_name = "PATH")]
     gateway: Option<PathBuf>,
-    /// Also measure this gateway binary in `floor` and `replay`, to check for regressions.
-    #[arg(long, value_name = "PATH")]
-    baseline: Option<PathBuf>,
     /// How many times each target is measured.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
     rounds: u16,
@@ -69,21 +67,19 @@ struct Arguments {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum Scenario {
-    /// Instructions and allocations per request, compared with the floor. Fails on a regression.
+    /// Instructions and allocations per request, compared with the baseline. Fails on a regression.
     Instructions,
-    /// Throughput, CPU and storage of first executions, compared with the floor.
-    Floor,
-    /// Replays and requests without a key, compared with a plain proxy.
-    Replay,
-    /// The latency, CPU and storage that the gateway and the Python package add at an ordinary load.
+    /// Throughput, CPU and storage of first executions, compared with the baseline.
+    Baseline,
+    /// Throughput, CPU and memory of the tower layer, compared with a handwritten table in axum and sqlx.
+    Layer,
+    /// The latency, CPU and storage that the gateway and the Python package add at a moderate load.
     Latency,
     /// Memory use when idle and with 10,000 concurrent clients.
     Memory,
-    /// The throughput of the Python package, compared with a handwritten table and other libraries.
-    Python,
-    /// The round trips and the instructions of Python and PostgreSQL for the same applications.
+    /// Instructions of Python and PostgreSQL for a minimal handler, compared with a handwritten table and other libraries.
     PythonInstructions,
-    /// The CPU time that the Python package adds to a realistic application, on persistent and new connections.
+    /// The same for a realistic Django application, on persistent and new connections.
     PythonRealistic,
     /// Size and WAL in PostgreSQL with a million records.
     Storage,
@@ -94,9 +90,9 @@ enum Scenario {
 /// Servers that a scenario starts as child processes, and a step of `cargo xtask dist`.
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run the floor. Without a store, it is a plain proxy.
+    /// Run the baseline. Without a store, it is a plain proxy.
     #[command(hide = true)]
-    ServeFloor { upstream: SocketAddr, store: Option<String> },
+    ServeBaseline { upstream: SocketAddr, store: Option<String> },
     #[command(hide = true)]
     ServeUpstream,
     /// Run the training workload against an instrumented gateway.
@@ -114,8 +110,8 @@ fn main() -> ExitCode {
 
 fn run(arguments: &Arguments) -> Result {
     match &arguments.command {
-        Some(Command::ServeFloor { upstream, store }) => {
-            block_on(Builder::new_multi_thread(), floor::run(*upstream, store.as_deref()))
+        Some(Command::ServeBaseline { upstream, store }) => {
+            block_on(Builder::new_multi_thread(), baseline::run(*upstream, store.as_deref()))
         }
         Some(Command::ServeUpstream) => block_on(Builder::new_multi_thread(), upstream::run()),
         Some(Command::Train { gateway }) => block_on(Builder::new_current_thread(), train::run(gateway)),
@@ -128,7 +124,6 @@ fn run_scenarios(arguments: &Arguments) -> Result {
         return Err("a debug build gives misleading results; run `cargo xtask bench` or pass --quick".into());
     }
     let gateway = arguments.gateway.clone().unwrap_or(std::env::current_exe()?.with_file_name("oncekey"));
-    let programs = Programs { gateway, baseline: arguments.baseline.clone() };
     let mut has_failed = false;
     for &scenario in &arguments.scenarios {
         // The load generator uses one thread, so that it takes little CPU time from the targets.
@@ -137,7 +132,7 @@ fn run_scenarios(arguments: &Arguments) -> Result {
             Scenario::Memory => Builder::new_multi_thread(),
             _ => Builder::new_current_thread(),
         };
-        let result = block_on(runtime, measure(scenario, &programs, arguments));
+        let result = block_on(runtime, measure(scenario, &gateway, arguments));
         if let Err(error) = result.and_then(|report| report.save(arguments.quick)) {
             eprintln!("error: {scenario:?}: {error}");
             has_failed = true;
@@ -146,21 +141,20 @@ fn run_scenarios(arguments: &Arguments) -> Result {
     if has_failed { Err("at least one scenario failed".into()) } else { Ok(()) }
 }
 
-async fn measure(scenario: Scenario, programs: &Programs, arguments: &Arguments) -> Result<Report> {
+async fn measure(scenario: Scenario, gateway: &Path, arguments: &Arguments) -> Result<Report> {
     let Arguments { quick, rounds, minutes, .. } = *arguments;
     let config = if quick { compare::QUICK } else { Config { rounds: rounds.into(), ..compare::FULL } };
     match scenario {
-        Scenario::Instructions => scenarios::instructions::run(&programs.gateway, quick).await,
-        Scenario::Floor => scenarios::throughput::floor(programs, config).await,
-        Scenario::Replay => scenarios::replay::run(programs, config).await,
-        Scenario::Latency => scenarios::latency::run(&programs.gateway, config).await,
-        Scenario::Memory => scenarios::memory::run(&programs.gateway, quick).await,
-        Scenario::Python => scenarios::python::run(config).await,
-        Scenario::PythonInstructions => scenarios::python_instructions::run(quick).await,
-        Scenario::PythonRealistic => scenarios::python_realistic::run(config).await,
-        Scenario::Storage => scenarios::storage::run(&programs.gateway, quick).await,
-        Scenario::Soak if quick => scenarios::soak::run(&programs.gateway, Duration::from_secs(15)).await,
-        Scenario::Soak => scenarios::soak::run(&programs.gateway, Duration::from_mins(minutes.into())).await,
+        Scenario::Instructions => scenarios::instructions::run(gateway, quick).await,
+        Scenario::Baseline => scenarios::throughput::run(gateway, config).await,
+        Scenario::Layer => scenarios::layer::run(config).await,
+        Scenario::Latency => scenarios::latency::run(gateway, config).await,
+        Scenario::Memory => scenarios::memory::run(gateway, quick).await,
+        Scenario::PythonInstructions => scenarios::python_instructions::minimal(quick).await,
+        Scenario::PythonRealistic => scenarios::python_instructions::realistic(quick).await,
+        Scenario::Storage => scenarios::storage::run(gateway, quick).await,
+        Scenario::Soak if quick => scenarios::soak::run(gateway, Duration::from_secs(15)).await,
+        Scenario::Soak => scenarios::soak::run(gateway, Duration::from_mins(minutes.into())).await,
     }
 }
 

@@ -2,11 +2,9 @@
 
 pub(crate) mod instructions;
 pub(crate) mod latency;
+pub(crate) mod layer;
 pub(crate) mod memory;
-pub(crate) mod python;
 pub(crate) mod python_instructions;
-pub(crate) mod python_realistic;
-pub(crate) mod replay;
 pub(crate) mod soak;
 pub(crate) mod storage;
 pub(crate) mod throughput;

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 
-use oncekey_testkit::{Process, free_address};
+use oncekey_testkit::{Client, Process, free_address};
 
 use crate::Result;
 use crate::upstream::READY;
@@ -29,10 +29,10 @@ impl Server {
         Self::start(Command::new(std::env::current_exe()?).arg("serve-upstream")).await
     }
 
-    /// Starts the floor, the minimal gateway in `floor.rs`. Without a store, it is a plain proxy.
-    pub(crate) async fn floor(upstream: SocketAddr, store: Option<&str>) -> Result<Self> {
+    /// Starts the baseline, the minimal gateway in `baseline.rs`.
+    pub(crate) async fn baseline(upstream: SocketAddr, store: &str) -> Result<Self> {
         let mut command = Command::new(std::env::current_exe()?);
-        Self::start(command.args(["serve-floor", &upstream.to_string()]).args(store)).await
+        Self::start(command.args(["serve-baseline", &upstream.to_string(), store])).await
     }
 
     /// Starts the gateway with default settings, except for those in `env`.
@@ -57,5 +57,16 @@ impl Server {
         let mut process = started.map_err(|error| format!("cannot start {}: {error}", program.display()))?;
         process.wait_until_ready(admin, "/readyz").await?;
         Ok(Self { process, address })
+    }
+
+    /// Sends an application the same order twice, and checks whether the second response is that of the first.
+    pub(crate) async fn check_retry(&self, is_replayed: bool) -> Result {
+        let client = Client::new(self.address);
+        let send = || client.post("/orders", "acc-1", "check", r#"{"items":[],"amount":1,"currency":"EUR"}"#);
+        let (first, retry) = (send().await?, send().await?);
+        if retry.status != 201 || (first.body == retry.body) != is_replayed {
+            return Err(format!("it answered {first:?}, then {retry:?}").into());
+        }
+        Ok(())
     }
 }

@@ -1,5 +1,5 @@
 //! The upstream, which sends the same response to every request, and the HTTP server that it shares
-//! with the minimal gateway in `floor.rs`.
+//! with the minimal gateway in `baseline.rs`.
 
 use std::net::Ipv4Addr;
 

@@ -20,6 +20,7 @@ fn is_allowed(from: &str, to: &str) -> bool {
         "oncekey-python" => to == "oncekey-core",
         "oncekey-testkit" | "oncekey-fuzz" => ["oncekey-core", "oncekey-store"].contains(&to),
         "oncekey-bench" => to == "oncekey-testkit",
+        "oncekey-bench-axum" => to == "oncekey",
         _ if from.starts_with("example-") => to == "oncekey",
         _ => layer(from).zip(layer(to)).is_some_and(|(from, to)| from > to),
     }

@@ -27,7 +27,7 @@ enum Request {
     Unkeyed,
 }
 
-/// Each measurement, with its budgets: instructions as a multiple of the floor's, and allocations.
+/// Each measurement, with its budgets: instructions as a multiple of the baseline's, and allocations.
 /// They are about 5% above the `release` build's counts. Lower them after an improvement.
 const CASES: [(&str, Store, Request, f64, f64); 6] = [
     ("First execution, memory", Store::Memory, Request::First, 1.92, 61.0),
@@ -46,8 +46,8 @@ struct Counts {
 
 pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
     let upstream = Server::upstream().await?;
-    let mut text = "The floor has no replays, so the last two rows are compared with a plain proxy.\n\n\
-        | Request | Instructions | Floor | Ratio | Allocations | Floor |\n|---|---:|---:|---:|---:|---:|\n"
+    let mut text = "The baseline has no replays, so the last two rows are compared with a plain proxy.\n\n\
+        | Request | Instructions | Baseline | Ratio | Allocations | Baseline |\n|---|---:|---:|---:|---:|---:|\n"
         .to_owned();
     let mut regressions = Vec::new();
     for (name, store, request, max_ratio, max_allocations) in CASES {
@@ -60,23 +60,23 @@ pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
         command.args(["serve", "--upstream", &format!("http://{}", upstream.address), "--store", &database.url()]);
         let mut process = Process::start(command.args([format!("--listen={address}"), format!("--admin={admin}")]))?;
         process.wait_until_ready(admin, "/readyz").await?;
-        let own = count(Server { process, address }, &profile("oncekey"), request, requests).await?;
+        let oncekey = count(Server { process, address }, &profile("oncekey"), request, requests).await?;
 
         let database = Database::start(store)?;
-        let mut command = callgrind(&profile("floor"), &std::env::current_exe()?)?;
-        command.args(["serve-floor", &upstream.address.to_string()]);
-        let floor = Server::start(command.args((request == Request::First).then(|| database.url()))).await?;
+        let mut command = callgrind(&profile("baseline"), &std::env::current_exe()?)?;
+        command.args(["serve-baseline", &upstream.address.to_string()]);
+        let baseline = Server::start(command.args((request == Request::First).then(|| database.url()))).await?;
         let request = if request == Request::First { request } else { Request::Unkeyed };
-        let floor = count(floor, &profile("floor"), request, requests).await?;
+        let baseline = count(baseline, &profile("baseline"), request, requests).await?;
 
-        let ratio = own.instructions / floor.instructions;
-        let [instructions, floor_instructions, allocations, floor_allocations] =
-            [own.instructions, floor.instructions, own.allocations, floor.allocations].map(integer);
+        let ratio = oncekey.instructions / baseline.instructions;
+        let [instructions, baseline_instructions, allocations, baseline_allocations] =
+            [oncekey.instructions, baseline.instructions, oncekey.allocations, baseline.allocations].map(integer);
         writeln!(
             text,
-            "| {name} | {instructions} | {floor_instructions} | {ratio:.2} | {allocations} | {floor_allocations} |"
+            "| {name} | {instructions} | {baseline_instructions} | {ratio:.2} | {allocations} | {baseline_allocations} |"
         )?;
-        if !quick && (ratio > max_ratio || own.allocations > max_allocations) {
+        if !quick && (ratio > max_ratio || oncekey.allocations > max_allocations) {
             regressions.push(format!("\"{name}\" exceeds a ratio of {max_ratio} or {max_allocations} allocations"));
         }
     }

@@ -1,4 +1,4 @@
-//! Measures what oncekey adds to a first execution at an ordinary load.
+//! Measures what oncekey adds to a first execution at a moderate load.
 //!
 //! The gateway is compared with calling the upstream directly, and the Python package with the same
 //! application without keys. Requests follow a fixed schedule instead of waiting for earlier responses.
@@ -6,11 +6,11 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use super::python::{self, ASYNCPG, Application, DJANGO};
 use crate::Result;
 use crate::compare::{Config, Sample, Workload};
 use crate::database::{Database, Store};
 use crate::format::integer;
+use crate::python::{self, ASYNCPG, Application, DJANGO};
 use crate::report::Report;
 use crate::server::Server;
 use crate::target::{Executions, Target};
@@ -51,24 +51,23 @@ pub(crate) async fn run(gateway: &Path, config: Config) -> Result<Report> {
 
     let mut text = format!(
         "{RATE} requests/s, {}\n\n\
-         | Added by | p50 ms | p99 ms | CPU ms | Database CPU ms | Bytes per record | Log bytes |\n\
-         |---|---:|---:|---:|---:|---:|---:|\n",
+         | Added by | Median latency ms | CPU ms | Database CPU ms | Bytes per record |\n\
+         |---|---:|---:|---:|---:|\n",
         results.comparison.method(),
     );
     for (name, unprotected) in rows {
         let [with, without] = [name, unprotected].map(|name| results.comparison.get(name));
         let added = |field: fn(&Sample) -> f64| with.median_difference(without, field) / 1e3;
-        let (p50, p99, database_cpu) = (added(|s| s.p50), added(|s| s.p99), added(|s| s.database_cpu));
-        let (mut cpu, mut usage) = (with.median().cpu / 1e3, results.usage(name));
+        let (p50, database_cpu) = (added(|s| s.p50), added(|s| s.database_cpu));
+        let (mut cpu, mut size) = (with.median().cpu / 1e3, results.usage(name).size);
         // All of a gateway's work is added, but an application also has its own.
         if unprotected != UPSTREAM {
             cpu = added(|s| s.cpu);
-            usage.size -= results.usage(unprotected).size;
-            usage.log -= results.usage(unprotected).log;
+            size -= results.usage(unprotected).size;
         }
-        let database_cpu = if usage.log.is_nan() { String::new() } else { format!("{database_cpu:.2}") };
-        let [size, log] = [usage.size, usage.log].map(integer);
-        writeln!(text, "| {name} | {p50:.2} | {p99:.2} | {cpu:.2} | {database_cpu} | {size} | {log} |")?;
+        let has_server = with.median().database_cpu > 0.0;
+        let database_cpu = if has_server { format!("{database_cpu:.2}") } else { String::new() };
+        writeln!(text, "| {name} | {p50:.2} | {cpu:.2} | {database_cpu} | {} |", integer(size))?;
     }
     Ok(Report::new("latency", text))
 }

@@ -1,5 +1,6 @@
 //! Counts what a first request costs a Python application and its PostgreSQL, with callgrind.
 
+use std::collections::HashMap;
 use std::fmt::Write as _;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
@@ -8,43 +9,84 @@ use std::process::Command;
 
 use oncekey_testkit::{Client, PostgresServer, Release, TestRequest, scratch_dir};
 
-use super::python::{self, APPLICATIONS, ASYNCPG, Application, POOL_SIZE, PROTECTIONS, Protection};
 use crate::callgrind::{self, Profile};
 use crate::database::{Database, Store};
 use crate::format::integer;
 use crate::load::{Clients, Keys, Load};
+use crate::protection::{HANDWRITTEN_AND_ONCEKEY, OTHER_LIBRARIES, Protection};
+use crate::python::{self, APPLICATIONS, ASYNCPG, Application, POOL_SIZE, SHOP, SHOP_WITH_NEW_CONNECTIONS};
 use crate::report::Report;
 use crate::{Result, workspace};
 
-/// Enough requests to fill the pools and to prepare every statement.
-const WARM_UP: u64 = 100;
+/// How many requests an application gets.
+#[derive(Clone, Copy)]
+struct Requests {
+    /// Enough to fill the pools and to prepare every statement.
+    warm_up: u64,
+    counted: u64,
+}
 
-pub(crate) async fn run(quick: bool) -> Result<Report> {
+/// The costs of one request.
+struct Counts {
+    round_trips: f64,
+    python: f64,
+    postgres: f64,
+}
+
+pub(crate) async fn minimal(quick: bool) -> Result<Report> {
     let package = python::build_package()?;
-    let requests = if quick { 20 } else { 300 };
+    let requests = Requests { warm_up: 100, counted: if quick { 20 } else { 300 } };
     let mut text = "Instructions are in thousands, and round trips are those to PostgreSQL.\n\n\
         | Application | Protection | Round trips | Python | PostgreSQL |\n|---|---|---:|---:|---:|\n"
         .to_owned();
     for application in APPLICATIONS {
         // The other libraries do not use the application's driver, so one application shows their cost.
-        let protections = if application.name == ASYNCPG.name { &PROTECTIONS[1..] } else { &PROTECTIONS[1..5] };
-        for Protection { name, keys, .. } in protections {
-            let python = count_python(application, keys, &package, requests).await?;
-            // The difference between two runs leaves out the cost of starting.
-            let short = count_postgres(application, keys, &package, WARM_UP).await?;
-            let long = count_postgres(application, keys, &package, WARM_UP + requests).await?;
-            let [round_trips, postgres] = [0, 1].map(|index| (long[index] - short[index]) / requests as f64);
+        let others: &[_] = if application.name == ASYNCPG.name { &OTHER_LIBRARIES } else { &[] };
+        for Protection { name, keys, .. } in HANDWRITTEN_AND_ONCEKEY.iter().chain(others) {
+            let Counts { round_trips, python, postgres } = count(application, keys, &package, requests).await?;
             let [python, postgres] = [python / 1e3, postgres / 1e3].map(integer);
-            let row = format!("| {} | {name} | {round_trips:.0} | {python} | {postgres} |", application.name);
-            eprintln!("{row}");
-            writeln!(text, "{row}")?;
+            writeln!(text, "| {} | {name} | {round_trips:.0} | {python} | {postgres} |", application.name)?;
         }
     }
     Ok(Report::new("python-instructions", text))
 }
 
+pub(crate) async fn realistic(quick: bool) -> Result<Report> {
+    let package = python::build_package()?;
+    let mut text = "Instructions are in thousands.\n\n\
+        | Connections | Protection | Python | PostgreSQL | Total, relative to the handwritten table |\n\
+        |---|---|---:|---:|---:|\n"
+        .to_owned();
+    // A new connection has nothing to warm up, and is slow under Valgrind.
+    for (application, warm_up, counted) in [(SHOP, 60, 60), (SHOP_WITH_NEW_CONNECTIONS, 10, 20)] {
+        let requests = Requests { warm_up, counted: if quick { 5 } else { counted } };
+        let mut totals = HashMap::new();
+        for Protection { name, keys, compared_with } in HANDWRITTEN_AND_ONCEKEY {
+            let Counts { python, postgres, .. } = count(application, keys, &package, requests).await?;
+            let total = python + postgres;
+            totals.insert(keys, total);
+            let ratio = compared_with.map(|other| format!("{:.0}%", 100.0 * total / totals[other])).unwrap_or_default();
+            let [python, postgres] = [python / 1e3, postgres / 1e3].map(integer);
+            writeln!(text, "| {} | {name} | {python} | {postgres} | {ratio} |", application.name)?;
+        }
+    }
+    Ok(Report::new("python-realistic", text))
+}
+
+async fn count(application: Application, keys: &str, package: &Path, requests: Requests) -> Result<Counts> {
+    let Requests { warm_up, counted } = requests;
+    let python = count_python(application, keys, package, requests).await?;
+    // The difference between two runs leaves out the cost of starting.
+    let short = count_postgres(application, keys, package, warm_up).await?;
+    let long = count_postgres(application, keys, package, warm_up + counted).await?;
+    let [round_trips, postgres] = [0, 1].map(|index| (long[index] - short[index]) / counted as f64);
+    eprintln!("{}, {keys}: {python:.0} + {postgres:.0} instructions", application.name);
+    Ok(Counts { round_trips, python, postgres })
+}
+
 /// Returns the instructions of the worker per request.
-async fn count_python(application: Application, keys: &str, package: &Path, requests: u64) -> Result<f64> {
+async fn count_python(application: Application, keys: &str, package: &Path, requests: Requests) -> Result<f64> {
+    let Requests { warm_up, counted } = requests;
     let file = workspace::output_dir("callgrind")?.join(format!("{}-{keys}", application.name));
     let mut command = Command::new("valgrind");
     // Otherwise gunicorn's worker takes no commands.
@@ -55,14 +97,14 @@ async fn count_python(application: Application, keys: &str, package: &Path, requ
     let pid = str::from_utf8(&pid)?.parse()?;
 
     let mut clients = Clients::connect(target.server.address, 8).await?;
-    clients.send(Load::execute(Keys::fresh(), WARM_UP)).await?;
+    clients.send(Load::execute(Keys::fresh(), warm_up)).await?;
     callgrind::control(pid, "instrumentation on")?;
     // oncekey closes idle connections, and opening them again must not count.
-    clients.send(Load::execute(Keys::fresh(), WARM_UP / 2)).await?;
+    clients.send(Load::execute(Keys::fresh(), warm_up / 2)).await?;
     callgrind::control(pid, "zero")?;
-    clients.send(Load::execute(Keys::fresh(), requests)).await?;
+    clients.send(Load::execute(Keys::fresh(), counted)).await?;
     callgrind::control(pid, "dump")?;
-    Ok(Profile::read(&file.with_added_extension("1"))?.instructions()? as f64 / requests as f64)
+    Ok(Profile::read(&file.with_added_extension("1"))?.instructions()? as f64 / counted as f64)
 }
 
 /// Returns the round trips and the instructions of all connections to a server that handles `requests`.
@@ -76,9 +118,7 @@ async fn count_postgres(application: Application, keys: &str, package: &Path, re
     // A larger pool would open more connections in the longer run, and each costs as much as many requests.
     let target = application.start_with(Command::new(oncekey_testkit::python()?), database, keys, package, 1).await?;
     Load::execute(Keys::fresh(), requests).send(target.server.address, 1).await?;
-    if let Database::Postgres(server) = &target.database {
-        server.stop()?;
-    }
+    target.database.postgres()?.stop()?;
     let mut counts = [0.0; 2];
     for file in fs::read_dir(profiles.path())? {
         let profile = Profile::read(&file?.path())?;

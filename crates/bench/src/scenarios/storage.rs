@@ -3,11 +3,12 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use super::python::{self, ASYNCPG, PROTECTIONS};
 use crate::Result;
 use crate::database::{Database, POSTGRES_DATABASE, Store};
 use crate::format::integer;
 use crate::load::{Keys, Load};
+use crate::protection::HANDWRITTEN_AND_ONCEKEY;
+use crate::python::{self, ASYNCPG};
 use crate::report::Report;
 use crate::server::Server;
 use crate::target::Target;
@@ -17,7 +18,7 @@ const CLIENTS: usize = 32;
 /// A table of records, and the changes that make a copy of a row the record of another key.
 type Table = (&'static str, &'static str);
 
-const OWN_TABLE: Table = ("own_keys", "key = gen_random_uuid()");
+const HANDWRITTEN_TABLE: Table = ("handwritten_keys", "key = gen_random_uuid()");
 const ONCEKEY_TABLE: Table = (
     "oncekey.idempotency_keys",
     "id = gen_random_uuid(), idempotency_key = gen_random_uuid(), claim_no = nextval('oncekey.idempotency_claims')",
@@ -32,8 +33,8 @@ pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
         integer(requests as f64),
     );
     let package = python::build_package()?;
-    for protection in &PROTECTIONS[1..5] {
-        let table = if protection.baseline.is_some() { ONCEKEY_TABLE } else { OWN_TABLE };
+    for protection in HANDWRITTEN_AND_ONCEKEY {
+        let table = if protection.compared_with.is_some() { ONCEKEY_TABLE } else { HANDWRITTEN_TABLE };
         let [size, log] = measure(&ASYNCPG.start(protection.keys, &package).await?, table, records, requests).await?;
         writeln!(text, "| {} | {size} | {log} |", protection.name)?;
     }
@@ -46,7 +47,7 @@ pub(crate) async fn run(gateway: &Path, quick: bool) -> Result<Report> {
 
 async fn measure(target: &Target, (table, changes): Table, records: u64, requests: u64) -> Result<[String; 2]> {
     const SAMPLES: u64 = 100;
-    let Database::Postgres(server) = &target.database else { return Err("the store must be PostgreSQL".into()) };
+    let server = target.database.postgres()?;
     let send = |count| Load::execute(Keys::fresh(), count).send(target.server.address, CLIENTS);
     send(2 * SAMPLES).await?;
     let fill = format!(

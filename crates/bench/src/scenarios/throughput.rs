@@ -1,45 +1,59 @@
-//! Compares first executions at full load with the floor, the minimal gateway in `floor.rs`.
+//! Compares first executions at full load with the baseline, the minimal gateway in `baseline.rs`.
 
-use std::fmt::Write as _;
+use std::fmt::{self, Write as _};
+use std::path::Path;
 
 use crate::Result;
 use crate::compare::{Config, Workload};
-use crate::database::Store;
+use crate::database::{Database, Store};
 use crate::format::integer;
 use crate::report::Report;
 use crate::server::Server;
-use crate::target::Program::{Baseline, Floor, Oncekey};
-use crate::target::{Executions, Programs};
+use crate::target::{Executions, Target};
 
-pub(crate) async fn floor(programs: &Programs, config: Config) -> Result<Report> {
+const PROGRAMS: [&str; 2] = ["oncekey", "baseline"];
+
+/// Identifies a target by its store and its program.
+#[derive(Clone, Copy, PartialEq)]
+struct Name(Store, &'static str);
+
+impl fmt::Display for Name {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}, {}", self.0, self.1)
+    }
+}
+
+pub(crate) async fn run(gateway: &Path, config: Config) -> Result<Report> {
     let upstream = Server::upstream().await?;
-    let targets = programs.start(&Store::ALL, &[Floor, Oncekey, Baseline], &upstream).await?;
-    let results = Executions::measure(config, &targets, Workload::FirstExecution).await?;
+    let mut targets = Vec::new();
+    for store in Store::ALL {
+        let [oncekey, baseline] = PROGRAMS.map(|program| Name(store, program));
+        let database = Database::start(store)?;
+        let server = Server::gateway(gateway, upstream.address, &database.url(), &[]).await?;
+        targets.push((oncekey, Target::new(server, database)));
+        let database = Database::start(store)?;
+        let server = Server::baseline(upstream.address, &database.url()).await?;
+        targets.push((baseline, Target::new(server, database)));
+    }
+    let results = Executions::measure(config, &targets, Workload::FullLoad).await?;
 
     let mut text = format!(
         "{}\n\n\
-         | Store | Requests/s | Share of floor | CPU µs (floor) | Bytes per record (floor) |\n\
+         | Store | Requests/s | Share of baseline | CPU µs (baseline) | Bytes per record (baseline) |\n\
          |---|---:|---:|---:|---:|\n",
         results.comparison.method(),
     );
-    let mut versus_baseline = Vec::new();
     for store in Store::ALL {
-        let setups = [Oncekey.on(store), Floor.on(store)];
-        let [oncekey, floor] = setups.map(|setup| results.comparison.get(setup));
-        let (rate, share) = (integer(oncekey.median().per_second), oncekey.throughput_ratios(floor));
-        let cpu = with_floor([oncekey.median().cpu, floor.median().cpu]);
-        let size = with_floor(setups.map(|setup| results.usage(setup).size));
+        let names = PROGRAMS.map(|program| Name(store, program));
+        let [oncekey, baseline] = names.map(|name| results.comparison.get(name));
+        let (rate, share) = (integer(oncekey.median().per_second), oncekey.throughput_ratios(baseline));
+        let cpu = with_baseline([oncekey.median().cpu, baseline.median().cpu]);
+        let size = with_baseline(names.map(|name| results.usage(name).size));
         writeln!(text, "| {store} | {rate} | {share} | {cpu} | {size} |")?;
-        if let Some(baseline) = results.comparison.find(Baseline.on(store)) {
-            versus_baseline.push(format!("{store} {}", oncekey.throughput_ratios(baseline)));
-        }
     }
-    if !versus_baseline.is_empty() {
-        writeln!(text, "\nThroughput relative to the baseline: {}.", versus_baseline.join(", "))?;
-    }
-    Ok(Report::new("floor", text))
+    Ok(Report::new("baseline", text))
 }
 
-fn with_floor([oncekey, floor]: [f64; 2]) -> String {
-    if oncekey.is_nan() { String::new() } else { format!("{} ({})", integer(oncekey), integer(floor)) }
+fn with_baseline([oncekey, baseline]: [f64; 2]) -> String {
+    if oncekey.is_nan() { String::new() } else { format!("{} ({})", integer(oncekey), integer(baseline)) }
 }

@@ -1,12 +1,12 @@
-//! The floor: a proxy that does close to the least work that an idempotency gateway can do.
+//! The baseline: a proxy that does close to the least work that an idempotency gateway can do.
 //!
 //! It hashes the key and the request, writes a claim, forwards the request, and stores the response if
 //! the claim is unchanged. It has no replays, waiting, leases, listing, limits or recovery from errors.
 //! It needs an empty store, and every request needs a JSON body, an account and a new key.
 //!
-//! Results are expressed as a share of the floor, so changing its cost invalidates the goals.
+//! Results are expressed as a share of the baseline, so changing its cost invalidates the goals.
 
-#![expect(clippy::disallowed_methods, reason = "the floor is killed, so no shutdown waits for its tasks")]
+#![expect(clippy::disallowed_methods, reason = "the baseline is killed, so no shutdown waits for its tasks")]
 
 mod store;
 
@@ -36,7 +36,7 @@ struct Proxy {
     idle_connections: Mutex<Vec<SendRequest<Full<Bytes>>>>,
 }
 
-/// Runs the floor until it is killed. Without a store, it only forwards requests.
+/// Runs the baseline until it is killed. Without a store, it only forwards requests.
 pub(crate) async fn run(upstream: SocketAddr, store_url: Option<&str>) -> Result {
     let store = match store_url {
         Some(url) => Some(Store::open(url).await?),

@@ -1,4 +1,4 @@
-//! The stores of the floor, the minimal gateway that oncekey is compared with (see `floor.rs`).
+//! The stores of the baseline, the minimal gateway that oncekey is compared with (see `baseline.rs`).
 //!
 //! The SQL stores commit all pending writes together, as oncekey does.
 

@@ -1,0 +1,75 @@
+//! The table of keys that an application would have without oncekey.
+//!
+//! It has the same columns as the Python applications' table. Each request takes one connection from the pool, and
+//! sqlx prepares every statement once. Nothing sweeps, because no record expires during a run.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use sha2::{Digest as _, Sha256};
+use sqlx::{PgConnection, PgPool};
+
+use crate::orders::{Error, OrderRequest, Reply};
+
+pub(crate) const TABLE: &str = "
+    CREATE TABLE handwritten_keys (
+        account_id TEXT, key TEXT, request_hash BYTEA NOT NULL, status INTEGER, location TEXT, body BYTEA,
+        expires_at TIMESTAMPTZ NOT NULL DEFAULT now() + '48 hours', PRIMARY KEY (account_id, key)
+    );
+    CREATE INDEX ON handwritten_keys (expires_at)";
+
+/// Commits the key, the order and the response one after the other. After a crash, the key stays claimed.
+pub(crate) async fn at_most_once(State(pool): State<PgPool>, request: OrderRequest) -> Result<Response, Error> {
+    let mut connection = pool.acquire().await?;
+    if let Some(response) = claim(&mut connection, &request).await? {
+        return Ok(response);
+    }
+    let reply = request.commit(&mut connection).await?;
+    record(&mut connection, &request, &reply).await?;
+    Ok(reply.into_response())
+}
+
+/// Commits the key, the order and the response together. A duplicate waits for that commit in its insert.
+pub(crate) async fn transactional(State(pool): State<PgPool>, request: OrderRequest) -> Result<Response, Error> {
+    let mut transaction = pool.begin().await?;
+    if let Some(response) = claim(&mut transaction, &request).await? {
+        return Ok(response);
+    }
+    let reply = request.insert(&mut transaction).await?;
+    record(&mut transaction, &request, &reply).await?;
+    transaction.commit().await?;
+    Ok(reply.into_response())
+}
+
+/// Claims the key. If it is taken, returns the response to send instead.
+async fn claim(connection: &mut PgConnection, request: &OrderRequest) -> Result<Option<Response>, Error> {
+    const CLAIM: &str =
+        "INSERT INTO handwritten_keys (account_id, key, request_hash) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING";
+    const FIND: &str =
+        "SELECT request_hash, status, location, body FROM handwritten_keys WHERE account_id = $1 AND key = $2";
+    type Row = (Vec<u8>, Option<i32>, Option<String>, Option<Vec<u8>>);
+
+    let OrderRequest { account, key, body, .. } = request;
+    let hash = Sha256::digest(body);
+    let claimed = sqlx::query(CLAIM).bind(account).bind(key).bind(&hash[..]).execute(&mut *connection).await?;
+    if claimed.rows_affected() == 1 {
+        return Ok(None);
+    }
+    let row: Row = sqlx::query_as(FIND).bind(account).bind(key).fetch_one(connection).await?;
+    Ok(Some(match row {
+        (recorded_hash, ..) if recorded_hash != hash[..] => StatusCode::UNPROCESSABLE_ENTITY.into_response(),
+        (_, Some(status), Some(location), Some(body)) => {
+            let reply = Reply { status: StatusCode::from_u16(status.try_into()?)?, location, body };
+            ([("idempotent-replayed", "true")], reply).into_response()
+        }
+        _ => StatusCode::CONFLICT.into_response(),
+    }))
+}
+
+async fn record(connection: &mut PgConnection, request: &OrderRequest, reply: &Reply) -> Result<(), Error> {
+    const RECORD: &str =
+        "UPDATE handwritten_keys SET status = $3, location = $4, body = $5 WHERE account_id = $1 AND key = $2";
+    let update = sqlx::query(RECORD).bind(&request.account).bind(&request.key);
+    update.bind(i32::from(reply.status.as_u16())).bind(&reply.location).bind(&reply.body).execute(connection).await?;
+    Ok(())
+}

@@ -1,0 +1,49 @@
+//! An orders API on axum and sqlx. Its arguments are a database URL, a pool size, and what protects its orders:
+//!
+//! - `none`;
+//! - `transactional` or `at-most-once`, the modes of the layer;
+//! - `handwritten-transactional` or `handwritten-at-most-once`, a table of keys with the same guarantee.
+//!
+//! It is a package of its own, so that it has only the dependencies and features that such an application has.
+
+#![allow(clippy::print_stdout, reason = "the benchmark reads the address from stdout")]
+
+mod handwritten;
+mod orders;
+
+use axum::Router;
+use axum::routing::post;
+use axum::serve::ListenerExt as _;
+use oncekey::{Oncekey, Route, ScopeExtractor};
+use sqlx::postgres::PgPoolOptions;
+use tokio::net::TcpListener;
+
+#[tokio::main]
+async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let arguments: Vec<_> = std::env::args().skip(1).collect();
+    let [url, pool_size, keys] = &arguments[..] else { return Err("usage: URL POOL_SIZE KEYS".into()) };
+    let pool = PgPoolOptions::new().max_connections(pool_size.parse()?).connect(url).await?;
+    sqlx::raw_sql(orders::TABLE).execute(&pool).await?;
+    sqlx::raw_sql(handwritten::TABLE).execute(&pool).await?;
+
+    let (handler, route) = match keys.as_str() {
+        "none" => (post(orders::create), None),
+        "at-most-once" => (post(orders::create), Some(Route::post("/orders"))),
+        "transactional" => (post(orders::create_with_claim), Some(Route::post("/orders").transactional())),
+        "handwritten-at-most-once" => (post(handwritten::at_most_once), None),
+        "handwritten-transactional" => (post(handwritten::transactional), None),
+        _ => return Err(format!("unknown protection {keys:?}").into()),
+    };
+    let mut app = Router::new().route("/orders", handler).with_state(pool);
+    let mut oncekey = None;
+    if let Some(route) = route {
+        let store = oncekey::postgres::open(url).await?;
+        let builder = Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id")).route(route);
+        app = app.layer(oncekey.insert(builder.build().await?).layer());
+    }
+
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    println!("listening on {}", listener.local_addr()?);
+    let listener = listener.tap_io(|stream| _ = stream.set_nodelay(true));
+    Ok(axum::serve(listener, app).await?)
+}

@@ -1,0 +1,131 @@
+//! The work that every variant of the application does: it inserts one order in a transaction.
+
+use std::fmt::Display;
+
+use axum::body::{Body, Bytes};
+use axum::extract::{FromRequest, Request, State};
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use oncekey::postgres::Claim;
+use serde::{Deserialize, Serialize};
+use sqlx::{Connection as _, PgConnection, PgPool};
+
+/// `request_key` lets the benchmark check that each request made one row.
+pub(crate) const TABLE: &str = "
+    CREATE TABLE orders (
+        id BIGSERIAL PRIMARY KEY, account_id TEXT NOT NULL, request_key TEXT NOT NULL, items JSONB NOT NULL,
+        amount BIGINT NOT NULL, currency TEXT NOT NULL
+    )";
+
+#[derive(Deserialize, Serialize)]
+struct Order {
+    items: Vec<Item>,
+    amount: i64,
+    currency: String,
+}
+
+#[derive(Deserialize, Serialize)]
+struct Item {
+    sku: String,
+    qty: u32,
+}
+
+#[derive(Serialize)]
+struct PlacedOrder<'a> {
+    order_id: i64,
+    #[serde(flatten)]
+    order: &'a Order,
+    status: &'static str,
+}
+
+/// A valid request for an order.
+pub(crate) struct OrderRequest {
+    pub(crate) account: String,
+    pub(crate) key: String,
+    pub(crate) body: Bytes,
+    order: Order,
+}
+
+impl<S: Send + Sync> FromRequest<S> for OrderRequest {
+    type Rejection = StatusCode;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, StatusCode> {
+        let account = required_header(&request, "x-account-id")?;
+        let key = required_header(&request, "idempotency-key")?;
+        let body = Bytes::from_request(request, state).await.map_err(|rejection| rejection.status())?;
+        let order = serde_json::from_slice(&body).map_err(|_| StatusCode::BAD_REQUEST)?;
+        Ok(Self { account, key, body, order })
+    }
+}
+
+fn required_header(request: &Request, name: &str) -> Result<String, StatusCode> {
+    let value = request.headers().get(name).and_then(|value| value.to_str().ok());
+    value.filter(|value| (1..=255).contains(&value.len())).map(str::to_owned).ok_or(StatusCode::BAD_REQUEST)
+}
+
+/// A response, in the parts that a handwritten table stores.
+pub(crate) struct Reply {
+    pub(crate) status: StatusCode,
+    pub(crate) location: String,
+    pub(crate) body: Vec<u8>,
+}
+
+impl IntoResponse for Reply {
+    fn into_response(self) -> Response {
+        let content_type = [(header::CONTENT_TYPE, header::HeaderValue::from_static("application/json"))];
+        (self.status, content_type, [(header::LOCATION, self.location)], Body::from(self.body)).into_response()
+    }
+}
+
+/// Becomes a 500, which fails the benchmark.
+pub(crate) struct Error(String);
+
+impl<E: Display> From<E> for Error {
+    fn from(error: E) -> Self {
+        Self(error.to_string())
+    }
+}
+
+impl IntoResponse for Error {
+    fn into_response(self) -> Response {
+        (StatusCode::INTERNAL_SERVER_ERROR, self.0).into_response()
+    }
+}
+
+impl OrderRequest {
+    /// Inserts the order in the caller's transaction.
+    pub(crate) async fn insert(&self, transaction: &mut PgConnection) -> Result<Reply, Error> {
+        const INSERT: &str = "INSERT INTO orders (account_id, request_key, items, amount, currency) \
+            VALUES ($1, $2, $3::jsonb, $4, $5) RETURNING id";
+        let Self { account, key, order, .. } = self;
+        let items = serde_json::to_string(&order.items)?;
+        let insert = sqlx::query_scalar(INSERT).bind(account).bind(key).bind(items);
+        let order_id = insert.bind(order.amount).bind(&order.currency).fetch_one(transaction).await?;
+        let body = serde_json::to_vec(&PlacedOrder { order_id, order, status: "created" })?;
+        Ok(Reply { status: StatusCode::CREATED, location: format!("/orders/{order_id}"), body })
+    }
+
+    /// Inserts the order in a transaction of its own.
+    pub(crate) async fn commit(&self, connection: &mut PgConnection) -> Result<Reply, Error> {
+        let mut transaction = connection.begin().await?;
+        let reply = self.insert(&mut transaction).await?;
+        transaction.commit().await?;
+        Ok(reply)
+    }
+}
+
+/// The handler without protection, which the layer's at-most-once mode uses unchanged.
+pub(crate) async fn create(State(pool): State<PgPool>, request: OrderRequest) -> Result<Reply, Error> {
+    request.commit(&mut *pool.acquire().await?).await
+}
+
+/// The handler of the layer's transactional route.
+pub(crate) async fn create_with_claim(
+    State(pool): State<PgPool>,
+    claim: Claim,
+    request: OrderRequest,
+) -> Result<Response, Error> {
+    let mut transaction = pool.begin().await?;
+    let reply = request.insert(&mut transaction).await?;
+    Ok(claim.commit(transaction, reply.into_response()).await?)
+}

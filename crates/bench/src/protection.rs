@@ -1,0 +1,29 @@
+//! The ways in which the applications in `apps` protect their orders.
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Protection {
+    /// Its name in a table.
+    pub(crate) name: &'static str,
+    /// The setting that selects it in an application.
+    pub(crate) keys: &'static str,
+    /// The `keys` of the handwritten table that it is compared with, which comes earlier in its list.
+    pub(crate) compared_with: Option<&'static str>,
+}
+
+const TRANSACTIONAL: &str = "handwritten-transactional";
+const AT_MOST_ONCE: &str = "handwritten-at-most-once";
+
+pub(crate) const NONE: Protection = Protection { name: "None", keys: "none", compared_with: None };
+
+pub(crate) const HANDWRITTEN_AND_ONCEKEY: [Protection; 4] = [
+    Protection { name: "Handwritten table, transactional", keys: TRANSACTIONAL, compared_with: None },
+    Protection { name: "**oncekey, transactional**", keys: "transactional", compared_with: Some(TRANSACTIONAL) },
+    Protection { name: "Handwritten table, at-most-once", keys: AT_MOST_ONCE, compared_with: None },
+    Protection { name: "**oncekey, at-most-once**", keys: "at-most-once", compared_with: Some(AT_MOST_ONCE) },
+];
+
+/// Only the FastAPI applications have these.
+pub(crate) const OTHER_LIBRARIES: [Protection; 2] = [
+    Protection { name: "fastapi-idempotency", keys: "fastapi-idempotency", compared_with: Some(AT_MOST_ONCE) },
+    Protection { name: "idemgate", keys: "idemgate", compared_with: Some(AT_MOST_ONCE) },
+];
