@@ -127,5 +127,7 @@ pub(crate) async fn create_with_claim(
 ) -> Result<Response, Error> {
     let mut transaction = pool.begin().await?;
     let reply = request.insert(&mut transaction).await?;
-    Ok(claim.commit(transaction, reply.into_response()).await?)
+    let response = claim.complete(&mut transaction, reply.into_response()).await?;
+    transaction.commit().await?;
+    Ok(response)
 }
