@@ -8,7 +8,7 @@ use std::task::{Context, Poll, ready};
 use oncekey_store::tls::TlsOptions;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpStream, UnixStream};
+use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use crate::error::Error;
@@ -29,8 +29,9 @@ impl Connector {
     }
 
     pub(crate) async fn connect(&self, address: &Address) -> io::Result<Box<dyn Stream>> {
+        #[cfg(unix)]
         if address.is_socket() && self.0.is_none() {
-            return Ok(Box::new(CoalescingStream::new(UnixStream::connect(&address.host).await?)));
+            return Ok(Box::new(CoalescingStream::new(tokio::net::UnixStream::connect(&address.host).await?)));
         }
         let stream = TcpStream::connect((address.host.as_str(), address.port)).await?;
         stream.set_nodelay(true)?;
