@@ -121,8 +121,8 @@ def resolve(
 
     After `completed`, retries get the response that `status`, `headers` and `body` describe. `body` is bytes, text, a
     JSON value, or None for an empty one. Unless `headers` has a `Content-Type`, it follows from that type.
-    After `failed`, the next retry executes, so a mistake causes a duplicate. After a refund, use `completed` with a
-    4xx, because a retry could reuse the refunded payment and place an unpaid order.
+    After `failed`, the next retry executes, so a mistake causes a duplicate. If you have refunded its payment,
+    use `completed` with a 4xx, because a retry could reuse the refunded payment and place an unpaid order.
 
     It returns False if the operation has received another outcome or attempt since it was listed, or has expired.
 

@@ -31,7 +31,7 @@ class ViewOptions(RouteOptions, total=False):
     transactional: bool
     """Whether the view runs in one transaction, which commits together with its response.
 
-    The default is False. Under `ONCEKEY["TRANSACTIONAL"]` there is none, so pass False for an at-most-once view.
+    The default is False. Under `ONCEKEY["TRANSACTIONAL"]`, a view must name its mode: pass False for at most once.
     """
 
     resumable: bool

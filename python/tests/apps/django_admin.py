@@ -168,7 +168,7 @@ class Page(TestCase):
         record_error("charged", "1 hour")
         self.assertNotContains(self.client.get(LIST), "/charged")
         completed, failed = self.error_links("/charged")
-        self.assertContains(self.client.get(failed), "After a refund")
+        self.assertContains(self.client.get(failed), "If you have refunded")
         still_an_error = {**COMPLETED, "status": "500"}
         self.assertContains(self.client.post(completed, still_an_error, follow=True), "Retries get your response")
         self.assertContains(self.client.post(failed, FAILED, follow=True), "Nothing was changed")

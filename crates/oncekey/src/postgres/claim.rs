@@ -60,6 +60,7 @@ impl Claim {
     }
 
     /// Records `response` in `transaction` and returns it. Commit the transaction, and then send the response.
+    /// From here on, the transaction may be idle for at most 30 seconds, because it holds the key.
     ///
     /// Once committed, the response is final whatever its status, and retries get a replay. Its body is read into
     /// memory, and trailers are dropped. To respond without committing, roll the transaction back instead.

@@ -14,7 +14,7 @@ const BULK_TIMEOUT_MS = 65_000;
 const EFFECTS = {
   completed: "Retries will receive this response. The operation will not execute again.",
   failed: "The next retry will execute the operation. If it already took effect, it will take effect twice. "
-    + "After a refund, resolve it as completed with a 4xx instead. A retry could reuse the refunded payment and place an unpaid order.",
+    + "If you have refunded its payment, resolve it as completed with a 4xx instead. A retry could reuse the refunded payment and place an unpaid order.",
   purge: "Queued operations are cancelled and never run. Running operations are not purged. "
     + "The next request with a purged key will execute as a new operation, even if the first one took effect.",
 };

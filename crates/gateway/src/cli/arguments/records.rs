@@ -33,8 +33,8 @@ pub(crate) enum RecordsCommand {
     /// `--as completed` with the response that retries should receive. If it did not, use `--as failed`,
     /// and the next retry executes it. To resolve a recorded 5xx or to correct a resolution, give the record's ID.
     ///
-    /// After a refund, use `--as completed` with a 4xx. With `--as failed`, a retry could reuse the refunded payment
-    /// and place an unpaid order.
+    /// If you have refunded its payment, use `--as completed` with a 4xx. With `--as failed`, a retry could reuse the
+    /// refunded payment and place an unpaid order.
     Resolve {
         #[command(flatten)]
         selection: Selection,
