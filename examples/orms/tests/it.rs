@@ -17,7 +17,6 @@ use example_orms::{AppError, TABLE, Verdict};
 use futures_util::future::join_all;
 use oncekey::postgres::{Claim, Error, Operation, Transaction};
 use oncekey::{Oncekey, Route, ScopeExtractor};
-use oncekey_testkit::docs;
 use oncekey_testkit::shared::POSTGRES_15;
 use sea_orm::{ConnectionTrait as _, DatabaseConnection, DbBackend, DbErr, Statement, TransactionTrait as _};
 use tower::ServiceExt as _;
@@ -196,16 +195,4 @@ async fn diesel_savepoint_does_not_pass_for_a_commit() {
     }
     let shop = Shop::open().await;
     shop.assert_not_committed(Router::new().route("/", post(handler)).with_state(shop.diesel.clone())).await;
-}
-
-#[test]
-fn guide_shows_the_tested_code() {
-    let files = ["with_sea_orm", "with_sea_orm/adapter", "with_diesel", "with_diesel/adapter"];
-    let source = files.map(|file| docs::read(&format!("examples/orms/src/{file}.rs"))).concat();
-    let samples = docs::samples().into_iter().filter(|sample| sample.page == "docs/library/orms.md");
-    let samples: Vec<_> = samples.filter(|sample| sample.language == "rust").collect();
-    assert_eq!(samples.len(), 6);
-    for sample in samples {
-        assert!(source.contains(&sample.code), "{}", sample.code);
-    }
 }

@@ -213,9 +213,8 @@ async fn orders_records_and_responses_agree_after_kills(backend: Backend) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn control_order_without_record_is_detected() {
     const LOSE_RECORD: &str = "
-        CREATE OR REPLACE FUNCTION oncekey.complete(
-            claim text, status integer, headers jsonb, body bytea, allow_empty boolean DEFAULT false
-        ) RETURNS boolean LANGUAGE sql AS $$
+        CREATE OR REPLACE FUNCTION oncekey._complete_attempt(claim text, status integer, head bytea, body bytea)
+        RETURNS boolean LANGUAGE sql AS $$
             DELETE FROM oncekey.idempotency_keys WHERE id = oncekey._claimed_id(claim) RETURNING true
         $$";
     let mut test = CrashTest { allow_errors: true, ..CrashTest::new(Backend::Postgres15).await };
