@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use oncekey_redis::RedisLocks;
 pub use oncekey_redis::{MigrationReport, RedisOptions, RedisStore, UrlError, migrate};
 use oncekey_store::StoreError;
 
@@ -38,6 +37,6 @@ pub async fn with_locks(
 ) -> Result<crate::StoreHandle, StoreError> {
     let options = RedisOptions::from_url(url).map_err(|error| StoreError::Misconfigured(error.into()))?;
     // Databases that share a Redis server must not wait for each other's locks.
-    let locks = RedisLocks::new(options.with_subprefix(&store.identity().await?))?;
+    let locks = oncekey_redis::RedisLocks::new(options.with_subprefix(&store.identity().await?))?;
     Ok(crate::StoreHandle::from(store).with_locks(locks))
 }
