@@ -152,7 +152,10 @@ class Settings:
             return self
         for name, value in options.items():
             if name in ("resumable", "transactional"):
-                raise ConfigurationError(f"{name} is not an option here; each route must ask for one mode by itself")
+                raise ConfigurationError(
+                    f"{name} is not an option here. Give each route one mode, with `idempotency.{name}(...)` in "
+                    f"FastAPI or `@idempotent({name}=True)` in Django"
+                )
             if name not in Options.__annotations__:
                 raise ConfigurationError(f"unknown option {name!r}; use one of {', '.join(allowed.__annotations__)}")
             if name not in allowed.__annotations__:

@@ -40,7 +40,7 @@ def test_stream_outlives_its_client_and_is_replayed(server: Server, path: str) -
     assert route.database.entries(key) == [retry.headers["oncekey-operation-id"]]
 
 
-def test_stream_runs_if_its_client_left_before_the_response(server: Server) -> None:
+def test_stream_runs_if_its_client_disconnected_before_the_response(server: Server) -> None:
     route, key, steps = Route(server, "/at-most-once"), unique(), "wait, stream save"
     with route.database.gate() as wait_for_handler:
         with route.send(key, steps):
@@ -95,7 +95,7 @@ def test_stream_runs_if_its_client_leaves_while_middleware_has_it(database: Data
         database.wait_for_record("key", "completed")
 
 
-def test_slow_success_is_recorded_however_long_ago_its_client_left(database: Database) -> None:
+def test_slow_success_is_recorded_however_long_ago_its_client_disconnected(database: Database) -> None:
     with Server.start(database, "sqlalchemy+asyncpg", stream_grace=0) as server:
         with Route(server, "/at-most-once/outlive").send("key", ""):
             database.wait_for_record("key", "processing")

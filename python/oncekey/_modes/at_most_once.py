@@ -141,4 +141,7 @@ class AtMostOnceExecution(Execution):
 
 def report_rejection(operation_id: str) -> None:
     _metrics.fenced_writes.inc()
-    logger.warning("outcome rejected: the claim of operation %s was replaced or purged", operation_id)
+    logger.warning(
+        "outcome rejected: operation %s was retried, resolved or purged while it ran. Check for a second effect.",
+        operation_id,
+    )

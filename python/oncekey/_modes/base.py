@@ -121,7 +121,7 @@ class Execution(ABC):
         """Returns what `current_operation` should return to the handler."""
         return self._operation or unrecorded_operation(self.attempt)
 
-    async def decide(self, has_client_left: Callable[[], bool] = lambda: False) -> Response | None:
+    async def decide(self, is_disconnected: Callable[[], bool] = lambda: False) -> Response | None:
         """Returns the response for a request that must not run, or None if its key has become free.
 
         A duplicate waits for at most `duplicate_wait`, 10 seconds by default, and not for a claim older than that.
@@ -132,7 +132,7 @@ class Execution(ABC):
         try:
             if isinstance(self._refusal, ProblemError):
                 raise self._refusal
-            return await self._decide_from(self._refusal, has_client_left)
+            return await self._decide_from(self._refusal, is_disconnected)
         except ProblemError as problem:
             return self.reject(problem)
 
@@ -246,11 +246,11 @@ class Execution(ABC):
         except ValueError as error:
             raise ProblemError("key-invalid", str(error)) from None
 
-    async def _decide_from(self, found: Found, has_client_left: Callable[[], bool] = lambda: False) -> Response | None:
+    async def _decide_from(self, found: Found, is_disconnected: Callable[[], bool] = lambda: False) -> Response | None:
         if found.is_unconfirmed:
             found = await self._look_up()
         if found.result == "in_progress":
-            found = await self._wait_for_outcome(found, has_client_left)
+            found = await self._wait_for_outcome(found, is_disconnected)
         match found.result:
             case "free":
                 return None
@@ -266,14 +266,14 @@ class Execution(ABC):
         replay.headers = [*self.client_headers(replay.headers), (b"idempotent-replayed", b"true")]
         return replay
 
-    async def _wait_for_outcome(self, found: Found, has_client_left: Callable[[], bool]) -> Found:
+    async def _wait_for_outcome(self, found: Found, is_disconnected: Callable[[], bool]) -> Found:
         """Polls until the key is no longer in progress, and holds no connection of oncekey's in between."""
         assert self._identity is not None
         wait = self._wait = self._wait or Wait(self.settings)
         if wait.seconds_left(found) > 0:
             try:
                 with wait.take_place(self._identity):
-                    while wait.seconds_left(found) > 0 and not has_client_left():
+                    while wait.seconds_left(found) > 0 and not is_disconnected():
                         await self.store.sleep(wait.next_delay(found))
                         found = await self._look_up()
                         if found.result != "in_progress":
@@ -298,7 +298,7 @@ class Execution(ABC):
 
     def _log_store_error(self, op: str, description: str) -> None:
         operation_id = self._identity.operation_id if self._identity else "(none)"
-        logger.warning("the %s of operation %s on %s failed: %s", op, operation_id, self.route, description)
+        logger.warning("database call %r failed for operation %s on %s: %s", op, operation_id, self.route, description)
 
     def _count(self, outcome: str) -> None:
         _metrics.counter(_metrics.requests, self.route, outcome).inc()

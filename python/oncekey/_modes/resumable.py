@@ -20,9 +20,9 @@ class ResumableExecution(AtMostOnceExecution):
         claim.first_token = found.first_token
         return found
 
-    async def _wait_for_outcome(self, found: Found, has_client_left: Callable[[], bool]) -> Found:
+    async def _wait_for_outcome(self, found: Found, is_disconnected: Callable[[], bool]) -> Found:
         """A waiter is a retry, so it goes on where the other attempt stopped."""
-        found = await super()._wait_for_outcome(found, has_client_left)
+        found = await super()._wait_for_outcome(found, is_disconnected)
         return Found("free") if found.result == "unknown" else found
 
     def _record(self, claim: Claim, decision: Decision, response: Response | None) -> Write:

@@ -81,7 +81,7 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
         messages.append(checks.Warning(message, hint=hint, id="oncekey.W002"))
     memory_limit = django_settings.DATA_UPLOAD_MAX_MEMORY_SIZE
     if scopes and memory_limit is not None and largest_request > max(memory_limit, Settings.max_request_size):
-        message = "Django keeps oncekey from reading a body over DATA_UPLOAD_MAX_MEMORY_SIZE, so it may get 413."
+        message = "A request over DATA_UPLOAD_MAX_MEMORY_SIZE may get 413, because oncekey cannot read its body."
         hint = f"Raise that setting to {largest_request} too."
         messages.append(checks.Warning(message, hint=hint, id="oncekey.W004"))
     return messages

@@ -27,10 +27,10 @@ from oncekey.django._state import STATE, RequestState, Skipped
 from oncekey.django._views import find_protection, is_atomic_request
 
 _NO_CALLER = (
-    'ONCEKEY["SCOPE"] found no caller with an ID; make that function authenticate as the view does, '
-    "use the scope `visitor` and have guests load a page first"
+    'ONCEKEY["SCOPE"] found no caller. Make that function authenticate as the view does. '
+    "For guests, use the scope `visitor`, and have them load a page first"
 )
-_BYPASSED = "another middleware answered from `process_view`, so Django skipped oncekey's; decorate the view"
+_BYPASSED = "another middleware answered from `process_view`, so Django skipped oncekey's. Decorate the view"
 
 
 class IdempotencyMiddleware:
@@ -118,7 +118,7 @@ class IdempotencyMiddleware:
             return None
         if not config.is_listed(request.path_info):
             if _messages.has_key_header(request, config.settings):
-                state.omission = 'ONCEKEY["PATHS"] does not list it; add it there'
+                state.omission = 'ONCEKEY["PATHS"] does not list it. Add it there'
             return None
         message = _messages.to_request(request, config.settings)
         has_key = message.may_have_key(config.settings)
@@ -161,7 +161,7 @@ class IdempotencyMiddleware:
             self._reported_routes.add(route)
             # The path is listed and so looks protected. This is an error, so that error trackers report it.
             level = logging.ERROR if omission in (_NO_CALLER, _BYPASSED) else logging.WARNING
-            message = '%s ran unprotected, because %s, or add the path to ONCEKEY["EXEMPT_PATHS"]'
+            message = '%s ran unprotected, because %s. If it needs no protection, add it to ONCEKEY["EXEMPT_PATHS"].'
             logger.log(level, message, route, omission)
 
 

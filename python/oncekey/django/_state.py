@@ -70,7 +70,7 @@ class RequestState(OperationContext):
     _is_from_settings = False
     _is_in_handler = False
     _is_rolled_back = False
-    _has_client_left = False
+    _is_disconnected = False
     _must_finish = False  # Whether the view has a claim or a transaction, so that it must not be cancelled.
 
     def __init__(self, request: HttpRequest) -> None:
@@ -87,7 +87,7 @@ class RequestState(OperationContext):
 
     def note_disconnect(self) -> bool:
         """Ends the wait of a duplicate. Returns whether the view may be cancelled."""
-        self._has_client_left = True
+        self._is_disconnected = True
         return not self._must_finish
 
     def start(self, settings: Settings, scope: object, view_request: Any = None) -> HttpResponse | None:
@@ -110,12 +110,12 @@ class RequestState(OperationContext):
         self._must_finish = settings.has_transaction or request.may_have_key(settings)
         if self._must_finish and not settings.has_transaction:
             self._refuse_open_transaction(route, settings.mode)
-        if self._must_finish and self._has_client_left:
+        if self._must_finish and self._is_disconnected:
             return HttpResponse(status=503)  # The middleware that would record has gone too.
         store = get_store(is_in_test_case=self._is_in_test_case)
         execution = _EXECUTIONS[settings.mode](store, settings, route, request)
         while not self._claim(execution, scope):
-            reply = run_sync(execution.decide(lambda: self._has_client_left))
+            reply = run_sync(execution.decide(lambda: self._is_disconnected))
             if reply is not None:
                 return self._answer_instead(reply)
         self._execution = execution

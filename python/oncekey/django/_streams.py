@@ -118,8 +118,8 @@ class Stream:
         """Produces the pieces in another task, because Django cancels this one when the client disconnects."""
         self._is_being_produced = True
         queue: asyncio.Queue[bytes | Exception | None] = asyncio.Queue(1)
-        has_left = asyncio.Event()
-        producer = asyncio.create_task(self._produce(queue, has_left))
+        disconnected = asyncio.Event()
+        producer = asyncio.create_task(self._produce(queue, disconnected))
         _producers.add(producer)
         producer.add_done_callback(_producers.discard)
 
@@ -128,8 +128,8 @@ class Stream:
             producer.cancel()
 
         def leave(*_: object) -> None:
-            if not has_left.is_set() and not producer.done():
-                has_left.set()
+            if not disconnected.is_set() and not producer.done():
+                disconnected.set()
                 with suppress(asyncio.QueueEmpty):
                     queue.get_nowait()  # The producer may be waiting for room.
                 timer = producer.get_loop().call_later(_messages.STREAM_GRACE_SECONDS, cut_off)
@@ -149,22 +149,22 @@ class Stream:
             await asyncio.wait([producer])  # The request keeps its thread and its connections until then.
             raise
 
-    async def _produce(self, queue: asyncio.Queue[bytes | Exception | None], has_left: asyncio.Event) -> None:
+    async def _produce(self, queue: asyncio.Queue[bytes | Exception | None], disconnected: asyncio.Event) -> None:
         ending, failure = Ending.INTERRUPTED, None
         try:
             async for piece in self._aread():
                 self._copy.add(piece)
-                await (asyncio.sleep(0) if has_left.is_set() else queue.put(piece))
+                await (asyncio.sleep(0) if disconnected.is_set() else queue.put(piece))
                 if self._is_cut_off:
                     break
             ending = Ending.INTERRUPTED if self._is_cut_off else Ending.RETURNED
         except Exception as error:
             failure = error
-            if has_left.is_set():
+            if disconnected.is_set():
                 self._log_failure()
         finally:
             await sync_to_async(self._finish)(ending)
-            await (sync_to_async(close_old_connections)() if has_left.is_set() else queue.put(failure))
+            await (sync_to_async(close_old_connections)() if disconnected.is_set() else queue.put(failure))
 
     def _finish(self, ending: Ending) -> None:
         if self._execution.state is State.RUNNING:

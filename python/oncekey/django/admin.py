@@ -73,7 +73,9 @@ class _CompletedForm(_FailedForm):
         widget=forms.Textarea(attrs={"class": "vLargeTextField", "rows": 2}),
     )
     body = forms.CharField(required=False, widget=forms.Textarea(attrs={"class": "vLargeTextField", "rows": 6}))
-    is_confirmed = forms.BooleanField(label="The request took effect, and this is the response for its caller.")
+    is_confirmed = forms.BooleanField(
+        label="The request took effect or was refunded, and this is the response for its caller."
+    )
 
     field_order = ("status", "headers", "body", "reason", "is_confirmed")
 

@@ -120,7 +120,7 @@ class RouteCall:
         if self._problem is not None:
             return self._execution.reject(self._problem)
         try:
-            return await self._execution.decide(self._body.has_client_left)
+            return await self._execution.decide(self._body.is_disconnected)
         finally:
             self._body.stop_watching()
 

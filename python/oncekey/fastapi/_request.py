@@ -45,7 +45,7 @@ class RequestBody:
             self._unread.append(message)
         return b"".join([message.get("body", b"") for message in self._messages]) if self._size <= limit else None
 
-    def has_client_left(self) -> bool:
+    def is_disconnected(self) -> bool:
         """Watches for a disconnect from the first call until `stop_watching`. The body must have been read."""
         message = self._next_message = self._next_message or asyncio.ensure_future(self._receive())
         return message.done() and message.exception() is None and message.result()["type"] == "http.disconnect"

@@ -47,7 +47,7 @@ class RequestState(OperationContext):
     _relay: ResponseRelay | None = None
     _is_from_middleware = False  # Whether middleware made the response, from the handler's exception.
     _client_status: int | None = None
-    _left_at: float | None = None  # When the client was found to be gone, by `time.monotonic()`.
+    _disconnected_at: float | None = None  # When the client was found to be gone, by `time.monotonic()`.
 
     def __init__(self, scope: Scope, receive: Receive) -> None:
         self._is_http_1 = scope.get("http_version", "1.1").startswith("1")
@@ -125,7 +125,7 @@ class RequestState(OperationContext):
         if message["type"] == "http.response.start":
             self._is_from_middleware = self.is_unanswered
             self._client_status = message["status"]
-        if self._left_at is not None and self._hides_disconnect():
+        if self._disconnected_at is not None and self._hides_disconnect():
             send = discard
         elif not self._is_http_1 and self._is_recording():
             send = partial(self._send_unless_client_leaves, send)
@@ -136,7 +136,7 @@ class RequestState(OperationContext):
                 with suppress(NotCommittedError):
                     await self.relay(message, send)
         except OSError:  # Since version 2.4 of ASGI's HTTP specification, this is how a disconnect shows.
-            self._left_at = self._left_at or time.monotonic()
+            self._disconnected_at = self._disconnected_at or time.monotonic()
             if not self._hides_disconnect():
                 self._reveal_disconnect()
                 raise
@@ -147,7 +147,7 @@ class RequestState(OperationContext):
         watching = asyncio.ensure_future(self._next_message())  # The body has been read, so this is the disconnect.
         try:
             await asyncio.wait([sending, watching], return_when=asyncio.FIRST_COMPLETED)
-            if sending.done() or self._left_at is None:
+            if sending.done() or self._disconnected_at is None:
                 await sending
         finally:
             sending.cancel()
@@ -156,11 +156,11 @@ class RequestState(OperationContext):
     async def _next_message(self) -> Message | None:
         """Returns None if the client has disconnected."""
         async with self._receiving:
-            if self._left_at is None:
+            if self._disconnected_at is None:
                 message = await self._receive()
                 if message["type"] != "http.disconnect":
                     return message
-                self._left_at = time.monotonic()
+                self._disconnected_at = time.monotonic()
         return None
 
     async def receive(self) -> Message:
@@ -184,7 +184,7 @@ class RequestState(OperationContext):
     def _hides_disconnect(self) -> bool:
         if not self._is_recording() or (self._relay is not None and self._relay.stops_with_client()):
             return False
-        return time.monotonic() < (self._left_at or 0) + _messages.STREAM_GRACE_SECONDS
+        return time.monotonic() < (self._disconnected_at or 0) + _messages.STREAM_GRACE_SECONDS
 
     def _reveal_disconnect(self) -> None:
         if self._relay is not None:
