@@ -50,6 +50,9 @@ def check_configuration(**_: object) -> list[checks.CheckMessage]:
     if visitor in scopes and _VISITOR_MIDDLEWARE not in django_settings.MIDDLEWARE:
         message = f"{_VISITOR_MIDDLEWARE} is not in MIDDLEWARE, so guests get no cookie for the scope `visitor`."
         messages.append(checks.Error(message, hint=f"Add it before {_MIDDLEWARE}.", id="oncekey.E004"))
+    if cache := _cache_before_visitor_middleware():
+        message = f"{cache} answers before {_VISITOR_MIDDLEWARE} runs, so a cached page gives guests no cookie."
+        messages.append(checks.Error(message, hint="Put VisitorMiddleware before it.", id="oncekey.E004"))
     for name in sorted(atomic_views[Mode.RESUMABLE]):
         message = f"{name} is resumable, but ATOMIC_REQUESTS would roll its finished steps back after a failure."
         messages.append(checks.Error(message, hint=NON_ATOMIC_ADVICE, id="oncekey.E003"))
@@ -105,6 +108,12 @@ def _models_written_elsewhere(alias: str) -> list[str]:
             if router.db_for_write(model) != alias:
                 labels.append(model._meta.label)  # noqa: SLF001, because Django documents it
     return labels
+
+
+def _cache_before_visitor_middleware() -> str | None:
+    names = list(django_settings.MIDDLEWARE)
+    earlier = names[: names.index(_VISITOR_MIDDLEWARE)] if _VISITOR_MIDDLEWARE in names else []
+    return next((name for name in earlier if name.endswith((".FetchFromCacheMiddleware", ".CacheMiddleware"))), None)
 
 
 def _protected_views() -> Iterator[tuple[str, Any, Protection]]:

@@ -27,7 +27,33 @@ def authenticated_user(request: Any) -> Scope | None:
     For a REST Framework view that `ONCEKEY["PATHS"]` protects, it runs the view's authentication classes, so a
     revoked token gets no replay. If they refuse the request, that is its answer. Otherwise the view runs them again.
     """
-    user = _rest_framework_user(request) if _is_before_rest_framework(request) else getattr(request, "user", None)
+    return _scope_of_user(_authenticated(request))
+
+
+def visitor(request: Any) -> Scope | None:
+    """Returns the ID of the browser, for views that guests use too. It needs `VisitorMiddleware`.
+
+    Unlike the user or the session, it stays the same if the view signs the caller in or out, so a retry still
+    finds its operation. Users who share a browser therefore share a scope. A caller who is not identified by a
+    cookie, such as one with a token in a header, gets the scope of `authenticated_user` instead. So does one whom
+    your own middleware signs in without Django's session.
+    """
+    authenticated = _authenticated(request)
+    user = _scope_of_user(authenticated)
+    browser = visitor_id(request)
+    if browser is None or (user is not None and not _is_signed_in_by_cookie(authenticated, user_id=user[-1])):
+        return user
+    # Operators can see a scope, and the cookie would let them ask for replays.
+    return _in_tenant("[visitor]", hashlib.sha256(browser.encode()).hexdigest())
+
+
+def _authenticated(request: Any) -> Any:
+    """Returns the request with its `user`, as the view will get it, or None if the view is going to refuse it."""
+    return _rest_framework_request(request) if _is_before_rest_framework(request) else request
+
+
+def _scope_of_user(request: Any) -> tuple[ScopePart, ...] | None:
+    user = getattr(request, "user", None)
     if user is None or not user.is_authenticated:
         return None
     user_id: ScopePart = user.pk if hasattr(user, "pk") else user.id
@@ -38,29 +64,40 @@ def authenticated_user(request: Any) -> Scope | None:
     return _in_tenant(*parts)
 
 
-def visitor(request: Any) -> Scope | None:
-    """Returns the ID of the browser, for views that guests use too. It needs `VisitorMiddleware`.
-
-    Unlike the user or the session, it stays the same if the view signs the caller in or out, so a retry still
-    finds its operation. Users who share a browser therefore share a scope. A caller with a token gets the scope of
-    `authenticated_user` instead.
-    """
-    user = authenticated_user(request)
-    browser = visitor_id(request)
-    if browser is None or (isinstance(user, tuple) and _has_token(request, user_id=user[-1])):
-        return user
-    # Operators can see a scope, and the cookie would let them ask for replays.
-    return _in_tenant("[visitor]", hashlib.sha256(browser.encode()).hexdigest())
-
-
-def _has_token(request: Any, user_id: ScopePart) -> bool:
-    """A caller with a token may have a session too, which can begin or end between two attempts."""
+def _is_signed_in_by_cookie(request: Any, user_id: ScopePart) -> bool:
+    """A cookie can arrive or expire between two attempts, whereas a client sends its token with each."""
     scheme = str(request.META.get("HTTP_AUTHORIZATION") or "").partition(" ")[0].lower()
     # Browsers send Basic credentials by themselves, as to a proxy that guards the whole site.
-    return scheme not in ("", "basic") or getattr(request, "session", {}).get(SESSION_KEY) != str(user_id)
+    if scheme not in ("", "basic"):
+        return False
+    return getattr(request, "session", {}).get(SESSION_KEY) == str(user_id) or _authenticator_needs_cookies(request)
 
 
-def _in_tenant(*parts: ScopePart) -> Scope:
+def _authenticator_needs_cookies(request: Any) -> bool:
+    """Tries REST Framework's authenticator again without cookies, because it does not say what it has read."""
+    authenticator = getattr(request, "successful_authenticator", None)
+    if authenticator is None:
+        return False
+    from rest_framework.exceptions import APIException  # The package is optional.
+
+    duplicate = _copy(request)
+    duplicate.COOKIES = {}
+    if hasattr(request, "session"):
+        duplicate.session = request.session.__class__()
+    try:
+        return authenticator.authenticate(duplicate) is None
+    except APIException:
+        return False  # It has still found credentials.
+
+
+def _copy(request: Any) -> Any:
+    """`copy.copy` would drop the request's `environ` in Django 4.2.0."""
+    duplicate = object.__new__(type(request))
+    vars(duplicate).update(vars(request))
+    return duplicate
+
+
+def _in_tenant(*parts: ScopePart) -> tuple[ScopePart, ...]:
     schema = getattr(connections[configuration().alias], "schema_name", None)
     return parts if schema is None else (schema, *parts)
 
@@ -77,7 +114,7 @@ def _is_before_rest_framework(request: Any) -> bool:
     return hasattr(getattr(request.resolver_match.func, "cls", None), "get_authenticators")
 
 
-def _rest_framework_user(request: Any) -> Any:
+def _rest_framework_request(request: Any) -> Any:
     from rest_framework.exceptions import APIException  # The package is optional.
 
     match = request.resolver_match
@@ -85,9 +122,7 @@ def _rest_framework_user(request: Any) -> Any:
     view.action_map = getattr(match.func, "actions", {})
     is_body_kept = keep_body(request, configuration().settings.max_request_size)
     # Authentication sets `user` on the request, and the view's session authentication would then trust that.
-    # `copy.copy` would drop the request's `environ` in Django 4.2.0.
-    duplicate = object.__new__(type(request))
-    vars(duplicate).update(vars(request))
+    duplicate = _copy(request)
     if not is_body_kept:
         duplicate.META = {**request.META, "CONTENT_LENGTH": "0"}  # The stream can be read only once, by the view.
     view.setup(duplicate, *match.args, **match.kwargs)
@@ -99,7 +134,7 @@ def _rest_framework_user(request: Any) -> Any:
         version = view.determine_version(api_request, *match.args, **match.kwargs)
         api_request.version, api_request.versioning_scheme = version
         _authenticate_or_refuse(view, api_request, duplicate)
-        return api_request.user
+        return api_request
     except (APIException, Http404, PermissionDenied):
         return None  # The view will raise it too.
 

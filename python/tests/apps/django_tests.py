@@ -9,6 +9,7 @@ import os
 import re
 import sys
 import uuid
+from collections.abc import Callable
 from contextlib import suppress
 from copy import deepcopy
 from functools import partial
@@ -81,7 +82,7 @@ from drf_spectacular.generators import SchemaGenerator
 from ninja import NinjaAPI, Schema
 from ninja.errors import HttpError
 from rest_framework import serializers
-from rest_framework.authentication import TokenAuthentication
+from rest_framework.authentication import BaseAuthentication, TokenAuthentication
 from rest_framework.authtoken.models import Token
 from rest_framework.decorators import api_view
 from rest_framework.exceptions import AuthenticationFailed, ValidationError
@@ -148,6 +149,30 @@ def check_out_as_guest(request: Any) -> Any:
     request.session.flush()
     login(request, User.objects.create(username=f"customer {order}"))
     return JsonResponse({"order": order})
+
+
+def token_views(read: Callable[[Any], str | None]) -> tuple[Any, ...]:
+    """Returns a listed and a decorated checkout, whose authentication takes its token from `read(request)`."""
+
+    class Authentication(BaseAuthentication):
+        def authenticate(self, request: Any) -> Any:
+            token = Token.objects.filter(key=read(request)).first()
+            return token and (token.user, token)
+
+    class Checkout(APIView):
+        authentication_classes = (Authentication,)
+        permission_classes = ()
+
+        def post(self, request: Any) -> Any:
+            request.session["token"] = token = Token.objects.earliest("created").key
+            response = JsonResponse({"order": insert("order")})
+            response.set_cookie("token", token)
+            return response
+
+    class Decorated(IdempotentMixin, Checkout):
+        pass
+
+    return path("api/listed", Checkout.as_view()), path("decorated", Decorated.as_view())
 
 
 def user_or_session(request: Any) -> Any:
@@ -502,6 +527,42 @@ class Requests(SignedIn):
         assert self.client.get("/api/cart").cookies["oncekey-visitor"]["samesite"] == "Lax"
         assert [is_replay(self.post("/api/guest")) for _ in range(2)] == [False, True]
 
+    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
+    def test_guest_keeps_its_scope_when_the_checkout_puts_a_token_in_a_cookie(self) -> None:
+        for read in (lambda request: request.COOKIES.get("token"), lambda request: request.session.get("token")):
+            for url in ("/api/listed", "/decorated"):
+                self.client = Client()
+                self.client.cookies["oncekey-visitor"] = uuid.uuid4().hex
+                with override_settings(ROOT_URLCONF=token_views(read)):
+                    assert [is_replay(self.post(url)) for _ in range(2)] == [False, True]
+        assert entries() == ["order"] * 4
+
+    @override_settings(
+        ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None},
+        ROOT_URLCONF=token_views(lambda request: request.headers.get("X-Api-Key")),
+    )
+    def test_api_keys_do_not_share_the_scope_of_their_cookie(self) -> None:
+        other = Token.objects.create(user=User.objects.create(username="bob"))
+        self.client = Client()
+        self.client.cookies["oncekey-visitor"] = uuid.uuid4().hex
+        for url in ("/api/listed", "/decorated"):
+            for token in (self.token, other):
+                self.client.defaults["HTTP_X_API_KEY"] = token.key
+                assert [is_replay(self.post(url, key=url)) for _ in range(2)] == [False, True]
+
+    def test_page_cache_must_not_skip_the_visitors_cookie(self) -> None:
+        update, fetch = (f"django.middleware.cache.{name}CacheMiddleware" for name in ("Update", "FetchFrom"))
+        visitors = "oncekey.django.VisitorMiddleware"
+        urls = (path("page", lambda _: JsonResponse({"made": uuid.uuid4()})),)
+        for last, errors in (([fetch, visitors], ["oncekey.E004"]), ([visitors, fetch], [])):
+            with override_settings(MIDDLEWARE=[update, *last, MIDDLEWARE], ROOT_URLCONF=urls):
+                assert failed_checks() == errors
+                url, regular = f"/page?{uuid.uuid4()}", Client()
+                regular.cookies["oncekey-visitor"] = uuid.uuid4().hex
+                first, cached = regular.get(url), Client().get(url)
+                assert cached.content == first.content
+                assert ("oncekey-visitor" in cached.cookies) == (not errors)
+
     def test_redirect_to_the_login_page_frees_the_key_only_if_it_refuses_the_request(self) -> None:
         class Members(LoginRequiredMixin, View):
             login_url = "/shop/enter"
@@ -635,7 +696,7 @@ class InTestCase(Requests, TestCase):
         assert failed_checks(include_deployment_checks=True) == []
         for setting, text in [
             ({**ONCEKEY, "TTL": 48}, "ttl must be"),
-            ({**ONCEKEY, "RESUMABLE": True}, "each route must ask"),
+            ({**ONCEKEY, "RESUMABLE": True}, "each route one mode"),
             ({**ONCEKEY, "COMMITS_BEFORE_RESPONSE": True}, "is for FastAPI"),
             ({"TRANSACTIONAL": True}, "list the paths"),
             ({**ONCEKEY, "PATHS": ["api/"]}, 'start with "/"'),
