@@ -67,6 +67,7 @@ def test_samples_match_the_types_of_the_package(tmp_path: Path) -> None:
     pages = [ROOT / "README.md", PACKAGE / "README.md", *sorted(ROOT.glob("docs/*/*.md"))]
     # The compatibility suite runs the clients, and the tutorials have a test of their own.
     pages.remove(GUIDES / "clients.md")
+    pages.remove(GUIDES / "retry-libraries.md")
     pages.remove(GUIDES / "long-operations.md")  # `test_long_operations.py` runs its samples, as part of the example.
     pages.remove(ROOT / "docs/reference/python.md")  # It has signatures, which come from the package.
     found = [sample for page in pages if page.parent.name != "tutorials" for sample in samples(page)]

@@ -64,7 +64,7 @@ fn check(sample: &Sample) -> Result<(), String> {
             command_lines(code).iter().try_for_each(|words| check_command(words, language == "inline"))
         }
         "json" => serde_json::from_str::<serde_json::Value>(code).map(drop).map_err(|error| error.to_string()),
-        "rust" if page.ends_with("clients.md") => {
+        "rust" if page.ends_with("retry-libraries.md") => {
             require(read("crates/gateway/tests/compatibility/reqwest_retry.rs").ends_with(code), "not the tested code")
         }
         "rust" if page.ends_with("orms.md") => {

@@ -22,6 +22,8 @@ enum Runtime {
 pub(super) struct Library {
     /// The heading of its example in the guide.
     pub(super) name: &'static str,
+    /// The guide's file name, without the extension.
+    guide: &'static str,
     /// Its packages, as `REGISTRY:NAME`.
     pub(super) packages: &'static [&'static str],
     /// The heading of its gateway settings in the guide, unless it works with the defaults.
@@ -33,6 +35,7 @@ pub(super) struct Library {
 
 pub(super) const STRIPE_PYTHON: Library = Library {
     name: "stripe-python",
+    guide: "retry-libraries",
     packages: &["pypi:stripe"],
     section: Some("Stripe SDKs"),
     runtime: Runtime::Python,
@@ -40,6 +43,7 @@ pub(super) const STRIPE_PYTHON: Library = Library {
 };
 pub(super) const STRIPE_NODE: Library = Library {
     name: "stripe-node",
+    guide: "retry-libraries",
     packages: &["npm:stripe"],
     section: Some("Stripe SDKs"),
     runtime: Runtime::Node,
@@ -47,6 +51,7 @@ pub(super) const STRIPE_NODE: Library = Library {
 };
 pub(super) const YOOKASSA: Library = Library {
     name: "yookassa",
+    guide: "retry-libraries",
     packages: &["pypi:yookassa"],
     section: Some("YooKassa SDK"),
     runtime: Runtime::Python,
@@ -54,6 +59,7 @@ pub(super) const YOOKASSA: Library = Library {
 };
 pub(super) const REQUESTS: Library = Library {
     name: "requests",
+    guide: "clients",
     packages: &["pypi:requests"],
     section: None,
     runtime: Runtime::Python,
@@ -61,6 +67,7 @@ pub(super) const REQUESTS: Library = Library {
 };
 pub(super) const FETCH: Library = Library {
     name: "fetch",
+    guide: "clients",
     packages: &["system:Chromium"],
     section: Some("Browsers and CORS"),
     runtime: Runtime::Browser,
@@ -68,6 +75,7 @@ pub(super) const FETCH: Library = Library {
 };
 pub(super) const URLLIB3: Library = Library {
     name: "urllib3",
+    guide: "retry-libraries",
     packages: &["pypi:urllib3"],
     section: Some("Retry libraries"),
     runtime: Runtime::Python,
@@ -75,6 +83,7 @@ pub(super) const URLLIB3: Library = Library {
 };
 pub(super) const HTTPX_RETRIES: Library = Library {
     name: "httpx-retries",
+    guide: "retry-libraries",
     packages: &["pypi:httpx-retries", "pypi:httpx"],
     section: Some("Retry libraries"),
     runtime: Runtime::Python,
@@ -82,6 +91,7 @@ pub(super) const HTTPX_RETRIES: Library = Library {
 };
 pub(super) const KY: Library = Library {
     name: "ky",
+    guide: "retry-libraries",
     packages: &["npm:ky"],
     section: Some("Retry libraries"),
     runtime: Runtime::Node,
@@ -89,6 +99,7 @@ pub(super) const KY: Library = Library {
 };
 pub(super) const AXIOS_RETRY: Library = Library {
     name: "axios-retry",
+    guide: "retry-libraries",
     packages: &["npm:axios-retry", "npm:axios"],
     section: Some("Retry libraries"),
     runtime: Runtime::Node,
@@ -102,12 +113,12 @@ fn read_program(file: &str) -> String {
 impl Library {
     /// Returns the gateway settings that the guide recommends for this client.
     pub(super) fn settings(self) -> String {
-        self.section.map(|section| docs::example("clients", section, "toml")).unwrap_or_default()
+        self.section.map(|section| docs::example(self.guide, section, "toml")).unwrap_or_default()
     }
 
     /// Returns the guide's code.
     pub(super) fn example(self) -> String {
-        docs::example("clients", self.name, if self.runtime == Runtime::Python { "python" } else { "js" })
+        docs::example(self.guide, self.name, if self.runtime == Runtime::Python { "python" } else { "js" })
     }
 
     /// Loads the client. A Python client trusts the certificates in `ca_file`.
