@@ -71,7 +71,7 @@
 //!
 //! - Authenticate requests before this layer. A replay does not reach the inner service.
 //! - A keyed request is buffered before it executes (up to 1 MiB by default). A response body over
-//!   1 MiB is delivered but not stored.
+//!   1 MiB is delivered but not stored. A transactional route refuses such a body before the commit.
 //! - A panic or error in the inner service leaves the outcome unknown, unless the error's source
 //!   chain contains [`NotExecuted`].
 //! - oncekey does not authenticate the scope. A client that can choose its scope can read other
