@@ -63,8 +63,8 @@ class Operation:
         because requests that each wait for a second one can use up the pool. The arguments are not compared. Only
         `name` identifies the step, so keep it when you change the code.
 
-        A check belongs in the step whose write changes its answer. If you checked a balance before the step that
-        debits it, a retry would see its own debit.
+        Check a balance, a stock or a quota inside the step that changes it. If you checked a balance before the step
+        that debits it, a retry would see its own debit.
 
         Once a step has committed or a key has been derived, an error no longer ends the operation, because it could
         hide a charge. Give a final error, such as a declined card, the header `Oncekey-Outcome: completed`.

@@ -1,4 +1,4 @@
-//! The PostgreSQL store, and operations that take effect exactly once.
+//! The PostgreSQL store, and transactions that commit exactly once for each key.
 //!
 //! oncekey can record a response in your own transaction, so that your rows and the response commit together or
 //! not at all. You begin and commit that transaction as usual, with any library that has a [`Transaction`].

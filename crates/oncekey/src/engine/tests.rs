@@ -66,7 +66,7 @@ impl Action {
 }
 
 impl Route {
-    fn ordinary(on_unknown: OnUnknown) -> Self {
+    fn at_most_once(on_unknown: OnUnknown) -> Self {
         let mut policy = Policy::default();
         policy.on_unknown = on_unknown;
         policy.max_attempts = 2;
@@ -74,7 +74,7 @@ impl Route {
     }
 
     fn transactional() -> Self {
-        let mut route = Self::ordinary(OnUnknown::Hold);
+        let mut route = Self::at_most_once(OnUnknown::Hold);
         route.policy.transactional = true;
         route
     }
@@ -216,12 +216,12 @@ fn check(route: Route) {
 
 #[test]
 fn model_check_hold() {
-    check(Route::ordinary(OnUnknown::Hold));
+    check(Route::at_most_once(OnUnknown::Hold));
 }
 
 #[test]
 fn model_check_retry() {
-    check(Route::ordinary(OnUnknown::Retry));
+    check(Route::at_most_once(OnUnknown::Retry));
 }
 
 #[test]
@@ -231,12 +231,12 @@ fn model_check_transactional() {
 
 #[test]
 fn model_check_queued() {
-    check(Route::ordinary(OnUnknown::Hold).queued());
+    check(Route::at_most_once(OnUnknown::Hold).queued());
 }
 
 #[test]
 fn model_check_queued_retry() {
-    check(Route::ordinary(OnUnknown::Retry).queued());
+    check(Route::at_most_once(OnUnknown::Retry).queued());
 }
 
 #[test]
@@ -246,8 +246,8 @@ fn model_check_queued_transactional() {
 
 #[test]
 fn model_check_finds_each_flaw() {
-    let hold = || Route::ordinary(OnUnknown::Hold);
-    let retry = || Route::ordinary(OnUnknown::Retry);
+    let hold = || Route::at_most_once(OnUnknown::Hold);
+    let retry = || Route::at_most_once(OnUnknown::Retry);
     let controls = [
         (hold(), Flaw::NoCompareAndSet, "at_most_one_effect"),
         (hold(), Flaw::NoLeaseCheck, "at_most_one_effect"),

@@ -20,7 +20,7 @@ const COMPLETE: &str = "boolsend(CASE \
     WHEN oncekey._complete_attempt(convert_from($1, 'UTF8'), convert_from($2, 'UTF8')::integer, $3, $4) THEN true \
     ELSE oncekey._reject_claim() END)";
 
-/// The right to record the response of a request on a [transactional route](crate::Route::transactional).
+/// Records the response of a request on a [transactional route](crate::Route::transactional).
 ///
 /// It is an axum extractor. Other frameworks use [`from_extensions`](Self::from_extensions).
 #[must_use = "a success must be recorded with `complete`"]
