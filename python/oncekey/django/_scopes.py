@@ -33,10 +33,12 @@ def authenticated_user(request: Any) -> Scope | None:
 def visitor(request: Any) -> Scope | None:
     """Returns the ID of the browser, for views that guests use too. It needs `VisitorMiddleware`.
 
-    Unlike the user or the session, it stays the same if the view signs the caller in or out, so a retry still
-    finds its operation. Users who share a browser therefore share a scope. A caller who is not identified by a
-    cookie, such as one with a token in a header, gets the scope of `authenticated_user` instead. So does one whom
-    your own middleware signs in without Django's session.
+    Unlike the user or the session, it stays the same if the view signs the caller in or out by a cookie, so a retry
+    still finds its operation. That cookie must be Django's session, or one that a REST Framework authentication class
+    reads. Users who share a browser therefore share a scope.
+
+    Other callers, such as those with a token in a header, get the scope of `authenticated_user`. If a guest becomes
+    such a caller between two attempts, the retry executes again.
     """
     authenticated = _authenticated(request)
     user = _scope_of_user(authenticated)
