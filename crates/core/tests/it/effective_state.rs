@@ -53,6 +53,22 @@ fn state_at(state: State, expires: Option<i64>, now: i64, owner_alive: bool) -> 
 }
 
 #[test]
+fn only_a_replayed_5xx_is_a_recorded_error() {
+    for (state, status, expected) in [
+        (State::Completed, Some(500), true),
+        (State::Completed, Some(599), true),
+        (State::Completed, Some(499), false),
+        (State::Completed, None, false),
+        // A retry of these executes again, or is blocked.
+        (State::Failed, Some(503), false),
+        (State::Unknown, Some(502), false),
+    ] {
+        let record = Record { response_status: status, ..record(state, None) };
+        assert_eq!(record.is_recorded_error(), expected, "{state:?} with {status:?}");
+    }
+}
+
+#[test]
 fn claim_requires_live_owner_and_future_deadline() {
     assert_eq!(state_at(State::Processing, None, 0, true), EffectiveState::Processing);
     assert_eq!(state_at(State::Processing, None, DEADLINE - 1, true), EffectiveState::Processing);

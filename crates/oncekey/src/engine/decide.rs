@@ -239,6 +239,28 @@ pub(super) mod tests {
     }
 
     #[test]
+    fn only_a_valid_claim_is_running() {
+        let running = snapshot(State::Processing);
+        assert!(is_running(&running));
+        assert!(!is_running(&RecordSnapshot { now: running.record.times.deadline, ..running.clone() }));
+        assert!(!is_running(&RecordSnapshot { owner_alive: false, ..running }));
+        assert!(!is_running(&snapshot(State::Completed)));
+    }
+
+    #[test]
+    fn response_is_replayed_only_for_the_same_request_until_it_expires() {
+        let completed = snapshot(State::Completed);
+        let fingerprint = completed.record.fingerprint.clone();
+        let mut expired = completed.clone();
+        expired.record.times.expires = Some(START);
+
+        assert!(completed_response(completed.clone(), &fingerprint).is_some());
+        assert!(completed_response(completed, &samples::other_fingerprint()).is_none());
+        assert!(completed_response(expired, &fingerprint).is_none());
+        assert!(completed_response(snapshot(State::Failed), &fingerprint).is_none());
+    }
+
+    #[test]
     fn decision_table() {
         use Given::*;
         use State::*;

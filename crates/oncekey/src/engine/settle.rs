@@ -205,6 +205,8 @@ mod tests {
         Queued,
         LastAttempt,
         PastRetryWindow,
+        /// The route's lists give the status this class, instead of its default.
+        ListedAs(ResponseClass),
         /// The body or the trailers report an error.
         ErrorInBody,
         /// The second attempt, under `on_unknown = "retry"`, after the first lost its owner.
@@ -231,13 +233,17 @@ mod tests {
             is_queued: given.contains(&Given::Queued),
             age: if given.contains(&Given::PastRetryWindow) { policy.retry_window } else { Duration::ZERO },
         };
+        let listed_class = given.iter().find_map(|given| match given {
+            Given::ListedAs(class) => Some(*class),
+            _ => None,
+        });
         let result = match StatusCode::from_u16(status) {
             Err(_) if status == NOT_SENT => Err(Failure::NotSent(NotExecuted::because("refused"))),
             Err(_) => Err(Failure::Lost(Cause::Timeout, String::new())),
             Ok(status) => Ok(Classified {
                 response: RecordedResponse::new(status, &HeaderMap::new(), RecordedBody::NotStored, &policy.recording)
                     .into(),
-                class: policy.recording.classify(status, false),
+                class: listed_class.unwrap_or_else(|| policy.recording.classify(status, false)),
                 conclusive: status.is_success() && !given.contains(&Given::ErrorInBody),
             }),
         };
@@ -283,6 +289,8 @@ mod tests {
             (429, &[Queued, LastAttempt], "Fail; original; failure"),
             (NOT_SENT, &[Queued, LastAttempt], "requeue after 4"),
             (401, &[Queued], "Fail; original; start again"),
+            (401, &[Queued, ListedAs(ResponseClass::Failed)], "Fail; original; failure"),
+            (402, &[Queued, ListedAs(ResponseClass::Released)], "Fail; original; start again"),
             (308, &[Queued], "Complete; original; replay"),
             (401, &[Queued, Takeover], "MarkUnknown(OwnerLost); original; unknown"),
             (429, &[Queued, Takeover], "MarkUnknown(OwnerLost); original; recoverable"),
@@ -311,6 +319,14 @@ mod tests {
             };
             assert_eq!(actual, *expected, "{status} {given:?}");
         }
+    }
+
+    #[test]
+    fn takeover_becomes_too_late_while_it_waits() {
+        let (policy, claim, _) = attempt(201, &[Given::Takeover]);
+        let half = policy.retry_window / 2;
+        assert!(!claim.after(half).is_too_late(&policy));
+        assert!(claim.after(half).after(half).is_too_late(&policy));
     }
 
     #[test]
