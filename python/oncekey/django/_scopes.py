@@ -1,7 +1,8 @@
 """Scope functions for Django's and REST Framework's users, and for guests."""
 
 import hashlib
-from contextlib import ExitStack
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from inspect import isawaitable
 from typing import Any
 
@@ -35,7 +36,8 @@ def visitor(request: Any) -> Scope | None:
 
     Unlike the user or the session, it stays the same if the view signs the caller in or out by a cookie, so a retry
     still finds its operation. That cookie must be Django's session, or one that a REST Framework authentication class
-    reads. Users who share a browser therefore share a scope.
+    reads, which is found out by running that class once more without cookies. Users who share a browser therefore
+    share a scope.
 
     Other callers, such as those with a token in a header, get the scope of `authenticated_user`. If a guest becomes
     such a caller between two attempts, the retry executes again.
@@ -80,16 +82,25 @@ def _authenticator_needs_cookies(request: Any) -> bool:
     authenticator = getattr(request, "successful_authenticator", None)
     if authenticator is None:
         return False
-    from rest_framework.exceptions import APIException  # The package is optional.
-
     duplicate = _copy(request)
     duplicate.COOKIES = {}
     if hasattr(request, "session"):
         duplicate.session = request.session.__class__()
     try:
-        return authenticator.authenticate(duplicate) is None
-    except APIException:
-        return False  # It has still found credentials.
+        with _savepoints():
+            return authenticator.authenticate(duplicate) is None
+    except Exception:
+        return False  # It has found other credentials, or it admits no guests.
+
+
+@contextmanager
+def _savepoints() -> Iterator[None]:
+    """Keeps a failure in the block from breaking the transactions that are open."""
+    with ExitStack() as stack:
+        for connection in connections.all(initialized_only=True):
+            if connection.in_atomic_block:
+                stack.enter_context(transaction.atomic(connection.alias))
+        yield
 
 
 def _copy(request: Any) -> Any:
@@ -156,11 +167,8 @@ def _authenticate_or_refuse(view: Any, api_request: Any, request: Any) -> None:
 
     view.perform_authentication = fail
     setattr(view, request.method.lower(), fail)
-    with ExitStack() as savepoints:
-        # The exception handler rolls back the innermost block, which must not be a test's.
-        for connection in connections.all(initialized_only=True):
-            if connection.in_atomic_block:
-                savepoints.enter_context(transaction.atomic(connection.alias))
+    # The exception handler rolls back the innermost block, which must not be a test's.
+    with _savepoints():
         response = view.dispatch(request, *view.args, **view.kwargs)
         if isawaitable(response):
             response = async_to_sync(resolve)(response)

@@ -550,6 +550,31 @@ class Requests(SignedIn):
                 self.client.defaults["HTTP_X_API_KEY"] = token.key
                 assert [is_replay(self.post(url, key=url)) for _ in range(2)] == [False, True]
 
+    @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
+    def test_authenticator_that_fails_without_its_cookie_gives_the_users_scope(self) -> None:
+        def refuse(request: Any) -> Any:
+            if "token" not in request.COOKIES:
+                raise AuthenticationFailed
+            return request.COOKIES["token"]
+
+        def fail_in_sql(request: Any) -> Any:
+            with connection.cursor() as cursor:
+                cursor.execute("SELECT 1 / %s", [len(request.COOKIES)])
+            return request.COOKIES["token"]
+
+        other = Token.objects.create(user=User.objects.create(username="bob"))
+        for read in (refuse, fail_in_sql, lambda request: request.COOKIES["token"]):
+            for url in ("/api/listed", "/decorated"):
+                self.client, key = Client(), uuid.uuid4().hex
+                self.client.cookies["oncekey-visitor"] = uuid.uuid4().hex
+                answers = []
+                with override_settings(ROOT_URLCONF=token_views(read)):
+                    for token in (self.token, other, self.token, other):
+                        self.client.cookies["token"] = token.key
+                        response = self.post(url, key=key)
+                        answers.append((response.status_code, is_replay(response)))
+                assert answers == [(200, False), (200, False), (200, True), (200, True)]
+
     def test_page_cache_must_not_skip_the_visitors_cookie(self) -> None:
         update, fetch = (f"django.middleware.cache.{name}CacheMiddleware" for name in ("Update", "FetchFrom"))
         visitors = "oncekey.django.VisitorMiddleware"
