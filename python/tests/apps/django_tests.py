@@ -151,7 +151,7 @@ def check_out_as_guest(request: Any) -> Any:
     return JsonResponse({"order": order})
 
 
-def token_views(read: Callable[[Any], str | None]) -> tuple[Any, ...]:
+def token_views(read: Callable[[Any], str | None], sign_in: Callable[..., None] = lambda *_: None) -> tuple[Any, ...]:
     """Returns a listed and a decorated checkout, whose authentication takes its token from `read(request)`."""
 
     class Authentication(BaseAuthentication):
@@ -164,9 +164,10 @@ def token_views(read: Callable[[Any], str | None]) -> tuple[Any, ...]:
         permission_classes = ()
 
         def post(self, request: Any) -> Any:
-            request.session["token"] = token = Token.objects.earliest("created").key
+            token = Token.objects.earliest("created")
+            sign_in(request, token.user)
             response = JsonResponse({"order": insert("order")})
-            response.set_cookie("token", token)
+            response.set_cookie("token", token.key)
             return response
 
     class Decorated(IdempotentMixin, Checkout):
@@ -528,14 +529,14 @@ class Requests(SignedIn):
         assert [is_replay(self.post("/api/guest")) for _ in range(2)] == [False, True]
 
     @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
-    def test_guest_keeps_its_scope_when_the_checkout_puts_a_token_in_a_cookie(self) -> None:
-        for read in (lambda request: request.COOKIES.get("token"), lambda request: request.session.get("token")):
-            for url in ("/api/listed", "/decorated"):
-                self.client = Client()
-                self.client.cookies["oncekey-visitor"] = uuid.uuid4().hex
-                with override_settings(ROOT_URLCONF=token_views(read)):
-                    assert [is_replay(self.post(url)) for _ in range(2)] == [False, True]
-        assert entries() == ["order"] * 4
+    def test_guest_keeps_its_scope_when_the_checkout_issues_a_token_cookie_and_a_session(self) -> None:
+        views = token_views(lambda request: request.COOKIES.get("token"), sign_in=login)
+        for url in ("/api/listed", "/decorated"):
+            self.client = Client()
+            self.client.cookies["oncekey-visitor"] = uuid.uuid4().hex
+            with override_settings(ROOT_URLCONF=views):
+                assert [is_replay(self.post(url)) for _ in range(2)] == [False, True]
+        assert entries() == ["order"] * 2
 
     @override_settings(
         ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None},
@@ -551,29 +552,14 @@ class Requests(SignedIn):
                 assert [is_replay(self.post(url, key=url)) for _ in range(2)] == [False, True]
 
     @override_settings(ONCEKEY={**ONCEKEY, "SCOPE": visitor, "SWEEP_INTERVAL": None})
-    def test_authenticator_that_fails_without_its_cookie_gives_the_users_scope(self) -> None:
-        def refuse(request: Any) -> Any:
-            if "token" not in request.COOKIES:
-                raise AuthenticationFailed
-            return request.COOKIES["token"]
-
-        def fail_in_sql(request: Any) -> Any:
-            with connection.cursor() as cursor:
-                cursor.execute("SELECT 1 / %s", [len(request.COOKIES)])
-            return request.COOKIES["token"]
-
-        other = Token.objects.create(user=User.objects.create(username="bob"))
-        for read in (refuse, fail_in_sql, lambda request: request.COOKIES["token"]):
-            for url in ("/api/listed", "/decorated"):
-                self.client, key = Client(), uuid.uuid4().hex
-                self.client.cookies["oncekey-visitor"] = uuid.uuid4().hex
-                answers = []
-                with override_settings(ROOT_URLCONF=token_views(read)):
-                    for token in (self.token, other, self.token, other):
-                        self.client.cookies["token"] = token.key
-                        response = self.post(url, key=key)
-                        answers.append((response.status_code, is_replay(response)))
-                assert answers == [(200, False), (200, False), (200, True), (200, True)]
+    def test_authenticator_sees_only_the_real_request(self) -> None:
+        read = mock.Mock(side_effect=lambda request: request.COOKIES["token"])
+        self.client = Client()
+        self.client.cookies.load({"oncekey-visitor": uuid.uuid4().hex, "token": self.token.key})
+        with override_settings(ROOT_URLCONF=token_views(read)):
+            for url, runs in (("/api/listed", 2), ("/decorated", 1)):
+                read.reset_mock()
+                assert (self.post(url, key=url).status_code, read.call_count) == (200, runs)
 
     def test_page_cache_must_not_skip_the_visitors_cookie(self) -> None:
         update, fetch = (f"django.middleware.cache.{name}CacheMiddleware" for name in ("Update", "FetchFrom"))
