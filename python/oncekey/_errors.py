@@ -10,7 +10,10 @@ class OncekeyError(Exception):
 
 
 class ConfigurationError(OncekeyError):
-    """The options, the database or the schema are unusable. The handler or function did not run."""
+    """The options, the database or the schema are unusable. The handler or function did not run.
+
+    If other code has called it, such as another protected view, that code has run up to the call.
+    """
 
 
 class TransactionError(OncekeyError):

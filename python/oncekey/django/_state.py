@@ -148,7 +148,10 @@ class RequestState(OperationContext):
             )
 
     def _check_second_protection(self, execution: Execution, settings: Settings, scope: object) -> None:
-        """One protected view may call another, which is then part of the first one's operation."""
+        """One protected view may call another, which is then part of the first one's operation.
+
+        Ignoring the second view's scope could replay its response to callers whom that scope keeps apart.
+        """
         if self._is_from_settings:
             if not execution.settings.has_transaction:
                 run_sync(execution.abandon())
@@ -158,7 +161,10 @@ class RequestState(OperationContext):
         outer, inner = execution.settings.mode, settings.mode
         needs_same_mode = inner is Mode.TRANSACTIONAL or outer is Mode.RESUMABLE
         if scope != self._scope or (needs_same_mode and inner is not outer):
-            raise ConfigurationError(f"{execution.route} is protected twice, in different ways; keep one of them")
+            raise ConfigurationError(
+                f"{execution.route} calls a view that is protected with another scope or mode, but a request is one "
+                "operation. Give both views the same scope and mode, or move the shared code into a plain function."
+            )
 
     @contextmanager
     def watch_for_exception(self) -> Iterator[None]:

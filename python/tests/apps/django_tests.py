@@ -409,6 +409,18 @@ class Requests(SignedIn):
     def test_caught_exception_of_an_inner_view_rolls_nothing_back(self) -> None:
         self.check_retry("/batch", "a", 200, ["a"])
 
+    def test_inner_view_needs_the_scope_and_the_mode_of_its_caller(self) -> None:
+        def urls(**options: Any) -> tuple[Any, ...]:
+            inner = idempotent(**options)(lambda _: JsonResponse({"order": insert("order")}))
+            return (path("", idempotent()(lambda request: inner(request))),)
+
+        for key, options in (("scope", {"scope": lambda _: "other"}), ("mode", {"transactional": True})):
+            refusal = self.assertRaisesMessage(oncekey.ConfigurationError, "another scope or mode")
+            with override_settings(ROOT_URLCONF=urls(**options)), self.assertLogs("django.request"), refusal:
+                self.post("/", key=key)
+        with override_settings(ROOT_URLCONF=urls()):
+            self.check_retry("/", "a", 200, ["order"])
+
     def test_success_whose_session_was_not_saved_is_not_replayed(self) -> None:
         self.client.raise_request_exception = False
         failure = mock.patch("django.contrib.sessions.backends.db.SessionStore.save", side_effect=OSError)
