@@ -35,7 +35,10 @@ class RouteOptions(TypedDict, total=False):
     require_key: bool
     """Whether a POST or PATCH without a key gets 400, which is the default, or runs unprotected."""
     key_from: Sequence[str]
-    """Where the key is, if not in `key_header`: `header:NAME`, `query:NAME`, `form:NAME`, `json:POINTER` or `body`."""
+    """Where the key is, if not in `key_header`: `header:NAME`, `query:NAME`, `form:NAME`, `json:POINTER` or `body`.
+
+    Several sources form one key together.
+    """
     fingerprint_ignore: Sequence[str]
     """Values that may differ in a retry: JSON pointers, `query:NAME` and `form:NAME`."""
     fingerprint_headers: Sequence[str]
