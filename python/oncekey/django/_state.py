@@ -70,6 +70,7 @@ class RequestState(OperationContext):
     _is_from_settings = False
     _is_in_handler = False
     _is_rolled_back = False
+    _owns_transaction = False  # Whether the transaction is oncekey's, and no call of the handler has returned in it.
     _is_disconnected = False
     _must_finish = False  # Whether the view has a claim or a transaction, so that it must not be cancelled.
 
@@ -98,7 +99,7 @@ class RequestState(OperationContext):
         self.omission, self.is_bypassed = None, False
         scope = _sessions.hide_session_key(self._request, scope)
         if self._execution is not None and self._is_rolled_back and settings.mode is Mode.TRANSACTIONAL:
-            # Middleware calls the view again after its exception, which has freed the key.
+            # The view is called again after its exception, which has freed the key.
             run_sync(self._execution.abandon())
             self._execution, self._is_rolled_back = None, False
         if self._execution is not None:
@@ -114,6 +115,7 @@ class RequestState(OperationContext):
             return HttpResponse(status=503)  # The middleware that would record has gone too.
         store = get_store(is_in_test_case=self._is_in_test_case)
         execution = _EXECUTIONS[settings.mode](store, settings, route, request)
+        self._owns_transaction = settings.mode is Mode.TRANSACTIONAL and not self._connection.in_transaction()
         while not self._claim(execution, scope):
             reply = run_sync(execution.decide(lambda: self._is_disconnected))
             if reply is not None:
@@ -182,8 +184,16 @@ class RequestState(OperationContext):
             self._ending = Ending.RAISED
             self._connection.explain(error)
             raise
+        else:
+            self._owns_transaction = False
         finally:
             self._is_in_handler = False
+
+    def roll_back_failed_call(self) -> None:
+        """Rolls back as soon as the handler has raised, like `atomic`, because a decorator may call it again."""
+        if self._execution is not None and self._owns_transaction and not self._is_in_handler:
+            run_sync(self._execution.roll_back())
+            self._is_rolled_back = True
 
     def note_exception(self, error: Exception) -> None:
         """Ends the transaction before other middleware and the error views use the connection."""

@@ -98,8 +98,12 @@ class Protection:
     def call(self, view: Callable[..., Any], request: Any, /, *args: Any, **kwargs: Any) -> Any:
         state = self._start(request)
         if state is not None:
-            with state.watch_for_exception():
-                return view(request, *args, **kwargs)
+            try:
+                with state.watch_for_exception():
+                    return view(request, *args, **kwargs)
+            except Exception:
+                state.roll_back_failed_call()
+                raise
         is_atomic = self.settings.has_transaction and request.method not in SAFE_METHODS
         block = transaction.atomic(using=configuration().alias) if is_atomic else nullcontext()
         with self._random_operation(request), block:
@@ -107,8 +111,15 @@ class Protection:
 
     async def acall(self, view: Callable[..., Any], request: Any, /, *args: Any, **kwargs: Any) -> Any:
         state = await sync_to_async(self._start)(request)
-        with self._random_operation(request) if state is None else state.watch_for_exception():
-            return await view(request, *args, **kwargs)
+        if state is None:
+            with self._random_operation(request):
+                return await view(request, *args, **kwargs)
+        try:
+            with state.watch_for_exception():
+                return await view(request, *args, **kwargs)
+        except Exception:
+            await sync_to_async(state.roll_back_failed_call)()
+            raise
 
     def _start(self, request: Any) -> RequestState | None:
         """Raises `Skipped` unless the view may run. Returns None for a read, or if there is no middleware."""

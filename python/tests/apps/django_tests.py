@@ -421,6 +421,51 @@ class Requests(SignedIn):
         with override_settings(ROOT_URLCONF=urls()):
             self.check_retry("/", "a", 200, ["order"])
 
+    def check_calls(self, failures: list[bool], expected: list[str]) -> None:
+        """Code around a transactional view calls it once for each item, and logs its exceptions."""
+
+        @idempotent(transactional=True)
+        def view(request: Any, number: int) -> Any:
+            insert(f"call {number}")
+            if failures[number]:
+                raise TimeoutError
+            return JsonResponse({})
+
+        @transaction.non_atomic_requests
+        def wrapper(request: Any) -> Any:
+            for number in range(len(failures)):
+                try:
+                    response = view(request, number)
+                except TimeoutError:
+                    insert("log")
+            return response
+
+        with override_settings(ROOT_URLCONF=(path("", wrapper),)):
+            self.check_retry("/", "a", 200, expected)
+
+    def test_exception_rolls_back_before_a_decorator_calls_the_view_again(self) -> None:
+        self.check_calls([True, True, False], ["log", "log", "call 2"])
+
+    def test_exception_rolls_back_before_an_asynchronous_view_is_called_again(self) -> None:
+        @idempotent(transactional=True)
+        async def view(request: Any, name: str) -> Any:
+            await sync_to_async(insert)(name)
+            if name == "failed":
+                raise TimeoutError
+            return JsonResponse({})
+
+        @transaction.non_atomic_requests
+        async def wrapper(request: Any) -> Any:
+            with suppress(TimeoutError):
+                await view(request, "failed")
+            return await view(request, "order")
+
+        with override_settings(ROOT_URLCONF=(path("", wrapper),)):
+            self.check_retry("/", "a", 200, ["order"])
+
+    def test_exception_of_a_later_call_keeps_the_writes_of_an_earlier_one(self) -> None:
+        self.check_calls([False, True, False], ["call 0", "call 1", "log", "call 2"])
+
     def test_success_whose_session_was_not_saved_is_not_replayed(self) -> None:
         self.client.raise_request_exception = False
         failure = mock.patch("django.contrib.sessions.backends.db.SessionStore.save", side_effect=OSError)
