@@ -117,6 +117,18 @@ class DjangoConnection(Connection):
         self._block = block
         self._state = TransactionState.INTACT
 
+    @contextmanager
+    def savepoint(self) -> Iterator[None]:
+        """Undoes the block's writes if it raises. If it breaks the transaction and returns, that stays broken."""
+        with transaction.atomic(using=self.native.alias):
+            yield
+            if self.is_aborted():
+                self._state = TransactionState.ABORTED
+                self.native.set_rollback(True)
+            is_broken = self.native.get_rollback()
+        if is_broken:
+            self.native.set_rollback(True)
+
     async def prepare_commit(self) -> TransactionState:
         if self._is_closed():
             raise InterfaceError("the connection is closed")

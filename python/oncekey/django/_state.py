@@ -4,7 +4,7 @@ The middleware shares it with the view's decorator or mixin.
 """
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
 from django.db import connections
@@ -71,6 +71,8 @@ class RequestState(OperationContext):
     _is_in_handler = False
     _is_rolled_back = False
     _owns_transaction = False  # Whether the transaction is oncekey's, and no call of the handler has returned in it.
+    _shares_transaction = False  # Whether it has begun around the view, as under `ATOMIC_REQUESTS`.
+    _has_savepoint = False  # Whether the transaction can still commit after the handler has raised.
     _is_disconnected = False
     _must_finish = False  # Whether the view has a claim or a transaction, so that it must not be cancelled.
 
@@ -115,7 +117,9 @@ class RequestState(OperationContext):
             return HttpResponse(status=503)  # The middleware that would record has gone too.
         store = get_store(is_in_test_case=self._is_in_test_case)
         execution = _EXECUTIONS[settings.mode](store, settings, route, request)
-        self._owns_transaction = settings.mode is Mode.TRANSACTIONAL and not self._connection.in_transaction()
+        if settings.mode is Mode.TRANSACTIONAL:
+            self._shares_transaction = self._connection.in_transaction()
+            self._owns_transaction = not self._shares_transaction
         while not self._claim(execution, scope):
             reply = run_sync(execution.decide(lambda: self._is_disconnected))
             if reply is not None:
@@ -189,6 +193,13 @@ class RequestState(OperationContext):
         finally:
             self._is_in_handler = False
 
+    def savepoint(self) -> AbstractContextManager[None]:
+        """Surrounds the handler. In a shared transaction, code that catches its exception may go on and write."""
+        if not self._shares_transaction or self._is_in_handler:
+            return nullcontext()
+        self._has_savepoint = True
+        return self._connection.savepoint()
+
     def roll_back_failed_call(self) -> None:
         """Rolls back as soon as the handler has raised, like `atomic`, because a decorator may call it again."""
         if self._execution is not None and self._owns_transaction and not self._is_in_handler:
@@ -198,6 +209,7 @@ class RequestState(OperationContext):
     def note_exception(self, error: Exception) -> None:
         """Ends the transaction before other middleware and the error views use the connection."""
         self._ending = Ending.RAISED
+        self._has_savepoint = False
         if self._execution is not None:
             run_sync(self._execution.roll_back(error))
             self._is_rolled_back = self._execution.settings.mode is Mode.TRANSACTIONAL
@@ -213,6 +225,8 @@ class RequestState(OperationContext):
             return response
         if getattr(response, "exception", False) is True:
             self._ending = Ending.RAISED  # REST Framework has handled one from outside the protected function.
+        if self._has_savepoint and response.status_code < 400:
+            self._ending = Ending.RETURNED  # A failed call is undone, so any writes belong to this success.
         if self._is_from_settings and _messages.is_login_redirect(self._request, response):
             self._ending = Ending.NOT_STARTED
         if response.status_code < 400 and self._needs_session(execution):

@@ -99,7 +99,7 @@ class Protection:
         state = self._start(request)
         if state is not None:
             try:
-                with state.watch_for_exception():
+                with state.savepoint(), state.watch_for_exception():
                     return view(request, *args, **kwargs)
             except Exception:
                 state.roll_back_failed_call()

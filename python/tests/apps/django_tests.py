@@ -421,7 +421,7 @@ class Requests(SignedIn):
         with override_settings(ROOT_URLCONF=urls()):
             self.check_retry("/", "a", 200, ["order"])
 
-    def check_calls(self, failures: list[bool], expected: list[str]) -> None:
+    def check_calls(self, failures: list[bool], expected: list[str], *, is_atomic_request: bool = False) -> None:
         """Code around a transactional view calls it once for each item, and logs its exceptions."""
 
         @idempotent(transactional=True)
@@ -431,8 +431,8 @@ class Requests(SignedIn):
                 raise TimeoutError
             return JsonResponse({})
 
-        @transaction.non_atomic_requests
         def wrapper(request: Any) -> Any:
+            response = JsonResponse({"fallback": True})
             for number in range(len(failures)):
                 try:
                     response = view(request, number)
@@ -440,8 +440,18 @@ class Requests(SignedIn):
                     insert("log")
             return response
 
-        with override_settings(ROOT_URLCONF=(path("", wrapper),)):
+        outermost = wrapper if is_atomic_request else transaction.non_atomic_requests(wrapper)
+        with override_settings(ROOT_URLCONF=(path("", outermost),)):
             self.check_retry("/", "a", 200, expected)
+
+    def test_fallback_after_an_exception_keeps_its_writes(self) -> None:
+        self.check_calls([True], ["log"])
+
+    def test_fallback_in_an_atomic_request_keeps_its_writes(self) -> None:
+        self.check_calls([True], ["log"], is_atomic_request=True)
+
+    def test_failed_call_in_an_atomic_request_is_undone(self) -> None:
+        self.check_calls([False, True, False], ["call 0", "log", "call 2"], is_atomic_request=True)
 
     def test_exception_rolls_back_before_a_decorator_calls_the_view_again(self) -> None:
         self.check_calls([True, True, False], ["log", "log", "call 2"])
