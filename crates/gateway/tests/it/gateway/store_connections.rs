@@ -45,9 +45,7 @@ impl Certificates {
     fn assert_connection(&self, url: &str, expected: Result<(), &str>) {
         let mut command = oncekey();
         command.current_dir(&self.0).env("PGPASSWORD", "secret").args(["migrate", "--store", url]);
-        if expected.is_err() {
-            command.env("ONCEKEY_STORE_TIMEOUT", "2s");
-        }
+        command.env("ONCEKEY_STORE_TIMEOUT", if expected.is_ok() { "1m" } else { "2s" });
         let output = command.output().expect("run oncekey");
         assert_eq!(output.status.success(), expected.is_ok(), "{url}: {output:?}");
         if let Err(message) = expected {
