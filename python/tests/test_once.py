@@ -243,7 +243,7 @@ def save_and_yield(db: Any, key: str) -> Iterator[None]:
     yield
 
 
-@pytest.mark.filterwarnings("error")
+@pytest.mark.filterwarnings("error", "ignore::ResourceWarning")  # The garbage of other tests may be collected here.
 @pytest.mark.parametrize(
     ("function", "message"),
     [
