@@ -11,7 +11,7 @@ use crate::sample::neighbor;
 // These encodings are private, and their crates depend on an async runtime or a TLS library. Compiling
 // only the two files keeps the instrumented build small.
 #[allow(dead_code, reason = "only the encoding is used")]
-#[path = "../../crates/oncekey/src/request/queue.rs"]
+#[path = "../../crates/tower/src/request/queue.rs"]
 mod queue;
 #[allow(dead_code, reason = "only the encoding is used")]
 #[path = "../../crates/redis/src/schema/record.rs"]

@@ -351,7 +351,7 @@ fn features() -> Result {
         workspace::run(cargo().args([
             "check",
             "--package",
-            "oncekey",
+            "oncekey-tower",
             "--no-default-features",
             "--features",
             feature,
@@ -361,7 +361,8 @@ fn features() -> Result {
 }
 
 fn library_features(metadata: &serde_json::Value) -> Vec<&str> {
-    let library = metadata["packages"].as_array().into_iter().flatten().find(|package| package["name"] == "oncekey");
+    let library =
+        metadata["packages"].as_array().into_iter().flatten().find(|package| package["name"] == "oncekey-tower");
     let features = library.and_then(|library| library["features"].as_object()).into_iter().flatten();
     features.map(|(name, _)| name.as_str()).filter(|name| *name != "default").collect()
 }
@@ -467,7 +468,7 @@ mod tests {
     #[test]
     fn every_library_feature_is_found() {
         let other = json!({ "name": "oncekey-gateway", "features": { "fault-points": [] } });
-        let library = json!({ "name": "oncekey", "features": { "default": ["axum"], "axum": [], "sqlite": [] } });
+        let library = json!({ "name": "oncekey-tower", "features": { "default": ["axum"], "axum": [], "sqlite": [] } });
         assert_eq!(library_features(&json!({ "packages": [other, library] })), ["axum", "sqlite"]);
     }
 }

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use axum::Router;
 use metrics_exporter_prometheus::PrometheusHandle;
-use oncekey::internal::Engine;
-use oncekey::internal::Observers;
 use oncekey_core::{OperationId, Timestamp};
 use oncekey_store::Clock;
+use oncekey_tower::internal::Engine;
+use oncekey_tower::internal::Observers;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http::{HeaderMap, Response, StatusCode};
-use oncekey::{BodyError, ForwardAuth};
+use oncekey_tower::{BodyError, ForwardAuth};
 use reqwest::{Client, Url};
 use tokio::sync::Semaphore;
 

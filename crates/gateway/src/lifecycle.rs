@@ -5,12 +5,12 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::internal::Observers;
-use oncekey::internal::{Engine, ShutdownSignal};
 use oncekey_proxy::server::SharedHandler;
 use oncekey_proxy::tls::{self, Tls};
 use oncekey_store::SystemClock;
 use oncekey_store::encryption::Keys;
+use oncekey_tower::internal::Observers;
+use oncekey_tower::internal::{Engine, ShutdownSignal};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;

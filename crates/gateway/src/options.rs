@@ -16,9 +16,9 @@ pub(crate) fn body_budget(settings: &Settings) -> u64 {
     settings.max_buffer_size.value / MEMORY_SHARES * (MEMORY_SHARES - ENGINE_SHARES)
 }
 
-pub(crate) fn engine_settings(settings: &Settings) -> oncekey::Settings {
+pub(crate) fn engine_settings(settings: &Settings) -> oncekey_tower::Settings {
     let share = settings.max_buffer_size.value / MEMORY_SHARES;
-    let mut engine = oncekey::Settings::default();
+    let mut engine = oncekey_tower::Settings::default();
     engine.lease = settings.lease.value;
     engine.replay_cache_ttl = settings.replay_cache_ttl.value;
     engine.cache_bytes = share;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use http::header::AUTHORIZATION;
 use http::request;
-use oncekey::internal::Routes;
-use oncekey::{InvalidScope, ScopeExtractor};
 use oncekey_core::Scope;
 use oncekey_proxy::server::TlsInfo;
+use oncekey_tower::internal::Routes;
+use oncekey_tower::{InvalidScope, ScopeExtractor};
 
 use crate::config::{Config, ScopeConfig};
 use crate::error::Error;

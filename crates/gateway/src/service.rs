@@ -4,14 +4,14 @@
 use std::sync::{Arc, Once};
 
 use http::header::COOKIE;
-use oncekey::internal::Observers;
-use oncekey::internal::{Engine, NotExecuted};
-use oncekey::{Cors, IdempotencyLayer};
 use oncekey_proxy::server::{ErrorResponses, Handler, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_proxy::upstream::{Endpoint, ProtectedHeaders, TraceHooks, Upstream, UpstreamOptions};
 use oncekey_proxy::{Drain, ProxyService, upstream};
 use oncekey_store::SystemClock;
+use oncekey_tower::internal::Observers;
+use oncekey_tower::internal::{Engine, NotExecuted};
+use oncekey_tower::{Cors, IdempotencyLayer};
 
 use crate::config::{Config, RouteConfig, Settings, UpstreamUrl};
 use crate::error::Error;

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::Request;
-use oncekey::internal::{Engine, ShutdownSignal};
 use oncekey_proxy::Drain;
 use oncekey_proxy::server::{self, ClientBody, Handler, HandlerSource, HttpService, ServiceFuture, SharedHandler};
 use oncekey_proxy::tls::Tls;
 use oncekey_store::SystemClock;
+use oncekey_tower::internal::{Engine, ShutdownSignal};
 use tokio::net::TcpListener;
 use tokio::time::{Instant, timeout_at};
 

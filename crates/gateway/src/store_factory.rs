@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use oncekey::internal::ShutdownSignal;
 use oncekey_postgres::{PostgresOptions, PostgresStore};
 use oncekey_redis::{RedisLocks, RedisOptions, RedisStore};
 use oncekey_sqlite::{SqliteOptions, SqliteStore};
 use oncekey_store::encryption::Keys;
 use oncekey_store::{MemoryStore, StoreError, StoreHandle, SystemClock};
+use oncekey_tower::internal::ShutdownSignal;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 

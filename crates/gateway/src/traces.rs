@@ -102,5 +102,5 @@ fn is_enabled() -> bool {
 
 /// Whether this is one of oncekey's spans.
 pub(crate) fn is_span(metadata: &Metadata<'_>) -> bool {
-    metadata.target() == oncekey::SPAN_TARGET
+    metadata.target() == oncekey_tower::SPAN_TARGET
 }

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use oncekey::internal::ShutdownSignal;
+use oncekey_tower::internal::ShutdownSignal;
 use tokio_util::task::TaskTracker;
 
 /// How long shutdown waits for a stream or tunnel that may never end.

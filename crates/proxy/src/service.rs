@@ -1,9 +1,9 @@
 //! Joins the server to the upstream client through the idempotency layer.
 
 use http::Request;
-use oncekey::internal::Call;
-use oncekey::{Idempotency, IdempotencyLayer};
 use oncekey_store::ReservedOperation;
+use oncekey_tower::internal::Call;
+use oncekey_tower::{Idempotency, IdempotencyLayer};
 use tower::{Layer as _, Service};
 
 use crate::server::{ClientBody, HttpService, ServiceFuture};

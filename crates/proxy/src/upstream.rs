@@ -20,7 +20,7 @@
 //! use oncekey_store::SystemClock;
 //! use tower::ServiceExt;
 //!
-//! # async fn forward(request: http::Request<oncekey::RequestBody>) -> Result<(), http::Error> {
+//! # async fn forward(request: http::Request<oncekey_tower::RequestBody>) -> Result<(), http::Error> {
 //! let options = UpstreamOptions::new(vec![Endpoint::http("127.0.0.1:3000".parse()?)]);
 //! let upstream = Upstream::new(options, Arc::new(SystemClock), Drain::new());
 //! match upstream.oneshot(request).await {
@@ -57,9 +57,9 @@ use http::header::HOST;
 use http::uri::Authority;
 use http::{Method, Request, Response};
 use hyper::ext::ReasonPhrase;
-use oncekey::RequestBody;
-use oncekey::{Attempt, NotExecuted};
 use oncekey_store::Clock;
+use oncekey_tower::RequestBody;
+use oncekey_tower::{Attempt, NotExecuted};
 use tokio::time::Instant;
 
 use self::balancer::Balancer;

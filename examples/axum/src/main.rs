@@ -6,8 +6,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Json, Router, routing::post};
-use oncekey::postgres::{Claim, Error};
-use oncekey::{Oncekey, Route, ScopeExtractor};
+use oncekey_tower::postgres::{Claim, Error};
+use oncekey_tower::{Oncekey, Route, ScopeExtractor};
 use serde::{Deserialize, Serialize};
 use sqlx::PgPool;
 
@@ -29,7 +29,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let pool = PgPool::connect(&url).await?;
     sqlx::raw_sql("CREATE TABLE IF NOT EXISTS orders (id SERIAL, item TEXT NOT NULL)").execute(&pool).await?;
 
-    let store = oncekey::postgres::open(&url).await?; // 1. Create oncekey's tables.
+    let store = oncekey_tower::postgres::open(&url).await?; // 1. Create oncekey's tables.
     // 2. Each account has its own keys. A real application takes the account from its authentication.
     let oncekey = Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account"))
         .route(Route::post("/orders").transactional())

@@ -8,7 +8,7 @@ use http_body_util::Full;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
-use oncekey::{MemoryStore, Oncekey, RequestBody, ScopeExtractor};
+use oncekey_tower::{MemoryStore, Oncekey, RequestBody, ScopeExtractor};
 use tokio_util::task::TaskTracker;
 
 static ORDERS: AtomicU32 = AtomicU32::new(0);
@@ -16,7 +16,7 @@ static ORDERS: AtomicU32 = AtomicU32::new(0);
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let address = std::env::args().nth(1).unwrap_or_else(|| "127.0.0.1:3000".to_owned());
-    // `MemoryStore` loses its records on exit. Use `oncekey::sqlite::open` to keep them.
+    // `MemoryStore` loses its records on exit. Use `oncekey_tower::sqlite::open` to keep them.
     let store = MemoryStore::default();
     // A real API would take the account from its authentication middleware.
     let scope = ScopeExtractor::trusted_header("X-Account-Id");

@@ -10,7 +10,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use axum::Extension;
-use oncekey::{AsyncMode, Oncekey, Route, ScopeExtractor, Settings};
+use oncekey_tower::{AsyncMode, Oncekey, Route, ScopeExtractor, Settings};
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -22,7 +22,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let lease = Duration::from_millis(setting("LEASE_MS").map_or(Ok(5000), |lease| lease.parse())?);
     let url = setting("DATABASE_URL").unwrap_or_else(|| "postgres://postgres@127.0.0.1/orders".to_owned());
     let api = postgres::api(&url).await?;
-    let store = oncekey::postgres::open(&url).await?;
+    let store = oncekey_tower::postgres::open(&url).await?;
 
     // Orders sent with `Prefer: respond-async` are queued and placed by a worker. The short
     // wait suits clients that retry after a 202. Remove it if yours treat every 2xx as success.

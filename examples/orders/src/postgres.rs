@@ -7,8 +7,8 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use deadpool_postgres::{Manager, Pool, PoolError};
-use oncekey::Oncekey;
-use oncekey::postgres::{Claim, Error};
+use oncekey_tower::Oncekey;
+use oncekey_tower::postgres::{Claim, Error};
 
 use crate::order::{Order, PlacedOrder, account, error_response, internal_error, pending_or_not_found};
 

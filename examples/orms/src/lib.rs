@@ -25,7 +25,7 @@ pub enum Verdict {
 #[expect(missing_docs, reason = "each variant is named after its source")]
 pub enum AppError {
     #[error(transparent)]
-    Oncekey(#[from] oncekey::postgres::Error),
+    Oncekey(#[from] oncekey_tower::postgres::Error),
     #[error(transparent)]
     SeaOrm(#[from] sea_orm::DbErr),
     #[error(transparent)]

@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use diesel::ExpressionMethods;
 use diesel_async::pooled_connection::deadpool::Pool;
 use diesel_async::{AsyncConnection, AsyncPgConnection, RunQueryDsl};
-use oncekey::postgres::{Claim, ClaimResult, Operation};
+use oncekey_tower::postgres::{Claim, ClaimResult, Operation};
 
 pub use self::adapter::Diesel;
 use self::schema::orders;

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use oncekey::postgres::{Claim, ClaimResult, Operation};
+use oncekey_tower::postgres::{Claim, ClaimResult, Operation};
 use sea_orm::{ActiveModelTrait, DatabaseConnection, Set, TransactionTrait};
 
 pub use self::adapter::SeaOrm;

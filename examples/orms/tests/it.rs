@@ -15,9 +15,9 @@ use example_orms::with_diesel::{self, Diesel};
 use example_orms::with_sea_orm::{self, SeaOrm};
 use example_orms::{AppError, TABLE, Verdict};
 use futures_util::future::join_all;
-use oncekey::postgres::{Claim, Error, Operation, Transaction};
-use oncekey::{Oncekey, Route, ScopeExtractor};
 use oncekey_testkit::shared::POSTGRES_15;
+use oncekey_tower::postgres::{Claim, Error, Operation, Transaction};
+use oncekey_tower::{Oncekey, Route, ScopeExtractor};
 use sea_orm::{ConnectionTrait as _, DatabaseConnection, DbBackend, DbErr, Statement, TransactionTrait as _};
 use tower::ServiceExt as _;
 
@@ -30,7 +30,7 @@ struct Shop {
 impl Shop {
     async fn open() -> Self {
         let url = POSTGRES_15.url(&POSTGRES_15.database().await.unwrap());
-        let store = oncekey::postgres::open(&url).await.unwrap();
+        let store = oncekey_tower::postgres::open(&url).await.unwrap();
         let sea_orm = sea_orm::Database::connect(&url).await.unwrap();
         sea_orm.execute_unprepared(TABLE).await.unwrap();
         let diesel = Pool::builder(AsyncDieselConnectionManager::new(url)).max_size(4).build().unwrap();

@@ -15,8 +15,8 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Json, Router};
 use deadpool_postgres::{Manager, Pool};
-use oncekey::postgres::{self, Claim};
-use oncekey::{Oncekey, Route, ScopeExtractor, Settings};
+use oncekey_tower::postgres::{self, Claim};
+use oncekey_tower::{Oncekey, Route, ScopeExtractor, Settings};
 use provider::Provider;
 use serde::{Deserialize, Serialize};
 

@@ -7,7 +7,7 @@ const LAYERS: [&[&str]; 6] = [
     &["oncekey-core"],
     &["oncekey-store", "oncekey-verify"],
     &["oncekey-postgres", "oncekey-redis", "oncekey-sqlite"],
-    &["oncekey"],
+    &["oncekey-tower"],
     &["oncekey-proxy"],
     &["oncekey-gateway"],
 ];
@@ -20,8 +20,8 @@ fn is_allowed(from: &str, to: &str) -> bool {
         "oncekey-python" => to == "oncekey-core",
         "oncekey-testkit" | "oncekey-fuzz" => ["oncekey-core", "oncekey-store"].contains(&to),
         "oncekey-bench" => to == "oncekey-testkit",
-        "oncekey-bench-axum" => to == "oncekey",
-        _ if from.starts_with("example-") => to == "oncekey",
+        "oncekey-bench-axum" => to == "oncekey-tower",
+        _ if from.starts_with("example-") => to == "oncekey-tower",
         _ => layer(from).zip(layer(to)).is_some_and(|(from, to)| from > to),
     }
 }

@@ -20,7 +20,7 @@ fn check_with(features: &str) -> Result<Vec<String>> {
     command.args([
         "tree",
         "--package",
-        "oncekey",
+        "oncekey-tower",
         "--edges",
         "normal,build",
         "--target",

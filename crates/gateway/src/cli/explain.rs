@@ -14,11 +14,11 @@ use std::path::PathBuf;
 
 use bytes::Bytes;
 use http::request;
-use oncekey::Route;
-use oncekey::internal::{Inspection, Routes};
 use oncekey_core::fingerprint::{Body, CanonicalRequest, Difference, RequestParts};
 use oncekey_core::problem::{Code, Problem, ProblemFormat};
 use oncekey_core::{Identity, Namespace, Recipe};
+use oncekey_tower::Route;
+use oncekey_tower::internal::{Inspection, Routes};
 
 use crate::cli::console::Console;
 use crate::config::Config;

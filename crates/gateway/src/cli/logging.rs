@@ -92,9 +92,9 @@ mod tests {
         tracing::subscriber::with_default(tracing_subscriber::registry().with(logs), || {
             tracing::debug!(target: "tokio_postgres::query", "executing with parameters: canary");
             tracing::trace!(target: "h2::codec", "canary");
-            let _span = tracing::info_span!(target: oncekey::SPAN_TARGET, "canary").entered();
+            let _span = tracing::info_span!(target: oncekey_tower::SPAN_TARGET, "canary").entered();
             tracing::info!(target: "h2", "from a dependency");
-            tracing::trace!(target: "oncekey::engine::leader", "from oncekey");
+            tracing::trace!(target: "oncekey_tower::engine::leader", "from oncekey");
         });
         let output = std::fs::read_to_string(output).unwrap();
         assert!(output.contains("from a dependency") && output.contains("from oncekey"), "{output}");
@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn spans_are_disabled_without_exporter() {
         let everything = env_filter(Some(LevelFilter::TRACE), &Environment::default()).expect("valid log level");
-        let span = tracing::info_span!(target: oncekey::SPAN_TARGET, "request");
+        let span = tracing::info_span!(target: oncekey_tower::SPAN_TARGET, "request");
         let callsite = span.metadata().expect("disabled spans have metadata");
         assert!(subscriber(everything, LogFormat::Json, &Traces::disabled()).register_callsite(callsite).is_never());
     }

@@ -72,7 +72,7 @@ fn check(sample: &Sample) -> Result<(), String> {
             let has_code = |file: &&str| read(&format!("examples/orms/src/{file}.rs")).contains(code);
             require(files.iter().any(has_code), "not the tested code")
         }
-        "rust" => require(read("crates/oncekey/src/lib.rs").contains(&format!("../{page}")), "not a doctest"),
+        "rust" => require(read("crates/tower/src/lib.rs").contains(&format!("../{page}")), "not a doctest"),
         // `cargo xtask dist --check` renders this file.
         "yaml" if page.ends_with("kubernetes.md") => {
             require(read("deploy/helm/tests/postgres.yaml").ends_with(code), "not the tested Helm values")

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use http::HeaderName;
-use oncekey::internal::Routes;
-use oncekey::{ResponseOptions, Route, RouteError};
 use oncekey_core::policy::Policy;
 use oncekey_core::problem::{ProblemFormat, Profile};
 use oncekey_core::{GuaranteeLevel, KeySource, Recipe};
+use oncekey_tower::internal::Routes;
+use oncekey_tower::{ResponseOptions, Route, RouteError};
 
 use crate::config::layers::{Layers, RouteSection};
 use crate::config::settings::{KeyPolicy, Mode, RouteSettings, Settings};

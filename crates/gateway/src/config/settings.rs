@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use bytesize::{GIB, KIB, MIB};
 use http::{HeaderMap, HeaderName, Method, StatusCode};
-use oncekey::{AllowedOrigin, AsyncMode};
 use oncekey_core::fingerprint::Field;
 use oncekey_core::policy::{OnUnknown, StatusSet};
 use oncekey_core::problem::Profile;
@@ -19,6 +18,7 @@ use oncekey_core::{GuaranteeLevel, KeyFormat, KeySource, Namespace};
 use oncekey_proxy::upstream::{HostHeader, HttpVersion, KeyHeader};
 use oncekey_redis::RedisOptions;
 use oncekey_store::encryption::PlaintextPolicy;
+use oncekey_tower::{AllowedOrigin, AsyncMode};
 use serde::Deserialize;
 use url::Url;
 

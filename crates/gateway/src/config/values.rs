@@ -12,12 +12,12 @@ use std::time::Duration;
 
 use http::header::AUTHORIZATION;
 use http::{Method, StatusCode};
-use oncekey::AllowedOrigin;
 use oncekey_core::fingerprint::Field;
 use oncekey_core::policy::StatusSet;
 use oncekey_core::{KeySource, Namespace, ScopeSource};
 use oncekey_proxy::upstream::HostHeader;
 use oncekey_redis::RedisOptions;
+use oncekey_tower::AllowedOrigin;
 use rustls::pki_types::ServerName;
 use serde::de::{Deserialize, Deserializer, Error as _};
 use toml::Value;
@@ -234,7 +234,8 @@ pub(crate) fn type_base<'de, D: Deserializer<'de>, T: From<String>>(de: D) -> Re
 pub(crate) fn route_path<'de, D: Deserializer<'de>>(de: D) -> Result<Option<String>, D::Error> {
     deserialize_string(de, "a path starting with `/`; {name} matches one segment and {*rest} the remainder", |text| {
         // Splitting at the braces yields literal text and parameter names in turn.
-        oncekey::internal::Routes::new(vec![oncekey::Route::at(text)]).map_err(|error| error.to_string())?;
+        oncekey_tower::internal::Routes::new(vec![oncekey_tower::Route::at(text)])
+            .map_err(|error| error.to_string())?;
         Ok(Some(text.to_owned()))
     })
 }

@@ -1,10 +1,10 @@
 //! The server span for each request.
 
 use http::{Method, Request, Response};
-use oncekey::SPAN_TARGET;
-use oncekey::{ReplaySpan, ResponseBody};
 use oncekey_proxy::ProxyService;
 use oncekey_proxy::server::{ClientBody, HttpService, ServiceFuture};
+use oncekey_tower::SPAN_TARGET;
+use oncekey_tower::{ReplaySpan, ResponseBody};
 use tracing::field::Empty;
 use tracing::{Instrument as _, Span};
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;

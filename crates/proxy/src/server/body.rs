@@ -13,7 +13,7 @@ use bytes::Bytes;
 use http::Version;
 use http_body::{Body, Frame, SizeHint};
 use hyper::body::Incoming;
-use oncekey::internal::Pace;
+use oncekey_tower::internal::Pace;
 use tokio::time::{Instant, Sleep};
 
 use super::state::{ConnectionState, UnreadBody};

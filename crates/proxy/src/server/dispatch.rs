@@ -16,8 +16,8 @@ use http_body::Body;
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::upgrade::OnUpgrade;
-use oncekey::NotExecuted;
-use oncekey::ResponseBody;
+use oncekey_tower::NotExecuted;
+use oncekey_tower::ResponseBody;
 
 use super::activity::ActivityTracker;
 use super::body::ClientBody;

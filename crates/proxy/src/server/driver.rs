@@ -8,7 +8,7 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use oncekey::internal::{Pace, ShutdownSignal};
+use oncekey_tower::internal::{Pace, ShutdownSignal};
 use tokio::sync::futures::Notified;
 use tokio::time::{Instant, Sleep};
 

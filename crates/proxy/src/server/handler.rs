@@ -7,9 +7,9 @@ use arc_swap::ArcSwap;
 use futures_util::future::BoxFuture;
 use http::header::ORIGIN;
 use http::{HeaderValue, Request, Response};
-use oncekey::internal::{Routes, problem_response, show_problem_as_page};
-use oncekey::{Cors, ResponseBody, ResponseOptions, Route};
 use oncekey_core::problem::{Code, Problem, is_navigation};
+use oncekey_tower::internal::{Routes, problem_response, show_problem_as_page};
+use oncekey_tower::{Cors, ResponseBody, ResponseOptions, Route};
 
 use super::body::ClientBody;
 use crate::upstream::UpstreamError;

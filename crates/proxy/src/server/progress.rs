@@ -10,7 +10,7 @@ use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, Bytes};
 use http_body::{Body, Frame, SizeHint};
-use oncekey::{BodyError, ResponseBody};
+use oncekey_tower::{BodyError, ResponseBody};
 use tokio::sync::Notify;
 
 use super::activity::RequestGuard;

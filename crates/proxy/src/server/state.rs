@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use hyper::body::Incoming;
 use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
-use oncekey::internal::DisconnectSignal;
+use oncekey_tower::internal::DisconnectSignal;
 use parking_lot::Mutex;
 use tokio::io::AsyncWriteExt;
 

@@ -133,7 +133,7 @@ impl Shared {
 mod tests {
     use bytes::{Buf, Bytes};
     use http_body_util::BodyExt;
-    use oncekey::ResponseBody;
+    use oncekey_tower::ResponseBody;
     use tokio::sync::oneshot;
 
     use super::super::activity::ActivityTracker;

@@ -1,8 +1,8 @@
 //! Upstream errors, classified by whether the request may have been executed.
 
 use http::Request;
-use oncekey::NotExecuted;
-use oncekey::{BodyError, RequestBody};
+use oncekey_tower::NotExecuted;
+use oncekey_tower::{BodyError, RequestBody};
 
 /// A failure to get a complete response from the upstream.
 #[derive(Debug, thiserror::Error)]

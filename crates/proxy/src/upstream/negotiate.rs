@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use http::uri::Scheme;
-use oncekey::NotExecuted;
+use oncekey_tower::NotExecuted;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite};
 

@@ -7,8 +7,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use hyper::client::conn::http1::SendRequest;
-use oncekey::RequestBody;
 use oncekey_store::Clock;
+use oncekey_tower::RequestBody;
 use parking_lot::Mutex;
 use tokio_util::task::TaskTracker;
 

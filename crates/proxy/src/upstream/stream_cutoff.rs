@@ -8,7 +8,7 @@ use std::task::{Context, Poll, ready};
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
 use http_body::Frame;
-use oncekey::Attempt;
+use oncekey_tower::Attempt;
 
 use super::error::UpstreamError;
 use crate::drain::{Drain, STREAM_GRACE};

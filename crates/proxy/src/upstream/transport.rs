@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use http::{Extensions, HeaderValue, Request, Response};
 use hyper::body::Incoming;
-use oncekey::RequestBody;
-use oncekey::{Attempt, NotExecuted};
 use oncekey_store::Clock;
+use oncekey_tower::RequestBody;
+use oncekey_tower::{Attempt, NotExecuted};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;

@@ -218,7 +218,7 @@ async fn control_order_without_record_is_detected() {
             DELETE FROM oncekey.idempotency_keys WHERE id = oncekey._claimed_id(claim) RETURNING true
         $$";
     let mut test = CrashTest { allow_errors: true, ..CrashTest::new(Backend::Postgres15).await };
-    oncekey::postgres::open(&test.database.url).await.unwrap();
+    oncekey_tower::postgres::open(&test.database.url).await.unwrap();
     test.server.execute(test.database.url.rsplit('/').next().unwrap(), LOSE_RECORD).await.unwrap();
     let error = test.run(kills()).await.unwrap_err();
     assert!(error.contains(" 0 records"), "{error}");

@@ -13,7 +13,7 @@ struct Row {
     result: Vec<u8>,
 }
 
-impl oncekey::postgres::Transaction for Diesel<'_> {
+impl oncekey_tower::postgres::Transaction for Diesel<'_> {
     type Error = diesel::result::Error;
 
     async fn query_bytes(&mut self, sql: &str, params: &[&[u8]]) -> Result<Vec<u8>, Self::Error> {

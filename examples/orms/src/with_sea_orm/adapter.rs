@@ -5,7 +5,7 @@ use sea_orm::{ConnectionTrait, DatabaseTransaction, DbBackend, DbErr, Statement}
 /// Lets oncekey run statements in a SeaORM transaction.
 pub struct SeaOrm<'a>(pub &'a DatabaseTransaction);
 
-impl oncekey::postgres::Transaction for SeaOrm<'_> {
+impl oncekey_tower::postgres::Transaction for SeaOrm<'_> {
     type Error = DbErr;
 
     async fn query_bytes(&mut self, sql: &str, params: &[&[u8]]) -> Result<Vec<u8>, DbErr> {

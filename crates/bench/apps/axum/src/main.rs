@@ -14,7 +14,7 @@ mod orders;
 use axum::Router;
 use axum::routing::post;
 use axum::serve::ListenerExt as _;
-use oncekey::{Oncekey, Route, ScopeExtractor};
+use oncekey_tower::{Oncekey, Route, ScopeExtractor};
 use sqlx::postgres::PgPoolOptions;
 use tokio::net::TcpListener;
 
@@ -37,7 +37,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut app = Router::new().route("/orders", handler).with_state(pool);
     let mut oncekey = None;
     if let Some(route) = route {
-        let store = oncekey::postgres::open(url).await?;
+        let store = oncekey_tower::postgres::open(url).await?;
         let builder = Oncekey::builder(store, ScopeExtractor::trusted_header("X-Account-Id")).route(route);
         app = app.layer(oncekey.insert(builder.build().await?).layer());
     }

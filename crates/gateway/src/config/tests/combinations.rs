@@ -6,8 +6,8 @@
 
 use std::time::Duration;
 
-use oncekey::Route;
 use oncekey_core::policy::OnUnknown;
+use oncekey_tower::Route;
 
 use super::{load_error, load_file, load_with, warnings};
 use crate::config::{Environment, Purpose, Sources, UpstreamUrl, address, load};
@@ -311,7 +311,7 @@ fn response_options_follow_profile_unless_overridden() {
         error_headers = ["Vary: A", "vary: B"]
     "#;
     let config = load_file(text).expect("valid config");
-    let summarize = |options: &oncekey::ResponseOptions| {
+    let summarize = |options: &oncekey_tower::ResponseOptions| {
         let vary: Vec<_> =
             options.headers().get_all("vary").iter().map(|value| value.to_str().unwrap().to_owned()).collect();
         let format = options.format();

@@ -3,9 +3,9 @@
 //! A *profile* is a preset for a convention such as Stripe's. Explicit settings override it, except
 //! that a route's own `webhook` profile wins over `[defaults]`.
 
-use oncekey::Route;
 use oncekey_core::ScopeSource;
 use oncekey_core::problem::Profile;
+use oncekey_tower::Route;
 
 use super::{load_error, load_file, load_with};
 use crate::config::{Environment, Flag};

@@ -5,7 +5,7 @@
 //! `payments`, and allows 60 seconds of leeway.
 
 use http::Request;
-use oncekey::InvalidScope;
+use oncekey_tower::InvalidScope;
 
 use super::super::verify::JwtError;
 use super::*;

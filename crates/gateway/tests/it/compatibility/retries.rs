@@ -7,9 +7,9 @@ use axum::extract::Path;
 use axum::routing::post;
 use futures_util::future::join_all;
 use http::{HeaderMap, StatusCode};
-use oncekey::ResponseOptions;
-use oncekey::internal::problem_response;
 use oncekey_core::problem::{Problem, ProblemFormat, Profile};
+use oncekey_tower::ResponseOptions;
+use oncekey_tower::internal::problem_response;
 
 use super::applications::LocalServer;
 use super::clients::{FETCH, Library, Order, REQUESTS};

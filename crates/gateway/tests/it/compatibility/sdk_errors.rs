@@ -9,11 +9,11 @@ use std::time::Duration;
 use axum::Router;
 use futures_util::future::join_all;
 use http::HeaderMap;
-use oncekey::ResponseOptions;
-use oncekey::internal::problem_response;
 use oncekey_core::problem::{Code, Problem, ProblemFormat, Profile};
 use oncekey_testkit::tls::{TestCa, TlsProxy};
 use oncekey_testkit::{TestRequest, free_address, scratch_dir, wait_until};
+use oncekey_tower::ResponseOptions;
+use oncekey_tower::internal::problem_response;
 use tokio::sync::Mutex;
 
 use super::applications::{Application, Framework, LocalServer};

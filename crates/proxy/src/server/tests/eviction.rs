@@ -3,7 +3,7 @@
 //! The connections are in-memory pipes, so that time can be paused.
 
 use futures_util::FutureExt as _;
-use oncekey::internal::Pace;
+use oncekey_tower::internal::Pace;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex};
 use tokio::time::{advance, timeout};
 

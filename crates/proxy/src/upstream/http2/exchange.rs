@@ -14,8 +14,8 @@ use http::uri::{Authority, PathAndQuery, Scheme};
 use http::{HeaderMap, Method, Request, Response, Uri, Version};
 use http_body::Body;
 use http_body_util::BodyExt;
-use oncekey::NotExecuted;
-use oncekey::RequestBody;
+use oncekey_tower::NotExecuted;
+use oncekey_tower::RequestBody;
 use tokio_util::task::{AbortOnDropHandle, TaskTracker};
 
 use super::body::{RecvBody, StreamResources};

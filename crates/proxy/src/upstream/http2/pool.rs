@@ -5,7 +5,7 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use oncekey::NotExecuted;
+use oncekey_tower::NotExecuted;
 use parking_lot::Mutex;
 use tokio::sync::{MutexGuard, Notify};
 use tokio::time::{Instant, timeout_at};

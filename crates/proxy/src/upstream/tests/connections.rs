@@ -1,7 +1,7 @@
 //! HTTP/1 connection failures, reuse and retries.
 
-use oncekey::NotExecuted;
 use oncekey_testkit::free_address;
+use oncekey_tower::NotExecuted;
 use tokio::net::{TcpSocket, TcpStream};
 
 use super::*;

@@ -1,8 +1,8 @@
 //! Classification of HTTP/2 errors as "not executed" or "outcome unknown".
 
 use h2::Reason;
-use oncekey::NotExecuted;
 use oncekey_testkit::CloseMode;
+use oncekey_tower::NotExecuted;
 
 use super::*;
 use crate::scripted::frames::GOAWAY;

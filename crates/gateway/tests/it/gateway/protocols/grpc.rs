@@ -1,7 +1,7 @@
 //! gRPC through the gateway, with and without TLS. Keyed unary calls execute once and replay with
 //! their trailers. Streams without a key pass through.
 
-#[path = "../../../../../oncekey/tests/it/layer/grpc/shop.rs"]
+#[path = "../../../../../tower/tests/it/layer/grpc/shop.rs"]
 mod shop;
 
 use std::net::SocketAddr;

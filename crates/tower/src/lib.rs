@@ -1,0 +1,171 @@
+//! Executes each operation once.
+//!
+//! A client that receives no response cannot know whether its request took effect, so retrying
+//! risks a duplicate. With oncekey, the client sends the same `Idempotency-Key` header on every
+//! attempt. The first request executes and retries receive the recorded response, even after a
+//! crash, disconnect or timeout.
+//!
+//! ```no_run
+//! use std::time::Duration;
+//!
+//! use axum::{Router, routing::post};
+//! use oncekey_tower::{MemoryStore, Oncekey, Route, ScopeExtractor};
+//!
+//! #[tokio::main]
+//! async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//!     let oncekey = Oncekey::builder(MemoryStore::default(), ScopeExtractor::authorization())
+//!         .route(Route::post("/orders").require_key().ttl(Duration::from_hours(24)))
+//!         .build()
+//!         .await?;
+//!     let app = Router::new().route("/orders", post(async || "order 1")).layer(oncekey.layer());
+//!
+//!     let listener = tokio::net::TcpListener::bind("127.0.0.1:3000").await?;
+//!     let signal = async { _ = tokio::signal::ctrl_c().await };
+//!     axum::serve(listener, app).with_graceful_shutdown(signal).await?;
+//!     oncekey.shutdown().await;
+//!     Ok(())
+//! }
+//! ```
+//!
+//! `MemoryStore` loses its records when the process exits. For durable records, enable the `sqlite`
+//! feature and use
+#![cfg_attr(feature = "sqlite", doc = "[`sqlite::open`].")]
+#![cfg_attr(not(feature = "sqlite"), doc = "`sqlite::open`.")]
+//! To share records between hosts, enable `postgres` and use
+#![cfg_attr(feature = "postgres", doc = "[`postgres::open`].")]
+#![cfg_attr(not(feature = "postgres"), doc = "`postgres::open`.")]
+//!
+//! # Unknown outcomes
+//!
+//! **By default, an operation that may have taken effect is never executed again.** The claim is
+//! durable before the handler runs, and the response is durable before the client receives it. If
+//! the process dies in between, the outcome is unknown. Retries then receive 504 `outcome-unknown`
+//! until an operator resolves the record or it expires.
+//!
+//! This costs two durable writes per execution, buffering of responses until they are recorded, and
+//! an occasional manual resolution.
+//!
+//! # Behavior
+//!
+//! - A request is protected if it matches a [`Route`]. The default route matches every POST, PUT,
+//!   PATCH and DELETE. A request without a key passes through unless the route requires one.
+//! - Each key belongs to a scope, such as an account. A [`ScopeExtractor`] reads it from your
+//!   session or token, and a keyed request without a scope is rejected.
+//! - Reusing a key for a different request returns 409 `key-reused`. A duplicate of a running
+//!   request waits for its response, and receives 202 if that takes over a minute (by default).
+//! - Responses are recorded and replayed, including most errors. By default, the exceptions are:
+//!   - 401 and 403 free the key for any request.
+//!   - 408, 425, 429, and a 503 with `Retry-After` let a retry execute again.
+//!   - 502, 504, and a 503 without `Retry-After` leave the outcome unknown.
+//! - A request that follows a 301, 307 or 308 executes once, with the same key. If your server terminates
+//!   TLS, add `http::uri::Scheme::HTTPS` to the request extensions. Without it or `X-Forwarded-Proto`, a
+//!   redirect to the request's own URL with `https` frees the key.
+//! - A handler runs to completion even if its client disconnects. The [`Attempt`] request extension
+//!   holds the operation ID and the attempt number.
+//! - gRPC calls send the key as `idempotency-key` metadata and receive oncekey's errors as gRPC statuses.
+//! - On a transactional route, the handler commits its rows and its response in one PostgreSQL
+//!   transaction, so a crash leaves no unknown outcome. Queue consumers can do the same without HTTP.
+//!   See the `postgres` module.
+//!
+//! # Caveats
+//!
+//! - Authenticate requests before this layer. A replay does not reach the inner service.
+//! - A keyed request is buffered before it executes (up to 1 MiB by default). A response body over
+//!   1 MiB is delivered but not stored. A transactional route refuses such a body before the commit.
+//! - A panic or error in the inner service leaves the outcome unknown, unless the error's source
+//!   chain contains [`NotExecuted`].
+//! - oncekey does not authenticate the scope. A client that can choose its scope can read other
+//!   clients' responses.
+//! - The trailers of keyed requests are dropped. Response trailers are recorded.
+//! - A keyed gRPC call must send exactly one message. Its status is classified like the closest HTTP status.
+//!
+//! # Tracing
+//!
+//! The layer emits `tracing` spans with the target [`SPAN_TARGET`] as
+//! children of the current span. It also fills in `oncekey.route`, `oncekey.outcome` and
+//! `oncekey.operation_id` if the current span declares them. Use [`ReplaySpan`] to link a replay to
+//! the original execution.
+//!
+//! # Features
+//!
+//! - `axum` (default): extractors, and the full path inside nested axum routers. Without it, the
+//!   layer matches and fingerprints only the path after the router's prefix.
+//! - `sqlite`: the embedded store.
+//! - `postgres`: a store shared by multiple nodes, transactional routes and queue consumers.
+//! - `sqlx`: `postgres`, and support for sqlx's transactions. Other libraries need no feature.
+//! - `redis`: the Redis store, which has a weaker guarantee, and Redis locks in front of PostgreSQL.
+//! - `aws-lc-rs`: the cryptography for TLS to PostgreSQL and Redis. Leave it off if your application has another
+//!   rustls provider, such as `ring`, and install that as the process's default before you open a store.
+//! - `encryption`: encrypts recorded responses and fingerprints in any store.
+//!
+//! `sqlite`, `aws-lc-rs` and `encryption` compile C code. The memory store is always available.
+//!
+//! Items that this documentation does not show serve the gateway, and may change in any release.
+
+// Each module imports only the modules before it in this order:
+// shutdown, limiter, body, engine, route, telemetry, response, request, service, layer, builder.
+mod body;
+mod builder;
+mod engine;
+mod future;
+mod layer;
+mod limiter;
+mod request;
+mod response;
+mod route;
+mod service;
+mod shutdown;
+mod telemetry;
+
+pub use body::{BodyError, RequestBody, ResponseBody};
+pub use builder::{BuildError, Oncekey, OncekeyBuilder};
+pub use engine::{Attempt, NotExecuted, SPAN_TARGET, Settings};
+pub use layer::{Idempotency, IdempotencyLayer};
+pub use oncekey_core::{InvalidNamespace, InvalidOperationId, Namespace, OperationId, State, TraceContext};
+pub use oncekey_store::{MemoryStore, StoreError, StoreHandle};
+pub use request::auth::ForwardAuth;
+pub use response::cors::{AllowedOrigin, Cors, InvalidOrigin};
+pub use route::scope::{InvalidScope, ScopeExtractor};
+pub use route::table::RouteError;
+pub use route::{AsyncMode, ResponseOptions, Route};
+pub use telemetry::spans::ReplaySpan;
+
+/// Types for the less common options of routes.
+pub mod policy {
+    pub use oncekey_core::fingerprint::{Field, FieldError, RecipeError};
+    pub use oncekey_core::policy::{OnUnknown, Policy, RecordingPolicy, StatusSet, Timing};
+    pub use oncekey_core::problem::{ProblemFormat, Profile};
+    pub use oncekey_core::{KeyFormat, KeySource, KeySourceError, Recipe};
+}
+
+/// What the gateway needs besides the library's API. Like every hidden item, it may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::engine::*;
+    pub use crate::request::key::Inspection;
+    pub use crate::response::{problem_response, show_problem_as_page};
+    pub use crate::route::table::Routes;
+    pub use crate::telemetry::observers::{Observed, Observers};
+}
+
+/// Encryption at rest for any store. See [`StoreHandle::with_encryption`].
+#[cfg(feature = "encryption")]
+pub mod encryption {
+    pub use oncekey_store::encryption::{Keys, KeysError, PlaintextPolicy};
+}
+
+#[cfg(feature = "postgres")]
+pub mod postgres;
+#[cfg(feature = "redis")]
+pub mod redis;
+#[cfg(feature = "sqlite")]
+pub mod sqlite;
+
+/// Compiles the examples in the user guide.
+#[cfg(all(doctest, feature = "axum", feature = "sqlite", feature = "sqlx"))]
+mod guide {
+    #[doc = include_str!("../../../README.md")]
+    mod readme {}
+    #[doc = include_str!("../../../docs/library/README.md")]
+    mod library {}
+}

@@ -1,0 +1,158 @@
+//! The route options of the `webhook` and `stripe` profiles.
+//!
+//! A *profile* is a preset for one kind of client. `webhook` has separate keys for each URL, ignores
+//! the body when it compares deliveries, and records only a 2xx.
+
+use http::{Request, Response};
+use metrics_util::debugging::DebugValue;
+use oncekey_core::Recipe;
+use oncekey_core::problem::Profile;
+use oncekey_tower::internal::Routes;
+use oncekey_tower::{AsyncMode, Route, RouteError, ScopeExtractor};
+
+use crate::layer::bodies::{TestBody, full};
+use crate::layer::harness::*;
+
+fn webhook() -> Route {
+    Route::post("/hooks/{name}").profile(Profile::Webhook)
+}
+
+fn delivery(uri: &str, body: &'static str) -> Request<TestBody> {
+    Request::post(uri).header("Idempotency-Key", "evt_1").body(full(body)).unwrap()
+}
+
+fn event() -> Request<TestBody> {
+    delivery("/hooks/a", "event")
+}
+
+fn respond(status: u16) -> Response<TestBody> {
+    Response::builder().status(status).header("Content-Encoding", "gzip").body(full("private")).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn webhook_replay_has_a_body_only_for_the_same_request_body() {
+    for (max_response_size, body, expected) in [(1024, "event", "private"), (1024, "event ", ""), (0, "event", "")] {
+        let route = webhook().policy(|policy| policy.recording.max_response_size = max_response_size);
+        let harness = Setup::with_route(route).start(Upstream::respond_with(|| respond(200))).await;
+        assert_eq!(harness.send(event()).await.body(), "private");
+        let replay = harness.send(delivery("/hooks/a", body)).await;
+        assert_eq!((replay.status().as_u16(), replayed(&replay), &replay.body()[..]), (200, true, expected.as_bytes()));
+        assert_eq!(replay.headers().contains_key("content-encoding"), !expected.is_empty());
+        assert!(!replay.headers().contains_key("oncekey-request-digest"));
+        let counters = harness.metrics.snapshot().into_vec().into_iter();
+        let differences = counters.filter(|(key, ..)| key.key().name() == "oncekey_webhook_differences_total");
+        assert!(differences.map(|(.., value)| value).eq([DebugValue::Counter((body != "event").into())]));
+    }
+}
+
+/// Another spelling of the URL may reach another handler, whose 2xx must not suppress the real delivery.
+#[tokio::test(start_paused = true)]
+async fn each_webhook_url_has_separate_keys() {
+    let recipe = Recipe::default().with_ignored(vec!["query:attempt".parse().unwrap()]);
+    let route = Route::at("/hooks/{name}").profile(Profile::Webhook).fingerprint(recipe);
+    let harness = Setup::with_route(route).start(Upstream::counting()).await;
+    let long = format!("/hooks/{}", "x".repeat(300));
+    let uris = ["/hooks/a", "/hooks/b", "/Hooks/a", "/hooks/a/", "/notes/..%2Fhooks%2Fa", "/hooks/%00", &long];
+    let others = ["/hooks/a?_method=OPTIONS", "/hooks/a?x=1&y=2", "/hooks/a?y=2&x=1", "http://other/hooks/a"];
+    for is_replay in [false, true] {
+        let mut put = event();
+        *put.method_mut() = http::Method::PUT;
+        let forwarded = ["b", "c"].map(|host| {
+            let mut request = event();
+            for line in ["a", host] {
+                request.headers_mut().append("x-forwarded-host", line.parse().unwrap());
+            }
+            request
+        });
+        for request in uris.iter().chain(&others).map(|uri| delivery(uri, "event")).chain([put]).chain(forwarded) {
+            let uri = request.uri().clone();
+            let response = harness.send(request).await;
+            assert_eq!((response.status().as_u16(), replayed(&response)), (201, is_replay), "{uri}");
+        }
+    }
+    assert!(replayed(&harness.send(delivery("/hooks/a?x=1&attempt=2&y=2", "event")).await));
+}
+
+#[tokio::test(start_paused = true)]
+async fn webhook_without_an_id_passes_through_or_is_keyed_by_its_body() {
+    for (source, expected_runs) in [("json:/id", 4), ("body", 3)] {
+        let route = webhook().key_from([source.parse().unwrap()]);
+        let harness = Setup::with_route(route).start(Upstream::counting()).await;
+        for body in [r#"{"challenge":1}"#, r#"{"challenge":1}"#, "", ""] {
+            assert_eq!(harness.send(delivery("/hooks/a", body)).await.status(), 201);
+        }
+        assert_eq!(harness.runs(), expected_runs, "{source}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn webhook_duplicate_executes_after_a_failure() {
+    for status in [302, 400, 429, 500, 502, 503] {
+        let (gate, upstream) = gated(move |number| Ok(respond(if number == 0 { status } else { 200 })));
+        let harness = Setup::with_route(webhook()).start(upstream).await;
+        let (first, duplicate) = (harness.spawn(event()), harness.spawn(event()));
+        run_pending_tasks().await;
+        gate.notify_one();
+        assert_eq!(first.await.unwrap().status(), status);
+        gate.notify_one();
+        assert_eq!((duplicate.await.unwrap().status().as_u16(), harness.runs()), (200, 2), "{status}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn webhook_executes_after_any_number_of_unknown_outcomes() {
+    let upstream = Upstream::new(|number| async move {
+        match number {
+            0..8 => Err("connection lost".into()),
+            8..16 => Ok(respond(400)),
+            _ => Ok(respond(200)),
+        }
+    });
+    let harness = Setup::with_route(webhook()).start(upstream).await;
+    for _ in 0..16 {
+        assert!(!harness.send(event()).await.status().is_success());
+    }
+    assert_eq!(harness.send(event()).await.status(), 200);
+}
+
+#[tokio::test(start_paused = true)]
+async fn webhook_is_never_acknowledged_early() {
+    let route = webhook().policy(|policy| policy.timing.response_timeout = Some(MINUTE));
+    let harness = Setup::with_route(route).start(Upstream::new(|_| std::future::pending())).await;
+    for _ in 0..2 {
+        let response = harness.send(event()).await;
+        assert_eq!((response.status().as_u16(), problem(&response)), (503, Some("in-progress")));
+    }
+    let queued = Routes::new(vec![webhook().async_mode(AsyncMode::Allowed)]);
+    assert!(matches!(queued, Err(RouteError::EarlyAcknowledgement(..))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn stripe_scope_separates_credentials_and_accounts() {
+    let harness = Setup::with_route(orders().scope(ScopeExtractor::stripe())).start(Upstream::counting()).await;
+    let send = |[token, account, context]: [&'static str; 3]| {
+        let request = post("k").header("Authorization", token).header("Stripe-Account", account);
+        harness.send(request.header("Stripe-Context", context).body(full("")).unwrap())
+    };
+    for is_replay in [false, true] {
+        for caller in [["a", "", ""], ["b", "", ""], ["a", "1", ""], ["a", "2", ""], ["b", "1", ""], ["a", "", "1"]] {
+            assert_eq!(replayed(&send(caller).await), is_replay, "{caller:?}");
+        }
+    }
+    assert_eq!(problem(&send(["", "1", ""]).await), Some("scope-missing"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn method_override_cannot_suppress_webhook() {
+    let harness = Setup::with_route(webhook()).start(Upstream::counting()).await;
+    for (name, value, body) in [
+        ("x-http-method-override", "OPTIONS", "{}"),
+        ("x_http_method_override", "OPTIONS", "{}"),
+        ("content-type", "application/json", r#"{"_method":"GET"}"#),
+    ] {
+        let mut forged = delivery("/hooks/a", body);
+        forged.headers_mut().insert(name, value.parse().unwrap());
+        assert_eq!(problem(&harness.send(forged).await), Some("request-invalid"), "{name}");
+    }
+    assert_eq!(harness.send(event()).await.body(), "run 1");
+}

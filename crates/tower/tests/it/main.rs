@@ -1,0 +1,46 @@
+//! Tests of the library.
+
+#![expect(clippy::unwrap_used, reason = "test helpers may panic")]
+
+mod api;
+mod engine;
+mod layer;
+#[cfg(all(feature = "encryption", feature = "postgres", feature = "redis", feature = "sqlite"))]
+mod model;
+#[cfg(all(feature = "axum", feature = "sqlx"))]
+mod postgres;
+
+#[cfg(feature = "sqlite")]
+mod sqlite {
+    use axum::body::Body;
+    use axum::http::Request;
+    use axum::{Router, routing::post};
+    use oncekey_tower::{Oncekey, ScopeExtractor, StoreError};
+    use tower::ServiceExt as _;
+
+    #[tokio::test]
+    async fn open_creates_database_and_preserves_records() {
+        let dir = tempfile::tempdir().unwrap();
+        for replayed in [false, true] {
+            let store = oncekey_tower::sqlite::open(dir.path().join("oncekey.db")).unwrap();
+            let oncekey = Oncekey::builder(store, ScopeExtractor::authorization()).build().await.unwrap();
+            let app = Router::new().route("/orders", post(async || "done")).layer(oncekey.layer());
+            let request = Request::post("/orders").header("Idempotency-Key", "k").header("Authorization", "Bearer a");
+            let response = app.oneshot(request.body(Body::empty()).unwrap()).await.unwrap();
+            assert_eq!(response.status(), 200);
+            assert_eq!(response.headers().contains_key("Idempotent-Replayed"), replayed);
+            assert_eq!(oncekey.shutdown().await, 0);
+        }
+    }
+
+    #[test]
+    fn open_rejects_non_database_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("notes.txt");
+        std::fs::write(&path, "not a database ".repeat(100)).unwrap();
+        assert!(matches!(
+            oncekey_tower::sqlite::open(path).err(),
+            Some(StoreError::Misconfigured(_) | StoreError::Corrupt(_))
+        ));
+    }
+}
