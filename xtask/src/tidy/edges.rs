@@ -16,12 +16,11 @@ const LAYERS: [&[&str]; 6] = [
 fn is_allowed(from: &str, to: &str) -> bool {
     let layer = |name| LAYERS.iter().position(|layer| layer.contains(&name));
     match from {
-        // The binding must not pull in an async runtime.
-        "oncekey-python" => to == "oncekey-core",
+        // The libraries that run in an application's transaction must not pull in the engine or a store.
+        "oncekey" | "oncekey-python" => to == "oncekey-core",
         "oncekey-testkit" | "oncekey-fuzz" => ["oncekey-core", "oncekey-store"].contains(&to),
         "oncekey-bench" => to == "oncekey-testkit",
-        "oncekey-bench-axum" => to == "oncekey-tower",
-        _ if from.starts_with("example-") => to == "oncekey-tower",
+        _ if from == "oncekey-bench-axum" || from.starts_with("example-") => ["oncekey", "oncekey-tower"].contains(&to),
         _ => layer(from).zip(layer(to)).is_some_and(|(from, to)| from > to),
     }
 }

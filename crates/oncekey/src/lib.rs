@@ -1,0 +1,1 @@
+//! Executes each request once.
