@@ -21,7 +21,7 @@ PROBLEM_SCHEMA = {
         "status": {"type": "integer"},
         "detail": {"type": "string"},
         "code": {"type": "string"},
-        "retry": {"type": "string", "enum": ["same-key", "new-key", "never"]},
+        "retry": {"type": "string", "enum": ["same-key", "fix-request", "never"]},
         "operation_id": {"type": "string", "format": "uuid"},
     },
 }

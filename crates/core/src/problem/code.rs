@@ -50,9 +50,9 @@ pub enum Code {
 pub enum Retry {
     /// Retry the request unchanged.
     SameKey,
-    /// Fix the request. Despite the name, keep the key unless it is missing or invalid, because an earlier
-    /// request with that key may have been executed.
-    NewKey,
+    /// Fix the request. Keep the key unless it is missing or invalid, because an earlier request with that key
+    /// may have been executed.
+    FixRequest,
     /// Retrying will not help.
     Never,
 }
@@ -62,7 +62,7 @@ impl Retry {
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::SameKey => "same-key",
-            Self::NewKey => "new-key",
+            Self::FixRequest => "fix-request",
             Self::Never => "never",
         }
     }
@@ -157,7 +157,7 @@ impl Code {
             | Self::ScopeMissing
             | Self::ScopeInvalid
             | Self::RequestInvalid
-            | Self::BodyTooLarge => Retry::NewKey,
+            | Self::BodyTooLarge => Retry::FixRequest,
             Self::InProgress
             | Self::UpstreamUnreachable
             | Self::NotCommitted

@@ -20,14 +20,14 @@ fn body_with(problem: &Problem, format: &ProblemFormat) -> Value {
 #[test]
 fn statuses_and_retry_advice_match_protocol() {
     let table = [
-        ("key-missing", [400, 400, 400], "new-key"),
-        ("key-invalid", [400, 400, 400], "new-key"),
-        ("scope-missing", [400, 400, 400], "new-key"),
-        ("scope-invalid", [400, 400, 400], "new-key"),
-        ("request-invalid", [400, 400, 400], "new-key"),
+        ("key-missing", [400, 400, 400], "fix-request"),
+        ("key-invalid", [400, 400, 400], "fix-request"),
+        ("scope-missing", [400, 400, 400], "fix-request"),
+        ("scope-invalid", [400, 400, 400], "fix-request"),
+        ("request-invalid", [400, 400, 400], "fix-request"),
         ("key-reused", [409, 422, 400], "never"),
         ("in-progress", [202, 409, 409], "same-key"),
-        ("body-too-large", [413, 413, 413], "new-key"),
+        ("body-too-large", [413, 413, 413], "fix-request"),
         ("response-not-stored", [409, 409, 409], "never"),
         ("upstream-unreachable", [502, 502, 502], "same-key"),
         ("not-committed", [503, 503, 503], "same-key"),
@@ -196,7 +196,7 @@ fn page_advises_a_reload_exactly_if_a_retry_may_succeed() {
     for problem in Code::ALL.map(Problem::new).into_iter().chain(others) {
         let page = problem.page();
         assert_eq!(page.contains("reload this page"), problem.is_retryable(), "{page}");
-        let was_refused = problem.retry.as_str() == "new-key" || problem.code == Code::KeyReused;
+        let was_refused = problem.retry.as_str() == "fix-request" || problem.code == Code::KeyReused;
         assert_eq!(page.contains("fill in the form again"), was_refused, "{page}");
     }
 }

@@ -126,7 +126,7 @@ const fn problem_status(problem: &Problem) -> u16 {
         Code::RecordUnreadable => grpc_code::DATA_LOSS,
         _ => match problem.retry {
             Retry::SameKey => grpc_code::UNAVAILABLE,
-            Retry::NewKey => grpc_code::INVALID_ARGUMENT,
+            Retry::FixRequest => grpc_code::INVALID_ARGUMENT,
             Retry::Never => grpc_code::FAILED_PRECONDITION,
         },
     }

@@ -34,7 +34,7 @@ const fn request_problem(
     title: &'static str,
     key: Option<&'static str>,
 ) -> ExpectedProblem {
-    ExpectedProblem { status, code, title, retry: "new-key", has_retry_after: false, key, has_operation_id: false }
+    ExpectedProblem { status, code, title, retry: "fix-request", has_retry_after: false, key, has_operation_id: false }
 }
 
 /// Checks the entire response and returns its `detail` and `original_status`.
