@@ -132,8 +132,9 @@ impl Default for RecordingPolicy {
         Self {
             release_status: StatusSet::new(&[401, 403]),
             // The statuses from 520 are Cloudflare's. With 521 and 523, it could not connect.
-            retry_status: StatusSet::new(&[408, 425, 429, 521, 523]),
-            unknown_status: StatusSet::new(&[502, 504, 520, 522, 524]),
+            retry_status: StatusSet::new(&[425, 429, 521, 523]),
+            // Timeout middleware sends 408 after it has cancelled a handler, which may have committed by then.
+            unknown_status: StatusSet::new(&[408, 502, 504, 520, 522, 524]),
             max_response_size: 1024 * 1024,
             stream: false,
             store_set_cookie: false,

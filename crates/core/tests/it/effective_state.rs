@@ -184,10 +184,10 @@ fn classifies_responses_by_status() {
         for code in [401, 403] {
             assert_eq!(classify(code, has_retry_after), ResponseClass::Released, "{code}");
         }
-        for code in [408, 425, 429] {
+        for code in [425, 429] {
             assert_eq!(classify(code, has_retry_after), ResponseClass::Failed, "{code}");
         }
-        for code in [502, 504] {
+        for code in [408, 502, 504] {
             assert_eq!(classify(code, has_retry_after), ResponseClass::Unknown, "{code}");
         }
     }
