@@ -57,10 +57,11 @@ def test_later_schema_is_refused_only_if_it_says_so() -> None:
     database = Database.create(install=False)
     engine = create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
     # The package checks each schema's version once, so this test has names of its own.
-    for schema, oldest_supported in (("later", "oldest_supported_version"), ("much_later", "99")):
+    for schema, oldest_supported in (("later", 1), ("much_later", 99)):
         oncekey.install_schema(engine, schema=schema)
         database.execute(
-            f"UPDATE {schema}.oncekey_schema SET version = 99, oldest_supported_version = {oldest_supported}"
+            f"CREATE OR REPLACE VIEW {schema}.oncekey_schema AS "
+            f"SELECT 99 AS version, {oldest_supported} AS oldest_supported_version, NULL AS copy_marker"
         )
 
     oncekey.install_schema(engine, schema="later")

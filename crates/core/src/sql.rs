@@ -57,6 +57,15 @@ const fn version_after(upgrades: &[Upgrade]) -> u32 {
     FIRST_VERSION + upgrades.len() as u32
 }
 
+/// Returns the statement that records the schema's version in the view `oncekey_schema`, which always has one row.
+fn version_view(version: u32, oldest_supported_version: u32) -> String {
+    format!(
+        "CREATE OR REPLACE VIEW oncekey.oncekey_schema AS
+    SELECT {version} AS version, {oldest_supported_version} AS oldest_supported_version,
+        (SELECT marker FROM oncekey.idempotency_copy) AS copy_marker;"
+    )
+}
+
 /// The scope source of the records that `oncekey.claim` creates.
 pub const SCOPE_SOURCE: &str = "sql";
 
@@ -106,17 +115,15 @@ impl Schema {
     pub fn install_statement_with(&self, upgrades: &[Upgrade]) -> String {
         let mut steps = String::new();
         for (version, Upgrade { statements, oldest_supported_version }) in (FIRST_VERSION + 1..).zip(upgrades) {
-            let _ = writeln!(
-                steps,
-                "IF installed < {version} THEN\n{statements}\nUPDATE oncekey.oncekey_schema \
-                 SET version = {version}, oldest_supported_version = {oldest_supported_version};\nEND IF;"
-            );
+            let view = version_view(version, *oldest_supported_version);
+            let _ = writeln!(steps, "IF installed < {version} THEN\n{statements}\n{view}\nEND IF;");
         }
         let statement = include_str!("sql/install.sql")
             .trim_end()
             .replace("{INSTALL_LOCK}", &INSTALL_LOCK.to_string())
             .replace("{NAME}", &self.0)
             .replace("{FIRST_VERSION}", &FIRST_VERSION.to_string())
+            .replace("{VERSION_VIEW}", &version_view(FIRST_VERSION, FIRST_VERSION))
             .replace("{VERSION}", &version_after(upgrades).to_string())
             .replace("{UNTRUSTED_OWNER}", &self.untrusted_role_query(OWNERS, "true"))
             .replace("{UNTRUSTED_CREATOR}", &self.untrusted_role_query(CREATORS, "true"))

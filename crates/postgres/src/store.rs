@@ -264,8 +264,9 @@ impl Transfer for PostgresStore {
     }
 
     async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
-        let (update, marker) =
-            ("UPDATE oncekey.oncekey_schema SET copy_marker = $1", marker.map(CopyMarker::to_string));
-        self.scans.query(update, &[(&marker, Type::TEXT)]).await.map(drop).map_err(PgError::into_write_error)
+        const UPSERT: &str =
+            "INSERT INTO oncekey.idempotency_copy (marker) VALUES ($1) ON CONFLICT (one) DO UPDATE SET marker = $1";
+        let marker = marker.map(CopyMarker::to_string);
+        self.scans.query(UPSERT, &[(&marker, Type::TEXT)]).await.map(drop).map_err(PgError::into_write_error)
     }
 }

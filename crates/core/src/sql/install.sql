@@ -55,14 +55,16 @@ END IF;
 
 IF installed IS NULL THEN
 {OBJECTS}
-INSERT INTO oncekey.oncekey_schema (version, oldest_supported_version) VALUES ({FIRST_VERSION}, {FIRST_VERSION});
+-- This view holds the schema's version, and the oldest version whose processes can still use the schema. It also
+-- identifies the tables as oncekey's. A row in a table would be lost by TRUNCATE, or by a dump without data.
+{VERSION_VIEW}
 installed := {FIRST_VERSION};
 -- Default privileges may let other roles create triggers, which would run with the privileges of our functions.
 FOR revocation IN
     SELECT format('REVOKE TRIGGER ON %s FROM %s', c.oid::regclass, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace, aclexplode(relacl)
     WHERE nspname = '{NAME}' AND privilege_type = 'TRIGGER' AND grantee <> relowner
-        AND relname ~ '^(oncekey_schema|idempotency_(keys|nodes|abandoned|steps|audit|queue))$'
+        AND relname ~ '^(oncekey_schema|idempotency_(keys|nodes|abandoned|steps|audit|queue|copy))$'
 LOOP
     EXECUTE revocation;
 END LOOP;

@@ -1,13 +1,9 @@
 -- The tables of oncekey. Durations are in microseconds. All times come from the server's clock.
 
--- The version of the schema. This table also identifies the others as oncekey's.
-CREATE TABLE oncekey.oncekey_schema (
+-- The marker that `oncekey copy` leaves. The table is empty until the store takes part in a copy.
+CREATE TABLE oncekey.idempotency_copy (
     one BOOLEAN NOT NULL PRIMARY KEY DEFAULT TRUE CHECK (one),
-    version INTEGER NOT NULL,
-    -- The oldest version whose processes can still use this schema.
-    oldest_supported_version INTEGER NOT NULL,
-    -- NULL unless the store has taken part in `oncekey copy`.
-    copy_marker TEXT
+    marker TEXT
 );
 
 -- One row per operation.

@@ -1,7 +1,7 @@
 //! Migrations, schema checks, privileges and the audit table.
 
 use oncekey_core::OwnerId;
-use oncekey_core::sql::VERSION;
+use oncekey_core::sql::{Schema, Upgrade, VERSION};
 use oncekey_postgres::{
     FunctionStatus, PostgresStore, SchemaError, inspect_functions, migrate, migration_sql, preflight,
 };
@@ -73,16 +73,20 @@ async fn open_fails_without_schema() {
 async fn newer_schema_is_rejected_only_if_it_says_so() {
     let database = migrated(&POSTGRES_15).await;
     let (db, url) = (SqlClient::connect(&database).await, POSTGRES_15.url(&database));
-    db.execute("UPDATE oncekey.oncekey_schema SET version = 99").await;
+    let upgrade = |oldest_supported_version| {
+        Schema::default().install_statement_with(&[Upgrade { statements: "", oldest_supported_version }])
+    };
+    db.execute(&upgrade(VERSION)).await;
     db.execute(&migration_sql(&options(&url))).await;
-    assert_eq!(migrate(&options(&url)).await.expect("nothing to do").to, 99);
+    assert_eq!(migrate(&options(&url)).await.expect("nothing to do").to, VERSION + 1);
     open_with_server_clock(&url).await.grant("k").await;
 
-    db.execute(&format!("UPDATE oncekey.oncekey_schema SET oldest_supported_version = {VERSION} + 1")).await;
+    let database = database_with(&upgrade(VERSION + 1)).await;
+    let db = SqlClient::connect(&database).await;
     let manual = db.client.batch_execute(&migration_sql(&options(&url))).await;
     assert_eq!(manual.expect_err("refused").code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
     for error in startup_errors(&database).await {
-        assert_eq!(*schema_error(&error), SchemaError::Newer { found: 99, known: VERSION });
+        assert_eq!(*schema_error(&error), SchemaError::Newer { found: VERSION + 1, known: VERSION });
     }
 }
 
@@ -181,11 +185,7 @@ async fn schema_of_another_role_is_refused_to_one_that_cannot_create_in_it() {
     let manual = db.client.batch_execute(&migration_sql(&options)).await;
     assert_eq!(manual.expect_err("refused").code(), Some(&SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE));
     assert_eq!(
-        db.count(&format!(
-            "SELECT count(*) FROM ({}) AS owners",
-            oncekey_core::sql::Schema::default().untrusted_owner_query()
-        ))
-        .await,
+        db.count(&format!("SELECT count(*) FROM ({}) AS owners", Schema::default().untrusted_owner_query())).await,
         1
     );
 }

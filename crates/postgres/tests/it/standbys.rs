@@ -83,7 +83,10 @@ impl Harness {
         let is_applied = Cell::new(false);
         let commits = async {
             while !is_applied.get() {
-                self.execute("UPDATE oncekey.oncekey_schema SET version = version").await;
+                self.execute(
+                    "INSERT INTO oncekey.idempotency_copy DEFAULT VALUES; DELETE FROM oncekey.idempotency_copy",
+                )
+                .await;
             }
         };
         let observe = async {

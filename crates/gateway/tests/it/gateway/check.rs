@@ -252,7 +252,11 @@ async fn fails_when_postgres_role_cannot_serve_and_warns_about_shared_tables() {
     for (change, expected) in [
         ("ALTER TABLE private.idempotency_nodes ENABLE ROW LEVEL SECURITY", "row security"),
         ("DROP TABLE private.idempotency_nodes CASCADE", "the table idempotency_nodes"),
-        ("UPDATE private.oncekey_schema SET version = 99, oldest_supported_version = 99", "no longer supports"),
+        (
+            "CREATE OR REPLACE VIEW private.oncekey_schema AS \
+             SELECT 99 AS version, 99 AS oldest_supported_version, NULL AS copy_marker",
+            "no longer supports",
+        ),
     ] {
         execute(change).await;
         assert_check_and_serve_fail(&store, &[], expected).await;
