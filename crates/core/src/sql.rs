@@ -13,6 +13,8 @@
 //! - Calls between functions have the exact argument types, so that no overload could be a better match.
 //! - PL/pgSQL prepares each operator and each call again in every transaction, which costs more than evaluating them.
 //!   `_claim_new` and `_complete_raw` serve a first request with as few as possible.
+//! - The text contains nothing that looks like a placeholder: no `?`, `%`, `:name`, `@name`, `$1` or `${`. Migration
+//!   tools replace those even inside strings and comments, which can change a function without any error.
 
 use std::borrow::Cow;
 use std::fmt::{self, Write as _};

@@ -19,9 +19,9 @@ IF NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = '{NAME}') THEN
 END IF;
 other := ({UNTRUSTED_OWNER});
 IF other IS NOT NULL THEN
-    RAISE object_not_in_prerequisite_state USING MESSAGE = format(
-        'oncekey: the schema {NAME} belongs to the role %s, which would gain the privileges of %s; '
-        'install as that role, or use another schema', other, current_user);
+    RAISE object_not_in_prerequisite_state USING MESSAGE = concat(
+        'oncekey: the schema {NAME} belongs to the role ', other, ', which would gain the privileges of ',
+        current_user, '; install as that role, or use another schema');
 END IF;
 
 IF EXISTS (
@@ -38,8 +38,8 @@ IF EXISTS (
         END IF;
     END IF;
     IF oldest_supported > {VERSION} THEN
-        RAISE object_not_in_prerequisite_state USING MESSAGE = format(
-            'oncekey: the schema {NAME} has version %s, which no longer supports version {VERSION}; upgrade oncekey', installed);
+        RAISE object_not_in_prerequisite_state USING MESSAGE = concat(
+            'oncekey: the schema {NAME} has version ', installed, ', which no longer supports version {VERSION}; upgrade oncekey');
     END IF;
 END IF;
 
@@ -47,9 +47,9 @@ IF installed IS NULL OR installed < {VERSION} THEN
     -- A function of another role could be chosen instead of one of ours with the same name.
     other := ({UNTRUSTED_CREATOR});
     IF other IS NOT NULL THEN
-        RAISE object_not_in_prerequisite_state USING MESSAGE = format(
-            'oncekey: the role %s has functions in the schema {NAME} or can create some, and would gain the '
-            'privileges of %s; revoke that, or use another schema', other, current_user);
+        RAISE object_not_in_prerequisite_state USING MESSAGE = concat(
+            'oncekey: the role ', other, ' has functions in the schema {NAME} or can create some, and would gain the '
+            'privileges of ', current_user, '; revoke that, or use another schema');
     END IF;
 END IF;
 
@@ -61,7 +61,7 @@ IF installed IS NULL THEN
 installed := {FIRST_VERSION};
 -- Default privileges may let other roles create triggers, which would run with the privileges of our functions.
 FOR revocation IN
-    SELECT format('REVOKE TRIGGER ON %s FROM %s', c.oid::regclass, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+    SELECT concat('REVOKE TRIGGER ON ', c.oid::regclass, ' FROM ', coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
     FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace, aclexplode(relacl)
     WHERE nspname = '{NAME}' AND privilege_type = 'TRIGGER' AND grantee <> relowner
         AND relname ~ '^(oncekey_schema|idempotency_(keys|nodes|abandoned|steps|audit|queue|copy))$'

@@ -202,7 +202,7 @@ BEGIN
     -- These are the checks of `claim` that keep a record readable. The table refuses nulls.
     IF NOT FOUND AND current_setting('transaction_isolation') = 'read committed'
         AND concat_ws(E'\n', scope, key, namespace, recipe)
-            ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3(?: (?:headers|ignore)=[!-~]+)*$'
+            ~ E'^[^\\x01-\\x1f\\x7f-\\x9f]+\n[!-~]+\n[A-Za-z0-9._-]+\nv3( (headers|ignore)=[!-~]+)*$'
         AND greatest(length(scope), octet_length(key)) <= 255 AND octet_length(namespace) <= 64
         AND length(fingerprint) = 32 AND length(route || method || path) <= 1024
         AND least(ttl, unknown_ttl, lease, idle_timeout) >= '1 millisecond'

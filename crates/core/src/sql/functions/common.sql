@@ -3,7 +3,7 @@
 -- Raises the error for an invalid argument. The message omits the value, which may be confidential.
 CREATE FUNCTION oncekey._reject(argument text, requirement text) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
-    RAISE invalid_parameter_value USING MESSAGE = format('oncekey: the argument "%s" must be %s', argument, requirement);
+    RAISE invalid_parameter_value USING MESSAGE = concat('oncekey: the argument "', argument, '" must be ', requirement);
 END
 $$;
 

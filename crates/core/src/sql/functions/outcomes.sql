@@ -41,7 +41,7 @@ BEGIN
     ELSIF (status BETWEEN 200 AND 599) IS NOT TRUE THEN
         PERFORM oncekey._reject('status', 'between 200 and 599');
     ELSIF (octet_length(header_lines) <= 65536
-        AND header_lines ~ E'^(?:[-!#$%&''*+.^_`|~0-9a-z]+:[^\\x01-\\x08\\x0a-\\x1f\\x7f]*\n)*$') IS NOT TRUE
+        AND header_lines ~ E'^([-!#-''*+.^_`|~0-9a-z]+:[^\\x01-\\x08\\x0a-\\x1f\\x7f]*\n)*$') IS NOT TRUE
     THEN
         PERFORM oncekey._reject('header_lines', 'at most 64 KiB of lines, each with a lower-case name, a colon, '
             'a value without control characters and a line feed');

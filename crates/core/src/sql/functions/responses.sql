@@ -14,7 +14,7 @@ BEGIN
         SELECT lower(member.key COLLATE "C") AS name, jsonb_typeof(line) AS type, line #>> '{}' AS value
         FROM jsonb_each(headers) AS member, jsonb_array_elements('[]'::jsonb || member.value) AS line
     LOOP
-        IF header.name !~ '^[-!#$%&''*+.^_`|~0-9a-z]+$' OR header.type <> 'string'
+        IF header.name !~ '^[-!#-''*+.^_`|~0-9a-z]+$' OR header.type <> 'string'
             OR header.value ~ E'[\\x01-\\x08\\x0a-\\x1f\\x7f]'
         THEN
             PERFORM oncekey._reject('headers', 'an object of HTTP header names and strings or arrays of strings '
@@ -35,7 +35,7 @@ $$;
 
 -- Returns the stored form of a response's head, like `RecordedResponse::encode_head`.
 CREATE FUNCTION oncekey._encode_head(status integer, header_lines text, body bytea) RETURNS bytea LANGUAGE sql STABLE AS $$
-    SELECT convert_to(format(CASE WHEN body IS NULL THEN E'1 %s not-stored\n%s\n' ELSE E'1 %s stored\n%s\n' END, status, header_lines), 'UTF8')
+    SELECT convert_to(concat('1 ', status, CASE WHEN body IS NULL THEN E' not-stored\n' ELSE E' stored\n' END, header_lines, E'\n'), 'UTF8')
 $$;
 
 -- Returns the headers of a stored head as a JSON object. A repeated header becomes an array. An operator's
