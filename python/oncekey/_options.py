@@ -53,9 +53,9 @@ class RouteOptions(TypedDict, total=False):
     release_status: StatusList
     """Statuses that leave no record, as numbers or classes such as "4xx". The default is 401 and 403."""
     retry_status: StatusList
-    """Statuses after which a retry executes again. The default includes 408, 425 and 429."""
+    """Statuses after which a retry executes again. The default includes 425 and 429."""
     unknown_status: StatusList
-    """Statuses that make the outcome unknown. The default includes 502 and 504."""
+    """Statuses that make the outcome unknown. The default includes 408, 502 and 504."""
 
     max_request_size: int
     """The largest body of a request with a key, in bytes. The default is 1 MiB."""

@@ -55,8 +55,8 @@
 //!   request waits for its response, and receives 202 if that takes over a minute (by default).
 //! - Responses are recorded and replayed, including most errors. By default, the exceptions are:
 //!   - 401 and 403 free the key for any request.
-//!   - 408, 425, 429, and a 503 with `Retry-After` let a retry execute again.
-//!   - 502, 504, and a 503 without `Retry-After` leave the outcome unknown.
+//!   - 425, 429, and a 503 with `Retry-After` let a retry execute again.
+//!   - 408, 502, 504, and a 503 without `Retry-After` leave the outcome unknown.
 //! - A request that follows a 301, 307 or 308 executes once, with the same key. If your server terminates
 //!   TLS, add `http::uri::Scheme::HTTPS` to the request extensions. Without it or `X-Forwarded-Proto`, a
 //!   redirect to the request's own URL with `https` frees the key.

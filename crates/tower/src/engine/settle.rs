@@ -73,10 +73,10 @@ pub(super) fn settle(policy: &Policy, claim: Granted, result: Result<&Classified
             (Released, _) => Event::Release,
             // The transaction did not commit, so an error has no effect. gRPC sends its errors with a 200.
             (Unknown, _) | (_, 200..300 | 500..600) if is_transactional => Event::Fail,
-            // By default a 502, a 504, or a 503 without `Retry-After`.
+            // By default a 408, 502, 504, or a 503 without `Retry-After`.
             (Unknown, status @ 400..) => Event::MarkUnknown(Cause::Status(status)),
             (Unknown, _) => Event::MarkUnknown(Cause::Reported),
-            // By default a 408, 425, 429, or a 503 with `Retry-After`. A retry executes again.
+            // By default a 425, 429, or a 503 with `Retry-After`. A retry executes again.
             (Failed, _) => Event::Fail,
             // Any other response is replayed. That includes a 500, because the handler may have done
             // part of its work.
