@@ -125,11 +125,11 @@ impl Schema {
             .replace("{INSTALL_LOCK}", &INSTALL_LOCK.to_string())
             .replace("{NAME}", &self.0)
             .replace("{FIRST_VERSION}", &FIRST_VERSION.to_string())
-            .replace("{VERSION_VIEW}", &version_view(FIRST_VERSION, FIRST_VERSION))
             .replace("{VERSION}", &version_after(upgrades).to_string())
             .replace("{UNTRUSTED_OWNER}", &self.untrusted_role_query(OWNERS, "true"))
             .replace("{UNTRUSTED_CREATOR}", &self.untrusted_role_query(CREATORS, "true"))
             .replace("{OBJECTS}", &OBJECTS.join("\n"))
+            .replace("{VERSION_VIEW}", &version_view(FIRST_VERSION, FIRST_VERSION))
             .replace("{UPGRADES}", &steps);
         self.qualify(&statement).into_owned()
     }

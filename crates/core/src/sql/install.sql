@@ -55,9 +55,6 @@ END IF;
 
 IF installed IS NULL THEN
 {OBJECTS}
--- This view holds the schema's version, and the oldest version whose processes can still use the schema. It also
--- identifies the tables as oncekey's. A row in a table would be lost by TRUNCATE, or by a dump without data.
-{VERSION_VIEW}
 installed := {FIRST_VERSION};
 -- Default privileges may let other roles create triggers, which would run with the privileges of our functions.
 FOR revocation IN

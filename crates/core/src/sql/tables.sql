@@ -6,6 +6,10 @@ CREATE TABLE oncekey.idempotency_copy (
     marker TEXT
 );
 
+-- This view holds the schema's version, and the oldest version whose processes can still use the schema. It also
+-- identifies the tables as oncekey's. A row in a table would be lost by TRUNCATE, or by a dump without data.
+{VERSION_VIEW}
+
 -- One row per operation.
 --
 -- The columns are ordered by alignment, so that rows need no padding. The table has no CHECK
