@@ -33,6 +33,7 @@ mod template;
 use std::time::Duration;
 
 use bytes::Bytes;
+use http::HeaderName;
 pub use oncekey_core::problem::Profile;
 
 pub use report::{Check, Finding, Report, Status};
@@ -57,6 +58,7 @@ pub struct Builder {
     url: String,
     request: Option<http::Request<Bytes>>,
     headers: Vec<String>,
+    key_header: Option<HeaderName>,
     profile: Option<Profile>,
     allow_remote: bool,
     timeouts: Timeouts,
@@ -78,6 +80,12 @@ impl Builder {
     /// each caller gets a random `X-Account-Id`.
     pub fn header(mut self, line: impl Into<String>) -> Self {
         self.headers.push(line.into());
+        self
+    }
+
+    /// Sets the header that carries the key. The default is the profile's, usually `Idempotency-Key`.
+    pub fn key_header(mut self, name: HeaderName) -> Self {
+        self.key_header = Some(name);
         self
     }
 
@@ -109,7 +117,7 @@ impl Builder {
     /// Validates the options. This does not use the network, not even to resolve the host.
     pub fn build(self) -> Result<Verifier, UsageError> {
         let target = Target::parse(&self.url)?;
-        let template = Template::new(&target, self.request, &self.headers, self.profile)?;
+        let template = Template::new(&target, self.request, &self.headers, self.key_header, self.profile)?;
         if !self.allow_remote && target.loopback_addresses().is_none() {
             return Err(UsageError(format!(
                 "{} is not a loopback address, and verify sends up to {MAX_REQUESTS} real writes; pass --yes to \
@@ -135,6 +143,7 @@ impl Verifier {
             url: url.into(),
             request: None,
             headers: Vec::new(),
+            key_header: None,
             profile: None,
             allow_remote: false,
             timeouts: Timeouts::default(),

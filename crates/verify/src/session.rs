@@ -128,7 +128,7 @@ impl<'a> Session<'a> {
         } else if response.has_replay_header() {
             return Err(Verdict::inconclusive(
                 "A request with a new key got a response that is marked as a replay.",
-                "The API seems to take its key from somewhere else. verify can only vary the Idempotency-Key header.",
+                "The API seems to take its key from somewhere else. If that is a header, name it with --key-header.",
             ));
         }
         self.success_status.get_or_insert(response.status);
@@ -250,7 +250,7 @@ mod tests {
     async fn no_connection_is_opened_beyond_the_request_limit() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let target = Target::parse(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
-        let template = Template::new(&target, None, &[], None).unwrap();
+        let template = Template::new(&target, None, &[], None, None).unwrap();
         let mut session = Session::new(&target, &template, Timeouts::default());
         for _ in 0..MAX_REQUESTS {
             assert!(session.connect().await.is_ok());

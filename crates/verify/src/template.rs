@@ -80,6 +80,7 @@ impl Template {
         target: &Target,
         request: Option<http::Request<Bytes>>,
         header_lines: &[String],
+        key_header: Option<HeaderName>,
         profile: Option<Profile>,
     ) -> Result<Self, UsageError> {
         let (head, body) = request.unwrap_or_else(default_request).into_parts();
@@ -93,13 +94,14 @@ impl Template {
         if !path.starts_with('/') {
             return Err(UsageError::new("the request's path must start with `/`"));
         }
-        let key_header = if profile == Some(Profile::YooKassa) { "idempotence-key" } else { "idempotency-key" };
+        let usual_header = if profile == Some(Profile::YooKassa) { "idempotence-key" } else { "idempotency-key" };
+        let key_header = key_header.unwrap_or(HeaderName::from_static(usual_header));
 
         let mut headers = head.headers;
-        for name in TRANSPORT_HEADERS.into_iter().chain([key_header, "host"]) {
+        for name in TRANSPORT_HEADERS.into_iter().chain([key_header.as_str(), "host"]) {
             headers.remove(name);
         }
-        let (first_caller, mut second_caller) = parse_callers(header_lines, key_header)?;
+        let (first_caller, mut second_caller) = parse_callers(header_lines, &key_header)?;
         headers.extend(first_caller);
         let possible_credentials = identifying_headers(&headers).filter(|name| *name != ACCOUNT_ID).collect();
         let has_real_second_caller = !second_caller.is_empty();
@@ -116,7 +118,7 @@ impl Template {
             method: head.method,
             path: path.to_owned(),
             query: target.uri.query().or(head.uri.query()).map(str::to_owned),
-            key_header: HeaderName::from_static(key_header),
+            key_header,
             headers,
             body,
             profile,
@@ -184,7 +186,7 @@ fn default_request() -> http::Request<Bytes> {
 }
 
 /// Parses `NAME: VALUE` lines. The second value of a name belongs to the second caller.
-fn parse_callers(lines: &[String], key_header: &str) -> Result<(HeaderMap, HeaderMap), UsageError> {
+fn parse_callers(lines: &[String], key_header: &HeaderName) -> Result<(HeaderMap, HeaderMap), UsageError> {
     let (mut first, mut second) = (HeaderMap::new(), HeaderMap::new());
     for (index, line) in lines.iter().enumerate() {
         let (name, value) = parse_header(line)

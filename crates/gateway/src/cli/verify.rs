@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use http::HeaderName;
 use oncekey_verify::{Profile, Status, Verifier};
 
 use crate::cli::console::Console;
@@ -25,6 +26,9 @@ pub(crate) struct VerifyArguments {
     // The verifier parses the value, because clap would print an invalid one and it may be a credential.
     #[arg(short = 'H', long = "header", value_name = "NAME: VALUE")]
     headers: Vec<String>,
+    /// Header in which the API expects the key [default: the profile's, usually Idempotency-Key]
+    #[arg(long, value_name = "NAME")]
+    key_header: Option<HeaderName>,
     /// Convention that the API must follow [default: accept any]
     #[arg(long, value_name = "NAME", value_parser = profile_parser())]
     profile: Option<Profile>,
@@ -52,6 +56,9 @@ pub(crate) async fn run(arguments: VerifyArguments, console: &mut Console<'_>) -
     let mut builder = Verifier::builder(arguments.url).allow_remote(arguments.yes);
     if let Some(path) = &arguments.request {
         builder = builder.request(read_request(path).await?);
+    }
+    if let Some(name) = arguments.key_header {
+        builder = builder.key_header(name);
     }
     if let Some(profile) = arguments.profile {
         builder = builder.profile(profile);

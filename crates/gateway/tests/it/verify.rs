@@ -69,6 +69,20 @@ async fn unprotected_api_fails() {
 }
 
 #[tokio::test]
+async fn api_with_another_key_header_passes_once_it_is_named() {
+    let (_upstream, gateway) = setup("[defaults]\nkey_header = 'X-Idempotency-Key'\n").await;
+    let url = format!("http://{}/orders", gateway.address);
+    let unnamed = verify(&[&url], &[]).await;
+    assert_eq!(unnamed.status.code(), Some(1));
+    for text in ["executed again", "--key-header"] {
+        assert!(stdout(&unnamed).contains(text), "{}", stdout(&unnamed));
+    }
+    let named = verify(&[&url, "--key-header", "X-Idempotency-Key", "--json"], &[]).await;
+    assert!(named.status.success(), "{}", stdout(&named));
+    assert!(with_status(&stdout_json(&named), "pass").contains(&"replay"), "{}", stdout(&named));
+}
+
+#[tokio::test]
 async fn inconclusive_run_fails_only_if_strict() {
     // The gateway rejects every request, because none has this header.
     let (_upstream, gateway) = setup("[defaults]\nscope = [\"secret-header:X-Api-Key\"]\n").await;
@@ -124,13 +138,14 @@ fn usage_errors_send_nothing_and_print_no_credentials() {
         ["127.0.0.1", "0.0.0.0", "ann:hunter2@127.0.0.1"].map(|host| format!("http://{host}:{port}/orders"));
     let get = tempfile::NamedTempFile::new().expect("create file");
     std::fs::write(&get, "GET /orders HTTP/1.1\n").expect("write file");
-    let cases: [(&[&str], &str); 9] = [
+    let cases: [(&[&str], &str); 10] = [
         (&[&remote], "pass --yes"),
         (&[&with_password], "contains credentials"),
         (&["127.0.0.1/?hunter2"], "invalid URL"),
         (&[&local, "--header", "Bearer hunter2"], "expected 'NAME: VALUE'"),
         (&[&local, "--header", "A: 1", "--header", "A: 2", "--header", "A: hunter2"], "repeats a"),
         (&[&local, "--header", "Idempotency-Key: hunter2"], "cannot set idempotency-key"),
+        (&[&local, "--key-header", "X-Key", "--header", "X-Key: hunter2"], "cannot set x-key"),
         (&[&local, "--profile", "paypal"], "default, ietf, stripe, yookassa, webhook"),
         (&[&local, "--request", get.path().to_str().expect("UTF-8")], "GET is not a write"),
         (&[&local, "--junit", "/nonexistent/verify.xml"], "cannot create file"),

@@ -50,7 +50,8 @@ pub(super) async fn check(session: &mut Session<'_>, controls: &[(Request, Obser
         return Err(Verdict::fail(
             format!("A retry with the same key was executed again, with {}.", session.evidence.describe_difference()),
             "Every retry after a timeout or a lost response repeats the operation, such as a charge or an order.",
-            "Store the response under the key, in a store that all instances share, and send it to retries. With \
+            "If the API reads its key from another header, name that header with --key-header. Otherwise, store \
+             the response under the key, in a store that all instances share, and send it to retries. With \
              oncekey, check that the URL is the gateway's, and that a route matches it and is not in shadow mode.",
         ));
     }
