@@ -37,7 +37,7 @@ pub(crate) fn get(connection: &Connection, id: OperationId, now: Timestamp) -> R
 /// See [`oncekey_store::Store::heartbeat`].
 pub(crate) fn heartbeat(connection: &Connection, owner: OwnerId, lease: Duration, now: Timestamp) -> Result<(), Error> {
     if !lease.is_zero() {
-        let mut select = connection.prepare_cached("SELECT marker FROM copy_marker")?;
+        let mut select = connection.prepare_cached("SELECT (SELECT marker FROM copy_marker)")?;
         check_in_service(select.query_row([], |row| row.get::<_, Option<String>>(0))?.as_deref())?;
     }
     let mut upsert = connection.prepare_cached("INSERT OR REPLACE INTO nodes (owner, alive_until) VALUES (?1, ?2)")?;
@@ -56,7 +56,7 @@ pub(crate) fn add_replays(connection: &Connection, replays: &[(OperationId, u32)
 
 /// See [`oncekey_store::transfer::Transfer::copy_status`].
 pub(crate) fn copy_status(connection: &Connection, now: Timestamp) -> Result<CopyStatus, Error> {
-    let select = "SELECT marker, EXISTS (SELECT 1 FROM nodes WHERE alive_until > ?1) FROM copy_marker";
+    let select = "SELECT (SELECT marker FROM copy_marker), EXISTS (SELECT 1 FROM nodes WHERE alive_until > ?1)";
     let (marker, has_leases): (Option<String>, _) =
         connection.query_row(select, [now.as_micros()], |row| row.try_into())?;
     Ok(CopyStatus { marker: marker.map(|marker| marker.parse()).transpose()?, has_leases })

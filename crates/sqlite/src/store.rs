@@ -258,7 +258,8 @@ impl Transfer for SqliteStore {
     }
 
     async fn set_copy_marker(&self, marker: Option<&CopyMarker>) -> Result<(), StoreError> {
-        let (update, marker) = ("UPDATE copy_marker SET marker = ?1", marker.map(CopyMarker::to_string));
+        let (update, marker) =
+            ("REPLACE INTO copy_marker (rowid, marker) VALUES (1, ?1)", marker.map(CopyMarker::to_string));
         self.writer.run(None, 0, move |connection, _| Ok(connection.execute(update, [&marker])?)).await.map(drop)
     }
 }

@@ -12,6 +12,7 @@ mod connections;
 mod copy;
 mod dashboard;
 mod demo;
+mod empty_schemas;
 mod encryption;
 mod floods;
 mod framing;

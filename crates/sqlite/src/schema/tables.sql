@@ -138,9 +138,8 @@ CREATE TRIGGER queued_bytes_delete AFTER DELETE ON queue BEGIN
     DELETE FROM queued_bytes WHERE namespace = old.namespace AND scope = old.scope AND bytes = 0;
 END;
 
--- One row, whose value is NULL unless the store has taken part in `oncekey copy`.
+-- The marker that `oncekey copy` leaves. The table is empty until the store takes part in a copy.
 CREATE TABLE copy_marker (marker TEXT) STRICT;
-INSERT INTO copy_marker VALUES (NULL);
 
 -- One row: the oldest version whose processes can still use the database. Its own is `PRAGMA user_version`.
 CREATE TABLE compatibility (oldest_supported_version INTEGER NOT NULL) STRICT;

@@ -86,7 +86,13 @@ impl Postgres {
 
     /// Returns the output of `pg_dump`: SQL statements, with binary values in hexadecimal. Blocks.
     pub fn dump(&self, database: &str) -> io::Result<String> {
-        let dumped = Command::new(self.release.bin_dir()?.join("pg_dump")).arg(self.url(database)).output()?;
+        self.dump_with(database, &[])
+    }
+
+    /// Like [`dump`](Self::dump), with options for `pg_dump`.
+    pub fn dump_with(&self, database: &str, options: &[&str]) -> io::Result<String> {
+        let program = self.release.bin_dir()?.join("pg_dump");
+        let dumped = Command::new(program).args(options).arg(self.url(database)).output()?;
         if !dumped.status.success() {
             return Err(io::Error::other(String::from_utf8_lossy(&dumped.stderr).into_owned()));
         }
