@@ -62,6 +62,39 @@ async fn migration_sql_creates_schema() {
     store.grant("k").await;
 }
 
+/// Migration tools replace placeholders even inside strings and comments.
+#[test]
+fn migration_sql_has_nothing_that_looks_like_a_placeholder() {
+    let is_word = |character: char| character.is_alphanumeric() || matches!(character, '_' | '$');
+    for line in migration_sql(&options("postgres://unused")).lines() {
+        let characters: Vec<_> = format!(" {line} ").chars().collect();
+        for window in characters.windows(3) {
+            let (before, after) = (window[0], window[2]);
+            let tools = match window[1] {
+                '?' => "Knex and JDBC",
+                '%' => "psycopg and Django",
+                ':' if is_word(after) && !is_word(before) && before != ':' => "SQLAlchemy and Sequelize",
+                '@' if is_word(after) => "GORM and Npgsql",
+                '$' if after == '{' => "Flyway and Liquibase",
+                '$' if after.is_ascii_digit() => "pg-promise",
+                _ => continue,
+            };
+            panic!("{tools} would find a placeholder in: {line}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn migration_sql_can_be_prepared_and_have_windows_line_endings() {
+    let db = SqlClient::connect(&database_with("").await).await;
+    let sql = migration_sql(&options("postgres://unused")).replace('\n', "\r\n");
+    db.client.execute(&sql, &[]).await.expect("one statement without parameters");
+    let headers = r#"{"a!#$%&''*+.^_`|~-9": "b?"}"#;
+    let claim = "oncekey.claim('a', 'k', sha256(''))";
+    db.execute(&format!("SELECT oncekey.complete_text(claim, 201, '{headers}', 'order') FROM {claim}")).await;
+    assert_eq!(db.count(&format!("SELECT count(*) FROM {claim} WHERE headers = '{headers}'")).await, 1);
+}
+
 #[tokio::test]
 async fn open_fails_without_schema() {
     let database = POSTGRES_15.database().await.expect("new database should be created");

@@ -1,5 +1,6 @@
 //! Claims in the transactions of an application, on a real PostgreSQL server.
 
+mod migrations;
 mod operations;
 mod routes;
 
