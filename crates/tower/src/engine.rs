@@ -103,10 +103,14 @@ impl Engine {
         Ok(Self { node: Node::start(store.into(), clock, settings.bounded()).await? })
     }
 
-    /// Returns whether `request` belongs to an attempt of this engine at the operation `id`.
-    pub(crate) fn is_executing(&self, request: &http::request::Parts, id: OperationId) -> bool {
-        let attempt = request.extensions.get::<Attempt>();
-        attempt.is_some_and(|attempt| attempt.id == id && Arc::ptr_eq(&attempt.lease, &self.node.lease))
+    /// Returns whether the claim of `attempt` is in this engine's store.
+    ///
+    /// Another engine may use the same database through its own connections, so this looks for the claim's token.
+    pub(crate) async fn has_claim_of(&self, attempt: &Attempt) -> Result<bool, StoreError> {
+        if Arc::ptr_eq(&attempt.lease, &self.node.lease) {
+            return Ok(true);
+        }
+        Ok(self.node.read(attempt.id).await?.is_some_and(|found| found.record.token == attempt.token))
     }
 
     /// Executes the call or returns its recorded outcome. Dropping the future does not cancel execution.

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tracing::subscriber::{DefaultGuard, NoSubscriber};
-use tracing::{Dispatch, Subscriber};
+use tracing::{Dispatch, Level, Subscriber};
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::layer::{Layer as _, SubscriberExt as _};
 
 /// Sends this thread's events and spans to `subscriber` until the guard is dropped.
 ///
@@ -33,9 +35,24 @@ impl Log {
     pub fn capture() -> (Self, SubscriberGuard) {
         let log = Self::default();
         let writer = log.clone();
-        let subscriber = tracing_subscriber::fmt().with_max_level(tracing::Level::TRACE).with_ansi(false);
+        let subscriber = tracing_subscriber::fmt().with_max_level(Level::TRACE).with_ansi(false);
         let guard = set_subscriber(subscriber.with_writer(move || writer.clone()).finish());
         (log, guard)
+    }
+
+    /// Captures only the spans and events of `target`, like `RUST_LOG=TARGET=info`.
+    ///
+    /// A second layer receives all targets up to the level `exported`, as a trace exporter would.
+    #[must_use]
+    pub fn capture_target(target: &str, exported: Option<Level>) -> (Self, SubscriberGuard) {
+        let log = Self::default();
+        let writer = log.clone();
+        let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(move || writer.clone());
+        let other = tracing_subscriber::fmt::layer().with_writer(io::sink);
+        let subscriber = tracing_subscriber::registry()
+            .with(lines.with_filter(Targets::new().with_target(target, Level::INFO)))
+            .with(other.with_filter(LevelFilter::from(exported)));
+        (log, set_subscriber(subscriber))
     }
 
     /// Returns the output so far.

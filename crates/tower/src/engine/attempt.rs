@@ -48,6 +48,8 @@ pub struct Attempt {
     #[doc(hidden)]
     pub policy: Arc<Policy>,
     pub(crate) identity: Identity,
+    /// The ID of the key's first record, which differs from `id` after a redirect. The HTTP layer sets it.
+    pub(crate) first_id: Option<OperationId>,
     pub(super) token: Token,
     pub(super) lease: Arc<Lease>,
     pub(super) flight: Weak<Flight>,

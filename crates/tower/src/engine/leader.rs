@@ -71,7 +71,7 @@ pub(super) struct Caller {
     pub(super) has_waited: bool,
     /// Whether the call has followed another leader, which may have executed the operation unobserved.
     pub(super) has_followed: bool,
-    /// The parent of the leader's spans. It is never entered, so that it ends with the response.
+    /// The request's span, which is the parent of the leader's spans.
     pub(super) span: Span,
 }
 
@@ -486,6 +486,7 @@ impl<'a> Leader<'a> {
             previous_state: (granted.number > 1).then_some(previous_state),
             policy: Arc::clone(policy),
             identity: call.identity.clone(),
+            first_id: None,
             token: granted.token,
             lease: Arc::clone(&node.lease),
             flight: Arc::downgrade(&self.guard.flight),
@@ -498,7 +499,8 @@ impl<'a> Leader<'a> {
         let execution = if granted.is_too_late(policy) {
             Err(Failure::NotSent(NotExecuted::because("retry_window has passed")))
         } else {
-            pin!(supervise(node, deadline, async { handler.execute(attempt).await })).instrument(span.clone()).await
+            let execution = pin!(supervise(node, deadline, async { handler.execute(attempt).await }));
+            execution.instrument(span.clone()).instrument(spans::of_application(&self.caller.span)).await
         };
         drop(timer);
         let (mut result, stream) = match execution {
@@ -514,7 +516,7 @@ impl<'a> Leader<'a> {
         // A stream holds back its end until `stream_end` is dropped, once the outcome is recorded.
         let mut stream_end = None;
         if let Some(stream) = stream {
-            node.spawn_abortable(stream.pump);
+            node.spawn_abortable(stream.pump.instrument(spans::of_application(&self.caller.span)));
             if let (Some(capture), Ok(classified)) = (stream.capture, &mut result)
                 && settlement.outcome.event == Event::Complete
                 && !policy.transactional
@@ -698,7 +700,8 @@ impl<'a> Leader<'a> {
         let Call { handler, timers, .. } = *call;
         let _timer = timers.start_execution();
         let deadline = Instant::now() + policy.timing.upstream_timeout;
-        let result = supervise(self.node, deadline, async { handler.forward().await }).instrument(span.clone()).await;
+        let execution = supervise(self.node, deadline, async { handler.forward().await });
+        let result = execution.instrument(span.clone()).instrument(spans::of_application(&self.caller.span)).await;
         spans::on_fail_open(&span, id, result.as_ref().err());
         Some(CallResult::FailedOpen(result.map(Box::new)))
     }

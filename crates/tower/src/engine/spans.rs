@@ -33,6 +33,15 @@ macro_rules! step_span {
     };
 }
 
+/// Returns the request's span if the application made it, so that the handler's task can enter it. Otherwise a
+/// filter that hides our spans, such as `RUST_LOG=myapp=info`, would cut the handler's log lines off from it.
+///
+/// The gateway's own request span is not returned, because entering it would prolong it beyond the response.
+pub(super) fn of_application(request: &Span) -> Span {
+    let is_ours = request.metadata().is_some_and(|metadata| metadata.target() == SPAN_TARGET);
+    if is_ours { Span::none() } else { request.clone() }
+}
+
 /// Covers a claim.
 pub(super) fn claim(parent: &Span, id: OperationId) -> Span {
     step_span!(parent, "claim", id, oncekey.attempt = Empty)

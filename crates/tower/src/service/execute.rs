@@ -106,6 +106,7 @@ impl<S: InnerService> Executor<S> {
         // This fails only if the map is close to its maximum size.
         let _ = headers.try_reserve(ADDED_HEADERS);
         if let Some(mut attempt) = attempt {
+            attempt.first_id = Some(identity.id());
             attempt.request_digest.clone_from(&request_digest);
             headers.insert(OPERATION_ID, attempt.id.into());
             headers.insert(ATTEMPT, if attempt.number == 1 { FIRST_ATTEMPT } else { attempt.number.into() });

@@ -18,7 +18,7 @@ use tower::ServiceExt;
 use crate::body::budget::SMALL_BODY_LIMIT;
 use crate::body::buffer::{self, BodyLimits, BufferedBody};
 use crate::body::{InnerBody, RequestBody, ResponseBody, trailers};
-use crate::engine::{Call, CallResult, ExecutionMode, Failure, Reply};
+use crate::engine::{Attempt, Call, CallResult, ExecutionMode, Failure, Reply};
 use crate::limiter::ScopeId;
 use crate::request::auth::{Rejection, denied_response};
 use crate::request::key::{extract_scope, read_body_key};
@@ -138,8 +138,15 @@ impl KeyedExchange {
             None => self.authenticate(&mut request.head).await?,
         };
         let identity = Identity::new(self.route.layer.namespace.clone(), scope, key);
-        // If this layer was applied twice, a second claim would wait for the first, which waits for this call.
-        let is_claimed = self.route.layer.engine.is_executing(&request.head, identity.id());
+        // Pass the request through if an outer layer has claimed the same operation in the same store. A second
+        // claim would wait for the first, which waits for this call.
+        let is_claimed = match request.head.extensions.get::<Attempt>() {
+            Some(outer) if outer.first_id == Some(identity.id()) => {
+                let has_claim = Box::pin(self.route.layer.engine.has_claim_of(outer)).await;
+                has_claim.map_err(|_| Problem::new(Code::StoreUnavailable))?
+            }
+            _ => false,
+        };
         Ok((request, (!is_claimed).then_some(identity)))
     }
 

@@ -18,6 +18,7 @@ mod key_sources;
 mod keys;
 mod lifecycle;
 mod long_operations;
+mod middleware;
 mod outcomes;
 mod privacy;
 mod problems;

@@ -21,6 +21,18 @@ async fn payment_challenge_releases_the_key() {
     gateway.stop().await;
 }
 
+/// Timeout middleware sends these statuses after it has cancelled a handler that may have committed.
+#[tokio::test]
+async fn upstream_timeout_response_blocks_the_retry() {
+    let (upstream, gateway) = setup("").await;
+    for status in ["408", "503", "504"] {
+        assert_eq!(gateway.send(&order(status).header("x-test-status", status)).await.status.as_str(), status);
+        assert_problem(&gateway.send(&order(status)).await, 504, "outcome-unknown");
+        assert_eq!(upstream.executions("acc-1", status), 1, "{status}");
+    }
+    gateway.stop().await;
+}
+
 #[tokio::test]
 async fn reused_key_must_never_be_retried() {
     let (_upstream, gateway) = setup("").await;
