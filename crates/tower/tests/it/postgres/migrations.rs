@@ -23,6 +23,7 @@ async fn sqlx_installs_the_schema() {
         transaction.commit().await.unwrap();
 
         let claim = sqlx::query_scalar::<_, String>("SELECT result FROM oncekey.claim('a', 'k', sha256(''))");
-        assert_eq!(claim.fetch_one(&mut connection).await.unwrap(), "claimed");
+        let mut transaction = connection.begin().await.unwrap();
+        assert_eq!(claim.fetch_one(&mut *transaction).await.unwrap(), "claimed");
     }
 }
