@@ -25,7 +25,7 @@ class InProgressError(OncekeyError):
 
 
 class KeyReusedError(OncekeyError):
-    """The key was already used with a different payload."""
+    """The key was already used with different arguments, or with a different `payload`."""
 
 
 # A connection exception, a rolled-back transaction, insufficient resources, an object in the wrong state,

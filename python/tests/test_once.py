@@ -134,7 +134,9 @@ def test_asynchronous_function_commits_once(database: Database, kind: str, key: 
             call = partial(oncekey.aonce, source, save, scope="billing", key=key, schema="keys")
             with pytest.raises(LookupError):
                 await call("failed")
-            assert [await call("invoice"), await call("replay")] == database.entries(key) * 2 == ["invoice"] * 2
+            assert [await call("invoice"), await call("invoice")] == database.entries(key) * 2 == ["invoice"] * 2
+            with pytest.raises(oncekey.KeyReusedError):
+                await call("other")
 
     asyncio.run(main())
     assert database.count("keys.idempotency_keys WHERE idempotency_key = %s", key) == 1
@@ -159,7 +161,7 @@ def test_duplicate_waits_and_then_gives_up(engine: Engine, key: str) -> None:
         waiters.append(in_background(consume, engine, key, duplicate_wait=timedelta(minutes=1)))
         wait_until("the waiter", lambda: REGISTRY.get_sample_value("oncekey_waiters") == 1)
 
-    oncekey.once(engine, start_duplicates, scope="billing", key=key)
+    oncekey.once(engine, start_duplicates, scope="billing", key=key, payload=["invoice"])
     assert waiters[0].result() == (True, None)
 
 
@@ -232,6 +234,45 @@ def test_payload_and_result_can_have_values_that_json_lacks(engine: Engine, key:
     assert oncekey.once(engine, lambda _: value, scope="billing", key=key, payload={**value, "pairs": 0}) == value
     same = {**value, "id": str(value["id"]), "sum": Decimal("1.5"), "pairs": 0}
     assert oncekey.once(engine, fail, scope="billing", key=key, payload=same) == value
+
+
+def refund(db: Any, *arguments: object) -> str:
+    return unique()
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        ((7, 1200), (8, 500)),
+        ((7, 1200), (7,)),
+        ((), (None,)),
+        ((7,), ("7",)),
+        ((2**64,), (2**64 + 1,)),
+        ((b"a",), (b"b",)),
+        (({"order": 7},), ({"order": 8},)),
+    ],
+)
+def test_other_arguments_are_a_reused_key(engine: Engine, key: str, first: Any, second: Any) -> None:
+    call = partial(oncekey.once, engine, refund, scope="tools", key=key)
+    assert call(*first) == call(*first)
+    with pytest.raises(oncekey.KeyReusedError, match="payload"):
+        call(*second)
+
+
+@pytest.mark.parametrize("payload", [None, 7, b""])
+def test_payload_is_compared_instead_of_the_arguments(engine: Engine, key: str, payload: object) -> None:
+    call = partial(oncekey.once, engine, refund, scope="tools", key=key)
+    assert call(object(), payload=payload) == call(8, payload=payload)
+    with pytest.raises(oncekey.KeyReusedError):
+        call(8, payload=0)
+
+
+def test_argument_that_cannot_be_compared_is_refused_before_the_function_runs(engine: Engine, key: str) -> None:
+    cycle: list[object] = []
+    cycle.append(cycle)
+    for argument in (object(), iter([1]), {(1, 2): 3}, cycle):
+        with pytest.raises(TypeError, match="payload=None"):
+            oncekey.once(engine, lambda db, _: fail(db), argument, scope="tools", key=key)
 
 
 async def save_later(db: Any, key: str) -> None:

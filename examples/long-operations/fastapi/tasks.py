@@ -25,12 +25,12 @@ async def run_report(context: JobContext, report_id: str) -> None:
     if report.status != "pending":
         return
 
-    # Both endings have the same key, so only the first one commits.
+    # Both endings have the same key, so only the first one commits. `payload=None` lets their arguments differ.
     if context.job.attempts < MAX_ATTEMPTS:
         content = await write_report(report.topic)  # Slow, so it runs outside the transaction.
-        await oncekey.aonce(new_session, save_result, report.id, content, scope="report", key=report.id)
+        await oncekey.aonce(new_session, save_result, report.id, content, scope="report", key=report.id, payload=None)
     else:
-        await oncekey.aonce(new_session, save_failure, report.id, scope="report", key=report.id)
+        await oncekey.aonce(new_session, save_failure, report.id, scope="report", key=report.id, payload=None)
 
 
 async def save_result(db: AsyncSession, report_id: UUID, content: str) -> None:

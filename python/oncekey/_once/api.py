@@ -43,7 +43,7 @@ class OnceOptions(TypedDict, total=False):
     idle_timeout: timedelta
     """How long the transaction may idle before PostgreSQL ends it. The default is 10 minutes."""
     fingerprint_ignore: Sequence[str]
-    """JSON pointers to values in the payload that may differ in a redelivery, such as `/sent_at`."""
+    """JSON pointers to values that may differ: `/sent_at` in `payload`, or else `/0/sent_at` in the first argument."""
     max_response_size: int
     """The largest result, in bytes. A larger one raises `ValueError`. The default is 1 MiB."""
     namespace: str
@@ -65,7 +65,7 @@ def once(
     *args: *Args,
     scope: Scope,
     key: ScopePart | bytes,
-    payload: object = b"",
+    payload: object = ...,
     join: bool = False,
     **options: Unpack[OnceOptions],
 ) -> T:
@@ -75,7 +75,7 @@ def once(
     def save_invoice(db: Connection, order_id: int, cents: int) -> int: ...
 
 
-    invoice_id = oncekey.once(engine, save_invoice, 7, 1200, scope="billing", key=7, payload=1200)
+    invoice_id = oncekey.once(engine, save_invoice, 7, 1200, scope="billing", key=7)
     ```
 
     `database` is an engine, a sessionmaker or a pool, from which the function gets `db`. It can also be `db` itself:
@@ -89,8 +89,10 @@ def once(
     for `ttl`, which must outlast the last redelivery. Inside a resumable route, it is kept for at least that route's
     `retry_window`.
 
-    `payload` is what a duplicate must repeat, because `args` are not compared. It is bytes, text, or a value made of
-    JSON types, UUIDs, decimals, dates, dataclasses and Pydantic models.
+    A duplicate must have the same `args`. They can contain bytes, JSON types, UUIDs, decimals, dates, dataclasses and
+    Pydantic models. To compare another such value instead, pass it as `payload`. If the arguments may differ, pass
+    `payload=None` in every call, which compares nothing. What a lambda, a `partial` or a method's object holds is
+    never compared.
 
     The result can contain JSON values, tuples, UUIDs, decimals, dates and times, so return a row's ID instead of
     the row. Every call gets an equal copy of it.
@@ -101,15 +103,16 @@ def once(
 
     Raises:
 
-    - `KeyReusedError` if the key was used with another payload.
+    - `KeyReusedError` if the key was used with other arguments, or with another `payload`.
     - `InProgressError` if another call still holds the key after `duplicate_wait`.
     - `TransactionError` if a transaction is already open, if the function ends its own, or if a SQLAlchemy session
       writes on a second connection.
-    - `TypeError` if the function is asynchronous or a generator, or if its result cannot be stored.
+    - `TypeError` if an argument cannot be compared, if the function is asynchronous or a generator, or if its result
+      cannot be stored.
     - `ValueError` for an empty scope or key, or a result that is too large.
     - The function's and the driver's own errors. Calling `once` again is safe after any of them.
     """
-    call = _OnceCall("once", adapt(database), scope, key, payload, join, options)
+    call = _OnceCall("once", adapt(database), scope, key, _compared(args, payload), join, options)
     return cast(T, run_sync(call.run(function, *args)))
 
 
@@ -120,7 +123,7 @@ async def aonce(
     *args: *Args,
     scope: Scope,
     key: ScopePart | bytes,
-    payload: object = b"",
+    payload: object = ...,
     join: bool = False,
     **options: Unpack[OnceOptions],
 ) -> T:
@@ -128,7 +131,7 @@ async def aonce(
 
     A cancellation rolls back, unless it comes during the commit. Calling `aonce` again is safe in both cases.
     """
-    call = _OnceCall("aonce", adapt(database), scope, key, payload, join, options)
+    call = _OnceCall("aonce", adapt(database), scope, key, _compared(args, payload), join, options)
     return cast(T, await call.run(function, *args))
 
 
@@ -193,6 +196,13 @@ class _OnceCall(Call):
     async def _transact(self, work: Callable[[Connection], Awaitable[T]]) -> T:
         async with transaction(self._source) as connection:
             return await work(connection)
+
+
+def _compared(args: tuple[object, ...], payload: object) -> object:
+    """Returns what a duplicate must repeat. That is no bytes if there is nothing to compare."""
+    if payload is ...:
+        return args or b""
+    return b"" if payload is None else payload
 
 
 def _default_settings(source: Connection | Pool) -> Settings:

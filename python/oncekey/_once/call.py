@@ -115,7 +115,10 @@ class Call:
         self._count(found.result)
         operation = f"operation {self._identity.operation_id}"
         if found.result == "key_reused":
-            raise KeyReusedError(f"the key of {operation} was used with another payload")
+            raise KeyReusedError(
+                f"the key of {operation} was used with other arguments, or with another `payload`. Other work needs "
+                "its own key. If these calls are duplicates, pass what they share as `payload`, or payload=None"
+            )
         if found.result == "in_progress":
             raise InProgressError(f"{operation} is still running; try again later")
         raise OncekeyError(f"the outcome of {operation} is unknown; an operator must resolve it")

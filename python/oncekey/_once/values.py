@@ -40,7 +40,13 @@ def encode_key(key: str | bytes) -> str:
 
 def encode_payload(payload: object) -> bytes:
     """Equal values get equal JSON, whether they arrive parsed or as text, such as a UUID and its string."""
-    return json.dumps(_to_json(payload)).encode()
+    try:
+        return json.dumps(_to_json(payload)).encode()
+    except (TypeError, RecursionError) as error:
+        raise TypeError(
+            f"cannot compare this call with its duplicates ({error}); pass the values that identify it as `payload`, "
+            "such as IDs, or payload=None to compare nothing"
+        ) from None
 
 
 def _to_json(value: object) -> object:
@@ -67,7 +73,7 @@ def _payload_value(value: Any) -> object:
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return dataclasses.asdict(value)
     if isinstance(value, set | frozenset):
-        return sorted(value, key=encode_payload)
+        return sorted(map(_to_json, value), key=json.dumps)
     if hasattr(value, "get_secret_value"):
         return value.get_secret_value()  # Only its hash is stored.
     if hasattr(type(value), "model_fields"):
@@ -77,8 +83,7 @@ def _payload_value(value: Any) -> object:
     ):
         return str(value)  # Further types that the fields of a model can have, such as URLs.
     raise TypeError(
-        f"a payload cannot contain a {type(value).__name__}; use JSON values, UUIDs, decimals, dates, times, "
-        "enums, dataclasses and Pydantic models"
+        f"a {type(value).__name__} is not a JSON value, UUID, decimal, date, time, enum, dataclass or Pydantic model"
     )
 
 

@@ -22,12 +22,12 @@ def run_report(context: JobContext, report_id: str) -> None:
     if report.status != Report.Status.PENDING:
         return
 
-    # Both endings have the same key, so only the first one commits.
+    # Both endings have the same key, so only the first one commits. `payload=None` lets their arguments differ.
     if context.job.attempts < MAX_ATTEMPTS:
         content = write_report(report.topic)  # Slow, so it runs outside the transaction.
-        oncekey.once(connection, save_result, report.id, content, scope="report", key=report.id)
+        oncekey.once(connection, save_result, report.id, content, scope="report", key=report.id, payload=None)
     else:
-        oncekey.once(connection, save_failure, report.id, scope="report", key=report.id)
+        oncekey.once(connection, save_failure, report.id, scope="report", key=report.id, payload=None)
 
 
 def save_result(db: object, report_id: UUID, content: str) -> None:
