@@ -1,6 +1,8 @@
 """Installing the schema, and living next to an application's migrations."""
 
 import io
+import subprocess
+import sys
 
 import pytest
 from alembic.autogenerate import compare_metadata
@@ -91,3 +93,40 @@ def test_role_needs_only_the_documented_grant(database: Database) -> None:
     )
     oncekey.install_schema(engine)
     assert oncekey.once(engine, lambda _: 1, scope="a", key="b") == 1
+
+
+DJANGO_MIGRATE = """
+import sys, django
+from django.conf import settings
+from django.core.management import call_command
+from psycopg.conninfo import conninfo_to_dict
+options = conninfo_to_dict(sys.argv[1])
+database = {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname"), "OPTIONS": options}
+settings.configure(INSTALLED_APPS=["oncekey.django"], DATABASES={"default": database})
+django.setup()
+call_command("migrate", verbosity=0)
+"""
+
+
+def migrate_django(url: str) -> None:
+    subprocess.run([sys.executable, "-c", DJANGO_MIGRATE, url], check=True)
+
+
+def test_django_installs_a_missing_schema_although_its_migration_is_applied(database: Database) -> None:
+    restored = Database.create(install=False)
+    migrate_django(restored.url())
+    restored.execute("DROP SCHEMA oncekey CASCADE")
+    migrate_django(restored.url())
+    assert restored.execute(FUNCTIONS) == database.execute(FUNCTIONS)
+
+
+def test_django_leaves_a_current_schema_of_another_role_alone() -> None:
+    database = Database.create(install=False)
+    owner, role = f"{database.name}_owner", f"{database.name}_shop"
+    database.execute(f"CREATE ROLE {owner} LOGIN; CREATE ROLE {role} LOGIN; GRANT ALL ON SCHEMA public TO {role}")
+    database.execute(f"CREATE SCHEMA oncekey AUTHORIZATION {owner}")
+    oncekey.install_schema(database.url().replace("postgres@", f"{owner}@"))
+    database.execute(
+        f"GRANT USAGE ON SCHEMA oncekey TO {role}; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA oncekey TO {role}"
+    )
+    migrate_django(database.url().replace("postgres@", f"{role}@"))

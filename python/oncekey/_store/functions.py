@@ -49,7 +49,7 @@ _MAX_HEADERS_SIZE = 64 * 1024
 
 _NOT_INSTALLED = (
     "the schema {schema} is missing or outdated; install or upgrade it with Django's `migrate`, "
-    "`oncekey.alembic.install_schema()` in a migration, or `oncekey.install_schema(engine)`"
+    "`oncekey.alembic.install_schema()` in a new migration, or `oncekey.install_schema(engine)`"
 )
 _NOT_GRANTED = (
     "the application's role cannot call oncekey's functions; as their owner, run `GRANT USAGE ON SCHEMA {schema} "

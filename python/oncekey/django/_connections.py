@@ -15,12 +15,16 @@ from django.conf import settings as django_settings
 from django.core import mail
 from django.core.signals import request_finished
 from django.db import connections
+from django.db.transaction import atomic
 
 from oncekey import _core
 from oncekey._coroutines import T, run_sync
 from oncekey._drivers.base import Connection, OwnPool, transaction
 from oncekey._drivers.django import DjangoConnection, forget_outer_blocks, note_outer_blocks, pool_of, returning_to_pool
+from oncekey._errors import ConfigurationError
 from oncekey._store.base import IDLE_SECONDS, Store, Work, Write
+from oncekey._store.functions import Functions
+from oncekey._store.install import install_schema
 from oncekey.django._settings import Configuration, configuration
 
 # By then, a server that preloads the application has forked its workers.
@@ -56,6 +60,21 @@ def _check(config: Configuration) -> None:
         run_sync(store.check())
     finally:
         store.close()
+
+
+def install_if_needed(*, using: str, **_: object) -> None:
+    """Installs or upgrades the schema at the start of each `migrate`, unless this release can use it as it is.
+
+    A migration would run only once. Django would skip it in a database that was restored without oncekey's schema.
+    """
+    config, wrapper = configuration(), connections[using]
+    # On any other database than PostgreSQL, oncekey can only run disabled. A system check says so.
+    if using == config.alias and wrapper.vendor == "postgresql":
+        try:
+            with atomic(using=using):  # If the check fails, this keeps an enclosing transaction usable.
+                run_sync(Functions(config.settings.schema).check_version(DjangoConnection(wrapper)))
+        except ConfigurationError:
+            install_schema(wrapper, schema=config.settings.schema)
 
 
 def clear_test_records(*, using: str, **_: object) -> None:

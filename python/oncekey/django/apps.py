@@ -1,7 +1,7 @@
 from importlib import import_module
 
 from django.apps import AppConfig, apps
-from django.db.models.signals import post_migrate
+from django.db.models.signals import post_migrate, pre_migrate
 
 
 class OncekeyConfig(AppConfig):
@@ -10,6 +10,8 @@ class OncekeyConfig(AppConfig):
 
     def ready(self) -> None:
         import_module("oncekey.django._checks")
-        post_migrate.connect(import_module("oncekey.django._connections").clear_test_records)
+        connections = import_module("oncekey.django._connections")
+        pre_migrate.connect(connections.install_if_needed, sender=self)
+        post_migrate.connect(connections.clear_test_records)
         if apps.is_installed("drf_spectacular"):
             import_module("oncekey.django._spectacular")
