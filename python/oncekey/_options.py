@@ -28,12 +28,18 @@ class Mode(Enum):
 
 
 class RouteOptions(TypedDict, total=False):
-    """The options that can differ between routes. Those that the gateway has too mean the same there."""
+    """The options that can differ between routes.
+
+    Those that the gateway has too mean the same there, except `lease` and `idle_timeout`.
+    """
 
     enabled: bool
     """With False, no key is needed and nothing is recorded. A transactional route keeps its transaction."""
     require_key: bool
-    """Whether a POST or PATCH without a key gets 400, which is the default, or runs unprotected."""
+    """Whether a POST or PATCH without a key gets 400, which is the default, or runs unprotected.
+
+    A resumable route always needs a key.
+    """
     key_from: Sequence[str]
     """Where the key is, if not in `key_header`: `header:NAME`, `query:NAME`, `form:NAME`, `json:POINTER` or `body`.
 
@@ -105,7 +111,11 @@ class Options(RouteOptions, total=False):
     record_retry_timeout: timedelta
     """How long a process keeps trying to write an outcome. The default is 10 minutes."""
     sweep_interval: timedelta | None
-    """How often to delete expired records and refresh the gauges. The default is 30 seconds. None means never."""
+    """How often to delete expired records and refresh the gauges. The default is 30 seconds.
+
+    None means never. The process then looks for unknown outcomes only at startup and after requests to protected
+    routes, so it sends no queries while it is idle.
+    """
 
 
 @dataclass(frozen=True)

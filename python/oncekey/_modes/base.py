@@ -100,6 +100,7 @@ class Execution(ABC):
         `connection` is the handler's session or connection, which only a transactional route uses.
         """
         started = time.perf_counter()
+        self.store.was_active = True
         try:
             self._refusal = await self._claim(scope, connection)
         except ProblemError as problem:
@@ -144,6 +145,7 @@ class Execution(ABC):
         try:
             return await self._settle(response, ending)
         finally:
+            self.store.was_active = True  # A slow request can end as unknown after the report that its start caused.
             if self._operation is not None:
                 overhead = self._claim_seconds + time.perf_counter() - started
                 _metrics.histogram(_metrics.overhead_duration, self.route).observe(overhead)

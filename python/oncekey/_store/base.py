@@ -51,6 +51,9 @@ class Store(ABC):
     may_lose_claims = False
     """Whether a claim can be rolled back together with the handler's writes, as in Django's `TestCase`."""
 
+    was_active = True
+    """Whether the process has started, or has served a protected route, since it last looked for unknown outcomes."""
+
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self.functions = Functions(settings.schema)
@@ -181,7 +184,10 @@ class Store(ABC):
             if now >= next_report:
                 next_report = now + min(interval, _REPORT_SECONDS)
                 _metrics.forget_dead_workers()
-                await report_unknown(transact, self.functions, self.settings.namespace)
+                # Without sweeps, an idle process sends no queries. They would keep a serverless database awake.
+                if self.settings.sweep_interval or self.was_active:
+                    self.was_active = False
+                    await report_unknown(transact, self.functions, self.settings.namespace)
             await self._close_idle_connections()
 
     async def flush_backlog(self) -> None:

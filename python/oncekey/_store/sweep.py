@@ -1,5 +1,6 @@
 """Deletes expired records, refreshes the gauges of the whole database, and reports unknown outcomes."""
 
+import logging
 import sys
 from collections.abc import Awaitable, Callable
 from typing import Any
@@ -40,7 +41,12 @@ async def sweep(transact: Transact, functions: Functions, namespace: str) -> Non
 
 
 def _alert(message: str, *values: object) -> None:
-    logger.error(message, *values)
+    """Logs an error even if oncekey's logger is off, because the database reports each unknown outcome only once."""
+    if logger.isEnabledFor(logging.ERROR):
+        logger.error(message, *values)
+    else:
+        # By default, `dictConfig` disables every existing logger except the root, so use the root's handlers.
+        logging.getLogger().handle(logger.makeRecord(logger.name, logging.ERROR, __file__, 0, message, values, None))
     # Since version 3, Sentry's default settings ignore the log. Only the application imports and starts it.
     sentry = sys.modules.get("sentry_sdk")
     if sentry is not None and int(sentry.VERSION.partition(".")[0]) >= 3:
