@@ -221,6 +221,12 @@ def test_step_refuses_a_transaction_that_is_in_use(database: Database, engine: E
     assert database.entries("key") == []
 
 
+def test_step_names_the_row_locks_that_are_in_its_way(database: Database, engine: Engine) -> None:
+    database.execute("INSERT INTO entries (tag, name) VALUES ('wallet', 'alice')")
+    with pytest.raises(oncekey.TransactionError, match=r"row locks.*FOR UPDATE"):
+        serve(engine, lambda db, name: (db.execute(text("SELECT FROM entries FOR UPDATE")), step("save", db, save)))()
+
+
 def serve_async(database: Database, handler: Callable[[AsyncSession], Any]) -> FastAPI:
     engine = create_async_engine(database.url("postgresql+asyncpg"), poolclass=NullPool)
 

@@ -27,7 +27,7 @@ _NESTED_WRITE = re.compile(r"[();]\s*(?:INSERT\s+INTO|MERGE\s+INTO|DELETE\s+FROM
 
 _ADVICE = (
     "oncekey keeps the key on the bind that `session.get_bind()` returns without arguments. Make that the engine "
-    "to which the session writes, with autocommit off, and send only SELECT statements to other binds"
+    "to which the session writes, with autocommit off, and send only plain SELECT statements to other binds"
 )
 
 
@@ -69,7 +69,9 @@ class WriteGuard:
 
     def _refuse_write(self, connection: Connection) -> NoReturn:
         url = connection.engine.url
-        message = f"the session writes on a connection to {url} that would not commit together with the key"
+        message = (
+            f"the session writes or locks rows on a connection to {url} that would not commit together with the key"
+        )
         self._refuse(TransactionError(f"{message}. {_ADVICE}"))
 
     def check_read_only_bind(self) -> None:

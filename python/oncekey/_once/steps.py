@@ -90,8 +90,9 @@ class _StepCall(Call):
         is_open = connection.in_transaction()
         if is_open and not await connection.has_only_read():
             raise TransactionError(
-                "a step commits its own transaction, but one is already open. Move that transaction's writes into "
-                "a step, because they would repeat with each attempt, or end it first."
+                "a step commits its own transaction, but one is already open, and may have writes or row locks "
+                "(SELECT ... FOR UPDATE). Move those into a step, or end that transaction first. Outside a step, "
+                "writes repeat with each attempt, and the step's commit would release the locks."
             )
         await connection.begin(nested=not is_open)
 
