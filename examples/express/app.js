@@ -8,8 +8,7 @@ const DUPLICATE_WAIT_MS = 10_000;
 const POLL_INTERVAL_MS = 50;
 const SWEEP_INTERVAL_MS = 30_000;
 const SWEEP_BATCH_SIZE = 1000;
-const RETRY_STATUSES = [408, 425, 429];
-const RELEASE_STATUSES = [401, 403];
+const RETRY_STATUSES = [401, 403, 408, 425, 429];
 
 const pool = new Pool({ connectionString: process.env.DATABASE_URL });
 // Without these listeners, a lost connection would end the process.
@@ -36,7 +35,7 @@ app.post("/orders", express.json(), async (request, response) => {
 });
 
 // Runs `handler(client)` once for the request's key, and commits its writes together with the reply that it returns.
-// An exception, a 5xx or a status in RETRY_STATUSES rolls everything back, so that a retry runs the handler again.
+// An exception rolls the writes back. So does an error reply, unless it has the header `Oncekey-Outcome: completed`.
 // Send every query to `client`: `pool.query` runs outside the transaction.
 async function once(scope, request, handler) {
   const key = request.get("Idempotency-Key") ?? "";
@@ -48,11 +47,9 @@ async function once(scope, request, handler) {
     const { rows } = await client.query("SELECT * FROM oncekey.claim($1, $2, $3)", [scope, key, fingerprint]);
     const record = rows[0];
     switch (record.result) {
-      case "claimed": {
-        const reply = await handler(client);
-        await finish(client, record.claim, reply);
-        return reply;
-      }
+      case "claimed":
+        await client.query("SAVEPOINT handler"); // Lets `finish` undo the handler's writes and keep the claim.
+        return finish(client, record.claim, await handler(client));
       case "completed":
         await client.query("SELECT oncekey.confirm()"); // Keeps a failover from undoing what is replayed.
         if (record.body === null) return json(409, { error: "this request was executed, but its response was not stored" });
@@ -92,15 +89,19 @@ function fingerprintOf({ method, baseUrl, route, params, query, headers, body })
     .digest();
 }
 
-// Records the reply only if it is final, because every retry would get it.
-async function finish(client, claim, { status, headers, body }) {
-  if (status >= 500 || RETRY_STATUSES.includes(status)) {
-    await client.query("ROLLBACK AND CHAIN"); // Leaves an empty transaction for the caller to commit.
-  } else if (RELEASE_STATUSES.includes(status)) {
-    await client.query("SELECT oncekey.release($1)", [claim]); // The client may retry with better credentials.
+// Decides whether the handler's writes stay and whether its reply is recorded. Returns the reply to send.
+async function finish(client, claim, { status, headers: allHeaders = {}, body }) {
+  const outcomeName = Object.keys(allHeaders).find((name) => name.toLowerCase() === "oncekey-outcome");
+  const { [outcomeName]: outcome, ...headers } = allHeaders;
+  if (outcomeName && outcome !== "completed") throw new Error(`Oncekey-Outcome must be "completed", not "${outcome}"`);
+
+  if (status >= 400 && !outcome) await client.query("ROLLBACK TO SAVEPOINT handler");
+  if ((status >= 500 || RETRY_STATUSES.includes(status)) && !outcome) {
+    await client.query("SELECT oncekey.release($1)", [claim]); // Frees the key, so a retry runs the handler again.
   } else {
     await client.query("SELECT oncekey.complete_text($1, $2, $3, $4)", [claim, status, headers, body]);
   }
+  return { status, headers, body };
 }
 
 async function transaction(work) {

@@ -20,7 +20,8 @@ const ROUTERS: &str = r#"
     }
     app.post("/status", async (request, response) => send(response, await once("acc-1", request, async (client) => {
       await client.query("INSERT INTO orders (account_id, content) VALUES ('acc-1', '')");
-      return json(Number(request.get("X-Status")), {});
+      const [status, outcome] = request.get("X-Status").split("-");
+      return json(Number(status), {}, outcome && { "Oncekey-Outcome": outcome });
     })));
     app.get("/ready", (request, response) => response.end());
 "#;
@@ -65,14 +66,23 @@ async fn different_upload_is_never_replayed() {
 }
 
 #[tokio::test]
-async fn only_final_replies_are_replayed() {
+async fn reply_decides_what_commits_and_what_is_replayed() {
     let database = postgres_url().await;
     let (_process, client) = start(&database).await;
     let sql = Sql::connect(&database).await;
-    // Each case has the handler's first status, the status of the retry, and the rows that both leave.
-    for (first, retry, rows) in [("503", 201, 1), ("500", 201, 1), ("429", 201, 1), ("403", 201, 2), ("422", 422, 1)] {
+    // Each case has the handler's first status and outcome, the status of the retry, and the rows that both leave.
+    for (first, retry, rows) in [
+        ("503", 201, 1),
+        ("500", 201, 1),
+        ("429", 201, 1),
+        ("403", 201, 1),
+        ("422", 422, 0),
+        ("303", 303, 1),
+        ("402-completed", 402, 1),
+        ("403-completed", 403, 1),
+    ] {
         let request = |status| TestRequest::post("/status").key(first).header("x-status", status);
-        assert_eq!(client.call(&request(first)).await.expect("response").status.as_str(), first);
+        assert_eq!(client.call(&request(first)).await.expect("response").status.as_str(), &first[..3]);
         assert_eq!(client.call(&request("201")).await.expect("response").status, retry, "{first}");
         assert_eq!(sql.count("orders").await, rows, "{first}");
         sql.execute("DELETE FROM orders").await;
