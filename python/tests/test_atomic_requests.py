@@ -24,6 +24,7 @@ def route(request: pytest.FixtureRequest) -> Iterator[Route]:
         ("return 402", True),
         ("return 500", True),
         ("return 502", True),
+        ("return 408", False),
         ("return 429", False),
         ("return 403", False),
         ("header Oncekey-Outcome:failed, return 200", False),

@@ -8,6 +8,7 @@ import weakref
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, suppress
 from datetime import timedelta
+from functools import partial
 from typing import Annotated, Any
 
 import anyio
@@ -422,6 +423,101 @@ def test_middleware_can_retry_after_an_exception(database: Database, engine: Eng
     app = protect(engine, create, mode)
     app.add_middleware(retry)
     post_twice(app)
+    assert database.entries("key") == ["order"]
+
+
+@pytest.mark.parametrize("method", ["get_route_handler", "handle"])
+@pytest.mark.parametrize("hides_error", [False, True])
+def test_route_class_cannot_repeat_a_transactional_route(
+    database: Database, engine: Engine, method: str, hides_error: bool
+) -> None:
+    """The second call gets a new session, which does not have the claim."""
+    attempts = iter([crash, create_order])
+
+    def create(session: Db) -> Any:
+        return next(attempts)(session)
+
+    async def call_twice(call: Any, *args: Any) -> Any:
+        with suppress(LookupError):
+            return await call(*args)
+        with suppress(Exception if hides_error and method == "get_route_handler" else ()):
+            return await call(*args)
+        return JSONResponse("try again", 409)
+
+    class RetryingRoute(APIRoute):
+        def get_route_handler(self) -> Any:
+            handle = super().get_route_handler()
+            return partial(call_twice, handle) if method == "get_route_handler" else handle
+
+        async def handle(self, *args: Any) -> None:
+            await call_twice(super().handle, *args)
+
+    app = protect(create_engine(engine.url, poolclass=NullPool), create_order)
+    app.router.route_class = RetryingRoute
+    app.post("/orders", dependencies=[Depends(dependency(app, "transactional"))])(create)
+    with pytest.raises(oncekey.TransactionError, match="called again"):
+        TestClient(app).post("/orders", headers=KEY)
+    assert (database.entries("key"), database.record("key")) == ([], None)
+    assert TestClient(app).post("/orders", headers=KEY).status_code == 200
+    assert (database.entries("key"), database.record("key")) == (["order"], "completed")
+
+
+def test_route_class_can_repeat_a_transactional_route_on_the_same_session(database: Database, engine: Engine) -> None:
+    attempts = iter([crash, create_order])
+
+    class RetryingRoute(APIRoute):
+        def get_route_handler(self) -> Any:
+            handle = super().get_route_handler()
+
+            async def call_twice(request: Request) -> Any:
+                with suppress(LookupError):
+                    return await handle(request)
+                session.rollback()
+                return await handle(request)
+
+            return call_twice
+
+    app, idempotency = FastAPI(), Idempotency(engine, scope=account)
+    app.router.route_class = RetryingRoute
+    idempotency.init_app(app)
+    with Session(engine) as session:
+        app.post("/", dependencies=[Depends(idempotency.transactional(lambda: session))])(
+            lambda: next(attempts)(session)
+        )
+        post_twice(app)
+    assert database.entries("key") == ["order"]
+
+
+@pytest.mark.parametrize("status", [408, 503, 504])
+@pytest.mark.parametrize("place", ["middleware", "decorator"])
+def test_timeout_after_a_commit_blocks_the_key(database: Database, engine: Engine, place: str, status: int) -> None:
+    timeouts: list[asyncio.Timeout] = []
+
+    async def limit(work: Any) -> Any:
+        """Returns None if the work has finished in time."""
+        try:
+            async with asyncio.timeout(None) as timeout:
+                timeouts.append(timeout)
+                await work
+        except TimeoutError:
+            return JSONResponse("too slow", status)
+
+    async def commit_and_hang() -> None:
+        database.execute("INSERT INTO entries (tag, name) VALUES ('key', 'order')")
+        timeouts[-1].reschedule(0)
+        await asyncio.Event().wait()
+
+    async def limited_handler() -> Any:
+        return await limit(commit_and_hang())
+
+    async def limited_app(app: Any, scope: Any, receive: Any, send: Any) -> None:
+        if response := await limit(app(scope, receive, send)):
+            await response(scope, receive, send)
+
+    app = protect(engine, limited_handler if place == "decorator" else commit_and_hang)
+    if place == "middleware":
+        app.add_middleware(lambda app: partial(limited_app, app))
+    assert [problem(response) for response in send_twice(app)] == [(status, None), (504, "outcome-unknown")]
     assert database.entries("key") == ["order"]
 
 

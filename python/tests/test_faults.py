@@ -339,9 +339,10 @@ def test_gateway_option_completes_the_gateways_claim(database: Database, kind: s
         route = Route(server, "/transactional")
         assert route.post("direct", "insert order").status_code == 500
         wait_until("the error", lambda: "has no valid Oncekey-Claim header" in server.log())
-        declared = "insert order, header Oncekey-Outcome:completed, return 200"
-        assert route.post("key", declared, oncekey_claim=claim).status_code == 500
-        first = route.post("key", "insert order", oncekey_claim=claim)
+        failed = "insert order, header Oncekey-Outcome:failed, return 200"
+        assert route.post("key", failed, oncekey_claim=claim).status_code == 500
+        first = route.post("key", "insert order, header Oncekey-Outcome:completed, return 402", oncekey_claim=claim)
+        assert (first.status_code, "oncekey-outcome" in first.headers) == (402, False)
         assert problem(route.post("key", "insert order", oncekey_claim=claim)) == (503, "not-committed")
     assert database.execute("SELECT response_body FROM oncekey.idempotency_keys") == [(first.content,)]
     assert (database.entries("direct"), database.entries("key")) == ([], ["order"])

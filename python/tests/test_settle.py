@@ -12,47 +12,57 @@ from oncekey._options import Mode, Settings
 
 # A cell is an outcome. With "+", a transaction commits the handler's writes. With "!", the response ends the
 # operation whichever attempt it comes from. "progress" is a resumable operation that may have committed a step
-# or derived a key, and "atomic" is Django's setting `TRANSACTIONAL`.
+# or derived a key. "fastapi" and "django" are transactional routes, and "atomic" is Django's setting `TRANSACTIONAL`.
 TABLE = """
-ending            status  declared   at-most-once  resumable   progress    transactional  atomic
-RETURNED          201     -          completed!    completed!  completed!  completed+     completed+
-RETURNED          303     -          completed!    completed!  completed!  completed+     completed+
-RETURNED          307     -          completed     completed   unknown     completed+     completed+
-RETURNED          402     -          completed     completed   unknown     completed+     completed+
-RETURNED          401     -          released      released    unknown     released+      released+
-RETURNED          429     -          failed        unknown     unknown     released       released+
-RETURNED          500     -          completed     unknown     unknown     released       completed+
-RETURNED          502     -          unknown       unknown     unknown     released       completed+
-RETURNED          503     -          unknown       unknown     unknown     released       completed+
-RETURNED          503     completed  completed!    completed!  completed!  completed+     completed+
-RETURNED          200     failed     failed        failed      failed      released       released+
-RETURNED          200     released   released      released    released    released       released+
-RAISED            404     -          completed     completed   unknown     completed      completed
-RAISED            403     -          released      released    unknown     released       released
-RAISED            402     completed  completed!    completed!  completed!  completed      completed
-RAISED            500     -          completed     unknown     unknown     released       released
-READ_ONLY         503     -          -             -           -           -              released+
-READ_ONLY         503     completed  -             -           -           -              completed+
-READ_ONLY         504     -          -             -           -           -              completed+
-ABORTED           201     -          -             -           -           -              released
-ABORTED           201     completed  -             -           -           -              released
-ABORTED           409     -          -             -           -           completed      completed
-ABORTED           500     -          -             -           -           released       released
-CONFLICTED        201     -          -             -           -           -              completed+
-CONFLICTED        500     -          -             -           -           -              released+
-RENDERING_FAILED  500     -          -             -           -           -              completed+
-RENDERING_FAILED  403     -          -             -           -           -              released
-NOT_STARTED       422     -          released      released    unknown     released       -
-NOT_STARTED       302     -          released      released    unknown     released       released+
-INTERRUPTED       200     -          unknown       unknown     unknown     released       released
-INTERRUPTED       -       -          unknown       unknown     unknown     released       released
-REPLACED          201     -          unknown       unknown     unknown     -              -
-REPLACED          404     -          completed     completed   unknown     -              -
-FAILED_LATER      201     -          unknown       unknown     unknown     -              -
-FAILED_LATER      402     completed  unknown       unknown     unknown     -              -
-FAILED_LATER      409     -          completed     completed   unknown     -              -
+ending            status  declared   at-most-once  resumable   progress    fastapi     django      atomic
+RETURNED          201     -          completed!    completed!  completed!  completed+  completed+  completed+
+RETURNED          303     -          completed!    completed!  completed!  completed+  completed+  completed+
+RETURNED          307     -          completed     completed   unknown     completed+  completed+  completed+
+RETURNED          402     -          completed     completed   unknown     completed   completed+  completed+
+RETURNED          401     -          released      released    unknown     released    released+   released+
+RETURNED          408     -          unknown       unknown     unknown     released    released    released+
+RETURNED          429     -          failed        unknown     unknown     released    released    released+
+RETURNED          500     -          completed     unknown     unknown     released    released    completed+
+RETURNED          502     -          unknown       unknown     unknown     released    released    completed+
+RETURNED          503     -          unknown       unknown     unknown     released    released    completed+
+RETURNED          503     completed  completed!    completed!  completed!  completed+  completed+  completed+
+RETURNED          408     completed  completed!    completed!  completed!  completed+  completed+  completed+
+RETURNED          200     failed     failed        failed      failed      released    released    released+
+RETURNED          200     released   released      released    released    released    released    released+
+RAISED            404     -          completed     completed   unknown     completed   completed   completed
+RAISED            403     -          released      released    unknown     released    released    released
+RAISED            408     -          unknown       unknown     unknown     released    released    released
+RAISED            402     completed  completed!    completed!  completed!  completed   completed   completed
+RAISED            500     -          completed     unknown     unknown     released    released    released
+READ_ONLY         503     -          -             -           -           -           -           released+
+READ_ONLY         503     completed  -             -           -           -           -           completed+
+READ_ONLY         504     -          -             -           -           -           -           completed+
+ABORTED           201     -          -             -           -           -           -           released
+ABORTED           201     completed  -             -           -           -           -           released
+ABORTED           409     -          -             -           -           completed   completed   completed
+ABORTED           500     -          -             -           -           released    released    released
+CONFLICTED        201     -          -             -           -           -           -           completed+
+CONFLICTED        500     -          -             -           -           -           -           released+
+RENDERING_FAILED  500     -          -             -           -           -           -           completed+
+RENDERING_FAILED  403     -          -             -           -           -           -           released
+NOT_STARTED       422     -          released      released    unknown     released    released    -
+NOT_STARTED       302     -          released      released    unknown     released    released    released+
+INTERRUPTED       200     -          unknown       unknown     unknown     released    released    released
+INTERRUPTED       -       -          unknown       unknown     unknown     released    released    released
+REPLACED          201     -          unknown       unknown     unknown     -           -           -
+REPLACED          404     -          completed     completed   unknown     -           -           -
+FAILED_LATER      201     -          unknown       unknown     unknown     -           -           -
+FAILED_LATER      402     completed  unknown       unknown     unknown     -           -           -
+FAILED_LATER      409     -          completed     completed   unknown     -           -           -
 """
-MODES = [Mode.AT_MOST_ONCE, Mode.RESUMABLE, Mode.RESUMABLE, Mode.TRANSACTIONAL, Mode.ATOMIC_REQUESTS]
+MODES = [
+    Mode.AT_MOST_ONCE,
+    Mode.RESUMABLE,
+    Mode.RESUMABLE,
+    Mode.TRANSACTIONAL,
+    Mode.TRANSACTIONAL,
+    Mode.ATOMIC_REQUESTS,
+]
 HEAD, *ROWS = (line.split() for line in TABLE.strip().splitlines())
 
 
@@ -64,7 +74,8 @@ def test_outcome_follows_from_the_mode_the_response_and_the_ending(row: list[str
         if expected != "-":
             header = None if declared == "-" else declared
             settings = replace(Settings(), mode=mode)
-            decision = settle(settings, response, header, Ending[ending], has_progress=column == "progress")
+            context = {"has_progress": column == "progress", "commits_errors": column in ("django", "atomic")}
+            decision = settle(settings, response, header, Ending[ending], **context)
             assert decision.outcome + "+" * decision.commits + "!" * decision.is_conclusive == expected, column
 
 
@@ -88,29 +99,30 @@ COLUMNS = {
     "At-most-once": Mode.AT_MOST_ONCE,
     "Resumable": Mode.RESUMABLE,
     "Transactional": Mode.TRANSACTIONAL,
+    "Transactional, FastAPI": Mode.TRANSACTIONAL,
+    "Transactional, Django": Mode.TRANSACTIONAL,
     "Django setting": Mode.ATOMIC_REQUESTS,
 }
 
 
-def documented(heading: str) -> list[tuple[str, Mode, str]]:
-    """Returns the row's label, the mode and the text of each cell that a table of the reference has for Python."""
+def documented(heading: str) -> list[tuple[str, str, str]]:
+    """Returns the row's label, the column's name and the text of each Python cell in a table of the reference."""
     section = REFERENCE.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     head, *rows = (line.strip("| ").split(" | ") for line in section.splitlines() if line.startswith("| "))
     cells = [(row[0], name, text) for row in rows for name, text in zip(head, row, strict=True)]
-    return [(label, COLUMNS[name], text) for label, name, text in cells if name in COLUMNS]
+    return [(label, name, text) for label, name, text in cells if name in COLUMNS]
 
 
-def decisions(label: str, mode: Mode, *, has_progress: bool = False) -> list[Decision]:
+def decisions(label: str, column: str, *, has_progress: bool = False) -> list[Decision]:
     """Settles each status or value of `Oncekey-Outcome` that a row's label names."""
-    settings = replace(Settings(), mode=mode)
+    settings = replace(Settings(), mode=COLUMNS[column])
+    context = {"has_progress": has_progress, "commits_errors": "FastAPI" not in column}
     ending = Ending.RAISED if label.startswith("Raises") else Ending.RETURNED
     headers = [(b"retry-after", b"1")] if "Retry-After" in label else []
     cases = [(int(status), None) for status in re.findall(r"\d{3}", label.replace("2xx", "200 201 204"))]
     cases += [(200, declared) for declared in re.findall(r"`([a-z]+)`", label)]
-    return [
-        settle(settings, Response(status, headers, b""), declared, ending, has_progress=has_progress)
-        for status, declared in cases
-    ]
+    cases += [(status, "completed") for status in (402, 403, 500) if "Oncekey-Outcome: completed" in label]
+    return [settle(settings, Response(status, headers, b""), declared, ending, **context) for status, declared in cases]
 
 
 def retry_result(decision: Decision, mode: Mode) -> str:
@@ -124,22 +136,22 @@ def retry_result(decision: Decision, mode: Mode) -> str:
 @pytest.mark.parametrize("heading", ["After a response", "Override the status"])
 def test_reference_says_what_a_retry_gets(heading: str) -> None:
     cells = documented(heading)
-    assert {mode for _, mode, _ in cells} == set(COLUMNS.values())
-    for label, mode, text in cells:
+    assert {COLUMNS[column] for _, column, _ in cells} == set(COLUMNS.values())
+    for label, column, text in cells:
         if text == "An error":
             continue  # The execution raises it before it asks `settle`.
         for has_progress in (False, True):
             expected = "Runs" if has_progress and "¹" in text else text.rstrip(" ¹³")
-            results = {retry_result(each, mode) for each in decisions(label, mode, has_progress=has_progress)}
-            assert results == {expected}, (label, mode)
+            found = decisions(label, column, has_progress=has_progress)
+            assert {retry_result(each, COLUMNS[column]) for each in found} == {expected}, (label, column)
 
 
 def test_reference_says_which_writes_commit() -> None:
     cells = documented("Which writes commit")
     assert cells
-    for label, mode, text in cells:
+    for label, column, text in cells:
         results = {
             "Roll back" if not each.commits else "Commit once" if each.outcome == "completed" else "Commit, and repeat"
-            for each in decisions(label, mode)
+            for each in decisions(label, column)
         }
-        assert results == {text.strip("*")}, (label, mode)
+        assert results == {text.strip("*")}, (label, column)

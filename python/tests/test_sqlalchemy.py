@@ -182,6 +182,32 @@ def test_claim_that_goes_to_the_replica_names_the_fix(database: Database, protec
         protect(routing(lambda mapper, clause: primary if mapper else replica), WRITES["pending"])
 
 
+@pytest.mark.filterwarnings("ignore:Connection is already established")
+@pytest.mark.parametrize("before", ["nothing", "begin", "read from a replica"])
+@pytest.mark.parametrize(
+    "option", [{"schema_translate_map": {None: "acme"}}, {"postgresql_readonly": True}], ids=lambda option: min(option)
+)
+def test_execution_option_is_never_silently_dropped(database: Database, option: dict[str, Any], before: str) -> None:
+    def handler(db: Session) -> None:
+        with suppress(oncekey.TransactionError):
+            db.connection(execution_options=option)
+        db.add(Entry())
+
+    authenticate = {"begin": Session.begin, "read from a replica": lambda db: db.get(Account, 1)}.get(before)
+    create_session = partial(Session, connect(database), binds={Account: connect(database)})
+    with pytest.raises(oncekey.TransactionError, match=min(option)):
+        TestClient(transactional(database, create_session, handler, authenticate)).post("/", headers=KEY)
+    assert (database.entries("key"), database.record("key")) == ([], None)
+
+
+@pytest.mark.filterwarnings("ignore:Connection is already established")
+def test_execution_option_that_is_in_effect_can_be_repeated(database: Database, protect: Any) -> None:
+    option = {"schema_translate_map": {None: "public"}}
+    create_session = partial(Session, connect(database, execution_options=option))
+    protect(create_session, lambda db: (db.connection(execution_options=option), db.add(Entry())))
+    assert database.entries("key") == ["order"]
+
+
 def balance(database: Database) -> int:
     return database.execute("SELECT wallet FROM accounts")[0][0]["eur"]
 
@@ -199,8 +225,8 @@ def test_retry_on_the_same_session_starts_from_the_database(database: Database, 
         if failure is StaleDataError:
             database.execute("UPDATE accounts SET version = 2")
         with pytest.raises(failure):
-            oncekey.once(session, debit, account, failure is LookupError, scope="debits", key="key")
-        oncekey.once(session, debit, account, False, scope="debits", key="key")
+            oncekey.once(session, debit, account, failure is LookupError, scope="debits", key="key", payload=None)
+        oncekey.once(session, debit, account, False, scope="debits", key="key", payload=None)
     assert balance(database) == 90
 
 

@@ -5,10 +5,13 @@ from harness import Route, in_background, is_replay, problem, unique, wait_until
 
 
 def test_response_decides_what_commits_and_what_is_recorded(transactional: Route) -> None:
+    is_django = transactional.server.kind in ("gunicorn", "uvicorn")
     for ending, commits, is_recorded in [
         ("nested b", True, True),
-        ("return 409", True, True),
-        ("return 403", True, False),
+        ("return 303", True, True),
+        ("return 409", is_django, True),
+        ("return 403", is_django, False),
+        ("return 408", False, False),
         ("return 500", False, False),
         ("return 502", False, False),
         ("return 429", False, False),
@@ -19,6 +22,8 @@ def test_response_decides_what_commits_and_what_is_recorded(transactional: Route
         ("violate, return 409", False, True),
         ("violate, raise 409", False, True),
         ("header Oncekey-Outcome:completed, return 503", True, True),
+        ("header Oncekey-Outcome:completed, return 402", True, True),
+        ("header Oncekey-Outcome:completed, raise 402", False, True),
         ("header Oncekey-Outcome:failed, return 200", False, False),
         ("header Oncekey-Outcome:released, return 200", False, False),
     ]:
@@ -28,6 +33,7 @@ def test_response_decides_what_commits_and_what_is_recorded(transactional: Route
         assert transactional.database.record(key) == ("completed" if is_recorded else None), ending
         retry = transactional.post(key, f"insert a, {ending}")
         assert (retry.status_code, is_replay(retry)) == (first.status_code, is_recorded), ending
+    assert transactional.server.log().count("so its writes were rolled back") == (0 if is_django else 1)
 
 
 @pytest.mark.parametrize(

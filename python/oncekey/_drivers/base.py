@@ -18,6 +18,17 @@ COMMIT_ADVICE = (
     "end it. Remove the commit (to get generated IDs, flush instead) and any close, or make the route at-most-once."
 )
 
+_HAS_WRITE_LOCKS = """
+SELECT EXISTS (
+    SELECT FROM pg_catalog.pg_locks l
+    LEFT JOIN pg_catalog.pg_class c ON c.oid = l.relation
+    LEFT JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+    WHERE l.pid = pg_backend_pid() AND l.locktype = 'relation' AND n.nspname IS DISTINCT FROM %s
+        AND c.relkind IS DISTINCT FROM 'S' -- A sequence stays locked after its insert has been rolled back.
+        AND l.mode NOT IN ('AccessShareLock', 'RowShareLock', 'SIReadLock')
+)
+"""
+
 
 class TransactionState(Enum):
     """What the application has done to a transaction that oncekey began."""
@@ -52,6 +63,14 @@ class Connection(ABC):
     async def has_only_read(self) -> bool:
         """Returns whether the open transaction began without being asked for, and has nothing to commit."""
         return False
+
+    async def has_writes(self, own_schema: str) -> bool:
+        """Returns whether the open transaction has run a write on a table outside oncekey's schema.
+
+        It looks for the lock that such a statement keeps, so a write that matched no row counts too.
+        """
+        (has_locks,) = await self.fetch_row(_HAS_WRITE_LOCKS, own_schema)
+        return bool(has_locks)
 
     def guard_writes(self) -> None:  # noqa: B027, because only a session can have several connections
         """Until the transaction ends, raises `TransactionError` for a write that would not commit with it."""

@@ -124,18 +124,21 @@ class OrmSession(_SqlalchemyConnection):
     _transaction: SessionTransaction | None = None
     _was_rolled_back = False
     _guard: WriteGuard | None = None
-    _loaded: "_LoadedAttributes | None" = None
-    _is_unused = False  # Whether oncekey has begun the transaction, and has not yet sent a statement.
+    _loaded: "tuple[_LoadedAttributes, ...]" = ()  # The oldest is last, so that its values win.
+    _is_unused = False  # Whether oncekey has yet to send its first statement in the transaction.
 
     def __init__(self, native: Any) -> None:
         super().__init__(native)
         self._session: Session = native.sync_session if self.is_async else native
 
     def _connection(self) -> sqlalchemy.Connection:
-        if self._is_unused:
-            self._is_unused = False
-            self._session.connection = self._refuse_isolation_level  # type: ignore[method-assign]
-        return type(self._session).connection(self._session, {"bind": self._guard.bind} if self._guard else None)
+        earlier = connections_of(self._session) if self._is_unused else None
+        connection = type(self._session).connection(self._session, {"bind": self._guard.bind} if self._guard else None)
+        self._is_unused = False
+        if earlier is not None and connection not in earlier:
+            # oncekey has opened this connection. Without it, the application could still have set its options.
+            self._session.connection = self._refuse_late_options  # type: ignore[method-assign]
+        return connection
 
     async def fetch_row(self, statement: str, *parameters: object) -> Sequence[Any]:
         try:
@@ -149,20 +152,28 @@ class OrmSession(_SqlalchemyConnection):
         self.misuse = error
         raise error from None
 
-    def _refuse_isolation_level(self, bind_arguments: Any = None, execution_options: Any = None) -> Any:
-        """After the claim, SQLAlchemy would ignore the level that the application relies on. It has no event for it."""
+    def _refuse_late_options(self, bind_arguments: Any = None, execution_options: Any = None) -> Any:
+        """Stands in for `Session.connection`, and refuses execution options that do not take effect.
+
+        SQLAlchemy ignores them once the claim has opened the connection, and has no event for that. The handler would
+        then write at another isolation level than it asked for, or to another tenant's schema.
+        """
         connection = type(self._session).connection(self._session, bind_arguments, execution_options)
-        level = (execution_options or {}).get("isolation_level")
-        if level is not None and level.replace("_", " ").upper() != connection.get_isolation_level():
-            message = (
-                "oncekey has begun this transaction, so its isolation level cannot change; set the level where the "
-                "session is created, such as in get_db"
-            )
-            self._refuse(TransactionError(message))
+        for name, value in (execution_options or {}).items():
+            if name == "isolation_level":
+                is_in_effect = value.replace("_", " ").upper() == connection.get_isolation_level()
+            else:
+                is_in_effect = value == connection.get_execution_options().get(name)
+            if not is_in_effect:
+                message = (
+                    "oncekey has begun this transaction, so its isolation level and its other execution options cannot "
+                    f"change; set {name} where the session is created, such as in get_db"
+                )
+                self._refuse(TransactionError(message))
         return connection
 
     async def begin(self, *, nested: bool = False) -> None:
-        self._is_unused = not self.in_transaction()
+        self._is_unused = True
         if nested and self.in_transaction():
             self._transaction = await self._call(self._session.begin_nested)
         else:
@@ -177,19 +188,27 @@ class OrmSession(_SqlalchemyConnection):
         session = self._session
         # Otherwise a commit would expire them too, or the rollback undoes values that they have.
         if not session.expire_on_commit and session.identity_map and not session.info.get(_HAS_FLUSHED):
-            self._loaded = _LoadedAttributes(session)
+            self._loaded = (_LoadedAttributes(session), *self._loaded)
 
     async def has_only_read(self) -> bool:
         session, transaction = self._session, self._session.get_transaction()
         if transaction is None or transaction.origin is not SessionTransactionOrigin.AUTOBEGIN:
             return False
-        if session.in_nested_transaction() or session.info.get(_WATCHERS) or session.info.get(_HAS_FLUSHED):
-            return False
-        if session.new or session.deleted or any(map(session.is_modified, session.dirty)):
+        if session.in_nested_transaction() or session.info.get(_WATCHERS) or self._has_changed_objects():
             return False
         if isinstance(session.bind, sqlalchemy.Connection):
             return True  # As in a test, the connection's transaction is not the session's, and has its own writes.
         return not await self._call(lambda: any(map(has_written, connections_of(session))))
+
+    async def has_writes(self, own_schema: str) -> bool:
+        return self._session.is_active and (self._has_changed_objects() or await super().has_writes(own_schema))
+
+    def _has_changed_objects(self) -> bool:
+        """Returns whether the open transaction has flushed an object, or would flush one at its commit."""
+        session = self._session
+        if session.info.get(_HAS_FLUSHED) or session.new or session.deleted:
+            return True
+        return any(map(session.is_modified, session.dirty))
 
     def on_commit(self) -> None:
         """Refuses the application's commit, unless it only releases a savepoint of its own."""
@@ -221,10 +240,10 @@ class OrmSession(_SqlalchemyConnection):
     async def rollback(self) -> None:
         self._stop_watching()
         transaction, loaded = self._transaction, self._loaded
-        self._transaction = self._loaded = None
+        self._transaction, self._loaded = None, ()
         if transaction is not None:
             with suppress(Exception):
-                kept = loaded.unchanged() if loaded else []
+                kept = [value for attributes in loaded for value in attributes.unchanged()]
                 await self._call(transaction.rollback if transaction.nested else self._session.rollback)
                 for instance, name, value in kept:
                     set_committed_value(instance, name, value)
@@ -237,12 +256,12 @@ class OrmSession(_SqlalchemyConnection):
             self._guard.close()
             self._guard = None
         self._is_unused = False
-        if vars(self._session).get("connection") == self._refuse_isolation_level:
+        if vars(self._session).get("connection") == self._refuse_late_options:
             del self._session.connection
 
 
 class _LoadedAttributes:
-    """The attributes of a session's objects, such as the user, before a transactional route's handler runs.
+    """The attributes of a session's objects, such as the user, at one moment of a transactional route.
 
     oncekey's rollback expires them. Without oncekey there would be none, so middleware may expect to read them after
     the session has closed, or where it cannot await.

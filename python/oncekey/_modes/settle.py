@@ -5,8 +5,8 @@ There are four outcomes. A response's status gives the first guess, which `settl
 | Outcome   | The default statuses                         | A retry                                             |
 |-----------|----------------------------------------------|-----------------------------------------------------|
 | released  | 401 and 403                                  | executes, even if it is a different request         |
-| failed    | 408, 425, 429, and 503 with `Retry-After`    | executes, if it is the same request                 |
-| unknown   | 502, 504, and 503 without `Retry-After`      | is refused, or runs again if the route is resumable |
+| failed    | 425, 429, and 503 with `Retry-After`         | executes, if it is the same request                 |
+| unknown   | 408, 502, 504, and 503 without `Retry-After` | is refused, or runs again if the route is resumable |
 | completed | all others, such as the 500 of an exception  | gets a replay                                       |
 
 `Mode.TRANSACTIONAL` is a route that asks for it. `Mode.ATOMIC_REQUESTS` is a view under `ONCEKEY["TRANSACTIONAL"]`.
@@ -91,10 +91,12 @@ def settle(
     ending: Ending,
     *,
     has_progress: bool = False,
+    commits_errors: bool = False,
 ) -> Decision:
     """Needs only the response's status and headers. `declared` is its `Oncekey-Outcome` (rules Q10 and Q11).
 
     A resumable operation `has_progress` if it may have committed a step or derived a key, in any attempt.
+    A transaction `commits_errors` in Django, whose views rely on keeping their writes when they return a 4xx.
     """
     if response is None or ending is Ending.INTERRUPTED:
         return Decision("released") if settings.has_transaction else _HANDLER_FAILED
@@ -107,7 +109,7 @@ def settle(
     if settings.mode is Mode.ATOMIC_REQUESTS and ending not in (Ending.RAISED, Ending.ABORTED):
         return _settle_atomic_request(response.status, outcome, declared, ending)
     if settings.has_transaction:
-        return _settle_transaction(response.status, outcome, declared, ending)
+        return _settle_transaction(response.status, outcome, declared, ending, commits_errors)
     return _settle_lease(settings.mode, response.status, outcome, declared, ending, has_progress)
 
 
@@ -117,21 +119,25 @@ def _settle_atomic_request(status: int, outcome: Outcome, declared: Outcome | No
         return Decision("released", commits=True)  # After a 502 or 504, a provider may have acted.
     if ending is Ending.CONFLICTED and status >= 500:
         return Decision("released", commits=True)  # Nobody has finished the operation. An error log still commits.
-    if outcome in ("failed", "released"):
+    # A 408 frees the key too, because clients would take a replayed 408 for a refusal, and move on to a new key.
+    if outcome in ("failed", "released") or (status == 408 and declared is None):
         # Only the view itself can ask for a retry that repeats its writes.
         return Decision("released", commits=ending is not Ending.RENDERING_FAILED)
     return Decision("completed", commits=True)
 
 
-def _settle_transaction(status: int, outcome: Outcome, declared: Outcome | None, ending: Ending) -> Decision:
+def _settle_transaction(
+    status: int, outcome: Outcome, declared: Outcome | None, ending: Ending, commits_errors: bool
+) -> Decision:
     has_returned = ending is Ending.RETURNED
     if ending is Ending.ABORTED and status < 400:
         return Decision("released")  # A retry must not be told of a success whose writes are lost.
     if declared is None and status >= 500:
         return Decision("released")
     if outcome == "completed":
-        return Decision("completed", commits=has_returned)
-    if outcome == "released" and declared is None:
+        keeps_writes = status < 400 or declared == "completed" or commits_errors
+        return Decision("completed", commits=has_returned and keeps_writes)
+    if outcome == "released" and declared is None and commits_errors:
         return Decision("released", commits=has_returned)  # A 401 may have counted a failed login.
     return Decision("released")
 

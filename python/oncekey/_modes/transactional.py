@@ -29,6 +29,9 @@ class _AbortedError(Exception):
 
 
 class TransactionalExecution(Execution):
+    commits_errors = True
+    """Whether the writes commit if the handler returns a 4xx. Plain Django commits them, so its views rely on that."""
+
     _connection: Connection
     _gateway_claim: str | None = None
     _is_open = False  # Whether the transaction is open.
@@ -87,8 +90,8 @@ class TransactionalExecution(Execution):
         raise TransactionError(f"{self.route} sent an invalid header: {error}") from None
 
     def _check(self, declared: Outcome | None) -> None:
-        if declared is not None and self.settings.gateway:
-            raise TransactionError(f"{self.route} has gateway=True, so it cannot send Oncekey-Outcome")
+        if declared not in (None, "completed") and self.settings.gateway:
+            raise TransactionError(f"{self.route} has gateway=True, so it cannot send `Oncekey-Outcome: {declared}`")
         if declared == "unknown":
             raise TransactionError(f"{self.route} is transactional, so its outcome cannot be unknown")
 
@@ -110,7 +113,7 @@ class TransactionalExecution(Execution):
             raise self._connection.misuse
         declared = self.declared_outcome(response)
         self._check(declared)
-        decision = settle(self.settings, response, declared, ending)
+        decision = settle(self.settings, response, declared, ending, commits_errors=self.commits_errors)
         if decision.commits and response is not None:
             record = response if decision.outcome == "completed" else None
             try:
@@ -128,11 +131,16 @@ class TransactionalExecution(Execution):
                     return None
                 await self.roll_back()
                 return await self._decide_from(found) or self.reject(ProblemError("not-committed"))
+        elif response is not None and ending is Ending.RETURNED and declared is None:
+            await self._prepare_rollback(response.status)
         await self.roll_back()
         if decision.outcome == "completed" and response is not None and self._identity is not None:
             return await self._record_alone(response)
-        self._count_execution("failed")
+        self._count_execution("executed" if decision.outcome == "completed" else "failed")
         return None
+
+    async def _prepare_rollback(self, status: int) -> None:
+        """Called before the transaction rolls back because of a status that the handler has returned."""
 
     async def _commit(self, record: Response | None) -> Found | None:
         """Commits the writes, with a record or without. Returns what holds the key instead, if anything does."""

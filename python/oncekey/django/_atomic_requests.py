@@ -28,17 +28,6 @@ _SAVEPOINT_STATEMENT = re.compile(r'(ROLLBACK TO |RELEASE |)SAVEPOINT ("s\d+_x\d
 
 _QUERY = re.compile(r"[\s(]*SELECT\b", re.IGNORECASE)
 
-_HAS_WRITE_LOCKS = """
-SELECT EXISTS (
-    SELECT FROM pg_catalog.pg_locks l
-    LEFT JOIN pg_catalog.pg_class c ON c.oid = l.relation
-    LEFT JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
-    WHERE l.pid = pg_backend_pid() AND l.locktype = 'relation' AND n.nspname IS DISTINCT FROM %s
-        AND c.relkind IS DISTINCT FROM 'S' -- A sequence stays locked after its insert has been rolled back.
-        AND l.mode NOT IN ('AccessShareLock', 'RowShareLock', 'SIReadLock')
-)
-"""
-
 
 class _Savepoint(Enum):
     AWAITED = auto()
@@ -180,15 +169,14 @@ class AtomicRequestExecution(TransactionalExecution):
         return apparent
 
     def _has_only_read(self) -> bool:
-        """Returns False if in doubt. A transaction keeps the lock of each table that it has written to."""
+        """Returns whether the view has written nothing and has no `on_commit` hooks. In doubt, it returns False."""
         native = self._connection.native
         if self._may_have_written_elsewhere or len(native.run_on_commit) > self._earlier_hooks:
             return False
         if self._connection.is_aborted() or native.get_rollback():
             return False
         with suppress(DatabaseError), transaction.atomic(using=native.alias):
-            (has_locks,) = run_sync(self._connection.fetch_row(_HAS_WRITE_LOCKS, self.settings.schema))
-            return not has_locks
+            return not run_sync(self._connection.has_writes(self.settings.schema))
         return False
 
     async def _commit(self, record: Response | None) -> Found | None:

@@ -110,8 +110,9 @@ class Idempotency(Dependency):
         or psycopg connection. The handler runs in one transaction on that, and must not commit. oncekey commits
         it together with the response, before it sends the response and before any background task runs.
 
-        A retry runs the handler again after a crash, a 5xx, a 401, 403, 408, 425 or 429. Its writes have then been
-        rolled back, except after a 401 or 403 that it returned instead of raising.
+        The writes commit only if the handler returns a status below 400, or a response with the header
+        `Oncekey-Outcome: completed`. Any other error rolls them back, and so does every exception. A retry runs the
+        handler again after a crash, a 5xx, a 401, 403, 408, 425 or 429. Other errors are replayed.
 
         This does not suit a handler that releases a lock, queues a task or calls a provider after its writes.
         """

@@ -14,6 +14,7 @@ from oncekey._options import SAFE_METHODS, Settings
 from oncekey.fastapi._call import CALL, Handler, RouteCall
 from oncekey.fastapi._connections import Database
 from oncekey.fastapi._routes import Protection
+from oncekey.fastapi._transaction import RouteTransaction
 
 
 class Dependency(Protection):
@@ -50,6 +51,8 @@ class Dependency(Protection):
         if route is None or self not in route.protections:
             raise ConfigurationError(f"cannot find oncekey among the declared dependencies of {request.url.path}")
         if route.protection is not self or call.handler is Handler.RUNS:
+            if route.protection is self and isinstance(call.state.execution, RouteTransaction):
+                call.state.execution.check_repeated_call(db)
             yield
             return
         errors = route.errors_before(request)

@@ -17,16 +17,10 @@ from oncekey._messages import Request
 from oncekey._modes.at_most_once import AtMostOnceExecution
 from oncekey._modes.base import Execution
 from oncekey._modes.resumable import ResumableExecution
-from oncekey._modes.transactional import TransactionalExecution
 from oncekey._options import SAFE_METHODS, Mode, Settings
 from oncekey.fastapi._connections import Database
 from oncekey.fastapi._internals import Route, find_routes, has_middleware_after_response, is_generator, validate
-
-_EXECUTIONS: dict[Mode, type[Execution]] = {
-    Mode.AT_MOST_ONCE: AtMostOnceExecution,
-    Mode.RESUMABLE: ResumableExecution,
-    Mode.TRANSACTIONAL: TransactionalExecution,
-}
+from oncekey.fastapi._transaction import RouteTransaction
 
 
 class Protection:
@@ -54,6 +48,7 @@ class Protection:
         self.scope = scope
         self.get_db = get_db
         self.root = root or self
+        self.warned_routes: set[tuple[str, str]] = set()  # See `RouteTransaction`.
 
 
 class ProtectedRoute:
@@ -72,7 +67,6 @@ class ProtectedRoute:
         self.is_generator = is_generator(route.endpoint)
         self.needs_admission = self.database.is_synchronous or route.uses_thread_before(self.protection)
         self._app = app
-        self._execution_class = _EXECUTIONS[self.settings.mode]
         self._parameters_before = route.parameters_before(self.protection, {})
         self._is_async = inspect.iscoroutinefunction(route.endpoint)
         self._check(explicit[:-1])
@@ -89,7 +83,12 @@ class ProtectedRoute:
         settings = self.current_settings()
         if settings.enabled:
             self.database.check()
-        return self._execution_class(self.database.store(), settings, self.route.path, request)
+        store, path = self.database.store(), self.route.path
+        if settings.mode is Mode.TRANSACTIONAL:
+            return RouteTransaction(store, settings, path, request, self.protection.warned_routes)
+        if settings.mode is Mode.RESUMABLE:
+            return ResumableExecution(store, settings, path, request)
+        return AtMostOnceExecution(store, settings, path, request)
 
     def errors_before(self, request: HTTPConnection) -> list[Any]:
         """Returns the validation errors of the dependencies that precede oncekey's.

@@ -1,0 +1,59 @@
+"""How a transactional route in FastAPI differs from one in Django."""
+
+from contextlib import suppress
+
+from oncekey._errors import TransactionError, logger
+from oncekey._messages import Request
+from oncekey._modes.transactional import TransactionalExecution
+from oncekey._options import Settings
+from oncekey._store.base import Store
+
+
+class RouteTransaction(TransactionalExecution):
+    """Rolls back after a returned error, because without oncekey the handler would not have reached its commit.
+
+    `warned_routes` has the method and the path of each route that has logged the warning about such a rollback.
+    """
+
+    commits_errors = False
+
+    def __init__(
+        self, store: Store, settings: Settings, route: str, request: Request, warned_routes: set[tuple[str, str]]
+    ) -> None:
+        super().__init__(store, settings, route, request)
+        self._warned_routes = warned_routes
+
+    def check_repeated_call(self, db: object) -> None:
+        """Refuses a second call of the route, unless its session `db` still has oncekey's transaction.
+
+        A route class can call the route again after an exception. oncekey would then record the second call's
+        response together with the first call's writes.
+        """
+        if db is not self._connection.native or not self._is_open:
+            # Storing the error fails the request even if the route class catches it.
+            self._connection.misuse = TransactionError(
+                f"{self.route} was called again outside the transaction that holds its key, so nothing was committed; "
+                "let the client retry, or retry in middleware instead of a route class"
+            )
+            raise self._connection.misuse
+
+    async def _prepare_rollback(self, status: int) -> None:
+        # The rollback expires a session's objects, but the response's background tasks may still read them.
+        self._connection.keep_loaded_objects()
+        route = (self.request.method, self.route)
+        if route not in self._warned_routes:
+            await self._warn_of_lost_writes(route, status)
+
+    async def _warn_of_lost_writes(self, route: tuple[str, str], status: int) -> None:
+        has_writes = False
+        with suppress(Exception):  # The query fails in an aborted transaction, whose writes no header could keep.
+            has_writes = await self.store.run_on(self._connection, self._connection.has_writes(self.settings.schema))
+        # Check again, because another request may have logged the warning during the query.
+        if has_writes and route not in self._warned_routes:
+            self._warned_routes.add(route)
+            logger.warning(
+                "%s %s returned %d, so its writes were rolled back. To keep the writes of an error, such as a declined "
+                "payment, return it with the header `Oncekey-Outcome: completed`. This is logged once for each route.",
+                *route,
+                status,
+            )

@@ -1,0 +1,165 @@
+"""In FastAPI, an error rolls a transactional route back even if the handler returns it.
+
+`test_transactional.py` checks each status on every driver. These tests check the other ways to answer, and the warning.
+"""
+
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import wraps
+from typing import Annotated, Any
+
+import pytest
+from fastapi import BackgroundTasks, Depends, FastAPI, Request, Response
+from fastapi.routing import APIRoute
+from fastapi.testclient import TestClient
+from harness import Database, is_replay, unique
+from sqlalchemy import Engine, NullPool, create_engine, event, text
+from sqlalchemy.orm import Session
+from test_guides import GUIDES, samples
+from test_sqlalchemy import INSERT, Entry
+
+from oncekey.fastapi import Idempotency
+
+KEY = {"Idempotency-Key": "key"}
+
+
+@pytest.fixture(scope="module")
+def shared_database() -> Database:
+    return Database.create()
+
+
+@pytest.fixture
+def database(shared_database: Database) -> Database:
+    shared_database.execute("TRUNCATE entries, oncekey.idempotency_keys")
+    return shared_database
+
+
+@pytest.fixture
+def engine(database: Database) -> Engine:
+    return create_engine(database.url("postgresql+psycopg"), poolclass=NullPool)
+
+
+def get_db(request: Request) -> Iterator[Session]:
+    with Session(request.app.state.engine) as session:
+        yield session
+        session.commit()
+
+
+Db = Annotated[Session, Depends(get_db)]
+
+
+def serve(engine: Engine, handler: Any, route_class: type[APIRoute] = APIRoute, **options: Any) -> TestClient:
+    app, idempotency = FastAPI(), Idempotency(engine, scope=lambda: "alice", require_key=False, **options)
+    app.state.engine, app.router.route_class = engine, route_class
+    idempotency.init_app(app)
+    app.post("/", dependencies=[Depends(idempotency.transactional(get_db))])(handler)
+    return TestClient(app)
+
+
+def debit_and_return(db: Db) -> Response:
+    db.execute(text(INSERT))
+    return Response(unique(), 409)
+
+
+def debit_and_set_status(db: Db, response: Response) -> str:
+    db.add(Entry())
+    response.status_code = 409
+    return unique()
+
+
+def debit_and_raise(db: Db) -> Response:
+    db.execute(text(INSERT))
+    raise LookupError
+
+
+@wraps(debit_and_raise)
+def decorated(db: Db) -> Response:
+    with suppress(LookupError):
+        return debit_and_raise(db)
+    return Response(unique(), 409)
+
+
+class ConflictRoute(APIRoute):
+    def get_route_handler(self) -> Callable[[Request], Any]:
+        handle = super().get_route_handler()
+
+        async def answer(request: Request) -> Response:
+            with suppress(LookupError):
+                return await handle(request)
+            return Response(unique(), 409)
+
+        return answer
+
+
+def count_warnings(caplog: pytest.LogCaptureFixture) -> int:
+    return sum("Oncekey-Outcome: completed" in message for message in caplog.messages)
+
+
+@pytest.mark.parametrize("handler", [debit_and_return, debit_and_set_status, decorated, debit_and_raise])
+@pytest.mark.parametrize("protection", ["key", "no key", "disabled"])
+def test_error_rolls_back_and_warns_once(
+    database: Database, engine: Engine, handler: Any, protection: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    client = serve(engine, handler, ConflictRoute, enabled=protection != "disabled")
+    keys = [{} if protection == "no key" else {"Idempotency-Key": key} for key in "aab"]
+    responses = [client.post("/", headers=headers) for headers in keys]
+    assert [response.status_code for response in responses] == [409] * 3
+    assert [is_replay(response) for response in responses] == [False, protection == "key", False]
+    assert (database.entries("key"), count_warnings(caplog)) == ([], 1)
+
+
+def test_only_lost_writes_cause_the_warning_and_a_success_is_not_checked(
+    engine: Engine, caplog: pytest.LogCaptureFixture
+) -> None:
+    def handler(db: Db, statement: str, status: int) -> Response:
+        db.execute(text(statement))
+        return Response(status_code=status)
+
+    def post(statement: str, status: int) -> tuple[bool, int]:
+        """Returns whether oncekey has looked for writes, and the number of warnings so far."""
+        statements.clear()
+        client.post("/", params={"statement": statement, "status": status}, headers={"Idempotency-Key": unique()})
+        return any("pg_locks" in each for each in statements), count_warnings(caplog)
+
+    client, statements = serve(engine, handler), []
+    event.listen(engine, "before_cursor_execute", lambda *arguments: statements.append(arguments[2]))
+    assert post(INSERT, 201) == (False, 0)
+    assert post("SELECT FROM entries FOR UPDATE", 404) == (True, 0)
+    assert post(INSERT, 401) == (True, 1)
+    assert post(INSERT, 409) == (False, 1)
+
+
+@pytest.mark.parametrize("protection", ["key", "no key", "disabled"])
+def test_guide_keeps_the_row_of_a_declined_payment(
+    database: Database, engine: Engine, protection: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    idempotency = Idempotency(engine, scope=lambda: "alice", require_key=False, enabled=protection != "disabled")
+    app = FastAPI()
+    app.state.engine = engine
+    idempotency.init_app(app)
+    names = {"app": app, "idempotency": idempotency, "get_db": get_db, "Db": Db, "Depends": Depends, "Any": Any}
+    names |= {"PaymentRow": lambda cents, status: Entry(name=status), "debit_wallet": no_funds}
+    exec(samples(GUIDES / "fastapi.md", "Keep the writes of an error")[0], names)
+    response = TestClient(app).post("/payments?cents=1200", headers={} if protection == "no key" else KEY)
+    assert (response.status_code, "oncekey-outcome" in response.headers) == (402, False)
+    assert (database.entries("key"), count_warnings(caplog)) == (["declined"], 0)
+
+
+def no_funds(db: Session, cents: int) -> bool:
+    return False
+
+
+def test_background_task_of_an_error_can_read_what_the_handler_has_loaded(database: Database, engine: Engine) -> None:
+    """An asynchronous session cannot reload an expired attribute there. This one is closed instead."""
+    database.execute("INSERT INTO entries (id, tag, name) VALUES (-1, 'users', 'alice')")
+
+    def refuse(db: Db, tasks: BackgroundTasks) -> Response:
+        db.expire_on_commit = False
+        user = db.get_one(Entry, -1)
+        tasks.add_task(db.close)
+        tasks.add_task(lambda: notified.append(user.name))
+        return Response(status_code=409)
+
+    notified: list[str] = []
+    serve(engine, refuse).post("/", headers=KEY)
+    assert notified == ["alice"]
