@@ -56,11 +56,12 @@ def problem(
     operation_id: str | None,
     original_status: int | None,
     is_recoverable: bool,
+    retry_after: int,
     profile: str,
     in_progress_status: int,
     as_page: bool,
-) -> tuple[int, str, bytes, bool]:
-    """Returns a problem's status, media type and body, and whether the response needs `Retry-After`."""
+) -> tuple[int, list[tuple[bytes, bytes]], bytes]:
+    """Returns a problem's status, header lines and body. `retry_after` is in seconds."""
 
 def qualify(schema: str, statement: str) -> str:
     """Rewrites a statement that names its objects as `oncekey.NAME` so that it uses `schema`."""

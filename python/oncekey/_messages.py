@@ -80,23 +80,17 @@ class ProblemError(Exception):
     retry_after: int = 2  # In seconds. It is sent only if a retry may help.
 
     def render(self, settings: Settings, operation_id: str | None = None, *, as_page: bool = False) -> Response:
-        status, media_type, body, is_transient = _core.problem(
+        status, headers, body = _core.problem(
             self.code,
             self.detail,
             operation_id,
             self.original_status,
             self.is_recoverable,
+            self.retry_after,
             settings.profile,
             settings.in_progress_status,
             as_page,
         )
-        headers = [
-            (b"content-type", media_type.encode()),
-            (b"cache-control", b"no-store"),
-            (b"oncekey-problem", self.code.encode()),
-        ]
-        if is_transient:
-            headers.append((b"retry-after", b"%d" % self.retry_after))
         return Response(status, headers, body)
 
 

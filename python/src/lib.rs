@@ -8,16 +8,16 @@
 mod _core {
     use std::fmt::Display;
     use std::str::FromStr;
+    use std::time::Duration;
 
     use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
     use oncekey_core::fingerprint::{Body, RequestParts};
     use oncekey_core::policy::{RecordingPolicy, ResponseClass, Specificity, StatusSet, merge_status_lists};
-    use oncekey_core::problem::{Code, PAGE_MEDIA_TYPE, ProblemFormat, Profile};
-    use oncekey_core::response::{RecordedBody, strip_reserved};
+    use oncekey_core::problem::{Code, ProblemFormat, Profile};
+    use oncekey_core::response::{recorded_lines, strip_reserved};
     use oncekey_core::sql::{self, Schema};
     use oncekey_core::{
-        Fingerprint, Identity, Key, KeyFormat, KeySource, Namespace, OperationId, Problem, Recipe, RecordedResponse,
-        Scope,
+        Fingerprint, Identity, Key, KeyFormat, KeySource, Namespace, OperationId, Problem, Recipe, Scope,
     };
     use pyo3::exceptions::PyValueError;
     use pyo3::prelude::*;
@@ -179,14 +179,7 @@ mod _core {
         fn recorded_lines(&self, headers: Headers) -> PyResult<String> {
             let mut headers = header_map(&headers)?;
             strip_reserved(&mut headers, &self.key_header);
-            let recorded = RecordedResponse::new(StatusCode::OK, &headers, RecordedBody::NotStored, &self.policy);
-            let mut lines = String::new();
-            for (name, value) in &recorded.headers {
-                lines.extend([name.as_str(), ":"]);
-                lines.extend(value.as_bytes().trim_ascii().iter().copied().map(char::from));
-                lines.push('\n');
-            }
-            Ok(lines)
+            Ok(recorded_lines(&headers, &self.policy))
         }
     }
 
@@ -227,8 +220,8 @@ mod _core {
         Ok(recipe.with_ignored(parse_all("fingerprint_ignore", &ignore)?).to_string())
     }
 
-    /// A status, a media type, a body, and whether the response needs `Retry-After`.
-    type Rendered = (u16, &'static str, Vec<u8>, bool);
+    /// A status, header lines and a body.
+    type Rendered = (u16, Vec<(Vec<u8>, Vec<u8>)>, Vec<u8>);
 
     #[pyfunction]
     #[expect(clippy::too_many_arguments, reason = "a Python class for them would have no other use")]
@@ -238,6 +231,7 @@ mod _core {
         operation_id: Option<&str>,
         original_status: Option<u16>,
         is_recoverable: bool,
+        retry_after: u64,
         profile: &str,
         in_progress_status: u16,
         as_page: bool,
@@ -254,12 +248,12 @@ mod _core {
         };
         problem.operation_id = operation_id.map(str::parse).transpose().map_err(invalid)?;
         problem.original_status = original_status.map(StatusCode::from_u16).transpose().map_err(invalid)?;
-        let (media_type, body) = if as_page {
-            (PAGE_MEDIA_TYPE, problem.page().into_bytes())
-        } else {
-            (problem.media_type(&format), problem.body(&format, None))
-        };
-        Ok((format.status(code).as_u16(), media_type, body, problem.is_transient))
+        let mut response = problem.response(&format, Some(Duration::from_secs(retry_after)));
+        if as_page {
+            problem.show_as_page(&mut response, Into::into);
+        }
+        let headers = response.headers().iter().map(|(name, value)| (name.as_str().into(), value.as_bytes().into()));
+        Ok((response.status().as_u16(), headers.collect(), response.body().to_vec()))
     }
 
     #[pyfunction]

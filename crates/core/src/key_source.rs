@@ -110,6 +110,18 @@ impl Key {
     }
 }
 
+impl Problem {
+    /// Creates `key-missing`, naming the sources that together form the key.
+    pub fn key_missing_from(sources: &[KeySource]) -> Self {
+        if let [KeySource::Header(name)] = sources {
+            return Self::key_missing(name);
+        }
+        let sources: Vec<_> = sources.iter().map(KeySource::to_string).collect();
+        let detail = format!("Send a unique key in {}, and reuse it for every retry.", sources.join(" and "));
+        Self::with_detail(Code::KeyMissing, detail)
+    }
+}
+
 fn join_parts(parts: &[Key]) -> Key {
     let escaped: Vec<_> = parts.iter().map(|part| part.as_str().replace('%', "%25").replace(':', "%3A")).collect();
     let joined = escaped.join(":");

@@ -309,7 +309,7 @@ impl RecordingPolicy {
 }
 
 /// The header in which the upstream declares the outcome.
-const OUTCOME_HEADER: HeaderName = HeaderName::from_static("oncekey-outcome");
+pub const OUTCOME_HEADER: HeaderName = HeaderName::from_static("oncekey-outcome");
 
 /// `Oncekey-Outcome` is repeated or has an unsupported value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -1,7 +1,6 @@
 //! Error responses for clients, serialized as RFC 9457 problem details or as an HTML page.
 //!
-//! [`Code`] identifies the problem, and [`ProblemFormat`] selects its status and type URI. The HTTP
-//! layer adds the headers.
+//! [`Code`] identifies the problem, and [`ProblemFormat`] selects its status and type URI.
 
 mod code;
 mod format;
@@ -11,16 +10,22 @@ mod providers;
 
 use std::time::Duration;
 
-use http::{HeaderName, StatusCode};
+use bytes::Bytes;
+use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
+use http::{HeaderName, HeaderValue, Response, StatusCode};
 
 use crate::header_name::TitleCase;
 use crate::json_text::write_string;
+use crate::response::OPERATION_ID;
 use crate::{KeyError, OperationId, ScopeError};
 
 pub use code::{Code, Retry};
 pub use format::{DEFAULT_TYPE_BASE, ProblemFormat};
 pub use page::{PAGE_MEDIA_TYPE, is_navigation};
 pub use profile::Profile;
+
+const PROBLEM: HeaderName = HeaderName::from_static("oncekey-problem");
+const STRIPE_SHOULD_RETRY: HeaderName = HeaderName::from_static("stripe-should-retry");
 
 /// An error reported to a client. It never contains a body, credential or key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -171,6 +176,38 @@ impl Problem {
         if self.challenge.is_some() { StatusCode::UNAUTHORIZED } else { format.status(self.code) }
     }
 
+    /// Returns the whole response: the status, the headers and the JSON body. `retry_after` is sent only if the
+    /// problem is transient.
+    pub fn response(&self, format: &ProblemFormat, retry_after: Option<Duration>) -> Response<Bytes> {
+        let mut response = Response::new(self.body(format, retry_after).into());
+        *response.status_mut() = self.status(format);
+        let headers = response.headers_mut();
+        headers.insert(CONTENT_TYPE, HeaderValue::from_static(self.media_type(format)));
+        headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        if let Some(challenge) = self.challenge {
+            headers.insert(WWW_AUTHENTICATE, HeaderValue::from_static(challenge));
+        }
+        headers.insert(PROBLEM, HeaderValue::from_static(self.code.as_str()));
+        if format.profile == Profile::Stripe {
+            let should_retry = if self.is_retryable() { "true" } else { "false" };
+            headers.insert(STRIPE_SHOULD_RETRY, HeaderValue::from_static(should_retry));
+        }
+        if let Some(id) = self.operation_id {
+            headers.insert(OPERATION_ID, id.into());
+        }
+        if let Some(retry_after) = retry_after.filter(|_| self.is_transient) {
+            headers.insert(RETRY_AFTER, retry_after_value(retry_after));
+        }
+        response
+    }
+
+    /// Replaces the body of this problem's [`response`](Self::response) with its HTML [`page`](Self::page).
+    /// `to_body` converts the page to the response's type of body.
+    pub fn show_as_page<B>(&self, response: &mut Response<B>, to_body: impl FnOnce(String) -> B) {
+        *response.body_mut() = to_body(self.page());
+        response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(PAGE_MEDIA_TYPE));
+    }
+
     /// The media type of [`Problem::body`].
     pub fn media_type(&self, format: &ProblemFormat) -> &'static str {
         let is_plain =
@@ -212,6 +249,13 @@ impl Problem {
         }
         json.finish()
     }
+}
+
+/// Returns the value of `Retry-After`, rounded up to whole seconds. The minimum is 1, because 0 would invite a
+/// retry storm.
+pub fn retry_after_value(duration: Duration) -> HeaderValue {
+    let rounded_up = duration.as_secs() + u64::from(duration.subsec_nanos() > 0);
+    HeaderValue::from(rounded_up.max(1))
 }
 
 /// A JSON object, written member by member.

@@ -14,6 +14,12 @@ use crate::policy::RecordingPolicy;
 
 pub use head::DecodeError;
 
+/// The header that marks a replay, with the value `true`.
+pub const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
+
+/// The header that carries the operation ID.
+pub const OPERATION_ID: HeaderName = HeaderName::from_static("oncekey-operation-id");
+
 /// A response stored for replay.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordedResponse {
@@ -114,6 +120,21 @@ impl RecordedResponse {
     pub fn without_body(&self) -> Self {
         Self { headers: self.headers.clone(), body: RecordedBody::NotStored, trailers: HeaderMap::new(), ..*self }
     }
+}
+
+/// Returns the headers that a replay repeats, as the `name:value` lines that `oncekey._complete_raw` takes. Each
+/// byte of a value becomes one character (Latin-1), because SQL text cannot hold bytes that are not UTF-8.
+///
+/// Call [`strip_reserved`] on `headers` first.
+pub fn recorded_lines(headers: &HeaderMap, recording: &RecordingPolicy) -> String {
+    let recorded = RecordedResponse::new(StatusCode::OK, headers, RecordedBody::NotStored, recording);
+    let mut lines = String::new();
+    for (name, value) in &recorded.headers {
+        lines.extend([name.as_str(), ":"]);
+        lines.extend(value.as_bytes().trim_ascii().iter().copied().map(char::from));
+        lines.push('\n');
+    }
+    lines
 }
 
 /// Removes hop-by-hop headers, including those listed in `Connection` (protocol rule H2).

@@ -7,31 +7,27 @@
 pub(crate) mod cors;
 pub(crate) mod grpc;
 
+use std::mem;
 use std::time::Duration;
 
-use bytes::Bytes;
 use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, LOCATION, RETRY_AFTER, TRAILER, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode, Version, response};
-use oncekey_core::problem::{Code, PAGE_MEDIA_TYPE, Problem, Profile};
-use oncekey_core::response::{RecordedBody, retain};
+use oncekey_core::problem::{Code, Problem, retry_after_value};
+pub(crate) use oncekey_core::response::OPERATION_ID;
+use oncekey_core::response::{REPLAYED, RecordedBody, retain};
 use oncekey_core::{OperationId, RecordedResponse, Scope, claim_header};
 
 use crate::body::ResponseBody;
 use crate::body::budget::{BudgetExceeded, MemoryPool};
 use crate::route::{ResponseOptions, Route};
 
-const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
-pub(crate) const OPERATION_ID: HeaderName = HeaderName::from_static("oncekey-operation-id");
-
 /// A recorded header with the hash of the webhook body to which the response belongs. It is never sent.
 pub(crate) const REQUEST_DIGEST: HeaderName = HeaderName::from_static("oncekey-request-digest");
 /// A recorded header that describes the request to which a redirect belongs. It is never sent.
 pub(crate) const REDIRECT_NOTE: HeaderName = HeaderName::from_static("oncekey-redirected");
-const PROBLEM: HeaderName = HeaderName::from_static("oncekey-problem");
 pub(crate) const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
 /// Marks the response to a request that failed open. The value gives the reason.
 pub(crate) const UNGUARDED: HeaderName = HeaderName::from_static("oncekey-unguarded");
-const STRIPE_SHOULD_RETRY: HeaderName = HeaderName::from_static("stripe-should-retry");
 
 pub(crate) const RESPOND_ASYNC: &str = "respond-async";
 
@@ -124,42 +120,24 @@ pub fn problem_response(
     options: &ResponseOptions,
     retry_after: Option<Duration>,
 ) -> Response<ResponseBody> {
-    let mut response = Response::new(ResponseBody::whole(Bytes::from(problem.body(options.format(), retry_after))));
-    *response.status_mut() = problem.status(options.format());
-    response.extensions_mut().insert(problem.clone());
-    let headers = response.headers_mut();
-    headers.clone_from(options.headers());
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static(problem.media_type(options.format())));
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    match problem.challenge {
-        Some(challenge) => drop(headers.entry(WWW_AUTHENTICATE).or_insert(HeaderValue::from_static(challenge))),
-        None => retain(headers, |name| name != WWW_AUTHENTICATE),
+    let (mut head, body) = problem.response(options.format(), retry_after).into_parts();
+    head.extensions.insert(problem.clone());
+    // The problem's headers replace the configured ones, except that a configured challenge replaces the problem's.
+    let mut own = mem::replace(&mut head.headers, options.headers().clone());
+    if problem.challenge.is_none() {
+        retain(&mut head.headers, |name| name != WWW_AUTHENTICATE);
+    } else if head.headers.contains_key(WWW_AUTHENTICATE) {
+        retain(&mut own, |name| name != WWW_AUTHENTICATE);
     }
-    headers.insert(PROBLEM, HeaderValue::from_static(problem.code.as_str()));
-    if options.format().profile == Profile::Stripe {
-        let should_retry = if problem.is_retryable() { "true" } else { "false" };
-        headers.insert(STRIPE_SHOULD_RETRY, HeaderValue::from_static(should_retry));
-    }
-    if let Some(id) = problem.operation_id {
-        headers.insert(OPERATION_ID, id.into());
-    }
-    if let Some(retry_after) = retry_after.filter(|_| problem.is_transient) {
-        headers.insert(RETRY_AFTER, retry_after_value(retry_after));
-    }
-    response
+    head.headers.extend(own);
+    Response::from_parts(head, ResponseBody::whole(body))
 }
 
 /// Gives a response from [`problem_response`] an HTML page as its body. Any other response is left as it is.
 pub fn show_problem_as_page(response: &mut Response<ResponseBody>) {
-    let Some(problem) = response.extensions_mut().remove::<Problem>() else { return };
-    *response.body_mut() = ResponseBody::whole(problem.page().into());
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(PAGE_MEDIA_TYPE));
-}
-
-/// Rounds up to whole seconds. The minimum is 1, because 0 would invite a retry storm.
-pub(crate) fn retry_after_value(duration: Duration) -> HeaderValue {
-    let rounded_up = duration.as_secs() + u64::from(duration.subsec_nanos() > 0);
-    HeaderValue::from(rounded_up.max(1))
+    if let Some(problem) = response.extensions_mut().remove::<Problem>() {
+        problem.show_as_page(response, |page| ResponseBody::whole(page.into()));
+    }
 }
 
 /// Builds the 202 response that tells the client where and when to poll.

@@ -176,7 +176,7 @@ class Execution(ABC):
         _metrics.problems.labels(self.route, problem.code).inc()
         operation_id = self._identity.operation_id if self._identity else None
         response = problem.render(self.settings, operation_id, as_page=self.request.is_navigation)
-        response.headers += self._own_headers()
+        response.headers += self._echoed_key()
         return response
 
     def client_headers(self, headers: Headers) -> Headers:
@@ -188,10 +188,14 @@ class Execution(ABC):
 
     def _own_headers(self) -> Headers:
         """Echoes the key and adds the operation ID."""
+        assert self._identity is not None
+        return [*self._echoed_key(), (b"oncekey-operation-id", self._identity.operation_id.encode())]
+
+    def _echoed_key(self) -> Headers:
+        """Returns the request's headers that carry its key, if it has a valid one."""
         if self._identity is None:
             return []
-        echo = [line for line in self.request.headers if line[0] in self.settings.key_headers]
-        return [*echo, (b"oncekey-operation-id", self._identity.operation_id.encode())]
+        return [line for line in self.request.headers if line[0] in self.settings.key_headers]
 
     def _identify(self, scope: object) -> Identity | None:
         """Returns None if the request runs unprotected. Raises `ProblemError`."""

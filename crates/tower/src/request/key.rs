@@ -79,11 +79,7 @@ fn read_key_header(head: &request::Parts, route: &Route) -> Result<Option<(Key, 
 
 fn read_key_sources(head: &request::Parts, body: &Body<'_>, route: &Route) -> Result<Option<(Key, SentKey)>, Problem> {
     match Key::from_sources(&route.key_from, &request_parts(head, body), route.key_format)? {
-        None if route.key_required => {
-            let sources: Vec<_> = route.key_from.iter().map(KeySource::to_string).collect();
-            let detail = format!("Send a unique key in {}, and reuse it for every retry.", sources.join(" and "));
-            Err(Problem::with_detail(Code::KeyMissing, detail))
-        }
+        None if route.key_required => Err(Problem::key_missing_from(&route.key_from)),
         None => Ok(None),
         Some(key) => {
             let names = route.key_from.iter().filter_map(KeySource::header);

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH, RETRY_AFTER};
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode, Uri, request};
+use oncekey_core::problem::retry_after_value;
 use oncekey_core::problem::{Code, Problem};
 use oncekey_core::record::Origin;
 use oncekey_core::redirect::MAX_REDIRECTS;
@@ -27,7 +28,6 @@ use crate::request::uri::{original_uri, outer_uri};
 use crate::response::cors::Generated;
 use crate::response::{
     OPERATION_ID, PREFERENCE_APPLIED, accepted_response, header_value, problem_response, replay_response,
-    retry_after_value,
 };
 use crate::route::Route;
 use crate::service::LayerState;
